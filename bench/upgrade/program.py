@@ -9,6 +9,7 @@ import subprocess
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 
+from tests.e2e.operator import without_settings
 from tests.lab.errors import CommandError, LabError
 
 LIMIT = 3600
@@ -27,7 +28,7 @@ def run_logged(
             stdin=subprocess.DEVNULL,
             stdout=stdout if out else stderr,
             stderr=stderr,
-            env={**os.environ, **env},
+            env={**without_settings(), **env},
             start_new_session=True,
         )
         try:

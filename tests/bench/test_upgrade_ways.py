@@ -123,6 +123,12 @@ def test_stdout_can_go_to_a_separate_file(tmp_path: Path) -> None:
     assert (output, (tmp_path / "out").read_text()) == ("told\n", "plan\n")
 
 
+def test_the_callers_settings_do_not_change_what_is_measured(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("UPGRADE_CP_HOOKS", "hooks.yaml")
+    monkeypatch.setenv("OTHER", "kept")
+    assert run_logged(("sh", "-c", 'echo "${UPGRADE_CP_HOOKS-unset} $OTHER"'), tmp_path / "log", {}) == "unset kept\n"
+
+
 def test_seconds_by_step_are_summed_over_nodes() -> None:
     seconds = {"v1/a/cp1/drain-node": 1.5, "v1/a/cp2/drain-node": 2.0}
     past = JournalState(seconds=seconds, between={"v1/a/cp1": 0.5}, gates={"v1/a/cp1": 2.0, "v1/a/cp2": 1.0})

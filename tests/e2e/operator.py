@@ -20,6 +20,11 @@ FROM, TO = "v1.36.3", "v1.37.3"
 WAIVER = ("--waive", "cgroup-v1=the lab's machine has cgroup v1", "--waive-until", "2999-12-31")
 
 
+def without_settings() -> dict[str, str]:
+    """Return the environment without the plugin's settings, and without the lab's variables, which look like them."""
+    return {name: value for name, value in os.environ.items() if not name.startswith("UPGRADE_CP_")}
+
+
 @dataclass(frozen=True)
 class Operator:
     """Runs `kubectl upgrade-cp` with its own state folder."""
@@ -40,11 +45,9 @@ class Operator:
         if self.traces:
             program = (sys.executable, "-m", "tests.traces.cli")
         traced = {"TRACES": str(self.traces)} if self.traces else {}
-        # the lab's own variables look like settings of the program
-        inherited = {name: value for name, value in os.environ.items() if not name.startswith("UPGRADE_CP_")}
         return subprocess.Popen(
             [*program, *words, *self._flags(words[0])],
-            env={**inherited, "XDG_STATE_HOME": str(self.state), "COLUMNS": "200", **traced},
+            env={**without_settings(), "XDG_STATE_HOME": str(self.state), "COLUMNS": "200", **traced},
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
