@@ -192,6 +192,8 @@ class Refusals:
         if not holding:
             return error.message
         budget = holding[0].budget
+        if budget.allowed > 0:  # it has changed since the refusal, or was not its cause
+            return f"{error.message} (budget {budget} allows an eviction now; trying again)"
         not_ready = await self._not_ready(namespace, holding[0])
         allowed = f"allows {budget.allowed} evictions now, {budget.lack}"
         return f"budget {budget} ({budget.rule}) {allowed}{f'; not Ready: {some_of(not_ready)}' if not_ready else ''}"

@@ -19,7 +19,7 @@ from kubectl_upgrade.simulation.store import BUDGETS, REPLICA_SETS, Location
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.base import Worker
 from kubectl_upgrade.steps.drain import DrainNode
-from kubectl_upgrade.steps.evictions import Evictions
+from kubectl_upgrade.steps.evictions import Evictions, Refusals
 from kubectl_upgrade.world import Json
 from tests.engine.conftest import Operator, assert_upgraded, leftovers
 from tests.sample_facts import waivers
@@ -115,6 +115,17 @@ async def test_a_refused_eviction_names_the_unhealthy_pods_of_its_budget() -> No
     )
     assert f"not Ready: shop/{unhealthy['metadata']['name']} (CrashLoopBackOff on w3)" in message
     assert "waits for shop/duo" in notes(operator)
+
+
+async def test_a_budget_that_allows_evictions_is_not_blamed_for_a_refusal() -> None:
+    operator = small()
+    pod, _ = add_workload(operator.model, "duo", "w1", "w3")
+    add_budget(operator.model, "duo", 1)
+    plan = await operator.plan(options=options())
+    pool = plan.pools[0]
+    context = step_context(plan, Worker(pool.nodes[0], pool), simulated_world(operator.model))
+    reason = await Refusals(context).why(pod, ApiError("too busy", status=429))
+    assert reason == "too busy (budget shop/duo allows an eviction now; trying again)"
 
 
 async def test_two_budgets_over_one_pod_end_the_drain_at_once() -> None:
