@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kubectl_upgrade.steps import (  # noqa: F401
+from kubectl_upgrade.steps import (  # noqa: F401 - importing a module registers its steps
     control_plane,
     drain,
     emulation,

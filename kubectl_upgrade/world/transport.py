@@ -29,7 +29,7 @@ if _package is not None:
     sys.modules.setdefault("kubernetes", module_from_spec(_package))
 
 from kubernetes.client import ApiClient, Configuration  # noqa: E402 - after the package was registered
-from kubernetes.client.exceptions import ApiException  # noqa: E402
+from kubernetes.client.exceptions import ApiException  # noqa: E402 - after the package was registered
 
 # what `call_api` raises when no answer comes
 NO_ANSWER = (urllib3.exceptions.HTTPError, ApiException, OSError)
