@@ -1,0 +1,177 @@
+# yaml-language-server: $schema=https://raw.githubusercontent.com/kubectl-upgrade-cp/kubectl-upgrade-cp/main/schemas/plan.v1.schema.json
+#
+# What `kubectl upgrade-cp apply` will do to this cluster: exactly the steps below, in this order, and nothing else.
+# To review it:
+#   kubectl upgrade-cp validate PLAN   is it sound and safe? prints its digest
+#   kubectl upgrade-cp show PLAN       what each step runs on each node
+# Under preflight stand the checks that found something; every other check passed.
+# To run what was reviewed:
+#   kubectl upgrade-cp apply PLAN --digest sha256:...
+# You may edit it: `apply` refuses an edit that makes it unsafe. If the cluster has changed since, `apply` refuses it as
+# well: plan again. It holds no dates and nothing about the machine where it was made, so git shows real changes only.
+apiVersion: upgrade-cp/v1
+kind: UpgradePlan
+madeBy: "0.1"
+cluster: {name: sample, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f, from: v1.33.4, to: v1.34.4}
+clusterConfiguration: {controlPlaneEndpoint: 192.0.2.1:6443, imageRepository: registry.k8s.io, etcd: stacked, etcdImageTag: none}
+controlPlanes:
+- name: cp1
+  uid: 1f75e07d-19b9-4bf8-890b-d5f4ed69b25b
+  address: 192.0.2.11
+  hostKey: SHA256:PSKGJESMhZO3klLQ8atcO3iZ+sjYukWs3iiHZd2ZQbM
+  versions: {kubelet: v1.33.4, kubeProxy: v1.33.4, apiserver: v1.33.4, controllerManager: v1.33.4, scheduler: v1.33.4, etcd: 3.5.24}
+  etcdMember: d1569e5d538abc37
+  packages: apt
+  repository: v1.33
+  held: [kubeadm, kubectl, kubelet]
+  manifests:
+    etcd: sha256:87e80358a22ad71634b34f82607f3c4d41586fc11dbfa1a4de393859155474ab
+    kubeApiserver: sha256:3aa513fdb4da7884aa04cdfec630d29eedf9fc14e1ac1f10f8fedeab1376acdd
+    kubeControllerManager: sha256:296333ffcfc975824955dfeb155b0e4dd079c6790f8583be94a4f5eae4c8742f
+    kubeScheduler: sha256:6a0f86508e5539e0d8dac5088e03ab1423ef151e507014e69c5d7d85228267a1
+- name: cp2
+  uid: 89965049-f237-4d57-b57a-60eb4d6cf6b8
+  address: 192.0.2.12
+  hostKey: SHA256:HVFcRIoWaI2GLN4r7tbdLZnPxHUD3q3PQQmCOc+uH9Y
+  versions: {kubelet: v1.33.4, kubeProxy: v1.33.4, apiserver: v1.33.4, controllerManager: v1.33.4, scheduler: v1.33.4, etcd: 3.5.24}
+  etcdMember: 78e410be21f9f597
+  packages: apt
+  repository: v1.33
+  held: [kubeadm, kubectl, kubelet]
+  manifests:
+    etcd: sha256:54a200c8a3e2e9624f9b45c873d9cf1580893d020b169e74c5538f4dc7039965
+    kubeApiserver: sha256:95fe1e60022d49290350064f2d7eba6822d948bb076dcbc5b96bc2dc65096da6
+    kubeControllerManager: sha256:ca92d9b134bc06177ee6f951658e3052771ba53996bae5d242856bb0c6a75f9b
+    kubeScheduler: sha256:10286105c4f628f6a83dfe3f08d743ac20a399f4303ae2cf900dd6d89072acca
+- name: cp3
+  uid: 5f8a568f-5780-463a-88e5-771c0422f5fb
+  address: 192.0.2.13
+  hostKey: SHA256:qQvxpP9pynOxp1a7MbBqcBc91pfhMu74MOH8ylr8kpI
+  versions: {kubelet: v1.33.4, kubeProxy: v1.33.4, apiserver: v1.33.4, controllerManager: v1.33.4, scheduler: v1.33.4, etcd: 3.5.24}
+  etcdMember: b3dec3284ef85564
+  packages: apt
+  repository: v1.33
+  held: [kubeadm, kubectl, kubelet]
+  manifests:
+    etcd: sha256:1ce720f1e24b578f30e607dd64f672d7918f262d8794f2dea2ed75d40b81ea54
+    kubeApiserver: sha256:9b308248b99126a4ebf1257e36ed71750e60d06f054e62476be7a666f513a302
+    kubeControllerManager: sha256:d6639524aa9dd24acbe50aeef2bc93ceea06fa9a01d1585bc10053cd77964c2e
+    kubeScheduler: sha256:b28b9c4de519a9a40da0f0cbb4ba68c08af12a7395d006203144cce58f4cb8c1
+pools:
+- name: workers
+  kubelet: v1.33.4
+  packages: apt
+  nodes:
+  - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
+  - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
+  - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
+preflight:
+- {check: package-holds, result: info, message: "on hold on every node: kubeadm, kubectl, kubelet; installed all the same, and held again afterwards"}
+- check: etcd-minimum
+  result: warn
+  node: cp1
+  message: "etcd is at 3.5.24, below 3.5.26, which v1.34 needs first: with an older member, members that were removed long ago may come back in etcd 3.6 and take its quorum"
+  fix: "the plan brings every member to 3.5.32-0, one at a time, before that; https://etcd.io/blog/2025/zombie_members_upgrade/"
+- check: etcd-minimum
+  result: warn
+  node: cp2
+  message: "etcd is at 3.5.24, below 3.5.26, which v1.34 needs first: with an older member, members that were removed long ago may come back in etcd 3.6 and take its quorum"
+  fix: "the plan brings every member to 3.5.32-0, one at a time, before that; https://etcd.io/blog/2025/zombie_members_upgrade/"
+- check: etcd-minimum
+  result: warn
+  node: cp3
+  message: "etcd is at 3.5.24, below 3.5.26, which v1.34 needs first: with an older member, members that were removed long ago may come back in etcd 3.6 and take its quorum"
+  fix: "the plan brings every member to 3.5.32-0, one at a time, before that; https://etcd.io/blog/2025/zombie_members_upgrade/"
+availability: {write: lease/upgrade-cp-probe, everySeconds: 1}
+hops:
+- from: v1.33.4
+  to: v1.34.4
+  stages:
+  # All 6 nodes, control planes one at a time, workers 2 at a time: fetch packages; ask the new kubelet whether it would start; pull images.
+  - stage: prepare
+    targets: all
+    parallel: true
+    atOnce: 2
+    steps:
+    - {do: fetch-packages, with: {version: v1.34.4}}
+    - {do: try-kubelet, with: {version: v1.34.4}}
+    - {do: pull-images, with: {version: v1.34.4}}
+  # cp1, cp2, cp3, one at a time: pull etcd's image.
+  - stage: prepare-etcd
+    targets: [cp1, cp2, cp3]
+    parallel: true
+    steps:
+    - {do: pull-etcd, with: {version: v1.33.4, tag: 3.5.32-0}}
+  # cp1, cp2, cp3, one at a time: back up etcd and /etc/kubernetes.
+  # As long as these backups exist, `kubectl upgrade-cp rollback` can take this hop back. It keeps what was written since.
+  - stage: backup
+    targets: [cp1, cp2, cp3]
+    steps:
+    - {do: backup-etcd, with: {version: v1.34.4}}
+  # cp1, cp2, cp3, one at a time: try the new control plane on a copy of the data.
+  - stage: trial
+    targets: [cp1, cp2, cp3]
+    steps:
+    - {do: try-control-plane, with: {version: v1.34.4}}
+  # cp1, cp2, cp3, one at a time: replace etcd by a later patch.
+  - stage: etcd-members
+    targets: [cp1, cp2, cp3]
+    steps:
+    - {do: mark-node}
+    - {do: replace-etcd, with: {tag: 3.5.32-0}}
+    - {do: wait-control-plane, with: {version: v1.33.4, timeoutSeconds: 600}}
+    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: unmark-node}
+  # cp1: install kubeadm; ask kubeadm whether the cluster can be upgraded; cordon and drain; replace the control plane and its kubelet in one restart; kubeadm upgrade apply.
+  # kubeadm writes the new files into a copy first. While they take the places of the old ones, no API server runs on this node for some seconds. `kubeadm upgrade` then finds them in place, and does the rest.
+  - stage: first-control-plane
+    targets: [cp1]
+    steps:
+    - {do: mark-node}
+    - {do: install-kubeadm, with: {version: v1.34.4}}
+    - {do: kubeadm-preflight, with: {version: v1.34.4}}
+    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
+    - {do: replace-control-plane, with: {version: v1.34.4}}
+    - {do: wait-node, with: {version: v1.34.4, timeoutSeconds: 300}}
+    - {do: wait-control-plane, with: {version: v1.34.4, timeoutSeconds: 600}}
+    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: uncordon-node}
+    - {do: kubeadm-apply, with: {version: v1.34.4, preflight: false}}
+    - {do: unmark-node}
+  # cp2, cp3, one at a time: install kubeadm; cordon and drain; replace the control plane and its kubelet in one restart; kubeadm upgrade node.
+  # kubeadm writes the new files into a copy first. While they take the places of the old ones, no API server runs on this node for some seconds. `kubeadm upgrade` then finds them in place, and does the rest.
+  - stage: other-control-planes
+    targets: [cp2, cp3]
+    steps:
+    - {do: mark-node}
+    - {do: install-kubeadm, with: {version: v1.34.4}}
+    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
+    - {do: replace-control-plane, with: {version: v1.34.4}}
+    - {do: wait-node, with: {version: v1.34.4, timeoutSeconds: 300}}
+    - {do: wait-control-plane, with: {version: v1.34.4, timeoutSeconds: 600}}
+    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: uncordon-node}
+    - {do: kubeadm-node, with: {version: v1.34.4}}
+    - {do: unmark-node}
+  # The cluster: wait for CoreDNS and kube-proxy; wait until nodes may read kubelet-config.
+  - stage: add-ons
+    targets: cluster
+    steps:
+    - {do: wait-add-ons, with: {version: v1.34.4, timeoutSeconds: 690}}
+    - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
+  # Pool workers, 3 nodes, at most 10% at once: install kubeadm; prepare the new kubelet and its settings; cordon and drain; replace the kubelet; install kubelet and kubectl.
+  # The next nodes do the steps up to prepare-kubelet meanwhile, and stay in service.
+  - stage: workers
+    targets: {pool: workers}
+    maxUnavailable: 10%
+    prepareAhead: true
+    steps:
+    - {do: mark-node}
+    - {do: install-kubeadm, with: {version: v1.34.4}}
+    - {do: prepare-kubelet, with: {version: v1.34.4}}
+    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
+    - {do: replace-kubelet, with: {version: v1.34.4}}
+    - {do: wait-node, with: {version: v1.34.4, timeoutSeconds: 300}}
+    - {do: uncordon-node}
+    - {do: install-kubelet, with: {version: v1.34.4}}
+    - {do: unmark-node}

@@ -1,0 +1,101 @@
+# yaml-language-server: $schema=https://raw.githubusercontent.com/kubectl-upgrade-cp/kubectl-upgrade-cp/main/schemas/plan.v1.schema.json
+#
+# What `kubectl upgrade-cp apply` will do to this cluster: exactly the steps below, in this order, and nothing else.
+# To review it:
+#   kubectl upgrade-cp validate PLAN   is it sound and safe? prints its digest
+#   kubectl upgrade-cp show PLAN       what each step runs on each node
+# Under preflight stand the checks that found something; every other check passed.
+# To run what was reviewed:
+#   kubectl upgrade-cp apply PLAN --digest sha256:...
+# You may edit it: `apply` refuses an edit that makes it unsafe. If the cluster has changed since, `apply` refuses it as
+# well: plan again. It holds no dates and nothing about the machine where it was made, so git shows real changes only.
+apiVersion: upgrade-cp/v1
+kind: UpgradePlan
+madeBy: "0.1"
+cluster: {name: sample, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f, from: v1.36.3, to: v1.36.8}
+clusterConfiguration: {controlPlaneEndpoint: 192.0.2.1:6443, imageRepository: registry.k8s.io, etcd: stacked, etcdImageTag: none}
+controlPlanes:
+- name: cp1
+  uid: 1f75e07d-19b9-4bf8-890b-d5f4ed69b25b
+  address: 192.0.2.11
+  hostKey: SHA256:PSKGJESMhZO3klLQ8atcO3iZ+sjYukWs3iiHZd2ZQbM
+  versions: {kubelet: v1.36.3, kubeProxy: v1.36.3, apiserver: v1.36.3, controllerManager: v1.36.3, scheduler: v1.36.3, etcd: 3.6.8}
+  etcdMember: d1569e5d538abc37
+  packages: apt
+  repository: v1.36
+  held: [kubeadm, kubectl, kubelet]
+  manifests:
+    etcd: sha256:c9daca179ef9db76196ee14b50a18169a8eb2a7b56e653a9da93a06a7ccdcfc2
+    kubeApiserver: sha256:52b6c7fef9a4444df95288fc5a5fc5e379d18867a8ee0f0d9a06353c73e08526
+    kubeControllerManager: sha256:d2a2144d7eea0eed0564a42cfd3935df3853720597555d15ac0ffc1c25e0e3e6
+    kubeScheduler: sha256:441ca1410d707a92fbc87abec95b93be7ead0c4eaad97899566bac9cd9e4848c
+pools:
+- name: workers
+  kubelet: v1.36.3
+  packages: apt
+  nodes:
+  - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
+preflight:
+- {check: package-holds, result: info, message: "on hold on every node: kubeadm, kubectl, kubelet; installed all the same, and held again afterwards"}
+- {check: quorum, result: warn, message: "a single control plane: the API is away while its etcd and API server are replaced"}
+- check: upgrade-notes
+  result: warn
+  message: since v1.36.7 the kubelet does not start beside a pod with hostUsers false that an older one gave the last range of user IDs
+  fix: "delete pods with hostUsers: false that are stuck in ContainerCreating; https://github.com/kubernetes/kubernetes/pull/143214"
+availability: {write: lease/upgrade-cp-probe, everySeconds: 1}
+hops:
+- from: v1.36.3
+  to: v1.36.8
+  stages:
+  # All 2 nodes, control planes one at a time, workers 2 at a time: fetch packages; ask the new kubelet whether it would start; pull images.
+  - stage: prepare
+    targets: all
+    parallel: true
+    atOnce: 2
+    steps:
+    - {do: fetch-packages, with: {version: v1.36.8}}
+    - {do: try-kubelet, with: {version: v1.36.8}}
+    - {do: pull-images, with: {version: v1.36.8}}
+  # cp1: back up etcd and /etc/kubernetes.
+  # As long as these backups exist, `kubectl upgrade-cp rollback` can take this hop back. It keeps what was written since.
+  - stage: backup
+    targets: [cp1]
+    steps:
+    - {do: backup-etcd, with: {version: v1.36.8}}
+  # cp1: try the new control plane on a copy of the data.
+  - stage: trial
+    targets: [cp1]
+    steps:
+    - {do: try-control-plane, with: {version: v1.36.8}}
+  # cp1: install kubeadm; ask kubeadm whether the cluster can be upgraded; replace the control plane and its kubelet in one restart; kubeadm upgrade apply.
+  # kubeadm writes the new files into a copy first. While they take the places of the old ones, no API server runs on this node for some seconds. `kubeadm upgrade` then finds them in place, and does the rest.
+  - stage: first-control-plane
+    targets: [cp1]
+    steps:
+    - {do: mark-node}
+    - {do: install-kubeadm, with: {version: v1.36.8}}
+    - {do: kubeadm-preflight, with: {version: v1.36.8}}
+    - {do: replace-control-plane, with: {version: v1.36.8}}
+    - {do: wait-node, with: {version: v1.36.8, timeoutSeconds: 300}}
+    - {do: wait-control-plane, with: {version: v1.36.8, timeoutSeconds: 600}}
+    - {do: wait-etcd, with: {members: 1, timeoutSeconds: 300}}
+    - {do: kubeadm-apply, with: {version: v1.36.8, preflight: false}}
+    - {do: unmark-node}
+  # The cluster: wait for CoreDNS and kube-proxy; wait until nodes may read kubelet-config.
+  - stage: add-ons
+    targets: cluster
+    steps:
+    - {do: wait-add-ons, with: {version: v1.36.8, timeoutSeconds: 630}}
+    - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
+  # Pool workers, 1 node: install kubeadm; prepare the new kubelet and its settings; replace the kubelet; install kubelet and kubectl.
+  - stage: workers
+    targets: {pool: workers}
+    maxUnavailable: 10%
+    steps:
+    - {do: mark-node}
+    - {do: install-kubeadm, with: {version: v1.36.8}}
+    - {do: prepare-kubelet, with: {version: v1.36.8}}
+    - {do: replace-kubelet, with: {version: v1.36.8}}
+    - {do: wait-node, with: {version: v1.36.8, timeoutSeconds: 300}}
+    - {do: install-kubelet, with: {version: v1.36.8}}
+    - {do: unmark-node}
