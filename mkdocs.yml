@@ -35,6 +35,7 @@ nav:
   - How an upgrade goes: upgrade.md
   - Control planes: control-planes.md
   - Workers and drains: workers.md
+  - The health gate: health-gate.md
   - Versions: versions.md
   - Coming from another tool: coming-from.md
 - Operate:

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from functools import partial
 
+from kubectl_upgrade.engine.last_replicas import LastReplicas
 from kubectl_upgrade.engine.retry import until
+from kubectl_upgrade.facts.health import HealthReader
 from kubectl_upgrade.steps.base import StepContext
 
 
@@ -21,6 +23,7 @@ def step_context(plan, target, world, tell=lambda _: None):
         clock=world.clock,
         act=_no_action,
         until=partial(until, world.clock),
+        replicas=LastReplicas(HealthReader(world=world, run8="01234567", control_planes=(), tell=tell)),
         say=tell,
         tell=tell,
         record=lambda _: None,

@@ -72,6 +72,9 @@ def disruption_budgets(facts: Facts, context: CheckContext) -> Iterator[Finding]
     of the cluster is upgraded (https://github.com/kubernetes-sigs/kubespray/issues/8093,
     https://github.com/kubernetes/kops/issues/10400). The Eviction API's rules: https://kubernetes.io/docs/tasks/run-application/configure-pdb/
     and pkg/registry/core/pod/storage/eviction.go.
+
+    A PodDisruptionBudget that a controller owns is that controller's signal. A database operator protects its primary
+    in this way, and switches over when the node is cordoned, so this only warns unless there is a single instance.
     """
     order = {node.name: place for place, node in enumerate(context.drained(facts.nodes))}
     if not order:
@@ -84,14 +87,16 @@ def disruption_budgets(facts: Facts, context: CheckContext) -> Iterator[Finding]
         return  # unmanaged-pods reports it
     guarded = [pod for pod in facts.pods if pod.budgets and not pod.pending and pod.node in order]
     guarded.sort(key=lambda pod: (order[pod.node], pod.namespace, pod.name))
-    yield from _guarded_twice(guarded)
+    budgets = {(budget.namespace, budget.name): budget for budget in facts.budgets}
+    yield from _guarded_twice(guarded, budgets)
     for budget in facts.budgets:
         if budget.rule == "" and budget.trouble:
             yield Finding(Level.WARN, f"budget {budget}: {budget.trouble}", fix=_look(budget))
-    yield from _held(guarded, {(budget.namespace, budget.name): budget for budget in facts.budgets})
+    replicas = Counter((pod.namespace, pod.owner) for pod in facts.pods)
+    yield from _held(guarded, budgets, replicas)
 
 
-def _guarded_twice(guarded: Sequence[MovingPod]) -> Iterator[Finding]:
+def _guarded_twice(guarded: Sequence[MovingPod], budgets: dict[tuple[str, str], Budget]) -> Iterator[Finding]:
     pods: dict[tuple[str, tuple[str, ...]], list[MovingPod]] = {}
     for pod in guarded:
         if len(pod.budgets) > 1:
@@ -101,17 +106,42 @@ def _guarded_twice(guarded: Sequence[MovingPod]) -> Iterator[Finding]:
             f"budgets {' and '.join(names)} in {namespace} select the same pods, which the Eviction API never evicts: "
             + _stopped(both)
         )
-        yield Finding(Level.BLOCKER, message, fix="let only one budget select each pod, or delete one of them")
+        managed = [budgets[namespace, name] for name in names if budgets[namespace, name].owner]
+        fix = "let only one budget select each pod, or delete one of them"
+        fix += "".join(f"; {budget.name} can only be changed through {budget.owner}" for budget in managed)
+        yield Finding(Level.BLOCKER, message, fix=fix)
 
 
-def _held(guarded: Sequence[MovingPod], budgets: dict[tuple[str, str], Budget]) -> Iterator[Finding]:
+def _held(
+    guarded: Sequence[MovingPod], budgets: dict[tuple[str, str], Budget], replicas: Counter[tuple[str, str]]
+) -> Iterator[Finding]:
     held: dict[tuple[str, str], list[MovingPod]] = {}
     for pod in guarded:
         key = pod.namespace, pod.budgets[0]
         if len(pod.budgets) == 1 and budgets[key].holds(pod):
             held.setdefault(key, []).append(pod)
     for key, pods in held.items():
-        yield _finding(budgets[key], pods)
+        budget = budgets[key]
+        if budget.owner and budget.needs_all and not budget.trouble:
+            yield _managed(budget, pods, alone=budget.expected <= 1 and replicas[key[0], pods[0].owner] == 1)
+        else:
+            yield _finding(budget, pods)
+
+
+def _managed(budget: Budget, pods: Sequence[MovingPod], *, alone: bool) -> Finding:
+    """For a PodDisruptionBudget by which an operator holds a pod until it has moved that pod's role to another one."""
+    message = f"PodDisruptionBudget {budget} ({budget.rule}) is managed by {budget.owner}"
+    if alone:
+        return Finding(
+            Level.BLOCKER,
+            f"{message}, which has no other pod to take over: {_stopped(pods)}",
+            fix=f"add an instance to {budget.owner}, or turn off its PodDisruptionBudget there",
+        )
+    return Finding(
+        Level.WARN,
+        f"{message} and allows no eviction until its operator reacts to the cordon: {_stopped(pods)}",
+        fix=f"check that the operator of {budget.owner} is running, and that it switches over when a node is cordoned",
+    )
 
 
 def _finding(budget: Budget, pods: Sequence[MovingPod]) -> Finding:

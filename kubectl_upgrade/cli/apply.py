@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import re
 import sys
+from collections.abc import Iterable
 from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING, Annotated
@@ -25,6 +27,8 @@ if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan
     from kubectl_upgrade.world import World
     from kubectl_upgrade.world.backup_folder import BackupFolder
+
+_WORKLOAD = re.compile(r"[A-Za-z0-9][\w.:-]{0,252}(/[A-Za-z0-9][\w.:-]{0,252})?", re.ASCII)
 
 
 @connected
@@ -63,6 +67,15 @@ def apply(
             "A MachineDeployment is called namespace:name.",
         ),
     ] = None,
+    ignore_workload: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--ignore-workload",
+            metavar="NAME",
+            help="For the rest of the run, continue although this workload is less healthy than before; repeat for "
+            "more. NAME is as in the error message, such as shop/web.",
+        ),
+    ] = None,
     backup_to: Annotated[
         Path | None,
         typer.Option(
@@ -85,6 +98,7 @@ def apply(
 
     plan = load_plan(file)
     limits = _limits(plan, pause_after, frozenset(only or ()))
+    ignored = _workload_names(ignore_workload or ())
     if pinned and pinned != digest(plan):
         raise PlanError(
             f"{name_of(file)} has digest {digest(plan)}, not {pinned}", fix="apply the file that was reviewed"
@@ -95,7 +109,9 @@ def apply(
     world = connection.world()
     try:
         with watching(world.clock, plan, progress, verbose=verbose) as watch:
-            apply_options = ApplyOptions(who=who(), watch=watch, stop=Stop(), limits=limits, backup_to=folder)
+            apply_options = ApplyOptions(
+                who=who(), watch=watch, stop=Stop(), limits=limits, backup_to=folder, ignored_workloads=ignored
+            )
             work = perform(world, plan, apply_options, confirm=not yes, take_over=take_over)
             history = wait_for(world, work, apply_options.stop)
     except UpgradeError as error:
@@ -121,6 +137,19 @@ def _limits(plan: Plan, pause_after: str, only: frozenset[str]) -> Limits:
             fix="`kubectl upgrade-cp show PLAN` lists its workers",
         )
     return Limits(pause_after=pause_after, only=only)
+
+
+def _workload_names(typed: Iterable[str]) -> frozenset[str]:
+    """Names from --ignore-workload, also separated by commas. Raises UsageError for what cannot be a name."""
+    names = frozenset(name.strip() for words in typed for name in words.split(","))
+    wrong = sorted(name for name in names if not _WORKLOAD.fullmatch(name))
+    if wrong:
+        raise UsageError(
+            f"--ignore-workload: {wrong[0]!r} is not the name of a workload",
+            fix="give NAMESPACE/NAME without the kind, such as shop/web, or the name of a Node, APIService, CSI driver "
+            "or device",
+        )
+    return names
 
 
 def _backup_folder(plan: Plan, path: Path | None) -> BackupFolder | None:

@@ -9,6 +9,10 @@ rules:
 - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
 # to name add-ons that must support the new version and are not upgraded: network, storage, cloud controller
 - {apiGroups: [apps], resources: [daemonsets], verbs: [list]}
+# for the health gate, which skips what it may not list. Controllers tell a scale-down from pods that cannot be created
+- {apiGroups: [apps], resources: [replicasets, statefulsets], verbs: [list]}
+- {apiGroups: [apiregistration.k8s.io], resources: [apiservices], verbs: [list]}
+- {apiGroups: [storage.k8s.io], resources: [csinodes], verbs: [list]}
 # to check what could block a drain, and which webhooks and policies could refuse kubeadm's changes
 - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [list]}
 - apiGroups: [admissionregistration.k8s.io]
@@ -26,6 +30,7 @@ rules:
 - {apiGroups: [cluster.x-k8s.io, cluster.k8s.io], resources: [machinedeployments], verbs: [get, list, patch]}
 - {apiGroups: [cluster.x-k8s.io, cluster.k8s.io], resources: [machinesets, machines], verbs: [list]}
 - {apiGroups: [cluster.x-k8s.io], resources: [clusters], verbs: [get, list, patch]}
+# why a pod does not start, or a Machine is not created
 - {apiGroups: [""], resources: [events], verbs: [list]}
 # everybody has this by default: it tells a refusal from an API server that is still starting
 - {nonResourceURLs: [/readyz], verbs: [get]}
@@ -44,7 +49,7 @@ rules:
 - {apiGroups: [apps], resources: [deployments], verbs: [list]}
 - {apiGroups: [""], resources: [resourcequotas], verbs: [list]}
 - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create]}
-- {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [upgrade-cp, upgrade-cp-probe], verbs: [get, patch, delete]}
+- {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [upgrade-cp, upgrade-cp-probe, upgrade-cp-baseline], verbs: [get, patch, delete]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

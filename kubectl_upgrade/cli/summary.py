@@ -7,7 +7,7 @@ from shutil import get_terminal_size
 from typing import TYPE_CHECKING
 
 from kubectl_upgrade.cli.output import tell
-from kubectl_upgrade.model.text import duration, some_of
+from kubectl_upgrade.model.text import duration, several, some_of
 
 if TYPE_CHECKING:
     from kubectl_upgrade.engine.history import History
@@ -53,6 +53,8 @@ def tell_summary(plan: Plan, history: History) -> None:
     tell("\nNext:")
     tell(f"  kubectl get nodes   # all Ready at {plan.cluster.to}?")
     tell(f"  kubectl upgrade-cp report {run} -o html > {run}.html   # for the record")
+    for line in ("", *result_lines(plan, history)):
+        tell(line)
 
 
 def tell_rehearsed(plan: Plan, history: History) -> None:
@@ -62,6 +64,27 @@ def tell_rehearsed(plan: Plan, history: History) -> None:
     _tell_run(plan, history, "RUN", f"the simulated cluster ended at {plan.cluster.to}")
     if not plan.is_maintenance:
         tell(f"{NOT_UPGRADED} are not upgraded: check that each supports {plan.cluster.to}")
+    for line in result_lines(plan, history):
+        tell(line)
+
+
+def result_lines(plan: Plan, history: History) -> Iterator[str]:
+    """The end of a summary: how many nodes, how long it took, and how the workloads are."""
+    from kubectl_upgrade.planfile.targets import node_targets
+
+    verb = {"upgrade": "Upgraded", "rollback": "Rolled back", "maintenance": "Maintained"}[plan.purpose]
+    nodes = several(len(history.nodes_done(plan) & {target.name for target in node_targets(plan)}), "node")
+    rollouts = f" and {several(len(plan.managed), 'group')} of Machines" if plan.managed else ""
+    done = f"{verb} {nodes}{rollouts} in {duration(history.total_seconds)}."
+    if history.health is None:
+        yield f"{done} Another client compared the workloads with their baseline."
+    elif history.health["not_healthy"]:
+        yield f"{done} Workloads are as healthy as before, except:"
+        yield f"  {some_of(history.health['not_healthy'], 10)}"
+    elif history.health["workloads"]:
+        yield f"{done} All workloads are as healthy as before ({history.health['workloads']} compared)."
+    else:
+        yield f"{done} No workloads were compared."
 
 
 def _tell_run(plan: Plan, history: History, run: str, where: str) -> None:

@@ -9,11 +9,10 @@ from dataclasses import asdict, dataclass, field
 from datetime import datetime, timedelta
 from typing import Literal
 
-from kubectl_upgrade.engine import lock
 from kubectl_upgrade.engine.events import ApiAsked, Note, Watch
 from kubectl_upgrade.engine.retry import retry_api, unanswered
 from kubectl_upgrade.engine.run import Run
-from kubectl_upgrade.model.errors import AccessError, ApiError, ConflictError, NotFoundError, UpgradeError
+from kubectl_upgrade.model.errors import AccessError, ApiError, ConflictError, UpgradeError
 from kubectl_upgrade.model.names import LOCK_COLLECTION, PROBE_NAME, PROBE_PATH
 from kubectl_upgrade.world import Clock, Cluster, Json
 
@@ -155,19 +154,3 @@ async def _create_lease(run: Run) -> str:
         run.watch(Note(f"availability is not measured: {error.message}"))
         return ""
     return str(made["metadata"]["uid"])
-
-
-async def remove(run: Run) -> None:
-    """Delete the probe's Lease. Do it while the lock is held, so that it cannot be another run's."""
-    if run.plan.availability is None:
-        return
-    cluster, clock = run.world.cluster, run.world.clock
-    try:
-        held = await retry_api(clock, lambda: lock.holder(cluster))
-        there = await retry_api(clock, lambda: cluster.get(PROBE_PATH))
-        owner = cluster if held is None else run.cluster
-        await retry_api(clock, lambda: owner.delete(PROBE_PATH, uid=there["metadata"]["uid"]))
-    except (NotFoundError, ConflictError):
-        return
-    except ApiError as error:
-        run.watch(Note(f"Lease kube-system/{PROBE_NAME} stays: {error.message}"))

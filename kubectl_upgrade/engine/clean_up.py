@@ -5,14 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterable
 from functools import partial
 
-from kubectl_upgrade.engine import availability, lock
+from kubectl_upgrade.engine import lock
 from kubectl_upgrade.engine.events import Note
 from kubectl_upgrade.engine.fences import demand_identity, worked_on
 from kubectl_upgrade.engine.hooks import run_before_undo
 from kubectl_upgrade.engine.retry import retry_api, retry_ssh, run_limited
 from kubectl_upgrade.engine.run import Run, step_context
 from kubectl_upgrade.facts.nodes import node_object, read_nodes
-from kubectl_upgrade.model.errors import AccessError, NotFoundError
+from kubectl_upgrade.model.errors import AccessError, ApiError, ConflictError, NotFoundError
+from kubectl_upgrade.model.names import BASELINE_NAME, LOCK_COLLECTION, PROBE_NAME
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.planfile.plan import StepId
 from kubectl_upgrade.planfile.targets import node_targets
@@ -59,10 +60,26 @@ async def clean_up(run: Run, without: frozenset[str] = frozenset()) -> None:
     await run_limited(release, [target for target in await remaining_nodes(run) if target.name not in without])
     for name in sorted(without):
         run.watch(Note(f"{name} was left alone{stays}"))
-    await availability.remove(run)
+    for name in (PROBE_NAME, BASELINE_NAME) if run.plan.availability else (BASELINE_NAME,):
+        await _remove_lease(run, name)
     await retry_api(run.world.clock, lambda: lock.release(run.world.cluster, run.fence))
     await run.history.record("run-ends", run.fence.run)
     await run.history.journal.finish()
+
+
+async def _remove_lease(run: Run, name: str) -> None:
+    """Delete a Lease of the run. Do it while the lock is held, so that it cannot be another run's."""
+    cluster, clock, path = run.world.cluster, run.world.clock, f"{LOCK_COLLECTION}/{name}"
+    try:
+        there = await retry_api(clock, lambda: cluster.get(path))
+        held = await retry_api(clock, lambda: lock.holder(cluster))
+        owner = cluster if held is None else run.cluster
+        await retry_api(clock, lambda: owner.delete(path, uid=there["metadata"]["uid"]))
+    except (NotFoundError, ConflictError):
+        return
+    except ApiError as error:
+        if name != BASELINE_NAME:  # that one goes with the lock, which owns it
+            run.watch(Note(f"Lease kube-system/{name} stays: {error.message}"))
 
 
 def only_prepared(run: Run, target: NodeTarget) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kubectl_upgrade.checks.other_upgrades import mark_of_others
+from kubectl_upgrade.engine.health_gate import demand_health_before
 from kubectl_upgrade.engine.history import preparing_stages
 from kubectl_upgrade.engine.retry import GOOD_ANSWERS, retry_api, until
 from kubectl_upgrade.engine.run import Run
@@ -14,14 +15,14 @@ from kubectl_upgrade.facts.pods import read_static_pods
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import PreflightError, StepError, StoppedError, UpgradeError, WindowClosedError
 from kubectl_upgrade.model.inventory import ControlPlane
-from kubectl_upgrade.model.names import CORDON_ANNOTATION
+from kubectl_upgrade.model.names import CORDON_ANNOTATION, RUN_LABEL
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.quorum import apiserver_problem, etcd_problem, external_etcd_problem, survives_one_stop
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.versions import KUBELET_MAY_LAG, Version, image_version
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
 from kubectl_upgrade.planfile.targets import Place
-from kubectl_upgrade.steps.base import Worker, machine
+from kubectl_upgrade.steps.base import Managed, Worker, machine
 from kubectl_upgrade.steps.drain import DrainNode
 from kubectl_upgrade.world import World
 
@@ -81,11 +82,21 @@ async def pass_gate(run: Run, place: Place, *, begun: bool) -> None:
     if stage.is_harmless:
         return
     if isinstance(target, ControlPlane):
+        # a control plane that an earlier apply left half done has to be finished before its pods can recover
+        if not (begun and await _is_in_process(run, target)):
+            await demand_health_before(run, target)
         settled = run.world.clock.monotonic() - run.etcd_settled_at < _JUST_NOW_SECONDS
         run8 = run.fence.run[:8]
         await control_plane_may_stop(run.world, run.plan, target.name, run8=run8, begun=begun, settled=settled)
     elif isinstance(target, Worker):
         await _worker_may_begin(run, hop, stage, target, begun=begun)
+    elif isinstance(target, Managed) and not begun:
+        await demand_health_before(run, target)
+
+
+async def _is_in_process(run: Run, target: ControlPlane) -> bool:
+    node = await retry_api(run.world.clock, lambda: read_node(run.world.cluster, target.name))
+    return node is not None and node.labels.get(RUN_LABEL) == run.fence.run[:8]
 
 
 async def control_plane_may_stop(  # noqa: PLR0913 - who asks, for which node, and what may be asked

@@ -44,10 +44,14 @@ class JournalState:
     """`hop/stage` → how many of its targets are done"""
     slowest: dict[str, float] = field(default_factory=dict)
     """`hop/stage` → seconds in the steps of its slowest finished target"""
+    left: set[str] = field(default_factory=set)
+    """targets that count as done because their node has left the cluster"""
     skipped: dict[str, str] = field(default_factory=dict)
     """target → why it could not be drained and was skipped"""
-    crash_loops: dict[str, frozenset[str]] = field(default_factory=dict)
-    """hop → workloads that were in a crash loop before its first worker was started"""
+    baseline: str = ""
+    """the health baseline, as baseline_store.py encodes it"""
+    health: Json | None = None
+    """the result of the last comparison with it"""
     availability: list[Json] = field(default_factory=list)
     """measurements, one entry for each apply"""
     neighbours: Neighbours | None = None
@@ -56,6 +60,9 @@ class JournalState:
     """of the plan that the run started with"""
     plan: str = ""
     """text of that plan; an abort needs it even if the file is gone"""
+    total_seconds: float = 0
+    """of all applies, without the time between them"""
+    _last_at: datetime | None = None
     _in_steps: Counter[str] = field(default_factory=Counter)
     """unfinished target → seconds in its steps so far"""
 
@@ -86,16 +93,19 @@ class JournalState:
         if entry["event"] == "target-done":
             self.gates[entry["subject"]] = entry.get("gate", 0.0)
             self._target_done(entry["subject"], entry["between"])
+            self.left.update([entry["subject"]] if entry.get("left") else [])
         if entry["event"] == "target-skipped":
             self.skipped[entry["subject"]] = entry["message"]
-        if entry["event"] == "crash-loops":
-            self.crash_loops[entry["subject"]] = frozenset(entry["workloads"])
         kind = kinds.get(entry["event"])
         if kind is not None:
             kind.add(entry["subject"])
 
     def _take_of_run(self, entry: Json) -> None:
         """An entry about the run as a whole."""
+        at = datetime.fromisoformat(entry["at"])
+        if self._last_at is not None and entry["event"] != "apply-begins":
+            self.total_seconds += (at - self._last_at).total_seconds()
+        self._last_at = at
         match entry["event"]:
             case "run-begins":
                 self.digest, self.plan = entry["subject"], entry["plan"]
@@ -103,6 +113,10 @@ class JournalState:
                 self.epoch = max(self.epoch, int(entry["subject"]))
             case "run-ending":
                 self.ending = entry["subject"]
+            case "baseline":
+                self.baseline = entry["baseline"]
+            case "health":
+                self.health = entry
             case "neighbours":
                 self.neighbours = Neighbours.of(entry)
 
@@ -119,6 +133,12 @@ class JournalState:
     def nodes_begun(self) -> frozenset[str]:
         """Names of all targets that the run has started or prepared."""
         return frozenset(subject.rpartition("/")[2] for subject in self.targets_begun) | self.adopted | self.prepared
+
+    def nodes_done(self, plan: Plan) -> frozenset[str]:
+        """Names of the targets that the run has changed, without workers that left the cluster meanwhile."""
+        harmless = preparing_stages(plan)
+        split = (subject.rpartition("/") for subject in self.targets_done - self.left)
+        return frozenset(name for stage, _, name in split if stage not in harmless)
 
     def changed_nodes(self, plan: Plan, hop: Hop | None = None) -> frozenset[str]:
         """Names of nodes that the run has started to change, in this hop or in any. Stages that only prepare nodes do

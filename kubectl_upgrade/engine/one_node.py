@@ -15,6 +15,7 @@ from kubectl_upgrade.engine.clean_up import remove_marks_of_skipped
 from kubectl_upgrade.engine.events import Note, StepBegins, StepEnds, StepSays
 from kubectl_upgrade.engine.fences import fence_node, remove_late_fence
 from kubectl_upgrade.engine.gate import may_be_drained_now, may_prepare_ahead, pass_gate
+from kubectl_upgrade.engine.health_gate import demand_health_after_boot
 from kubectl_upgrade.engine.hooks import return_to_service, run_hook
 from kubectl_upgrade.engine.past_actions import PROOFS, PastActions
 from kubectl_upgrade.engine.reboots import if_lost
@@ -42,6 +43,7 @@ from kubectl_upgrade.planfile.targets import Place
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, Target, WholeCluster, Worker, machine
 from kubectl_upgrade.steps.drain import DrainNode, UnmarkNode
 from kubectl_upgrade.steps.hooks import BeforeDrain, Hook
+from kubectl_upgrade.steps.maintenance import WaitMachine
 from kubectl_upgrade.steps.waits import WaitEtcd
 
 # how long to ask the API whether a failed worker is still there
@@ -70,7 +72,7 @@ async def work_on(run: Run, place: Place, turn: Turn | None = None) -> None:
             raise
         run.watch(Note(f"{place.target.name} {gone}: skipped"))
         await remove_marks_of_skipped(run, place.target)
-        await run.history.record("target-done", place, between=0)
+        await run.history.record("target-done", place, between=0, left=True)
     finally:
         run.working_on.discard(place.target.name)
 
@@ -82,6 +84,7 @@ async def _do_all(run: Run, past: PastActions, turn: Turn | None) -> None:
     began = clock.monotonic()
     await pass_gate(run, place, begun=begun)
     gate = clock.monotonic() - began
+    run.baseline_is_fresh = False
     if between is None:
         between = await _begin(run, past, begun=begun)
     if turn:
@@ -163,6 +166,8 @@ async def _run_step(run: Run, past: PastActions, planned: PlannedStep) -> float:
                 await run_hook(run, place.target, step_id, step)
         else:
             already = await _call_api(run, place.target, step, step_id, told)
+            if isinstance(step, WaitMachine):
+                await demand_health_after_boot(run, place.target, step.timeout_seconds)
     except UpgradeError as error:
         seconds = clock.monotonic() - began
         if isinstance(error, StepError) and not isinstance(place.target, WholeCluster) and not isinstance(step, Hook):

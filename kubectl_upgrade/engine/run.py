@@ -12,13 +12,15 @@ from kubectl_upgrade.engine import lock
 from kubectl_upgrade.engine.drain_turns import DrainTurns
 from kubectl_upgrade.engine.events import Note, StepSays, StepWaits, Watch
 from kubectl_upgrade.engine.history import History
+from kubectl_upgrade.engine.last_replicas import LastReplicas
 from kubectl_upgrade.engine.lock import GuardedCluster
 from kubectl_upgrade.engine.node_list import SharedNodeList
 from kubectl_upgrade.engine.retry import retry_api, until
+from kubectl_upgrade.facts.health import HealthReader
 from kubectl_upgrade.model.errors import LockedError, StoppedError
 from kubectl_upgrade.planfile.plan import Plan, StepId, digest
 from kubectl_upgrade.planfile.write import write
-from kubectl_upgrade.steps.base import Act, StepContext, Target
+from kubectl_upgrade.steps.base import Act, StepContext, Target, machine
 from kubectl_upgrade.world import Fence, Journal, World
 from kubectl_upgrade.world.backup_folder import BackupFolder
 
@@ -60,6 +62,8 @@ class ApplyOptions:
     limits: Limits = field(default_factory=Limits)
     backup_to: BackupFolder | None = None
     """local folder for copies of the backups"""
+    ignored_workloads: frozenset[str] = frozenset()
+    """names of workloads that neither the health gate nor a drain waits for"""
 
 
 @dataclass(slots=True)
@@ -69,10 +73,6 @@ class SeenBatches:
     looking: asyncio.Lock = field(default_factory=asyncio.Lock)
     judged: dict[str, int] = field(default_factory=dict)
     """`hop/stage` → how many workers of the hop were done at its last check"""
-    begun: set[str] = field(default_factory=set)
-    """hops whose workers this apply has started"""
-    untold: bool = True
-    """False once the operator was told that crash loops cannot be read"""
 
 
 @dataclass(slots=True, kw_only=True)
@@ -101,11 +101,22 @@ class Run:
     """when a wait for etcd last succeeded, by the monotonic clock"""
     backup_to: BackupFolder | None = None
     """local folder for copies of the backups"""
+    ignored_workloads: frozenset[str] = frozenset()
+    """as in ApplyOptions"""
+    baseline_is_fresh: bool = False
+    """this apply has taken the health baseline, and has started no target since"""
+    health: HealthReader = field(init=False)
+    replicas: LastReplicas = field(init=False)
     node_list: SharedNodeList = field(init=False)
     pool_of: Mapping[str, str] = field(init=False)
     """uid of a worker → name of its pool"""
 
     def __post_init__(self) -> None:
+        machines = [machine(node) for node in self.plan.control_planes]
+        self.health = HealthReader(
+            world=self.world, run8=self.fence.run[:8], control_planes=machines, tell=self.tell_once
+        )
+        self.replicas = LastReplicas(self.health)
         self.node_list = SharedNodeList(self.world)
         self.pool_of = {node.uid: pool.name for pool in self.plan.pools for node in pool.nodes}
 
@@ -149,6 +160,7 @@ def step_context(
         clock=run.world.clock,
         act=act or _no_action,
         until=partial(until, run.world.clock, told=lambda missing: run.watch(StepWaits(step_id, missing))),
+        replicas=run.replicas,
         say=lambda line: run.watch(StepSays(step_id, line)),
         tell=lambda line: run.watch(Note(f"{target.name}: {line}")),
         record=record,
@@ -179,6 +191,7 @@ async def open_run(world: World, plan: Plan, journal: Journal, apply_options: Ap
         watch=apply_options.watch,
         stop=apply_options.stop,
         backup_to=apply_options.backup_to,
+        ignored_workloads=apply_options.ignored_workloads,
     )
 
 

@@ -10,11 +10,12 @@ from kubectl_upgrade.engine import lock
 from kubectl_upgrade.engine.backups import fetch_backups
 from kubectl_upgrade.engine.events import Note, StageBegins, TargetBegins, TargetEnds
 from kubectl_upgrade.engine.gate import demand_supported_kubelets, is_down
+from kubectl_upgrade.engine.health_gate import demand_health_at_end, ensure_baseline
 from kubectl_upgrade.engine.one_node import work_on
 from kubectl_upgrade.engine.retry import retry_api, run_limited
 from kubectl_upgrade.engine.rollback_gate import demand_older_kubelets
 from kubectl_upgrade.engine.run import Limits, Run
-from kubectl_upgrade.engine.upgraded_workers import demand_canary, record_crash_loops, report_crash_loops
+from kubectl_upgrade.engine.upgraded_workers import demand_canary
 from kubectl_upgrade.engine.worker_queue import Turn, WorkerQueue
 from kubectl_upgrade.facts.machines import objects_of_cluster, read_machines
 from kubectl_upgrade.facts.nodes import read_nodes
@@ -48,13 +49,13 @@ async def run_stages(run: Run, absent: frozenset[str], limits: Limits) -> None:
                 await _soak_and_pause(run, hop, stage)
             if _is_pause_after(run, hop, stage, limits.pause_after):
                 raise StoppedError(f"stopped after {hop.to}/{stage.stage}, as asked", fix="run apply again to go on")
-        await report_crash_loops(run, hop)
         _demand_none_skipped(run, hop, absent)
         left = _unfinished(run, hop, absent) if limits.only else []
         if left:
             raise StoppedError(
                 f"the chosen workers are done; {len(left)} are left: {some_of(left)}", fix="run apply again to go on"
             )
+    await demand_health_at_end(run)
     await _report_joined(run)
 
 
@@ -113,8 +114,8 @@ async def _run_stage(run: Run, hop: Hop, stage: Stage, targets: Sequence[Target]
             Note("there is only one control plane: the API server is down for a minute or two during its upgrade")
         )
     run.watch(StageBegins(str(hop.to), stage.stage, tuple(place.target.name for place in left)))
-    if stage.works_on_pool:
-        await record_crash_loops(run, hop)
+    if not stage.is_harmless:
+        await ensure_baseline(run)
     _raise_errors(run, stage, left, await _run_targets(run, stage, await _unavailable_first(run, stage, left)))
 
 

@@ -1,5 +1,5 @@
-"""Reads pods: those that a drain has to move, with their budgets; those in a crash loop; and static pods of control
-planes, which the API shows as mirror pods.
+"""Reads pods: those that a drain has to move, with their PodDisruptionBudgets, and static pods of control planes,
+which the API shows as mirror pods.
 """
 
 from __future__ import annotations
@@ -20,9 +20,9 @@ from kubectl_upgrade.world import Cluster, Json
 
 _PODS = "/api/v1/pods"
 # finished pods, which `must_move` would ignore, are not even sent
-_UNFINISHED = "status.phase!=Succeeded,status.phase!=Failed"
+UNFINISHED = "status.phase!=Succeeded,status.phase!=Failed"
 _LABELS_KEPT = 10_000
-_MIRROR = "kubernetes.io/config.mirror"
+MIRROR = "kubernetes.io/config.mirror"
 
 
 async def read_moving_pods(cluster: Cluster, guards: Mapping[str, Sequence[Guard]]) -> Maybe[tuple[MovingPod, ...]]:
@@ -43,7 +43,7 @@ async def read_moving_pods(cluster: Cluster, guards: Mapping[str, Sequence[Guard
         return _moving_pod(pod, budgets(metadata["namespace"], labels))
 
     return await unless_forbidden(
-        cluster.reduced(_PODS, keep, shape=PodShape, fields=_UNFINISHED), "list pods in all namespaces"
+        cluster.reduced(_PODS, keep, shape=PodShape, fields=UNFINISHED), "list pods in all namespaces"
     )
 
 
@@ -57,12 +57,13 @@ def _names(guards: Sequence[Guard], labels: Mapping[str, str]) -> tuple[str, ...
 
 
 def _moving_pod(pod: Json, budgets: tuple[str, ...]) -> MovingPod:
-    metadata, status = pod["metadata"], pod.get("status", {})
+    metadata, status, owner = pod["metadata"], pod.get("status", {}), controller(pod)
     return MovingPod(
         namespace=intern(metadata["namespace"]),
         name=metadata["name"],
         node=intern(pod["spec"]["nodeName"]),
-        managed=controller(pod) is not None,
+        managed=owner is not None,
+        owner=intern(owner["name"]) if owner else "",
         empty_dir=keeps_empty_dir(pod),
         pending=status.get("phase") == "Pending",
         ready=is_ready(pod),
@@ -72,7 +73,7 @@ def _moving_pod(pod: Json, budgets: tuple[str, ...]) -> MovingPod:
 
 def must_move(pod: Json) -> bool:
     """Whether a drain has to move it. Mirror pods, pods of DaemonSets and finished pods stay."""
-    if _MIRROR in (pod["metadata"].get("annotations") or {}):
+    if MIRROR in (pod["metadata"].get("annotations") or {}):
         return False
     owner = controller(pod)
     if owner is not None and owner["kind"] == "DaemonSet":
@@ -87,7 +88,7 @@ def is_ready(pod: Json) -> bool:
 
 
 def controller(pod: Json) -> Json | None:
-    """The owner that would start the pod again elsewhere."""
+    """The owner that manages the object. For a pod, it would start the pod again elsewhere."""
     owners: list[Json] = pod["metadata"].get("ownerReferences") or []
     return next((owner for owner in owners if owner.get("controller")), None)
 
@@ -95,54 +96,6 @@ def controller(pod: Json) -> Json | None:
 def keeps_empty_dir(pod: Json) -> bool:
     """Whether it has emptyDir volumes, whose data is lost with the pod."""
     return any("emptyDir" in volume for volume in pod["spec"].get("volumes") or [])
-
-
-_BACK_OFF = "CrashLoopBackOff"
-# a container also runs for a moment between two crashes: this many restarts count as a loop too
-_RESTARTS = 3
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class CrashLoop:
-    """A pod in a crash loop."""
-
-    pod: str
-    node: str
-    workload: str
-    """identifies the pod across an upgrade: its ReplicaSet, as a drained pod gets a new name; with the node if its pods
-    stay on their nodes, as a DaemonSet's do
-    """
-
-    def __str__(self) -> str:
-        return f"{self.pod} on {self.node}"
-
-
-async def read_crash_loops(cluster: Cluster) -> Maybe[tuple[CrashLoop, ...]]:
-    """The crash loops on all nodes."""
-    return await unless_forbidden(
-        cluster.reduced(_PODS, crash_loop, shape=PodShape, fields=_UNFINISHED), "list pods in all namespaces"
-    )
-
-
-def crash_loop(pod: Json) -> CrashLoop | None:
-    """None for a pod that is healthy, or only slow."""
-    status, node = pod.get("status", {}), pod["spec"].get("nodeName", "")
-    containers = [*(status.get("initContainerStatuses") or []), *(status.get("containerStatuses") or [])]
-    backing_off = any(c.get("state", {}).get("waiting", {}).get("reason") == _BACK_OFF for c in containers)
-    restarting = not is_ready(pod) and any(c.get("restartCount", 0) >= _RESTARTS for c in containers)
-    if not node or not (backing_off or restarting):
-        return None
-    metadata = pod["metadata"]
-    name = f"{metadata['namespace']}/{metadata['name']}"
-    return CrashLoop(pod=name, node=node, workload=_workload(pod, name, node))
-
-
-def _workload(pod: Json, name: str, node: str) -> str:
-    owner = controller(pod)
-    if owner is None:
-        return name
-    workload = f"{pod['metadata']['namespace']}/{owner['kind']}/{owner['name']}"
-    return workload if owner["kind"] in {"ReplicaSet", "StatefulSet", "Job"} else f"{workload}@{node}"
 
 
 Selector: TypeAlias = "Callable[[Mapping[str, str]], bool]"
@@ -204,10 +157,11 @@ def _test(expression: Json) -> Selector:
 
 
 def _budget(namespace: str, name: str, raw: Json) -> Budget:
-    spec, status = raw["spec"], raw.get("status") or {}
+    spec, status, owner = raw["spec"], raw.get("status") or {}, controller(raw)
     return Budget(
         namespace=namespace,
         name=name,
+        owner=f"{owner['kind']} {owner['name']}" if owner else "",
         rule=next((f"{field}: {spec[field]}" for field in ("maxUnavailable", "minAvailable") if field in spec), ""),
         allowed=int(status.get("disruptionsAllowed", 0)),
         current=int(status.get("currentHealthy", 0)),

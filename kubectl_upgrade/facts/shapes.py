@@ -1,4 +1,4 @@
-"""The fields of Nodes and pods that may be read from long lists: Cluster.reduced drops all others."""
+"""The fields of Nodes, pods and their owners that may be read from long lists: Cluster.reduced drops all others."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from typing import Any, TypedDict
 
 
 class _Owner(TypedDict, total=False):
+    apiVersion: str
     kind: str
     name: str
     controller: bool
@@ -67,19 +68,6 @@ class _Volume(TypedDict, total=False):
     emptyDir: dict[str, Any] | None
 
 
-class _Waiting(TypedDict, total=False):
-    reason: str
-
-
-class _State(TypedDict, total=False):
-    waiting: _Waiting
-
-
-class _Container(TypedDict, total=False):
-    restartCount: int
-    state: _State
-
-
 class _PodSpec(TypedDict, total=False):
     nodeName: str
     volumes: list[_Volume] | None
@@ -88,8 +76,6 @@ class _PodSpec(TypedDict, total=False):
 class _PodStatus(TypedDict, total=False):
     phase: str
     conditions: list[_Condition] | None
-    initContainerStatuses: list[_Container] | None
-    containerStatuses: list[_Container] | None
 
 
 class PodShape(TypedDict, total=False):
@@ -98,3 +84,78 @@ class PodShape(TypedDict, total=False):
     metadata: _Metadata
     spec: _PodSpec
     status: _PodStatus
+
+
+class _Cause(TypedDict, total=False):
+    type: str
+    status: str
+    reason: str
+    message: str
+
+
+class _NodeHealth(TypedDict, total=False):
+    allocatable: dict[str, str] | None
+    conditions: list[_Cause] | None
+
+
+class NodeHealthShape(TypedDict, total=False):
+    """The fields of a Node that the health gate reads."""
+
+    metadata: _Metadata
+    spec: _NodeSpec
+    status: _NodeHealth
+
+
+class _Period(TypedDict, total=False):
+    startedAt: str | None
+    finishedAt: str | None
+
+
+class _State(TypedDict, total=False):
+    waiting: _Cause
+    running: _Period
+    terminated: _Period
+
+
+class _Container(TypedDict, total=False):
+    restartCount: int
+    state: _State
+    lastState: _State
+
+
+class _ReplicaSpec(TypedDict, total=False):
+    nodeName: str
+    restartPolicy: str
+
+
+class _ReplicaStatus(TypedDict, total=False):
+    phase: str
+    conditions: list[_Cause] | None
+    initContainerStatuses: list[_Container] | None
+    containerStatuses: list[_Container] | None
+
+
+class ReplicaShape(TypedDict, total=False):
+    """The fields of a pod that the health gate reads."""
+
+    metadata: _Metadata
+    spec: _ReplicaSpec
+    status: _ReplicaStatus
+
+
+class _OwnerSpec(TypedDict, total=False):
+    replicas: int
+
+
+class _OwnerStatus(TypedDict, total=False):
+    desiredNumberScheduled: int
+    currentNumberScheduled: int
+    conditions: list[_Cause] | None
+
+
+class OwnerShape(TypedDict, total=False):
+    """The fields of a ReplicaSet, StatefulSet or DaemonSet."""
+
+    metadata: _Metadata
+    spec: _OwnerSpec
+    status: _OwnerStatus

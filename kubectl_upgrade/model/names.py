@@ -34,6 +34,10 @@ LOCK_PATH = f"{LOCK_COLLECTION}/{LOCK_NAME}"
 PROBE_NAME = "upgrade-cp-probe"
 PROBE_PATH = f"{LOCK_COLLECTION}/{PROBE_NAME}"
 
+# Lease that has the health baseline while a plan runs, for a client that takes the run over
+BASELINE_NAME = "upgrade-cp-baseline"
+BASELINE_PATH = f"{LOCK_COLLECTION}/{BASELINE_NAME}"
+
 # environment variables that a hook gets
 HOOK_VARIABLES = tuple(f"UPGRADE_CP_{name}" for name in ("MOMENT", "NODE", "ADDRESS", "POOL", "RUN", "PLAN"))
 

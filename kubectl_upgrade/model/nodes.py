@@ -81,6 +81,8 @@ class MovingPod:
     node: str
     managed: bool
     """a controller starts it again on another node"""
+    owner: str = ""
+    """the name of that controller"""
     empty_dir: bool
     """it has an emptyDir volume, whose data is lost"""
     pending: bool = False
@@ -100,7 +102,9 @@ class Budget:
     namespace: str
     name: str
     rule: str
-    """`maxUnavailable: 0`, as its owner wrote it"""
+    """such as `maxUnavailable: 0`"""
+    owner: str = ""
+    """the controller that manages it, as `Cluster db`. It would undo an edit, and may react to a cordon"""
     allowed: int = 0
     """disruptionsAllowed"""
     current: int = 0
@@ -121,7 +125,12 @@ class Budget:
 
     @property
     def never(self) -> bool:
-        """It requires every pod to be healthy, so that it never allows an eviction."""
+        """It never allows an eviction: it needs every pod, and no controller changes it or the pods that it selects."""
+        return self.needs_all and not self.owner
+
+    @property
+    def needs_all(self) -> bool:
+        """It requires every pod that it selects to be healthy."""
         if self.rule in {"maxUnavailable: 0", "maxUnavailable: 0%", "minAvailable: 100%"}:
             return True
         return self.observed and 0 < self.expected <= self.desired
@@ -133,6 +142,8 @@ class Budget:
             return self.trouble
         if not self.observed:
             return "the disruption controller has not seen its last change"
+        if self.needs_all and self.owner:
+            return f"{self.owner} manages it and decides when its pods may go"
         return f"it needs {self.desired} healthy pods and has {self.current} of {self.expected}"
 
     def holds(self, pod: MovingPod) -> bool:

@@ -86,7 +86,8 @@ class SimulatedApi:
                 raise UnplannedError(f"create in {path}, which is an object, not a collection")
             self._cluster.admission.review(at, dry_run=False)
             created = self._cluster.store.create(at, body)
-            self._client.landed(f"create {path}")
+            self._client.landed(f"create {path}/{created['metadata']['name']}")
+            self._cluster.store.collect_leases()
             return self._show(at, created)
 
     async def patch(self, path: str, body: Json) -> Json:
@@ -111,6 +112,7 @@ class SimulatedApi:
                 self._cluster.workloads.end(owned)
             else:
                 self._cluster.store.delete(at, uid)
+                self._cluster.store.collect_leases()
 
     async def close(self) -> None:
         self._client.check()
@@ -129,6 +131,8 @@ class SimulatedApi:
                     fix="see whether the API server runs, then run apply again",
                     status=0,
                 )
+            if self._cluster.denied and _right_for(call, path) in self._cluster.denied:
+                raise ApiError(f"{call} {path}: forbidden", status=403, reason="Forbidden")
             yield server
 
 
@@ -136,6 +140,11 @@ def _requested_right(review: Json) -> str:
     """The right that an access review asks for, such as `create pods/eviction`."""
     asked = review["spec"]["resourceAttributes"]
     return f"{asked['verb']} {'/'.join(asked[key] for key in ('resource', 'subresource') if key in asked)}"
+
+
+def _right_for(call: str, path: str) -> str:
+    """The permission that a read needs, such as `list csinodes` or `get upgrade-cp-baseline`."""
+    return f"{call} {path.rpartition('/')[2]}" if call in {"get", "list"} else ""
 
 
 def _object(path: str) -> Location:

@@ -148,6 +148,8 @@ class ModelCluster:
             alone = other.control_plane and not other.kubelet.via_endpoint
             heard = not serving or other.name in serving or not alone
             if other.up and other.kubelet.active and heard:
+                if not self.ready(other):
+                    self.later(0, self.workloads.schedule_pending)
                 other.heartbeat_lost = None
             elif other.heartbeat_lost is None:
                 other.heartbeat_lost = self.now

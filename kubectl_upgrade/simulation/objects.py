@@ -114,6 +114,12 @@ def set_running(obj: Json, *, running: bool) -> None:
     obj["status"] = _pod_status(container["name"], container["image"], running)
 
 
+def set_unschedulable(obj: Json) -> None:
+    """Set a pod's status: the scheduler has found no node for it."""
+    why = {"reason": "Unschedulable", "message": "no node is schedulable, Ready and tolerated"}
+    obj["status"] = {"phase": "Pending", "conditions": [{"type": "PodScheduled", "status": "False", **why}]}
+
+
 def set_crash_looping(obj: Json) -> None:
     """Set a pod's status: its container has crashed several times."""
     set_running(obj, running=False)

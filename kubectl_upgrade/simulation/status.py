@@ -15,6 +15,8 @@ from kubectl_upgrade.world import Json
 def present(cluster: ModelCluster, collection: str, obj: Json) -> Json:
     """Return a copy of a stored object with its status, as a client gets it."""
     status = _STATUS.get(collection)
+    if collection == PODS and _is_on_silent_node(cluster, obj):
+        status = _pod_of_silent_node
     if status is None:
         return cast("Json", copied(obj))
     return {**copied(obj), "status": status(cluster, obj)}
@@ -29,6 +31,7 @@ def _node(cluster: ModelCluster, obj: Json) -> Json:
     node = cluster.nodes[obj["metadata"]["name"]]
     ready = cluster.ready(node)
     return {
+        **copied(obj.get("status", {})),
         "addresses": [
             {"type": "InternalIP", "address": node.address},
             {"type": "Hostname", "address": node.name},
@@ -51,6 +54,16 @@ def _node(cluster: ModelCluster, obj: Json) -> Json:
             "systemUUID": node.machine_id,
         },
     }
+
+
+def _is_on_silent_node(cluster: ModelCluster, pod: Json) -> bool:
+    node = cluster.nodes.get(pod["spec"].get("nodeName", ""))
+    return node is not None and not cluster.ready(node)
+
+
+def _pod_of_silent_node(_: ModelCluster, pod: Json) -> Json:
+    """The node controller marks all pods of such a node as not Ready."""
+    return {**copied(pod["status"]), "conditions": [{"type": "Ready", "status": "False"}]}
 
 
 def _pods_of(cluster: ModelCluster, obj: Json) -> list[Json]:

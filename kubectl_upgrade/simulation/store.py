@@ -21,6 +21,9 @@ CONFIG_MAPS = "/api/v1/configmaps"
 DAEMON_SETS = "/apis/apps/v1/daemonsets"
 DEPLOYMENTS = "/apis/apps/v1/deployments"
 REPLICA_SETS = "/apis/apps/v1/replicasets"
+STATEFUL_SETS = "/apis/apps/v1/statefulsets"
+API_SERVICES = "/apis/apiregistration.k8s.io/v1/apiservices"
+CSI_NODES = "/apis/storage.k8s.io/v1/csinodes"
 BUDGETS = "/apis/policy/v1/poddisruptionbudgets"
 JOBS = "/apis/batch/v1/jobs"
 MUTATING_WEBHOOKS = "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations"
@@ -50,6 +53,9 @@ RESOURCES = {
     DAEMON_SETS: ("DaemonSet", True),
     DEPLOYMENTS: ("Deployment", True),
     REPLICA_SETS: ("ReplicaSet", True),
+    STATEFUL_SETS: ("StatefulSet", True),
+    API_SERVICES: ("APIService", False),
+    CSI_NODES: ("CSINode", False),
     BUDGETS: ("PodDisruptionBudget", True),
     LEASES: ("Lease", True),
     SIGNING_REQUESTS: ("CertificateSigningRequest", False),
@@ -234,6 +240,13 @@ class Store:
             self._unindex(obj)
         return obj
 
+    def collect_leases(self) -> None:
+        """Delete Leases whose owning Lease is gone, as the garbage collector does."""
+        leases = {lease["metadata"]["uid"]: lease["metadata"] for lease in self.within(LEASES)}
+        for uid, metadata in leases.items():
+            if any(owner["uid"] not in leases for owner in metadata.get("ownerReferences", [])):
+                self.delete(Location(LEASES, metadata["namespace"], metadata["name"]), uid)
+
     def own(self, at: Location, uid: str, version: str = "") -> Json:
         """The object with this uid, and this resourceVersion if given; ConflictError when it has another."""
         obj = self.get(at)
@@ -270,6 +283,9 @@ class Store:
 
     def _candidates(self, at: Location, terms: list[tuple[str, str, bool]]) -> Iterable[Json]:
         node = next((value for field, value, equal in terms if field == "spec.nodeName" and equal), "")
+        name = next((value for field, value, equal in terms if field == "metadata.name" and equal), "")
+        if name and not RESOURCES[at.collection][1]:
+            return filter(None, [self.find(at.collection, name)])
         if at.collection == PODS and node:
             pods = self.pods_on(node)
             return [pod for pod in pods if at.namespace in {"", pod["metadata"]["namespace"]}]

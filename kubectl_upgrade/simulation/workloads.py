@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping
 from datetime import timedelta
 
 from kubectl_upgrade.model.errors import ApiError, ConflictError
@@ -152,6 +151,10 @@ class Workloads:
         taints = [taint for taint in spec.get("taints", []) if taint["key"] != objects.UNSCHEDULABLE_TAINT["key"]]
         spec["taints"] = [*taints, dict(objects.UNSCHEDULABLE_TAINT)] if spec.get("unschedulable") else taints
         self._cluster.store.touch(obj)
+        self.schedule_pending()
+
+    def schedule_pending(self) -> None:
+        """Try again to place the pods that wait for a node."""
         waiting, self._pending = self._pending, {}
         for pod in waiting.values():
             self._schedule(pod)
@@ -160,8 +163,10 @@ class Workloads:
         node = self._place("tolerations" in obj["spec"])
         if not node:
             self._pending[obj["metadata"]["uid"]] = obj
+            objects.set_unschedulable(obj)
             return
         self._cluster.store.bind(obj, node)
+        objects.set_running(obj, running=False)
         if at_once:
             objects.set_running(obj, running=True)
         else:
@@ -210,9 +215,10 @@ class Workloads:
         """Return the ReplicaSet for a Deployment's current template, and create it if it is missing."""
         metadata, spec = deployment["metadata"], deployment["spec"]
         image = spec["template"]["spec"]["containers"][0]["image"]
-        name = f"{metadata['name']}-{identity.digest(image)[:9]}"
+        revision = identity.digest(image)[:9]
+        name = f"{metadata['name']}-{revision}"
         found = self._cluster.store.find(REPLICA_SETS, name, metadata["namespace"])
-        labels: Mapping[str, str] = spec["template"]["metadata"]["labels"]
+        labels = {**spec["template"]["metadata"]["labels"], "pod-template-hash": revision}
         return found or self._cluster.store.add(
             REPLICA_SETS,
             objects.workload(

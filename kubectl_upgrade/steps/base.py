@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import ClassVar, Protocol, TypeAlias, TypeVar, dataclass_transform
 
@@ -11,7 +11,7 @@ from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane, Pool, PoolNode
 from kubectl_upgrade.model.machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.world import Clock, Cluster, Machine, Nodes
+from kubectl_upgrade.world import Clock, Cluster, Json, Machine, Nodes
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,6 +134,19 @@ class Until(Protocol):
     ) -> None: ...
 
 
+class ReplicaGuard(Protocol):
+    """Decides for all drains of a run which pods are the last Ready replica of their workload."""
+
+    async def begin(self, node: str, pods: Sequence[Json], *, resumed: bool) -> None:
+        """Start the drain of these pods. `resumed`: this run had cordoned the node before."""
+
+    async def held(self, node: str, pods: Sequence[Json]) -> Mapping[str, str]:
+        """Those of the drain's pods that have to stay for now: uid → why."""
+
+    def give_up(self, node: str) -> None:
+        """End a drain that has left pods on its node."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StepContext:
     """Everything that a step may use."""
@@ -152,6 +165,7 @@ class StepContext:
     clock: Clock
     act: Act
     until: Until
+    replicas: ReplicaGuard
     say: Callable[[str], None]
     """one line of progress"""
     tell: Callable[[str], None]

@@ -33,6 +33,9 @@ class DrainNode(Step):
     """Cordon the node and evict its pods, except those of DaemonSets and static pods. PodDisruptionBudgets and each
     pod's own grace period are respected. A drain needs the API alone, no ssh: nothing runs on the node.
 
+    Only pods that are on the node at the cordon are evicted. The last Ready replica of a workload stays until another
+    one is Ready, unless no other node can take the workload.
+
     When the time limit passes, the node is uncordoned again if this run cordoned it. The run then stops, or goes on
     with the other nodes.
     """
@@ -48,11 +51,12 @@ class DrainNode(Step):
     """what to do with pods that no controller would start again elsewhere"""
 
     async def run(self, context: StepContext) -> None:
-        name = context.node.name
+        name, evictions = context.node.name, Evictions(context, self._refuse)
         try:
             await self._look_ahead(context)
+            resumed = (await read_node(context))["metadata"].get("annotations", {}).get(CORDON_ANNOTATION)
             await cordon(context)
-            evictions = Evictions(context, self._refuse)
+            await evictions.begin(resumed=resumed == context.run8)
             await context.until(f"{name} drained", self.timeout_seconds, evictions.round, every_seconds=2.0)
         except PolicyError as error:
             where = await _give_up(context)
@@ -62,7 +66,7 @@ class DrainNode(Step):
         except StepError as error:
             kind = NodeSkippedError if self.on_timeout == "skip-node" else StepError
             message = f"drain of {name}: {error.message}; {await _give_up(context)}"
-            raise kind(message, fix="make room for the pods named above, then run apply again") from error
+            raise kind(message, fix=evictions.fix) from error
 
     async def _look_ahead(self, context: StepContext) -> None:
         """Print what will delay the drain. Raises PolicyError, before anything is evicted, if the plan forbids an
@@ -125,6 +129,7 @@ async def uncordon(context: StepContext) -> bool:
 
 async def _give_up(context: StepContext) -> str:
     """Uncordon the node if this run cordoned it; say how the node was left."""
+    context.replicas.give_up(context.node.name)
     lifted = await uncordon(context)
     return f"{'uncordoned again' if lifted else 'this run did not cordon it'}; its kubelet runs on"
 

@@ -8,6 +8,7 @@ from datetime import datetime
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.pods import Guard, is_ready, must_move, read_guards
+from kubectl_upgrade.facts.replicas import replica
 from kubectl_upgrade.model.errors import ApiError, NotFoundError, StepError
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
@@ -52,19 +53,50 @@ class Evictions:
     _holding: dict[str, str] = field(default_factory=dict)
     """pod's uid → why its last eviction was refused"""
     _told: set[str] = field(default_factory=set)
+    _owed: frozenset[str] = frozenset()
+    """uids of the pods that were on the node at the cordon"""
+    _last_replica: Json | None = None
+    """a pod that the last round kept because it is the last Ready replica"""
 
     def __post_init__(self) -> None:
         self._refusals = Refusals(self.context)
 
+    async def begin(self, *, resumed: bool = False) -> None:
+        """Note the pods to evict. A successor that tolerates the cordon would come back after every eviction."""
+        pods = await self._pods()
+        self._owed = frozenset(pod["metadata"]["uid"] for pod in pods)
+        staying = [pod for pod in pods if not pod["metadata"].get("deletionTimestamp")]
+        await self.context.replicas.begin(self.context.node.name, staying, resumed=resumed)
+
+    @property
+    def fix(self) -> str:
+        """What to do if the drain times out."""
+        last = replica(self._last_replica) if self._last_replica else None
+        if last is None:
+            return "make room for the pods named above, then run apply again"
+        return (
+            f"repair the other replicas of {last.workload}, then run apply again; to evict its last replica anyway,"
+            f" add `--ignore-workload {last.workload.name}`"
+        )
+
     async def round(self) -> str | None:
         """Evict the pods whose turn it is. Return None when no pod is left, else which are left and why."""
-        pods = await self._pods()
+        found = await self._pods()
+        pods = [pod for pod in found if pod["metadata"]["uid"] in self._owed]
         if not pods:
+            for pod in found:
+                self._tell(f"{pod_name(pod)} was placed here despite the cordon, and is not evicted")
             return None
         staying = [pod for pod in pods if not pod["metadata"].get("deletionTimestamp")]
         self.refuse(staying)
+        last = await self.context.replicas.held(self.context.node.name, staying)
+        self._last_replica = None
         for pod in staying:
-            if self.context.clock.monotonic() >= self._next.get(pod["metadata"]["uid"], 0.0):
+            uid = pod["metadata"]["uid"]
+            if uid in last:
+                self._holding[uid], self._last_replica = last[uid], pod
+                self._tell(f"waits for {pod_name(pod)}: {last[uid]}", once=uid)
+            elif self.context.clock.monotonic() >= self._next.get(uid, 0.0):
                 await self._try_to_evict(pod)
         held = {uid: self._holding[uid] for uid in (p["metadata"]["uid"] for p in staying) if uid in self._holding}
         words = self._held_words([pod for pod in staying if pod["metadata"]["uid"] in held])

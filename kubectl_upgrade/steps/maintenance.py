@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from dataclasses import field
 from datetime import datetime
 from typing import Literal, TypeAlias
 
 from kubectl_upgrade.facts.nodes import node_object
-from kubectl_upgrade.facts.pods import controller, is_ready
+from kubectl_upgrade.facts.pods import is_ready
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.apiserver import Apiserver
 from kubectl_upgrade.model.clocks import TOKEN_SECONDS, ClockOffset, agreed_offset, skew
@@ -21,6 +20,7 @@ from kubectl_upgrade.model.types import Seconds
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.api_objects import read_node
 from kubectl_upgrade.steps.base import SHOWN, Action, NodeTarget, Step, StepContext, machine, step
+from kubectl_upgrade.steps.evictions import pod_name
 from kubectl_upgrade.world import Json
 
 Take: TypeAlias = Literal["security", "all"]
@@ -98,16 +98,15 @@ async def _wait_for_volumes(context: StepContext) -> None:
 
 @step("wait until the machine and its DaemonSets are back", waits=True, reads=("boot", "apiserver", "reboot"))
 class WaitMachine(Step):
-    """Wait until the Node is Ready since its last boot, its clock is right, and the pods of DaemonSets run again that
-    ran before. On a control plane, the node's API server has to be ready. If the limit passes, a late pod fails the
-    step only with the priority system-node-critical, such as that of the network; others are named. Also says if the
-    node still needs a reboot.
+    """Wait until the Node is Ready since its last boot, its clock is right, and its kubelet has reported its pods.
+    On a control plane, the node's API server has to be ready. The health gate then waits for the DaemonSet pods, static
+    pods, CSI drivers and devices that the node had before the run. Also says if the node still needs a reboot.
     """
 
     timeout_seconds: Seconds = field(default=300, metadata=SHOWN)
 
     async def run(self, context: StepContext) -> None:
-        name, late = context.node.name, _LatePods()
+        name = context.node.name
 
         async def missing() -> str | None:
             host = (await probe_hosts(context.nodes, [machine(context.node)], self.READS[:2]))[name]
@@ -123,15 +122,11 @@ class WaitMachine(Step):
             wrong = await _wrong_clock(context)
             if wrong:
                 return wrong
-            late.look(await context.cluster.list("/api/v1/pods", fields=f"spec.nodeName={name}"), boot.since)
-            return late.message
+            pods = await context.cluster.list("/api/v1/pods", fields=f"spec.nodeName={name}")
+            stale = [pod_name(pod) for pod in pods if _is_from_former_boot(pod, boot.since)]
+            return f"the kubelet has not reported since the boot on {some_of(stale)}" if stale else None
 
-        try:
-            await context.until(f"{name} back", self.timeout_seconds, missing)
-        except StepError:
-            if not late.names or late.critical:
-                raise
-            context.tell(f"goes on although pods of DaemonSets are not Ready: {some_of(late.names)}")
+        await context.until(f"{name} back", self.timeout_seconds, missing)
         await self._tell_reboot(context)
 
     async def _tell_reboot(self, context: StepContext) -> None:
@@ -158,42 +153,9 @@ async def _wrong_clock(context: StepContext) -> str | None:
     return f"its clock is {seconds:.0f} s wrong" if seconds >= TOKEN_SECONDS else None
 
 
-class _LatePods:
-    """Pods of DaemonSets that ran before the last boot, and are not Ready since."""
-
-    def __init__(self) -> None:
-        self.names: list[str] = []
-        self.critical = False
-
-    def look(self, pods: list[Json], booted: float) -> None:
-        late = [pod for pod in pods if _is_late(pod, booted)]
-        self.names = [f"{pod['metadata']['namespace']}/{pod['metadata']['name']}" for pod in late]
-        self.critical = any(pod["spec"].get("priorityClassName") == _CRITICAL for pod in late)
-
-    @property
-    def message(self) -> str | None:
-        return f"not Ready yet: {some_of(self.names)}" if self.names else None
-
-
-def _is_late(pod: Json, booted: float) -> bool:
-    owner = controller(pod)
-    if owner is None or owner["kind"] != "DaemonSet" or pod["metadata"].get("deletionTimestamp"):
-        return False
-    if is_ready(pod):
-        # until the kubelet has looked, the API shows containers of the former boot
-        return any(started < booted for started in _starts(pod))
-    return not any(since < booted for since in _unready_since(pod))
-
-
-def _starts(pod: Json) -> Iterator[float]:
-    for container in pod["status"].get("containerStatuses") or []:
-        started = container.get("state", {}).get("running", {}).get("startedAt")
-        if started:
-            yield datetime.fromisoformat(started).timestamp()
-
-
-def _unready_since(pod: Json) -> Iterator[float]:
-    """Since when the pod is not Ready."""
-    for condition in pod.get("status", {}).get("conditions") or []:
-        if condition["type"] == "Ready" and condition.get("lastTransitionTime"):
-            yield datetime.fromisoformat(condition["lastTransitionTime"]).timestamp()
+def _is_from_former_boot(pod: Json, booted: float) -> bool:
+    """Until the kubelet reports again, the API shows a pod as Ready with the containers that it had before."""
+    containers = pod.get("status", {}).get("containerStatuses") or []
+    starts = (container.get("state", {}).get("running", {}).get("startedAt") for container in containers)
+    old = any(datetime.fromisoformat(started).timestamp() < booted for started in starts if started)
+    return old and is_ready(pod) and not pod["metadata"].get("deletionTimestamp")

@@ -275,3 +275,14 @@ def test_there_is_no_finding_without_an_autoscaler_or_drained_workers():
     assert not findings_of(with_pods(facts, AUTOSCALER[-1]), "cluster-autoscaler")
     assert not findings_of(with_pods(facts, *AUTOSCALER), "cluster-autoscaler", "v1.34.9")
     assert not findings_of(with_pods(sample_facts(workers=0), *AUTOSCALER), "cluster-autoscaler")
+
+
+@pytest.mark.parametrize(("instances", "level"), [(3, Level.WARN), (1, Level.BLOCKER)])
+def test_a_budget_with_a_controller_is_never_to_be_edited(instances: int, level: Level) -> None:
+    primary = budget("minAvailable: 1", "primary", owner="Cluster db", current=1, desired=1, expected=1, allowed=0)
+    pods = [pod(f"db-{n}", "w1", owner="db", budgets=() if n else ("primary",)) for n in range(instances)]
+    (found,) = findings_of(with_pods(sample_facts(), *pods, budgets=(primary,)), "disruption-budgets")
+    assert found.level == level
+    assert "is managed by Cluster db" in found.message
+    assert "Cluster db" in found.fix
+    assert "edit" not in found.fix

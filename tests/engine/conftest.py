@@ -76,6 +76,8 @@ class Operator:
     on_event: Callable[[Event], None] | None = None
     hooks: Mapping[str, str] | None = None
     """those of this person's machine: name → hash"""
+    ignored: frozenset[str] = frozenset()
+    """workloads, as --ignore-workload names them"""
 
     async def plan(self, to: str = "v1.35.4", options: Options | None = None) -> Plan:
         world = simulated_world(self.model, self.folder, self.hooks)
@@ -87,7 +89,9 @@ class Operator:
         self.stop = Stop()
         world = simulated_world(self.model, self.folder, self.hooks)
         ready = await look(world, plan, take_over)
-        apply_options = ApplyOptions(who="ops@test", watch=self._watch, stop=self.stop, limits=self.limits)
+        apply_options = ApplyOptions(
+            who="ops@test", watch=self._watch, stop=self.stop, limits=self.limits, ignored_workloads=self.ignored
+        )
         return await execute(world, ready, apply_options)
 
     async def plan_and_crash(self, fault: Fault, plan: Plan | None = None, take_over: str = "") -> Plan:

@@ -52,11 +52,11 @@ async def test_a_pod_that_begins_to_crash_on_the_new_kubelet_stops_the_next_batc
     operator.model.workloads.crashing["web"] = Version.parse("v1.35.0")
     plan = await operator.plan(options=options())
     message = await apply_error(operator, plan, StepError)
-    assert "pods crash-loop since their node was upgraded: shop/web-" in message
-    assert "on w1" in message
+    assert "Deployment shop/web has" in message
+    assert "on w1: CrashLoopBackOff" in message
     upgraded_by_now = upgraded_workers(operator)
     assert upgraded_by_now < {"w1", "w2", "w3", "w4"}
-    assert "crash-loop" in await apply_error(operator, plan, StepError), "the same problem stops the next apply"
+    assert "CrashLoopBackOff" in await apply_error(operator, plan, StepError), "the same problem stops the next apply"
     assert upgraded_workers(operator) == upgraded_by_now
     operator.model.workloads.crashing.clear()
     for pod in operator.model.store.within("/api/v1/pods", "shop"):

@@ -272,7 +272,9 @@ async def test_refused_evictions_are_retried_with_growing_pauses(retry_after: in
     api = OnePod(world.clock, retry_after, len(pauses))
     pool = plan.pools[0]
     context = step_context(plan, Worker(pool.nodes[0], pool), replace(world, cluster=cast("Any", api)))
-    await context.until("w1 drained", 900, Evictions(context, lambda _: None).round, every_seconds=2.0)
+    evictions = Evictions(context, lambda _: None)
+    await evictions.begin()
+    await context.until("w1 drained", 900, evictions.round, every_seconds=2.0)
     assert [round(after - before) for before, after in pairwise(api.asked)] == pauses
 
 

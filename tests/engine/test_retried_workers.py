@@ -44,10 +44,10 @@ async def test_a_successor_still_counts_crashes_that_the_upgrade_caused() -> Non
     operator = small(workers=4)
     operator.model.workloads.crashing["web"] = Version.parse("v1.35.0")
     plan = await operator.plan(options=options())
-    with pytest.raises(StepError, match="crash-loop since their node was upgraded"):
+    with pytest.raises(StepError, match=r"shop/web has .* CrashLoopBackOff"):
         await operator.apply(plan)
     run = await operator.run_id()
-    with pytest.raises(StepError, match="crash-loop since their node was upgraded"):
+    with pytest.raises(StepError, match=r"shop/web has .* CrashLoopBackOff"):
         await operator.successor().apply(plan, run)
 
 

@@ -182,6 +182,8 @@ async def _finish_apply(scenario: Scenario, apply: Coroutine[Any, Any, History],
         return await _at_target(scenario, plan) and not await _lock_holder(scenario)
     except UpgradeError as error:
         _check_claims(scenario, error, before)
+        if "--ignore-workload" in error.fix:  # every fault here passes by itself, and none harms a workload
+            raise AssertionError(f"a false stop: {error.message}") from error
         scenario.outcome.stops.append(f"{type(error).__name__}: {error.message}")
     else:
         return True

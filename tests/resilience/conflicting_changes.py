@@ -9,7 +9,6 @@ from kubectl_upgrade.simulation.client import Landed
 from kubectl_upgrade.simulation.cluster import ModelCluster
 
 LOCK = "/leases/upgrade-cp"
-_LEASES = "/leases"
 _EVERY_SECONDS = 5.0
 # kubeadm replaces its node's etcd member, and a kubelet of another minor restarts it
 STOPS_ETCD = ("kubeadm", "restart-kubelet")
@@ -41,14 +40,9 @@ def _after_displacement(changes: list[Landed]) -> Iterator[tuple[Landed, frozens
     """Yield every change, with the clients that had lost the lock before it."""
     holders: list[int] = []
     for change in changes:
-        if change.what == f"create {_lease_collection(change.what)}" or _takes_lock(change, holders):
+        if (change.what.startswith("create ") and change.what.endswith(LOCK)) or _takes_lock(change, holders):
             holders.append(change.client)
         yield change, frozenset(holders[:-1]) - set(holders[-1:])
-
-
-def _lease_collection(what: str) -> str:
-    path = what.removeprefix("create ")
-    return path if path.endswith(_LEASES) else "\0"
 
 
 def _takes_lock(change: Landed, holders: list[int]) -> bool:

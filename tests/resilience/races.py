@@ -22,7 +22,7 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.resilience.conflicting_changes import stale_changes
+from tests.resilience.conflicting_changes import LOCK, stale_changes
 from tests.resilience.crash_matrix import undisturbed
 from tests.resilience.world import Operator, cluster, difference, lock_of, state_of
 
@@ -140,7 +140,7 @@ def _check_waking(model: ModelCluster, successor_error: UpgradeError | None, old
 
 def _ended_by_old(model: ModelCluster) -> bool:
     """Whether the old client had finished everything except the end of the run."""
-    last = [landed for landed in model.landed if landed.what.startswith("delete") and "upgrade-cp" in landed.what]
+    last = [landed for landed in model.landed if landed.what.startswith("delete") and landed.what.endswith(LOCK)]
     return len(last) == 1
 
 

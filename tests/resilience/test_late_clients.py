@@ -37,7 +37,7 @@ async def test_a_client_that_wakes_after_the_end_leaves_nothing(call: str, node:
 
 def test_late_fences_that_stay_are_found() -> None:
     model = cluster()
-    taken = [Landed(0, 0, "create /leases"), Landed(1, 1, f"patch {LOCK}")]
+    taken = [Landed(0, 0, f"create {LOCK}"), Landed(1, 1, f"patch {LOCK}")]
     fences = [Landed(0, 2, "fence cp1 1"), Landed(0, 2, "fence cp2 1"), Landed(0, 2, "fence cp3 1")]
     model.landed[:] = [*taken, *fences, Landed(0, 3, "release cp1"), Landed(1, 3, "release cp2")]
     assert "['fence cp2 1', 'fence cp3 1']" in stale_changes(model)

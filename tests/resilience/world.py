@@ -15,6 +15,7 @@ from kubectl_upgrade.engine.lock import Holder, hashed, holder
 from kubectl_upgrade.engine.planning import check_upgrade, plan_rollback, plan_upgrade
 from kubectl_upgrade.engine.run import ApplyOptions, Stop
 from kubectl_upgrade.model.errors import ApiError
+from kubectl_upgrade.model.names import BASELINE_NAME
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.options import Maintenance, Options
@@ -129,7 +130,7 @@ async def state_of(model: ModelCluster) -> dict[str, Any]:
     kube_system = "/api/v1/namespaces/kube-system/configmaps"
     configuration = await api.get(f"{kube_system}/kubeadm-config")
     return {
-        "locks": [name for name in leases if name == PREFIX],
+        "locks": [name for name in leases if name in {PREFIX, BASELINE_NAME}],
         "kubeadm-config": configuration["data"],
         "kubelet-config": (await api.get(f"{kube_system}/kubelet-config"))["data"],
         "coredns": await _image(api, "deployments/coredns"),

@@ -17,9 +17,13 @@ import yaml
 from kubectl_upgrade.engine.planning import check_upgrade
 from kubectl_upgrade.engine.rights import REVIEWS, access_review, demand_rights
 from kubectl_upgrade.facts.add_ons import read_neighbours
+from kubectl_upgrade.facts.health import HealthReader
 from kubectl_upgrade.facts.machine_trouble import rollout_trouble
+from kubectl_upgrade.facts.replicas import OWNER_RESOURCES
 from kubectl_upgrade.model.errors import AccessError, ApiError, NodeUnreachableError
+from kubectl_upgrade.model.health import Workload
 from kubectl_upgrade.model.machines import ClusterTopology
+from kubectl_upgrade.model.names import BASELINE_NAME
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_checked
@@ -55,8 +59,13 @@ DANGEROUS = (
 )
 # granted to everybody by default, so nobody lacks them
 COMMON = {"get /readyz", "create selfsubjectaccessreviews.authorization.k8s.io"}
-# needed only for the summary, or to explain a stuck rollout
-LATER = {"list daemonsets.apps", "list events"}
+# needed only by the health gate, for the summary, or to explain a stuck rollout
+LATER = {
+    *(f"list {resource}.apps" for resource in ("daemonsets", "replicasets", "statefulsets")),
+    *("list events", "list apiservices.apiregistration.k8s.io", "list csinodes.storage.k8s.io"),
+}
+# only a run uses these: tests/engine/test_health_gate.py has one without them
+OF_A_RUN = {f"{verb} leases.coordination.k8s.io {BASELINE_NAME}" for verb in ("get", "patch", "delete")}
 ALL = "all"
 
 
@@ -156,7 +165,12 @@ async def output_afterwards(cluster: KubernetesCluster) -> str:
     except ApiError as error:
         return error.message
     pool = {"metadata": {"name": "pool", "namespace": "kube-system"}, "spec": {"selector": {}}}
-    return await rollout_trouble(cluster, MACHINE["apiVersion"], pool)
+    told = [await rollout_trouble(cluster, MACHINE["apiVersion"], pool)]
+    world = World(nodes=None, cluster=cluster, clock=RealClock(), state=None, hooks=None)
+    health = HealthReader(world=world, run8="01234567", control_planes=(), tell=told.append)
+    await health.cluster()
+    await health.owners([Workload(kind, "default/a") for kind in OWNER_RESOURCES])
+    return "\n".join(told)
 
 
 @pytest.fixture(scope="module")
@@ -196,7 +210,7 @@ def test_no_dangerous_right_is_granted(ask: Ask) -> None:
     assert len(ask("", allowed)) == len(DANGEROUS)
 
 
-@pytest.mark.parametrize("missing", [name for name in GRANTED if name not in COMMON])
+@pytest.mark.parametrize("missing", [name for name in GRANTED if name not in COMMON | OF_A_RUN])
 def test_each_missing_right_is_reported(ask: Ask, missing: str) -> None:
     output = ask(_without(missing), output_afterwards if missing in LATER else output_before_changes)
     assert GRANTED[missing].named.search(output), output

@@ -1,0 +1,206 @@
+"""The health gate: what served before the run's first change has to serve before each next node, and at the end."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from dataclasses import dataclass, field, replace
+
+from kubectl_upgrade.engine import baseline_store
+from kubectl_upgrade.engine.events import Note
+from kubectl_upgrade.engine.retry import retry_api, until
+from kubectl_upgrade.engine.run import Run
+from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.model.health import DAEMON_SET, Baseline, Health, Workload
+from kubectl_upgrade.model.regressions import Allowance, Regression, regressions, regressions_on
+from kubectl_upgrade.model.text import several, some_of
+from kubectl_upgrade.steps.base import NodeTarget, Target, Worker
+
+# how long workloads may take to recover, counted from their last progress
+_RECOVERY_SECONDS = 300
+# how long a rebooted node stays cordoned for its own pods if other pods wait for it: its own may need those
+_AWAITED_NODE_SECONDS = 60
+# shorter waits are not worth a line
+_QUIET_SECONDS = 2.0
+# list for at most a quarter of the time: the API server has other clients
+_PAUSE_FACTOR = 3
+# on a busy cluster some pod is always restarting, so the last comparison cannot be repeated until nothing is
+_LAST_ROUNDS = 5
+# one good answer may come from an API server that lags behind
+_CLEAN_ROUNDS = 2
+_SHOWN = 5
+
+
+async def ensure_baseline(run: Run) -> Baseline:
+    """The run's baseline. It is taken now, unless an earlier apply of this run took one."""
+    if run.replicas.baseline is not None:
+        return run.replicas.baseline
+    baseline = await baseline_store.load(run)
+    if baseline is None:
+        health = await retry_api(run.world.clock, run.health.cluster)
+        baseline = Baseline.of(health, run.world.clock.now().timestamp())
+        run.replicas.observe(health)
+        if run.history.changed_nodes(run.plan):
+            run.watch(Note("this run has no health baseline yet, so what it has broken so far is not noticed"))
+        else:
+            run.baseline_is_fresh = True
+        run.watch(Note(f"health baseline: {several(_count(baseline.served), 'workload')} with Ready pods"))
+    for name in sorted(run.ignored_workloads - {workload.name for workload in baseline.served}):
+        run.watch(Note(f"--ignore-workload {name}: the health baseline has no workload of this name"))
+    run.replicas.baseline = replace(baseline, ignored=baseline.ignored | run.ignored_workloads)
+    await baseline_store.save(run, run.replicas.baseline)
+    return run.replicas.baseline
+
+
+async def demand_health_before(run: Run, target: Target) -> None:
+    """Wait until nothing serves less than in the baseline, except what waits for nodes that the run has out of service.
+    StepError if that does not happen.
+    """
+    if run.baseline_is_fresh:
+        return
+    pools = frozenset(node.name for pool in run.plan.pools for node in pool.nodes if isinstance(target, Worker))
+
+    def find(baseline: Baseline, health: Health) -> Iterable[Regression]:
+        out = health.cordoned | run.working_on | run.failed
+        return regressions(baseline, health, Allowance(out_of_service=out, may_be_down=pools, between_nodes=True))
+
+    await _Comparison(run, find, f"{target.name} was not started").wait()
+
+
+async def demand_health_at_end(run: Run) -> None:
+    """The same without exceptions, before the run counts as done. Records the result for the summary."""
+    clean = 0
+    for _ in range(_LAST_ROUNDS):
+        comparison = _Comparison(run, lambda b, h: regressions(b, h, Allowance()), "all steps are done")
+        await comparison.wait()
+        clean = 0 if comparison.found else clean + 1
+        if clean == _CLEAN_ROUNDS:
+            break
+    baseline = await ensure_baseline(run)
+    left = {**{one.workload: "went down just now" for one in comparison.found}, **comparison.excused}
+    not_healthy = [f"{workload} ({why})" for workload, why in sorted(left.items())]
+    await run.history.record("health", "", workloads=_count(baseline.served), not_healthy=not_healthy)
+
+
+async def demand_health_after_boot(run: Run, node: NodeTarget, limit_seconds: int) -> None:
+    """Wait until a node's DaemonSet pods, static pods, drivers and devices are back, before it gets other pods."""
+    comparison = _Comparison(run, lambda b, h: regressions_on(node.name, b, h), f"{node.name} is not back", node.name)
+    try:
+        await comparison.wait(limit_seconds=min(limit_seconds, _AWAITED_NODE_SECONDS))
+    except StepError:
+        health = await retry_api(run.world.clock, run.health.cluster)
+        baseline = await ensure_baseline(run)
+        if any(one.unschedulable for workload in baseline.served for one in health.live(workload)):
+            run.watch(Note(f"{node.name} is uncordoned first: its own pods may need others that are waiting for it"))
+            return
+        await comparison.wait(limit_seconds=max(limit_seconds - _AWAITED_NODE_SECONDS, 0))
+
+
+def _count(workloads: Iterable[Workload]) -> int:
+    """How many of them people call workloads: static pods, Nodes, drivers and APIServices are compared as well."""
+    return sum("/" in one.name and (one.kind == DAEMON_SET or not one.is_per_node) for one in workloads)
+
+
+@dataclass(slots=True)
+class _Comparison:
+    """One pass through the gate. It waits for the regressions of its first look only: on a large cluster, something
+    else is always restarting. Those are for the next pass.
+    """
+
+    run: Run
+    find: Callable[[Baseline, Health], Iterable[Regression]]
+    consequence: str
+    node: str = ""
+    """read only what belongs to this node"""
+    found: Sequence[Regression] = ()
+    """at the last look"""
+    excused: dict[Workload, str] = field(default_factory=dict)
+    """workloads that served less at the last look, and why that does not count"""
+    _awaited: frozenset[tuple[Workload, str]] = frozenset()
+    _answered: bool = False
+    """the API answered the last look"""
+
+    async def wait(self, *, limit_seconds: int = _RECOVERY_SECONDS) -> None:
+        """StepError if the regressions last. The limit starts again while they shrink or other workers are at work."""
+        run, clock = self.run, self.run.world.clock
+        began = clock.monotonic()
+        await retry_api(clock, self._look)
+        self._awaited = frozenset(one.key for one in self.found)
+        if not self._awaited:
+            return
+        pause = max(1.0, _PAUSE_FACTOR * (clock.monotonic() - began))
+        condition = self._condition(quiet_until=clock.monotonic() + _QUIET_SECONDS)
+        while True:
+            missing, busy = self._missing(), bool(run.working_on) and not self.node
+            try:
+                await until(clock, "workloads to recover", limit_seconds, condition, every_seconds=pause)
+            except StepError:
+                if not self._answered:
+                    raise
+                if not busy and self._missing() >= missing:
+                    raise await self._error(clock.monotonic() - began) from None
+            else:
+                run.raise_if_stopped(self.consequence)
+                return
+
+    def _condition(self, quiet_until: float) -> Callable[[], Awaitable[str | None]]:
+        told: set[str] = set()
+
+        async def problem() -> str | None:
+            if self.run.stop.reason:
+                return None
+            await self._look()
+            left = self._left()
+            if left and not told and self.run.world.clock.monotonic() >= quiet_until:
+                told.add(str(left[0]))
+                more = f" (and {len(left) - 1} more)" if len(left) > 1 else ""
+                self.run.watch(Note(f"waiting for workloads to recover: {left[0]}{more}"))
+            return str(left[0]) if left else None
+
+        return problem
+
+    async def _look(self) -> None:
+        run, baseline = self.run, await ensure_baseline(self.run)
+        self._answered = False
+        health = await run.health.cluster(baseline, self.node)
+        if not self.node:
+            run.replicas.observe(health)
+            followed = baseline.with_finished_rollouts(health)
+            if followed is not baseline:
+                run.replicas.baseline = baseline = followed
+                await baseline_store.save(run, baseline)
+        found, self.excused = [], {}
+        for one in self.find(baseline, health):
+            if one.workload in self.excused:
+                continue
+            if one.workload.name in baseline.ignored:
+                self.excused[one.workload] = "ignored"
+            elif baseline.is_redeployed(one.workload, health):
+                self.excused[one.workload] = "redeployed during the run"
+                run.tell_once(f"{one.workload} is being redeployed, so it does not stop the run")
+            else:
+                found.append(one)
+        self.found, self._answered = found, True
+
+    def _left(self) -> list[Regression]:
+        return [one for one in self.found if one.key in self._awaited]
+
+    def _missing(self) -> int:
+        return sum(one.missing for one in self._left())
+
+    async def _error(self, seconds: float) -> StepError:
+        """Name each workload once, with one of its nodes."""
+        by_workload: dict[Workload, list[Regression]] = {}
+        for one in self._left():
+            by_workload.setdefault(one.workload, []).append(one)
+        lines = []
+        for first, *others in list(by_workload.values())[:_SHOWN]:
+            lines.append(f"  {first}" + (f" (also on {some_of([one.node for one in others])})" if others else ""))
+            warning = await self.run.health.last_warning(first.pod) if first.pod and first.pod.uid else ""
+            lines += [f"    last warning: {warning}"] if warning else []
+        lines += [f"  and {len(by_workload) - _SHOWN} more"] if len(by_workload) > _SHOWN else []
+        name = next(iter(by_workload)).name
+        return StepError(
+            f"{self.consequence}: what served before the run has not recovered in {seconds:.0f} s:\n"
+            + "\n".join(lines),
+            fix=f"repair it, then run apply again; to continue without it, add `--ignore-workload {name}`",
+        )

@@ -1,0 +1,115 @@
+"""The health gate on real clusters: a CNI that stops working on upgraded workers, a rollout, and a single node."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+
+from bench.upgrade import workload
+from kubectl_upgrade.model.names import BASELINE_PATH, LOCK_PATH
+from tests.e2e.conftest import SOURCE
+from tests.e2e.disturbed_upgrade import assert_upgraded
+from tests.e2e.least_rights import administrator_grants
+from tests.e2e.operator import FROM, TO, WAIVER, Operator, edit
+from tests.lab.api import MERGE
+from tests.lab.lab import Lab
+from tests.lab.spec import Spec
+from tests.lab.until import until
+from tests.lab.versions import Version
+
+pytestmark = pytest.mark.full
+
+BRIDGE = "/usr/lib/cni/bridge"
+
+
+@contextmanager
+def cluster(workers: int) -> Iterator[Lab]:
+    versions = {"version": Version.parse(FROM), "also": (Version.parse(TO),)}
+    lab = Lab(Spec(control_planes=1, workers=workers, load_balancer=False, source=SOURCE, **versions))
+    with lab.hold("the health gate's tests"):
+        lab.up()
+        try:
+            yield lab
+        finally:
+            lab.down()
+
+
+def deploy(lab: Lab, name: str, replicas: int, **spec: object) -> None:
+    """Create a Deployment without a PodDisruptionBudget, and wait for its pods."""
+    pause = lab.run("cp1", "grep -o 'registry.k8s.io/pause:[0-9.]*' /etc/containerd/config.toml").out.strip()
+    labels = {"app": name}
+    template = {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "pause", "image": pause}]}}
+    wanted = {"replicas": replicas, "selector": {"matchLabels": labels}, "template": template, **spec}
+    lab.api.must("POST", workload.DEPLOYMENTS, {"metadata": {"name": name}, "spec": wanted})
+    until(name, workload.LIMIT, lambda: workload.away(lab.api.get(f"{workload.DEPLOYMENTS}/{name}")))
+
+
+def ready(lab: Lab, name: str) -> int:
+    return lab.api.get(f"{workload.DEPLOYMENTS}/{name}")["status"].get("readyReplicas", 0)
+
+
+def hook_that_breaks_the_cni(lab: Lab, directory: Path) -> Path:
+    directory.mkdir(mode=0o700)
+    ssh = shlex.join(map(str, lab.ssh.argv("w1", user="root")))
+    hook = directory / "after-drain"
+    hook.write_text(f'#!/bin/sh\n[ "$UPGRADE_CP_NODE" != w1 ] || {ssh} mv {BRIDGE} {BRIDGE}.off\n')
+    hook.chmod(0o700)
+    return directory
+
+
+def without_test_pods(document) -> None:
+    """Make the plan like one of an earlier release, in which only the engine's own guards can notice the fault."""
+    for stage in document["hops"][0]["stages"]:
+        stage["steps"] = [step for step in stage["steps"] if step["do"] != "try-pod"]
+
+
+def test_a_broken_cni_stops_the_run_while_the_workload_still_serves(tmp_path: Path) -> None:
+    with cluster(workers=2) as lab:
+        deploy(lab, "shop", 4)
+        deploy(lab, "canary", 1, strategy={"type": "Recreate"})
+        operator = administrator_grants(lab, tmp_path / "state")
+        hooks = ("--hooks", str(hook_that_breaks_the_cni(lab, tmp_path / "hooks")))
+        plan = edit(operator.plan(tmp_path / "p.yaml", *WAIVER, *hooks, "--drain-timeout", "45s"), without_test_pods)
+        apply = ("apply", str(plan), "--yes", *hooks)
+
+        stopped = operator.run(*apply, code=5).stderr
+        assert "it is the last Ready replica of Deployment default/shop" in stopped
+        assert " on w1: ContainerCreating; last warning: FailedCreatePodSandBox" in stopped
+        assert "may not" not in stopped
+        assert ready(lab, "shop") == 1
+
+        # a colleague without the journal meets the same baseline, and a team deploys an image that does not exist
+        broken = {"spec": {"template": {"spec": {"containers": [{"name": "pause", "image": "registry.k8s.io/no:1"}]}}}}
+        lab.api.must("PATCH", f"{workload.DEPLOYMENTS}/canary", broken, MERGE)
+        colleague = Operator(lab, tmp_path / "colleague", user=operator.user, login=operator.login)
+        run = lab.api.get(LOCK_PATH)["metadata"]["annotations"]["upgrade-cp/run"]
+        stopped = colleague.run(*apply, "--take-over", run, code=5).stderr
+        assert "w2 was not started: what served before the run has not recovered" in stopped
+        assert "Deployment default/shop has 1 of 4 replicas Ready" in stopped
+        assert 'failed to find plugin "bridge"' in stopped
+        assert "Deployment default/canary is being redeployed" in stopped
+        assert ready(lab, "shop") == 1
+
+        lab.run("w1", f"mv {BRIDGE}.off {BRIDGE}")
+        summary = colleague.run(*apply).stderr.splitlines()
+        assert summary[-2].startswith("Upgraded 3 nodes in ")
+        assert summary[-1].strip() == "Deployment default/canary (redeployed during the run)"
+        assert ready(lab, "shop") == 4
+        assert lab.api.ask("GET", BASELINE_PATH)[0] == 404
+        assert_upgraded(lab)
+
+
+def test_a_single_node_is_not_stopped_by_pods_that_wait_for_it(tmp_path: Path) -> None:
+    with cluster(workers=0) as lab:
+        lab.api.must("PATCH", "/api/v1/nodes/cp1", {"spec": {"taints": None}}, MERGE)
+        deploy(lab, "shop", 3)
+        operator = Operator(lab, tmp_path / "state")
+        told = operator.run("apply", str(operator.plan(tmp_path / "p.yaml", *WAIVER)), "--yes").stderr
+        assert "Deployment default/shop is down until cp1 is uncordoned" in told
+        assert told.endswith("All workloads are as healthy as before (3 compared).\n")
+        assert ready(lab, "shop") == 3
+        assert_upgraded(lab)

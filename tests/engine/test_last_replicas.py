@@ -1,0 +1,123 @@
+"""A drain leaves a workload's last Ready replica alone, and evicts only what it found at the cordon."""
+
+from __future__ import annotations
+
+import asyncio
+
+from kubectl_upgrade.simulation import objects
+from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.store import BUDGETS
+from tests.engine.conftest import assert_upgraded, when_step_begins
+from tests.engine.test_drains import TO, add_workload, notes, options, small, upgraded_workers
+from tests.engine.test_health_gate import finish, place, pods_of, repair, stop
+
+
+def ready(model, app):
+    return sum(map(objects.is_ready, pods_of(model, app)))
+
+
+async def fewest_ready(model, apps, work):
+    """The fewest Ready replicas that one of these workloads had while the work ran."""
+    task, fewest = asyncio.ensure_future(work), 99
+    while not task.done():
+        fewest = min(fewest, *(ready(model, app) for app in apps))
+        await asyncio.sleep(0.5)
+    await task
+    return fewest
+
+
+def killed_after_evicting(pod):
+    metadata = pod["metadata"]
+    path = f"/api/v1/namespaces/{metadata['namespace']}/pods/{metadata['name']}/eviction"
+    return Fault(kind="client-kill", call="cluster.create", path=path, moment="after")
+
+
+async def test_replicas_on_one_node_are_evicted_one_after_their_successors():
+    operator = small()
+    add_workload(operator.model, "pair", "w1", "w1")
+    plan = await operator.plan(options=options())
+    assert await fewest_ready(operator.model, ["pair"], finish(operator, plan)) == 1
+    assert "it is the last Ready replica of ReplicaSet shop/pair" in notes(operator)
+
+
+async def test_concurrent_drains_neither_empty_a_workload_nor_wait_for_each_other():
+    operator = small(workers=2)
+    for budget in operator.model.store.within(BUDGETS):
+        budget["spec"]["maxUnavailable"] = 3
+    add_workload(operator.model, "a", "w1", "w2")
+    add_workload(operator.model, "b", "w2", "w1")
+    plan = await operator.plan(options=options(max_unavailable="2"))
+    assert await fewest_ready(operator.model, ["a", "b", "web"], finish(operator, plan)) == 1
+
+
+async def queue_that_starts_nowhere_else(operator):
+    """Both replicas are on w1, and their successors crash."""
+    add_workload(operator.model, "queue", "w1", "w1")
+    operator.model.workloads.crashing["queue"] = operator.model.configuration.version
+    plan = await operator.plan(options=options())
+    return plan, await stop(operator, plan)
+
+
+async def test_the_last_replica_stays_while_its_successors_do_not_start():
+    operator = small()
+    plan, error = await queue_that_starts_nowhere_else(operator)
+    assert "it is the last Ready replica of ReplicaSet shop/queue" in error.message
+    assert "CrashLoopBackOff" in error.message
+    assert "--ignore-workload shop/queue" in error.fix
+    assert (ready(operator.model, "queue"), upgraded_workers(operator)) == (1, set())
+    repair(operator.model, "queue")
+    await finish(operator, plan)
+
+
+async def test_the_last_replica_of_an_ignored_workload_is_evicted():
+    operator = small()
+    plan, _ = await queue_that_starts_nowhere_else(operator)
+    operator.ignored = frozenset({"shop/queue"})
+    assert (await finish(operator, plan)).endswith("ReplicaSet shop/queue (ignored)")
+    assert ready(operator.model, "queue") == 0
+
+
+async def test_a_successor_knows_from_the_baseline_that_a_replica_is_the_last():
+    operator = small()
+    add_workload(operator.model, "queue", "w1", "w1")
+    operator.model.workloads.crashing["queue"] = operator.model.configuration.version
+    plan = await operator.plan(options=options())
+    kill = killed_after_evicting(min(pods_of(operator.model, "queue"), key=lambda pod: pod["metadata"]["name"]))
+    await operator.plan_and_crash(kill, plan)
+    await stop(operator.successor(), plan, await operator.run_id())
+    assert ready(operator.model, "queue") == 1
+
+
+async def test_the_only_worker_is_drained_also_after_a_killed_client():
+    operator = small(workers=1)
+    plan = await operator.plan(options=options())
+    kill = killed_after_evicting(min(pods_of(operator.model, "web"), key=lambda pod: pod["metadata"]["name"]))
+    await operator.plan_and_crash(kill, plan)
+    await finish(operator, plan)
+    assert "Deployment shop/web is down until w1 is uncordoned" in notes(operator)
+
+
+async def test_a_successor_that_tolerates_the_cordon_is_named_and_left():
+    operator = small()
+    add_workload(operator.model, "net-operator", "w1")
+    placed = []
+    place(operator.model, "net-operator", lambda: placed.append("w1") or "w1")
+    await finish(operator, await operator.plan(options=options()))
+    assert len(placed) == 1
+    assert "was placed here despite the cordon, and is not evicted" in notes(operator)
+
+
+async def test_a_drain_waits_for_an_operator_that_moves_its_primary():
+    operator = small()
+    model = operator.model
+    primary, *_ = add_workload(model, "db", "w3", "w1", "w2")
+    primary["metadata"]["labels"]["role"] = "primary"
+    budget = objects.budget("db-primary", "shop", labels={"role": "primary"}, max_unavailable=0)
+    budget["metadata"]["ownerReferences"] = [{"kind": "Cluster", "name": "db", "controller": True}]
+    model.store.add(BUDGETS, budget)
+    plan = await operator.plan(options=options(waivers=()))
+    when_step_begins(operator, "w3", "drain-node", lambda: model.later(10, primary["metadata"]["labels"].clear))
+    await finish(operator, plan)
+    assert_upgraded(model, str(TO))
+    assert "Cluster db manages it and decides when its pods may go" in notes(operator)
+    assert "never" not in notes(operator)

@@ -1,0 +1,147 @@
+"""Which states of pods, as the API shows them, count as a regression."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from datetime import UTC, datetime
+
+import pytest
+
+from kubectl_upgrade.engine.baseline_store import decoded, encoded
+from kubectl_upgrade.facts.replicas import replica
+from kubectl_upgrade.facts.shapes import ReplicaShape
+from kubectl_upgrade.model.health import ENDPOINT, Baseline, Health, Instance, Owner, Served, Workload
+from kubectl_upgrade.model.regressions import Allowance, regressions
+from kubectl_upgrade.world.list_page import shaped
+
+NOW = 1_800_000_000
+DB = Workload("StatefulSet", "shop/db")
+AGENT = Workload("DaemonSet", "shop/agent")
+BETWEEN = Allowance(between_nodes=True)
+UNSCHEDULABLE = {"conditions": [{"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}]}
+
+
+def pod(name, node="w1", *, owner=DB, ready=True, status=None, **metadata):
+    reference = {"apiVersion": "apps/v1", "kind": owner.kind, "name": owner.name[5:], "controller": True}
+    return {
+        "metadata": {"namespace": "shop", "name": name, "uid": name, "ownerReferences": [reference], **metadata},
+        "spec": {"nodeName": node},
+        "status": {"conditions": [{"type": "Ready", "status": str(ready)}], **(status or {})},
+    }
+
+
+def health(*pods, others=(), **more):
+    found = defaultdict(list)
+    nodes = [Instance(Workload("Node", name), name, ready=True) for name in ("w1", "w2")]
+    for one in filter(None, [*nodes, *others, *(replica(shaped(one, ReplicaShape), NOW) for one in pods)]):
+        found[one.workload].append(one)
+    return Health(instances=dict(found), **more)
+
+
+def lost(before, after, allowance=None):
+    return [str(one) for one in regressions(Baseline.of(before, NOW), after, allowance or Allowance())]
+
+
+def restarting(*, ran, running_for):
+    """The status of a container that has crashed five times, and runs at the moment."""
+
+    def ago(seconds):
+        return datetime.fromtimestamp(NOW - seconds, UTC).isoformat()
+
+    last = {"terminated": {"startedAt": ago(running_for + 40 + ran), "finishedAt": ago(running_for + 40)}}
+    state = {"running": {"startedAt": ago(running_for)}}
+    return {"containerStatuses": [{"restartCount": 5, "state": state, "lastState": last}]}
+
+
+@pytest.mark.parametrize(
+    ("owner", "labels", "expected"),
+    [
+        (("ReplicaSet", "shop/web-5d4f"), {"pod-template-hash": "5d4f"}, "Deployment shop/web"),
+        (("ReplicaSet", "shop/web-5d4f"), {"rollouts-pod-template-hash": "5d4f"}, "Deployment shop/web"),
+        (("ReplicaSet", "shop/web-5d4f"), {}, "ReplicaSet shop/web-5d4f"),
+        (("Cluster", "shop/db"), {}, "Cluster shop/db"),
+    ],
+)
+def test_a_pod_belongs_to_the_workload_that_people_know(owner, labels, expected):
+    assert str(replica(pod("a", owner=Workload(*owner), labels=labels)).workload) == expected
+
+
+def test_another_projects_stateful_set_is_not_looked_up_among_the_built_in_ones():
+    other = pod("db-0")
+    other["metadata"]["ownerReferences"][0]["apiVersion"] = "apps.kruise.io/v1beta1"
+    assert replica(shaped(other, ReplicaShape)).workload.kind == "StatefulSet.apps.kruise.io"
+
+
+def test_pods_that_are_meant_to_finish_are_no_workload():
+    job = pod("job")
+    job["spec"]["restartPolicy"] = "OnFailure"
+    assert replica(shaped(job, ReplicaShape)) is None
+
+
+def test_a_pod_that_was_ready_only_between_two_crashes_is_not_in_the_baseline():
+    broken = health(pod("db-0", ready=False))
+    assert lost(health(pod("db-0", status=restarting(ran=120, running_for=100))), broken) == []
+    assert lost(health(pod("db-0", status=restarting(ran=120, running_for=3600))), broken) != []
+
+
+def test_a_crash_loop_is_a_regression_also_while_its_container_runs():
+    before = health(pod("db-0"))
+    assert lost(before, health(pod("db-0", status=restarting(ran=20, running_for=15)))) == [
+        "StatefulSet shop/db has 0 of 1 replicas Ready: db-0 on w1: a container keeps restarting"
+    ]
+    assert lost(before, health(pod("db-0", status=restarting(ran=20, running_for=50)))) == []
+
+
+def test_a_rollout_that_was_failing_before_counts_as_a_redeployment():
+    before = health(
+        pod("db-0", labels={"controller-revision-hash": "old"}),
+        pod("db-1", labels={"controller-revision-hash": "new"}, ready=False),
+    )
+    assert Baseline.of(before, NOW).is_redeployed(DB, before)
+
+
+def test_a_stateful_set_may_wait_for_a_cordoned_node_only_while_the_run_has_one():
+    before = health(pod("db-0"), pod("db-1"), pod("db-2", "w2"))
+    pods, owners = (pod("db-0", "", status=UNSCHEDULABLE), pod("db-2", "w2")), {DB: Owner(replicas=3)}
+    draining = Allowance(out_of_service=frozenset({"w1"}), between_nodes=True)
+    assert lost(before, health(*pods, owners=owners), draining) == []
+    assert lost(before, health(*pods, owners=owners), BETWEEN) == [
+        "StatefulSet shop/db has 1 of 3 replicas Ready: db-0: Unschedulable"
+    ]
+
+
+@pytest.mark.parametrize(("lacking", "count"), [(0, 0), (1, 1)])
+def test_a_missing_daemon_set_pod_counts_only_if_the_daemon_set_still_wants_it(lacking, count):
+    before = health(pod("a", owner=AGENT), pod("b", "w2", owner=AGENT))
+    assert len(lost(before, health(pod("a", owner=AGENT), owners={AGENT: Owner(replicas=lacking)}))) == count
+
+
+def test_a_running_control_plane_component_has_until_the_end_to_become_ready():
+    mirror = {"annotations": {"kubernetes.io/config.mirror": "1"}, "labels": {"component": "etcd"}}
+    running = {"containerStatuses": [{"state": {"running": {}}}]}
+    before, after = health(pod("etcd-w1", **mirror)), health(pod("etcd-w1", ready=False, status=running, **mirror))
+    assert lost(before, after, BETWEEN) == []
+    assert lost(before, after)[0].startswith("static pod shop/etcd is not Ready on w1")
+
+
+def test_the_endpoint_is_judged_from_the_nodes_that_can_be_asked():
+    before = health(others=[Instance(ENDPOINT, name, ready=True) for name in ("w1", "w2")])
+    after = health(others=[Instance(ENDPOINT, "w2", ready=False, reason="connection refused")])
+    assert lost(before, after) == ["control plane endpoint is not Ready on w2: connection refused"]
+
+
+def test_the_baseline_of_5000_nodes_fits_into_a_lease():
+    nodes = frozenset(f"ip-10-{number * 7919 % 65_536}.eu-central-1.compute.internal" for number in range(5000))
+    served = {Workload("Node", name): Served(nodes=frozenset({name})) for name in nodes}
+    served |= {Workload("DaemonSet", f"shop/agent-{number}"): Served(nodes=nodes) for number in range(20)}
+    served |= {
+        Workload("Deployment", f"a/b{n}"): Served(replicas=3, revisions=frozenset({f"{n}"})) for n in range(3000)
+    }
+    baseline = Baseline(served=served, ignored=frozenset({"a/b1"}))
+    assert len(encoded(baseline)) < 250_000
+    assert decoded(encoded(baseline)) == baseline
+
+
+@pytest.mark.parametrize("text", ["", "not Base64", "AAAA", "ü", encoded(Baseline(served={}))[:20]])
+def test_a_damaged_baseline_is_none(text):
+    assert decoded(text) is None
