@@ -21,6 +21,7 @@ _RECOVERY_SECONDS = 300
 _AWAITED_NODE_SECONDS = 60
 # shorter waits are not worth a line
 _QUIET_SECONDS = 2.0
+_REPEAT_SECONDS = 30.0
 # list for at most a quarter of the time: the API server has other clients
 _PAUSE_FACTOR = 3
 # on a busy cluster some pod is always restarting, so the last comparison cannot be repeated until nothing is
@@ -31,15 +32,18 @@ _SHOWN = 5
 
 
 async def ensure_baseline(run: Run) -> Baseline:
-    """The run's baseline. It is taken now, unless an earlier apply of this run took one."""
+    """The run's baseline. It is taken now, unless an earlier apply of this run took one and changed nodes."""
     if run.replicas.baseline is not None:
         return run.replicas.baseline
-    baseline = await baseline_store.load(run)
+    history = run.history
+    # an earlier apply may have stopped before its first change, days ago
+    untouched = history.epoch == 1 and not history.journal.damaged and not history.changed_nodes(run.plan)
+    baseline = None if untouched else await baseline_store.load(run)
     if baseline is None:
         health = await retry_api(run.world.clock, run.health.cluster)
         baseline = Baseline.of(health, run.world.clock.now().timestamp())
         run.replicas.observe(health)
-        if run.history.changed_nodes(run.plan):
+        if history.changed_nodes(run.plan):
             run.watch(Note("this run has no health baseline yet, so what it has broken so far is not noticed"))
         else:
             run.baseline_is_fresh = True
@@ -143,15 +147,14 @@ class _Comparison:
                 return
 
     def _condition(self, quiet_until: float) -> Callable[[], Awaitable[str | None]]:
-        told: set[str] = set()
-
         async def problem() -> str | None:
+            nonlocal quiet_until
             if self.run.stop.reason:
                 return None
             await self._look()
             left = self._left()
-            if left and not told and self.run.world.clock.monotonic() >= quiet_until:
-                told.add(str(left[0]))
+            if left and self.run.world.clock.monotonic() >= quiet_until:
+                quiet_until = self.run.world.clock.monotonic() + _REPEAT_SECONDS
                 more = f" (and {len(left) - 1} more)" if len(left) > 1 else ""
                 self.run.watch(Note(f"waiting for workloads to recover: {left[0]}{more}"))
             return str(left[0]) if left else None

@@ -8,7 +8,7 @@ from datetime import datetime
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.pods import Guard, is_ready, must_move, read_guards
-from kubectl_upgrade.facts.replicas import replica
+from kubectl_upgrade.facts.replicas import reason_of, replica
 from kubectl_upgrade.model.errors import ApiError, NotFoundError, StepError
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
@@ -248,15 +248,6 @@ def pod_name(pod: Json) -> str:
 
 
 def _state(pod: Json) -> str:
-    """Why it is not Ready, in the API's own words."""
-    status = pod.get("status", {})
+    """Why it is not Ready, in one word, and where."""
     where = f" on {pod['spec']['nodeName']}" if pod["spec"].get("nodeName") else ""
-    if pod["metadata"].get("deletionTimestamp"):
-        return f"ending{where}"
-    for container in status.get("containerStatuses") or []:
-        reason = container.get("state", {}).get("waiting", {}).get("reason")
-        if reason:
-            return f"{reason}{where}"
-    unplaced = (c for c in status.get("conditions") or [] if c["type"] == "PodScheduled" and c["status"] == "False")
-    reason = next((c.get("reason", "") for c in unplaced), "")
-    return f"{reason or status.get('phase', 'no phase')}{where}"
+    return f"{reason_of(pod).partition(':')[0]}{where}"

@@ -230,6 +230,7 @@ def test_a_fault_without_a_place_waits_for_the_first_step(rehearsed: tuple[Path,
     [
         (("--pause-after", "lunch"), "the plan has no stage lunch -> its stages: prepare, prepare-etcd, "),
         (("--only", "cp1"), "the plan has no worker cp1"),
+        (("--ignore-workload", "shop/web,deployment/shop/db"), "'deployment/shop/db' is not the name of a workload"),
     ],
 )
 def test_apply_takes_stages_and_workers_of_the_plan(

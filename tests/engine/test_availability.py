@@ -142,7 +142,9 @@ def test_availability_figures_add_up() -> None:
     worse = {"requests": 5, "failed": 3, "gap": 9.0, "twice": True}
     past = JournalState()
     for reads in (part, worse, part):
-        past.take({"event": "availability", "subject": "x", "reads": reads, "writes": part})
+        past.take(
+            {"at": "2026-01-01T00:00:00Z", "event": "availability", "subject": "x", "reads": reads, "writes": part}
+        )
     found = availability_of(past)
     assert (found["reads"].requests, found["reads"].failed, found["reads"].gap, found["reads"].twice) == (
         25,

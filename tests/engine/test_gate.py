@@ -333,6 +333,7 @@ async def _pass(*, begun: bool = False, history: History | None = None, spent: f
     if begun:
         _cordon("w1", RUN8)(pool.model)
         pool.run.history.steps_done.add(f"{place}/drain-node")
+    pool.run.baseline_is_fresh = True  # tests of the health gate are elsewhere
     await pass_gate(pool.run, place, begun=begun)
     assert pool.run.working_on == {"w1"}
 

@@ -9,11 +9,11 @@ import pytest
 from kubectl_upgrade.cli.summary import result_lines
 from kubectl_upgrade.engine.events import StepBegins
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.names import BASELINE_NAME
+from kubectl_upgrade.model.names import BASELINE_NAME, LOCK_COLLECTION
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planner.options import Maintenance, PoolOptions
 from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.sample import from_plan, sample
 from kubectl_upgrade.simulation.store import API_SERVICES, CSI_NODES, DEPLOYMENTS, EVENTS, LEASES, PODS, Location
 from tests.engine.conftest import Operator, assert_upgraded, leftovers, when_stage_begins, when_step_ends
@@ -114,6 +114,19 @@ async def test_the_baseline_survives_a_lost_journal_and_a_deleted_lease(operator
     assert "shop/kafka-operator" in (await stop(operator.successor(), plan, await operator.run_id())).message
     await operator.successor().abort(run=await operator.run_id(), plan=plan)
     assert await leftovers(operator.model) == []
+
+
+async def test_what_breaks_before_the_first_change_was_broken_before():
+    operator = small()
+    operator.model.faults.add(
+        Fault(kind="client-kill", call="cluster.create", path=LOCK_COLLECTION, nth=2, moment="after")
+    )
+    plan = await operator.plan(options=options())
+    with pytest.raises(ClientKilled):
+        await operator.apply(plan)
+    assert "health baseline: 5 workloads" in notes(operator)
+    crash(operator.model, "web")
+    assert "(4 compared)" in await finish(operator, plan)
 
 
 async def test_what_the_last_node_breaks_prevents_exit_0():

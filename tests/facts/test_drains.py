@@ -52,7 +52,9 @@ def test_a_pod_is_parsed() -> None:
         guard(budget("web", {"matchLabels": {"app": "web"}})),
         guard(budget("other", {"matchLabels": {"x": "1"}})),
     ]
-    expected = MovingPod(namespace="shop", name="a", node="w1", managed=True, empty_dir=True, budgets=("web",))
+    expected = MovingPod(
+        namespace="shop", name="a", node="w1", managed=True, owner="web-1", empty_dir=True, budgets=("web",)
+    )
     assert moving_pod(raw, guards) == expected
     alone = moving_pod(pod(phase="Pending"), guards)
     assert (alone.managed, alone.pending, alone.ready, alone.budgets) == (False, True, False, ())
