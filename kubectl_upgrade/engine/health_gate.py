@@ -67,7 +67,7 @@ async def demand_health_before(run: Run, target: Target) -> None:
         out = health.cordoned | run.working_on | run.failed
         return regressions(baseline, health, Allowance(out_of_service=out, may_be_down=pools, between_nodes=True))
 
-    await _Comparison(run, find, f"{target.name} was not started").wait()
+    await _Comparison(run, find, "no further node is started").wait()
 
 
 async def demand_health_at_end(run: Run) -> None:
@@ -201,9 +201,9 @@ class _Comparison:
             warning = await self.run.health.last_warning(first.pod) if first.pod and first.pod.uid else ""
             lines += [f"    last warning: {warning}"] if warning else []
         lines += [f"  and {len(by_workload) - _SHOWN} more"] if len(by_workload) > _SHOWN else []
-        name = next(iter(by_workload)).name
+        names = ",".join(workload.name for workload in list(by_workload)[:_SHOWN])
         return StepError(
             f"{self.consequence}: what served before the run has not recovered in {seconds:.0f} s:\n"
             + "\n".join(lines),
-            fix=f"repair it, then run apply again; to continue without it, add `--ignore-workload {name}`",
+            fix=f"repair it, then run apply again; to continue without it, add `--ignore-workload {names}`",
         )

@@ -89,7 +89,7 @@ async def test_the_summary_ends_with_nodes_time_and_health(operator):
 async def test_what_the_new_api_server_breaks_stops_the_next_control_plane(operator):
     plan, error = await broken_by_the_first_control_plane(operator)
     assert error.exit_code == 5
-    assert error.message.startswith("cp2 was not started")
+    assert error.message.startswith("no further node is started")
     assert "ReplicaSet shop/kafka-operator has 0 of 1 replicas Ready" in error.message
     assert " on w2: CrashLoopBackOff" in error.message
     assert "--ignore-workload shop/kafka-operator" in error.fix
@@ -248,7 +248,8 @@ async def test_plans_of_released_versions_have_the_gate(release):
     plan = load_checked(file.read_bytes(), str(file))
     operator = Operator(from_plan(plan))
     when_step_ends(operator, "w1", "uncordon-node", lambda: crash(operator.model, "log-agent", "w1"))
-    assert (await stop(operator, plan)).message.startswith("w2 was not started")
+    assert "monitoring/log-agent is not Ready on w1" in (await stop(operator, plan)).message
+    assert "w2" not in started(operator, "drain-node")
 
 
 @pytest.mark.parametrize("seconds", [20, 180])
