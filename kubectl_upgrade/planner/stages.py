@@ -4,6 +4,7 @@ from __future__ import annotations
 
 # in the order of an upgrade, then the others
 STAGES = {
+    "pod-baseline": "Every worker runs a test pod, to record what works before the first change.",
     "prepare-updates": "Every node fetches the updates of its operating system. Nothing changes yet.",
     "prepare": "Every node fetches packages and pulls images. Nothing changes yet.",
     "prepare-etcd": "Control planes pull the image of a later patch of etcd, which the next minor needs first.",

@@ -26,7 +26,10 @@ _KUBEADM = frozenset(
     }
 )
 _PREPARE = frozenset(
-    {"fetch-packages", "fetch-updates", "pull-images", "pull-etcd", "backup-etcd", "try-control-plane", "try-kubelet"}
+    {
+        *("fetch-packages", "fetch-updates", "pull-images", "pull-etcd", "backup-etcd"),
+        *("try-control-plane", "try-kubelet", "take-pod-baseline"),
+    }
 )
 
 

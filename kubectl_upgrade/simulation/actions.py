@@ -15,7 +15,7 @@ from typing import TypeAlias
 from kubectl_upgrade.model.kept_settings import RESTORABLE
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.node import bundle
-from kubectl_upgrade.simulation import kubeadm, maintenance, one_restart, packages, rollback
+from kubectl_upgrade.simulation import kubeadm, maintenance, one_restart, packages, pod_test, rollback
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.facts import RECORDED, observe
@@ -211,8 +211,10 @@ ACTIONS: Mapping[str, tuple[Model, tuple[str, ...]]] = {
     "restore-objects": (rollback.restore_objects, (_BACKUP,)),
     "rewrite-manifests": (kubeadm.rewrite_manifests, (_VERSION, _PATCHES)),
     "restart-kubelet": (restart_kubelet, (_VERSION, r"[a-z]+")),
+    "take-pod-baseline": (pod_test.take_pod_baseline, ()),
     "try-control-plane": (try_control_plane, (_VERSION,)),
     "try-kubelet": (try_kubelet, (_VERSION, _PATCHES)),
+    "try-pod": (pod_test.try_pod, (r"[1-9][0-9]{0,5}",)),
     "upgrade-add-ons": (kubeadm.upgrade_add_ons, (_VERSION, _PATCHES)),
 }
 

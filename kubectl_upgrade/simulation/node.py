@@ -276,6 +276,10 @@ class Node:
     """what the kubelet puts back when it starts, unless the action that replaces it lives"""
     kept_server: bool = False
     """has the run saved the server in kubelet.conf, to restore it later?"""
+    pod_network_faults: dict[str, str] = field(default_factory=dict)
+    """what a new pod cannot do here (`pod`: start, `service`, `dns`) → the error"""
+    pod_baseline: dict[str, str] | None = None
+    """the same, as take-pod-baseline has recorded it"""
     work: list[asyncio.Task[None]] = field(default_factory=list)
     """tasks that a reboot cancels: actions, and static pods that the kubelet replaces"""
 

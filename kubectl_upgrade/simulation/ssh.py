@@ -118,7 +118,7 @@ class SimulatedNodes:
             node.kept_manifests.clear()
             if fence.run != AHEAD:
                 node.fetched.clear()
-                node.fetched_updates = None
+                node.fetched_updates = node.pod_baseline = None
             node.kept_kubelet, node.stepped_back = None, False
             node.kept_server = False
             node.boot_before = ""

@@ -12,6 +12,7 @@ from kubectl_upgrade.steps import (  # noqa: F401 - importing a module registers
     kubelet,
     maintenance,
     managed,
+    pod_test,
     programs,
     renewal,
     rollback,

@@ -1,0 +1,39 @@
+#!/bin/sh
+# Before anything changes, record what a test pod can do on this worker: try-pod requires only that. A part that does not work
+# is reported in a line `Not tried: …`, and is no failure.
+
+lib=${0%/*}/../lib
+. "$lib/action.sh"
+. "$lib/test-pod.sh"
+. "$lib/test-pod-network.sh"
+
+# outcome COMMAND…: print `ok` if it succeeds, or why it does not.
+outcome() {
+    if "$@"; then echo ok; else echo "$why"; fi
+}
+
+# Some CNI plugins enforce NetworkPolicies only a moment after a pod has started, so one success is not enough.
+keeps_working() {
+    within 4 "$@" && sleep 0.5 && "$@" && sleep 0.5 && "$@"
+}
+
+if ! { can_start_pod && start_pod && await_pod 30; }; then
+    echo "pod $why" | keep pod-baseline || exit 1
+    passed_baseline pod
+    exit 0
+fi
+service_address=$(find_service_address)
+service=$(outcome keeps_working reaches_service "$service_address")
+dns=ok
+keeps_working resolves_name || dns=$why
+keep pod-baseline <<END
+pod ok
+service $service
+service-address $service_address
+dns $dns
+mirror $(outcome has_mirror_pod)
+END
+say_tried "$service" "$dns"
+passed_baseline service
+passed_baseline dns
+exit 0

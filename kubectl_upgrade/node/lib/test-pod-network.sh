@@ -1,0 +1,106 @@
+# What the test pod can do on the network. `pause` has no tools, so the node's own run in the pod's network namespace.
+# Sourced after test-pod.sh. Functions that return 1 leave the reason in `why`.
+
+# One line for each part of the test: `pod`, `service` or `dns`, then `ok` or why it failed. `service-address HOST:PORT`, and
+# `mirror ok` if the API server admitted the mirror pod.
+baseline=$UPGRADE_CP_KEEP/pod-baseline
+
+in_pod_network() {
+    timeout 10 nsenter "--net=/proc/$pod_pid/ns/net" "$@" </dev/null 7<&-
+}
+
+# Sets `pod_address`.
+pod_is_running() {
+    find_pod_process || return 1
+    pod_address=$(in_pod_network ip -o address show scope global 2>/dev/null | awk '{ sub("/.*", "", $4); print $4; exit }')
+    [ -n "$pod_address" ]
+}
+
+# await_pod SECONDS: wait until the pod runs and has an IP address.
+await_pod() {
+    within "$1" pod_is_running && return 0
+    if find_pod_process; then
+        why="it runs without an IP address"
+    else
+        why=$(kubelet_error 'Error syncing pod') || why="the kubelet did not start it within $1 s and logged no error"
+    fi
+    return 1
+}
+
+pod_variable() {
+    tr '\0' '\n' <"/proc/$pod_pid/environ" | sed -n "s/^$1=//p"
+}
+
+# Print HOST:PORT of the Service `kubernetes`, as the kubelet passes it to every container.
+find_service_address() {
+    host=$(pod_variable KUBERNETES_SERVICE_HOST)
+    case $host in *:*) host="[$host]" ;; esac
+    echo "$host:$(pod_variable KUBERNETES_SERVICE_PORT)" | grep -Ex '([0-9.]+|\[[0-9a-f:]+\]):[0-9]+'
+}
+
+# reaches_service HOST:PORT: any HTTP status counts, and no credentials are sent.
+reaches_service() {
+    [ -n "$1" ] || { why="the kubelet did not pass the Service's address to the pod" && return 1; }
+    why=$(in_pod_network curl -q --silent --show-error --globoff --insecure --noproxy '*' --connect-timeout 2 --max-time 5 \
+        --output /dev/null "https://$1/livez" 2>&1) && return 0
+    why=$(printf '%s' "$why" | one_line)
+    return 1
+}
+
+# Look up the Service `kubernetes` by its full name, at the name servers of the pod.
+resolves_name() {
+    resolver=$(timeout 5 cat "/proc/$pod_pid/root/etc/resolv.conf" 2>/dev/null)
+    domain=$(printf '%s\n' "$resolver" | sed -n 's/^search kube-system\.svc\.\([A-Za-z0-9.-]*\).*/\1/p')
+    servers=$(printf '%s\n' "$resolver" | grep -Ex 'nameserver [0-9A-Fa-f.:]+')
+    if [ -z "$domain" ] || [ -z "$servers" ]; then
+        why="the pod's resolv.conf does not point to the cluster's DNS"
+        return 1
+    fi
+    name=kubernetes.default.svc.${domain%.}
+    printf '%s\noptions timeout:1 attempts:1\n' "$servers" >"$UPGRADE_CP_KEEP/pod-resolv.conf"
+    # shellcheck disable=SC2016 # it is the shell inside that sees its variables
+    in_pod_network unshare --mount /bin/sh -c 'mount --bind "$1" /etc/resolv.conf && exec getent -s dns hosts "$2."' \
+        sh "$UPGRADE_CP_KEEP/pod-resolv.conf" "$name" >/dev/null 2>&1 && return 0
+    why="no address for $name from $(printf '%s\n' "$servers" | one_line)"
+    return 1
+}
+
+# Is the cluster's DNS Service known to have no Ready pod? kubespray calls it coredns.
+dns_has_no_ready_pod() {
+    for service in kube-dns coredns; do
+        if kubelet_api "/api/v1/namespaces/kube-system/endpoints/$service"; then
+            case $answer in *'"addresses":['*) return 1 ;; *) return 0 ;; esac
+        fi
+    done
+    return 1
+}
+
+# in_baseline KEY: print the rest of its line.
+in_baseline() {
+    sed -n "s/^$1 //p" "$baseline" 2>/dev/null
+}
+
+# title PART
+title() {
+    case $1 in
+        pod) echo "starting a pod" ;;
+        service) echo "reaching a Service" ;;
+        dns) echo "resolving a name" ;;
+    esac
+}
+
+# passed_baseline PART: if it did not, say that the part is left out, and why.
+passed_baseline() {
+    result=$(in_baseline "$1")
+    [ "$result" != ok ] || return 0
+    say "Not tried: $(title "$1"), which did not work in the baseline: $result"
+    return 1
+}
+
+# say_tried SERVICE DNS: each is `ok` if that part passed.
+say_tried() {
+    parts="got the IP address $pod_address"
+    [ "$1" != ok ] || parts="$parts, reached the Service kubernetes"
+    [ "$2" != ok ] || parts="$parts, resolved $name"
+    say "Tried: a test pod $parts"
+}
