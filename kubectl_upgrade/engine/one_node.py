@@ -18,6 +18,7 @@ from kubectl_upgrade.engine.gate import may_be_drained_now, may_prepare_ahead, p
 from kubectl_upgrade.engine.health_gate import demand_health_after_boot
 from kubectl_upgrade.engine.hooks import return_to_service, run_hook
 from kubectl_upgrade.engine.past_actions import PROOFS, PastActions
+from kubectl_upgrade.engine.pod_test import judging_pod_test
 from kubectl_upgrade.engine.reboots import if_lost
 from kubectl_upgrade.engine.retry import API_PATIENCE_SECONDS, retry_api, retry_ssh, unanswered
 from kubectl_upgrade.engine.run import Run, step_context
@@ -287,7 +288,8 @@ async def _act(  # noqa: PLR0913, PLR0917 - who does what, and where its report 
         if_lost=if_lost(run.plan, target),
         say=lambda line: run.watch(StepSays(step_id, line)),
     )
-    await planned.step.run(step_context(run, target, step_id, partial(runner, action), told.append))
+    with judging_pod_test(run, past.place, planned, runner.printed):
+        await planned.step.run(step_context(run, target, step_id, partial(runner, action), told.append))
 
 
 async def _call_api(run: Run, target: Target, step: Step, step_id: StepId, told: list[str]) -> bool:

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from itertools import takewhile
 
 from kubectl_upgrade.engine.actions import Attempt, newest_attempt, unit_stem
+from kubectl_upgrade.engine.pod_test import skips_pod_test
 from kubectl_upgrade.engine.run import Run
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.facts import Facts, HostFacts
@@ -19,6 +20,7 @@ from kubectl_upgrade.planfile.targets import Place, places
 from kubectl_upgrade.steps.base import Action, WholeCluster, Worker
 from kubectl_upgrade.steps.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.hooks import Hook
+from kubectl_upgrade.steps.pod_test import TryPod
 
 # facts that prove or disprove that a target's actions are done
 PROOFS = ("run", "kubeadm", "manifests")
@@ -40,6 +42,8 @@ class PastActions:
         """
         if isinstance(planned.step, Hook) and str(self.place.id_of(planned)) in self.run.history.steps_done:
             return True
+        if skips_pod_test(self.run, self.place, planned, self.attempt):
+            return True
         if self.action(planned) is not None:
             return self.has_acted(planned)
         if not planned.step.BEFORE_ACTIONS:
@@ -53,7 +57,8 @@ class PastActions:
         following = iter(steps[steps.index(planned) + 1 :])
         if isinstance(planned.step, DrainNode):
             following = takewhile(lambda other: not isinstance(other.step, UncordonNode), following)
-        return [other for other in following if self.action(other) is not None]
+        # try-pod changes nothing, and most workers skip it
+        return [other for other in following if self.action(other) is not None and not isinstance(other.step, TryPod)]
 
     def has_acted(self, planned: PlannedStep) -> bool:
         """Has the step's action succeeded, according to the journal or to the node?

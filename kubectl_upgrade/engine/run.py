@@ -93,6 +93,8 @@ class Run:
     drain_seconds: defaultdict[str, float] = field(default_factory=lambda: defaultdict(float))
     """`hop/stage` → seconds that its drains took in this apply"""
     batches: SeenBatches = field(default_factory=SeenBatches)
+    pod_tests: defaultdict[str, list[bool]] = field(default_factory=lambda: defaultdict(list))
+    """`hop/pool` → for each worker that finished try-pod in this apply, whether it could start the pod"""
     fenced: set[str] = field(default_factory=set)
     """names of nodes that were fenced in this apply"""
     told: set[str] = field(default_factory=set)
