@@ -67,8 +67,8 @@ resolves_name() {
 
 # Is the cluster's DNS Service known to have no Ready pod? kubespray calls it coredns.
 dns_has_no_ready_pod() {
-    for service in kube-dns coredns; do
-        if kubelet_api "/api/v1/namespaces/kube-system/endpoints/$service"; then
+    for dns_service in kube-dns coredns; do
+        if kubelet_api "/api/v1/namespaces/kube-system/endpoints/$dns_service"; then
             case $answer in *'"addresses":['*) return 1 ;; *) return 0 ;; esac
         fi
     done

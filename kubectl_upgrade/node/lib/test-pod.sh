@@ -144,7 +144,7 @@ has_mirror_pod() {
 kubelet_error() {
     timeout 10 journalctl --unit=kubelet --since="@$pod_started" --output=cat --no-pager </dev/null 2>/dev/null |
         grep -F "$pod" | grep -F "$1" | tail -n 1 |
-        sed -E 's/.*err"?[=:]"//; s/"[ ,]"?pod"?[=:].*//; s/\\//g; s/.*rpc error: code = [A-Za-z]+ desc = //; s/ "[0-9a-f]{64}"//; s/"+$/"/' |
+        sed -E 's/.*err"?[=:]"//; s/"[ ,]"?pod"?[=:].*//; s/\\//g; s/.*rpc error: code = [A-Za-z]+ desc = //; s/ "[0-9a-f]{64}"//; s/([^"])"+$/\1/' |
         one_line | grep .
 }
 

@@ -1,0 +1,175 @@
+"""A test pod on the first upgraded worker of each pool has to do what it did before the run."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from kubectl_upgrade.engine.events import Note, StepBegins
+from kubectl_upgrade.engine.preparation import Preparation
+from kubectl_upgrade.engine.run import Limits, Stop
+from kubectl_upgrade.model.errors import StepError, StoppedError
+from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions
+from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.restarts import leave
+from kubectl_upgrade.simulation.sample import sample
+from kubectl_upgrade.simulation.world import simulated_world
+from tests.engine.conftest import Operator, assert_upgraded, leftovers, when_stage_begins, when_step_begins
+
+NO_PLUGIN = 'failed to find plugin "bridge" in path [/opt/cni/bin]'
+OPTIONS = Options(availability_probe=False)
+
+
+@pytest.fixture
+def operator() -> Operator:
+    return Operator(sample(1, 5))
+
+
+def ran(operator: Operator, action: str = "try-pod") -> list[str]:
+    return [record.node for record in operator.model.trace if record.action == action]
+
+
+def notes(operator: Operator) -> list[str]:
+    return [event.line for event in operator.events if isinstance(event, Note) and "try-pod" in event.line]
+
+
+def cordoned(operator: Operator) -> list[str]:
+    model = operator.model
+    return [name for name, node in model.nodes.items() if model.node_object(node)["spec"].get("unschedulable")]
+
+
+def break_workers(operator: Operator, part: str = "pod", why: str = NO_PLUGIN) -> None:
+    for node in operator.model.nodes.values():
+        node.pod_network_faults[part] = why
+
+
+def repair(operator: Operator) -> None:
+    for node in operator.model.nodes.values():
+        node.pod_network_faults.clear()
+
+
+async def test_every_worker_has_a_baseline_and_only_the_first_is_tested(operator: Operator) -> None:
+    await operator.apply(await operator.plan())
+    assert sorted(ran(operator, "take-pod-baseline")) == ["w1", "w2", "w3", "w4", "w5"]
+    assert ran(operator) == ["w1"]
+    assert notes(operator) == []
+
+
+@pytest.mark.parametrize("part", ["pod", "service", "dns"])
+async def test_a_regression_stops_at_the_first_worker_until_it_is_repaired(operator: Operator, part: str) -> None:
+    plan = await operator.plan()
+    when_stage_begins(operator, "first-control-plane", lambda: break_workers(operator, part))
+    with pytest.raises(StepError, match=r"(?s)try-pod on w1 exited 1.*failed to find plugin"):
+        await operator.apply(plan)
+    assert cordoned(operator) == ran(operator, "replace-kubelet") == ["w1"]
+    repair(operator)
+    await operator.apply(plan)
+    assert ran(operator) == ran(operator, "replace-kubelet")[:1] * 2
+    assert_upgraded(operator.model)
+    assert await leftovers(operator.model) == []
+
+
+async def test_max_failures_does_not_let_further_workers_start(operator: Operator) -> None:
+    plan = await operator.plan(options=replace(OPTIONS, max_unavailable="2", pool_options=PoolOptions(max_failures=3)))
+    when_stage_begins(operator, "workers", lambda: operator.model.nodes["w1"].pod_network_faults.update(pod=NO_PLUGIN))
+    operator.limits = Limits(only=frozenset({"w1"}))
+    with pytest.raises(StepError):
+        await operator.apply(plan)
+    assert operator.stop.reason == "stopped because v1.35.4/workers/w1 failed"
+
+
+async def test_no_worker_starts_while_the_first_ones_are_tested_in_vain(operator: Operator) -> None:
+    plan = await operator.plan(options=replace(OPTIONS, max_unavailable="2", pool_options=PoolOptions(max_failures=3)))
+    when_stage_begins(operator, "workers", lambda: break_workers(operator))
+    with pytest.raises(StepError):
+        await operator.apply(plan)
+    assert set(ran(operator, "replace-kubelet")) <= {"w1", "w2"}
+
+
+async def test_a_worker_that_failed_has_to_pass_although_another_one_has(operator: Operator) -> None:
+    plan = await operator.plan(options=replace(OPTIONS, max_unavailable="2"))
+    when_stage_begins(operator, "workers", lambda: operator.model.nodes["w2"].pod_network_faults.update(pod=NO_PLUGIN))
+    operator.limits = Limits(only=frozenset({"w2"}))
+    with pytest.raises(StepError, match="try-pod on w2"):
+        await operator.apply(plan)
+    with pytest.raises(StepError, match="try-pod on w2"):
+        await operator.successor().apply(plan, await operator.run_id())
+    assert "w2" in cordoned(operator)
+
+
+async def test_the_baseline_survives_a_take_over_without_the_journal(operator: Operator) -> None:
+    when_stage_begins(operator, "first-control-plane", lambda: break_workers(operator))
+    plan = await operator.plan_and_crash(Fault(kind="client-kill", action="replace-kubelet", node="w1"))
+    with pytest.raises(StepError, match="try-pod on w1"):
+        await operator.successor().apply(plan, await operator.run_id())
+    assert ran(operator, "take-pod-baseline").count("w1") == 1
+
+
+async def test_a_worker_that_skipped_the_test_is_not_drained_again_when_the_run_resumes(operator: Operator) -> None:
+    plan = await operator.plan_and_crash(Fault(kind="client-kill", action="apt-install-kubelet", node="w2"))
+    await operator.apply(plan)
+    begun = [event.id for event in operator.events if isinstance(event, StepBegins)]
+    assert [one.step for one in begun if one.target == "w2"].count("drain-node") == 1
+
+
+async def test_what_did_not_work_before_is_left_out_and_named(operator: Operator) -> None:
+    break_workers(operator, "service", "timed out")
+    await operator.apply(await operator.plan())
+    assert notes(operator) == ["w1: try-pod left out reaching a Service, which did not work in the baseline: timed out"]
+
+
+async def test_the_next_worker_is_tested_if_the_first_had_no_pod_in_its_baseline(operator: Operator) -> None:
+    operator.model.nodes["w1"].pod_network_faults["pod"] = "the node is full"
+    await operator.apply(await operator.plan())
+    assert ran(operator) == ["w1", "w2"]
+
+
+async def test_a_cluster_that_refuses_the_pod_is_upgraded_without_the_test(operator: Operator) -> None:
+    break_workers(operator)
+    await operator.apply(await operator.plan())
+    assert len(notes(operator)) == 3
+    assert_upgraded(operator.model)
+
+
+async def test_a_network_that_needs_a_minute_stops_nothing(operator: Operator) -> None:
+    def break_for_a_minute() -> None:
+        break_workers(operator, "service")
+        operator.model.later(60, lambda: repair(operator))
+
+    when_step_begins(operator, "w1", "try-pod", break_for_a_minute)
+    await operator.apply(await operator.plan())
+    assert ran(operator) == ["w1"]
+
+
+async def test_the_second_worker_is_tested_if_the_first_has_left(operator: Operator) -> None:
+    plan = await operator.plan()
+    when_stage_begins(operator, "workers", lambda: leave(operator.model, operator.model.nodes["w1"]))
+    await operator.apply(plan)
+    assert ran(operator) == ["w2"]
+
+
+async def test_a_worker_chosen_with_only_is_tested(operator: Operator) -> None:
+    operator.limits = Limits(only=frozenset({"w4"}))
+    with pytest.raises(StoppedError):
+        await operator.apply(await operator.plan())
+    assert ran(operator) == ["w4"]
+
+
+async def test_reboots_are_tested(operator: Operator) -> None:
+    plan = await operator.plan("", replace(OPTIONS, stays=True, maintenance=Maintenance(reboot="always")))
+    when_step_begins(operator, "w1", "reboot-node", lambda: break_workers(operator))
+    with pytest.raises(StepError, match="try-pod on w1"):
+        await operator.apply(plan)
+    await operator.abort()
+    assert await leftovers(operator.model) == []
+
+
+async def test_apply_replaces_the_baseline_of_prepare(operator: Operator) -> None:
+    plan = await operator.plan()
+    preparation = Preparation(world=simulated_world(operator.model), plan=plan, watch=lambda _: None, stop=Stop())
+    await preparation.prepare()
+    assert "Tried: a test pod got an IP address" in preparation.found["w1"].tried
+    break_workers(operator, "dns", "a NetworkPolicy that was added since")
+    await operator.apply(plan)
+    assert_upgraded(operator.model)
