@@ -10,6 +10,7 @@ from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.engine.fences import worked_on
 from kubectl_upgrade.engine.history import History, JournalState
 from kubectl_upgrade.engine.past_actions import preparing_units, settled_targets, steps_by_units
+from kubectl_upgrade.engine.pod_test import is_baseline_stage
 from kubectl_upgrade.engine.retry import LOOK_SECONDS, retry_api
 from kubectl_upgrade.facts.config_maps import read_replaced_objects
 from kubectl_upgrade.facts.gather import gather
@@ -207,7 +208,8 @@ def _has_half_done_hop(plan: Plan, history: History) -> bool:
 
 
 def _is_done(plan: Plan, history: History, hop: Hop) -> bool:
-    return history.targets_done.issuperset(str(place) for place in places(plan) if place.hop is hop)
+    needed = (place for place in places(plan) if place.hop is hop and not is_baseline_stage(place.stage))
+    return history.targets_done.issuperset(map(str, needed))
 
 
 def _demand_plan_without_blockers(plan: Plan, waived: Collection[str]) -> None:

@@ -9,7 +9,7 @@ from kubectl_upgrade.engine.actions import Attempt
 from kubectl_upgrade.engine.printed import Printed
 from kubectl_upgrade.engine.run import Run
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.planfile.plan import PlannedStep
+from kubectl_upgrade.planfile.plan import PlannedStep, Stage
 from kubectl_upgrade.planfile.targets import Place
 from kubectl_upgrade.steps.base import Worker
 from kubectl_upgrade.steps.pod_test import PASSED, TakePodBaseline, TryPod
@@ -18,7 +18,16 @@ from kubectl_upgrade.steps.pod_test import PASSED, TakePodBaseline, TryPod
 _MOST_UNTESTED = 3
 
 
-def skips_pod_test(run: Run, place: Place, planned: PlannedStep, attempt: Callable[[PlannedStep], Attempt | None]) -> bool:
+def is_baseline_stage(stage: Stage) -> bool:
+    """Does the stage only take the baseline? It then precedes a hop that may not touch workers otherwise, so it covers
+    them all in spite of `--only`, and a worker that was skipped does not keep that hop unfinished.
+    """
+    return all(isinstance(planned.step, TakePodBaseline) for planned in stage.steps)
+
+
+def skips_pod_test(
+    run: Run, place: Place, planned: PlannedStep, attempt: Callable[[PlannedStep], Attempt | None]
+) -> bool:
     """Is this a step of the test pod that the target does not need? A worker that has an earlier `attempt` has to pass,
     whatever other workers have shown since.
     """

@@ -12,6 +12,7 @@ from kubectl_upgrade.engine.events import Note, StageBegins, TargetBegins, Targe
 from kubectl_upgrade.engine.gate import demand_supported_kubelets, is_down
 from kubectl_upgrade.engine.health_gate import demand_health_at_end, ensure_baseline
 from kubectl_upgrade.engine.one_node import work_on
+from kubectl_upgrade.engine.pod_test import is_baseline_stage
 from kubectl_upgrade.engine.retry import retry_api, run_limited
 from kubectl_upgrade.engine.rollback_gate import demand_older_kubelets
 from kubectl_upgrade.engine.run import Limits, Run
@@ -43,7 +44,7 @@ async def run_stages(run: Run, absent: frozenset[str], limits: Limits) -> None:
             targets = [t for t in targets_of(run.plan, hop, stage) if getattr(t, "uid", "") not in absent]
             await demand_older_kubelets(run, hop, stage)
             chosen = [t for t in targets if not (limits.only and _can_be_deferred(t) and t.name not in limits.only)]
-            await _run_stage(run, hop, stage, chosen)
+            await _run_stage(run, hop, stage, targets if is_baseline_stage(stage) else chosen)
             await fetch_backups(run, hop, stage)
             if len(chosen) == len(targets):
                 await _soak_and_pause(run, hop, stage)
