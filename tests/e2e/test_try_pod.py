@@ -27,7 +27,7 @@ BRIDGE = "/usr/lib/cni/bridge"
 DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
 REPLICAS = 4
 # where tests put the actions to run them without a plan
-SCRIPTS = "/var/tmp/try-pod"
+SCRIPTS = "/root/try-pod"
 ACT = f"env UPGRADE_CP_KEEP={SCRIPTS}/keep /bin/sh {SCRIPTS}/actions"
 
 

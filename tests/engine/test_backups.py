@@ -57,7 +57,7 @@ async def test_backups_stay_on_every_control_plane_and_are_reported(operator: Op
         f"backups of etcd and /etc/kubernetes stay on cp1, cp2, cp3: /var/backups/upgrade-cp/{name} on each; "
         "they hold every Secret of the cluster; `kubectl upgrade-cp backups` lists and deletes them"
     )
-    prepared = {"apt-fetch-packages", "pull-images", "try-control-plane", "try-kubelet"}
+    prepared = {"apt-fetch-packages", "pull-images", "take-pod-baseline", "try-control-plane", "try-kubelet"}
     first = [record.action for record in operator.model.trace if record.action not in prepared][:4]
     assert first == ["backup-etcd"] * 3 + ["apt-install-kubeadm"]
 

@@ -194,7 +194,7 @@ async def test_preparing_a_rollback_leaves_etcd_alone():
     before = len(operator.model.trace)
     await prepared(operator, await rollback_plan(operator))
     actions = {record.action for record in operator.model.trace[before:]}
-    assert actions == {"apt-fetch-packages", "pull-images", "try-control-plane"}
+    assert actions == {"apt-fetch-packages", "pull-images", "take-pod-baseline", "try-control-plane"}
 
 
 async def test_control_planes_wait_for_workers_that_were_left_for_later():

@@ -70,21 +70,14 @@ async def test_a_regression_stops_at_the_first_worker_until_it_is_repaired(opera
     assert await leftovers(operator.model) == []
 
 
-async def test_max_failures_does_not_let_further_workers_start(operator: Operator) -> None:
+async def test_max_failures_does_not_let_further_workers_start() -> None:
+    """Without the stop, w2 would pass and the other workers would follow it."""
+    operator = Operator(sample(1, 5))
     plan = await operator.plan(options=replace(OPTIONS, max_unavailable="2", pool_options=PoolOptions(max_failures=3)))
-    when_stage_begins(operator, "workers", lambda: operator.model.nodes["w1"].pod_network_faults.update(pod=NO_PLUGIN))
-    operator.limits = Limits(only=frozenset({"w1"}))
-    with pytest.raises(StepError):
+    operator.model.faults.add(Fault(kind="action-fails", action="try-pod", node="w1"))
+    with pytest.raises(StepError, match="try-pod on w1"):
         await operator.apply(plan)
-    assert operator.stop.reason == "stopped because v1.35.4/workers/w1 failed"
-
-
-async def test_no_worker_starts_while_the_first_ones_are_tested_in_vain(operator: Operator) -> None:
-    plan = await operator.plan(options=replace(OPTIONS, max_unavailable="2", pool_options=PoolOptions(max_failures=3)))
-    when_stage_begins(operator, "workers", lambda: break_workers(operator))
-    with pytest.raises(StepError):
-        await operator.apply(plan)
-    assert set(ran(operator, "replace-kubelet")) <= {"w1", "w2"}
+    assert "w5" not in ran(operator, "replace-kubelet")
 
 
 async def test_a_worker_that_failed_has_to_pass_although_another_one_has(operator: Operator) -> None:

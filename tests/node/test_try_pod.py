@@ -5,8 +5,7 @@ The pod is a real process in a network namespace of its own. tests/e2e/test_try_
 
 from __future__ import annotations
 
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
 import pytest
 import yaml
@@ -29,13 +28,14 @@ fi
 cp {MANIFEST} /seen.yaml
 name=$(sed -n 's/^  name: //p' {MANIFEST})-w1
 [ ! -e /is/refused ] ||
-    echo 'E1226 kubelet.go:3581] "Failed creating a mirror pod" err="denied by a webhook" pod="kube-system/'$name'"' >>/journal
+    echo 'E1226] "Failed creating a mirror pod" err="denied by a webhook" pod="kube-system/'$name'"' >>/journal
 if [ -e /is/no-cni ]; then
     sed "s/NAME/$name/g" /cni-error >>/journal
 elif [ ! -e /pod ]; then
     rm -f /up
     unshare --net sh -c 'ip address add 10.244.0.7/24 dev lo scope global && : >/up &&
-        exec env UPGRADE_CP_TRY_POD=yes KUBERNETES_SERVICE_HOST="$(cat /service)" KUBERNETES_SERVICE_PORT=443 /bin/sleep 600
+        export UPGRADE_CP_TRY_POD=yes KUBERNETES_SERVICE_HOST="$(cat /service)" KUBERNETES_SERVICE_PORT=443 &&
+        exec /bin/sleep 600
     ' >/dev/null 2>&1 7<&- &
     echo $! >/pod
     until [ -e /up ]; do /bin/sleep 0.01; done
@@ -44,10 +44,10 @@ elif [ ! -e /pod ]; then
 fi
 """
 CNI_ERROR = (
-    r'E1226 pod_workers.go:1324] "Error syncing pod, skipping" err="failed to \"CreatePodSandbox\" for \"NAME_kube-system\" '
-    r"with CreatePodSandboxError: \"Failed to create sandbox for pod \\\"NAME_kube-system\\\": rpc error: code = Unknown "
-    rf"desc = failed to setup network for sandbox \\\"{'0' * 64}\\\": failed to find plugin \\\"bridge\\\" in path "
-    r'[/opt/cni/bin]\"" pod="kube-system/NAME" podUID="0123"'
+    r'E1226] "Error syncing pod, skipping" err="failed to \"CreatePodSandbox\" for \"NAME_kube-system\" '
+    r"with CreatePodSandboxError: \"Failed to create sandbox for pod \\\"NAME_kube-system\\\": rpc error: "
+    rf"code = Unknown desc = failed to setup network for sandbox \\\"{'0' * 64}\\\": failed to find plugin "
+    r'\\\"bridge\\\" in path [/opt/cni/bin]\"" pod="kube-system/NAME" podUID="0123"'
     "\n"
 )
 CURL = r"""#!/bin/sh
@@ -61,9 +61,12 @@ case $url in
         echo 'curl: (28) Connection timed out' >&2 && exit 28 ;;
     */selfsubjectreviews) answer '{"status":{"userInfo":{"username":"system:node:w1"}}}' 201 ;;
     */nodes/w1) answer '{"status":{"capacity":{"pods":"9"},"allocatable":{"cpu":"2","pods":"'"$(cat /max-pods)"'"}}}' ;;
-    */api/v1/pods?*) answer '{"kind":"PartialObjectMetadataList","items":[{"kind":"PartialObjectMetadata"},{"kind":"PartialObjectMetadata"}]}' ;;
+    */api/v1/pods?*)
+        pod='{"kind":"PartialObjectMetadata"}'
+        answer '{"kind":"PartialObjectMetadataList","items":['$pod,$pod']}' ;;
     */endpoints/kube-dns)
-        if [ -e /is/no-dns-pod ]; then answer '{"subsets":[{"notReadyAddresses":[{}]}]}'; else answer '{"subsets":[{"addresses":[{}]}]}'; fi ;;
+        if [ -e /is/no-dns-pod ]; then kind=notReadyAddresses; else kind=addresses; fi
+        answer '{"subsets":[{"'$kind'":[{}]}]}' ;;
     */kube-system/pods/*) if [ -e /is/refused ]; then answer '{}' 404; else answer '{}'; fi ;;
     *) exit 99 ;;
 esac
@@ -73,7 +76,7 @@ PROGRAMS = {
     "sleep": CLOCK["sleep"].replace("exec /bin/sleep", "kubelet-pass\nexec /bin/sleep"),
     "kubelet-pass": KUBELET,
     "curl": CURL,
-    "getent": "#!/bin/sh\ngrep -q attempts:1 /etc/resolv.conf && grep -q 10.96.0.10 /etc/resolv.conf && ! test -e /is/no-dns\n",
+    "getent": "#!/bin/sh\ngrep -qz '10.96.0.10.*attempts:1' /etc/resolv.conf && ! test -e /is/no-dns\n",
     "journalctl": "#!/bin/sh\ncat /journal\n",
     "containerd": "#!/bin/sh\necho \"    sandbox = 'mirror.test:5000/pause:3.10'\"\n",
     "crio": '#!/bin/sh\nprintf \'\\tpause_image = "crio.test/pause:3.9"\\n\\tpause_image_auth_file = ""\\n\'\n',
@@ -222,19 +225,12 @@ def test_another_process_does_not_pass_for_the_pod(healthy: Machine) -> None:
 def test_the_manifest_is_removed_when_the_action_is_killed(healthy: Machine) -> None:
     healthy.must("touch /is/no-cni; echo 0 >/pace")
     started = healthy.start(action_line("try-pod", "60"))
-    eventually(healthy.file(MANIFEST).exists)
+    healthy.must(f"until [ -e {MANIFEST} ]; do /bin/sleep 0.05; done")
     assert f"r! {MANIFEST}\n" in healthy.file(BOOT_CLEANUP).read_text()
     healthy.power_off(started)
-    eventually(lambda: not healthy.file(BOOT_CLEANUP).exists())
+    healthy.must(f"while [ -e {BOOT_CLEANUP} ]; do /bin/sleep 0.05; done")
 
 
 def test_only_seconds_are_accepted(worker: Machine) -> None:
     assert worker.act("try-pod", "1+1").code == 2
     assert not worker.file(f"{KEEP}/pod-baseline").exists()
-
-
-def eventually(condition: Callable[[], bool]) -> None:
-    end = time.monotonic() + 20
-    while not condition():
-        assert time.monotonic() < end
-        time.sleep(0.05)

@@ -115,8 +115,8 @@ def test_control_planes_stop_at_every_minor_and_workers_only_at_the_last() -> No
     first, last = plan.hops
     assert (first.from_, first.to, last.from_, last.to) == _versions("v1.34.4 v1.35.4 v1.35.4 v1.36.3")
     assert "control-plane-kubelets" in _stages(first)
-    assert _stages(last) == [*_stages(first), "workers"]
-    assert first.stages[0].targets == ("cp1", "cp2", "cp3")
+    assert ["pod-baseline", *_stages(last)] == [*_stages(first), "workers"]
+    assert first.stages[1].targets == ("cp1", "cp2", "cp3")
     assert last.stages[0].targets == "all"
     assert check(plan) == []
     assert left_behind(plan) == ()

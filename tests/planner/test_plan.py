@@ -98,6 +98,7 @@ def test_static_pods_come_first_then_kubelets_then_workers() -> None:
         "drain-node",
         "replace-kubelet",
         "wait-node",
+        "try-pod",
         "uncordon-node",
         "install-kubelet",
         "unmark-node",
