@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import Annotated
 
 from kubectl_upgrade.facts.nodes import node_object, read_nodes_apart
@@ -28,6 +29,8 @@ _STILL_SECONDS = 15
 _APPS = "/apis/apps/v1/namespaces/kube-system"
 # how long to wait for the kubelet's answer: just started, it may refuse for 30 s before it asks the API server again
 _SILENCE_SECONDS = 60
+# the age of a kubelet and the time of its heartbeat are both rounded down to seconds
+_ROUNDING_SECONDS = 2
 
 
 @step("wait for this node's control plane", waits=True, reads=("apiserver", "components"))
@@ -244,10 +247,11 @@ class WaitKubeletConfigAccess(Step):
         await context.until("kubelet-config readable for nodes", self.timeout_seconds, missing)
 
 
-@step("wait for Node Ready at the new kubelet", waits=True)
+@step("wait for Node Ready at the new kubelet", waits=True, reads=("system",))
 class WaitNode(Step):
     """Wait until the Node reports the new kubelet and is Ready. Ready alone proves little: a Node stays so for about 40
-    s after its kubelet has died.
+    s after its kubelet has died. So without a version, a kubelet has to run on the node, and the Ready condition must
+    not be older than its process.
     """
 
     version: Version | None = None
@@ -256,10 +260,16 @@ class WaitNode(Step):
 
     async def run(self, context: StepContext) -> None:
         async def missing() -> str | None:
-            node = node_object(await read_node(context))
+            raw = await read_node(context)
+            node = node_object(raw)
             if self.version is not None and node.kubelet != self.version:
                 return f"the Node reports kubelet {node.kubelet}"
-            return None if node.ready else "the Node is not Ready"
+            if not node.ready:
+                return "the Node is not Ready"
+            if self.version is not None:
+                return None
+            hosts = await probe_hosts(context.nodes, [machine(context.node)], self.READS)
+            return why_ready_is_stale(raw, hosts[node.name])
 
         if self.version is None:
             await context.until(f"{context.node.name} Ready", self.timeout_seconds, missing)
@@ -267,3 +277,19 @@ class WaitNode(Step):
             # only the new kubelet writes its version, so no earlier state can look like this one
             what = f"{context.node.name} Ready at kubelet {self.version}"
             await context.until(what, self.timeout_seconds, missing, at_first=1)
+
+
+def why_ready_is_stale(node: Json, host: Maybe[HostFacts]) -> str | None:
+    """Say why the Node's Ready condition may be left from an earlier kubelet. A kubelet posts its status when it
+    starts, and Ready only once its container manager runs. Both times are by the node's clock.
+    """
+    system = host if isinstance(host, Unknown) else host.system
+    if isinstance(system, Unknown):
+        return f"it is unknown whether the kubelet runs: {system.reason}"
+    if system.kubelet_seconds is None:
+        return "the Node is still Ready, but its kubelet does not run: see `journalctl -u kubelet` there"
+    started = system.clock - system.kubelet_seconds - _ROUNDING_SECONDS
+    posted = (one.get("lastHeartbeatTime") for one in node["status"]["conditions"] if one["type"] == "Ready")
+    if any(time and datetime.fromisoformat(time).timestamp() < started for time in posted):
+        return f"the kubelet has not posted the Node's status since it started {system.kubelet_seconds} s ago"
+    return None
