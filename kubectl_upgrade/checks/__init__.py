@@ -102,6 +102,7 @@ _ALL = (
     admission.webhooks,
     admission.webhooks_at_start,
     nodes.left_out_workers,
+    kubelets.node_capacity,
     drains.only_worker,
     drains.cluster_autoscaler,
     drains.disruption_budgets,

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on, systems
 from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.shrinking import shrinking_in_reconfiguration, shrinking_in_upgrade
 from kubectl_upgrade.model.system import ManagerState, System
+from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.rules import rules_for
 
 _CHANGE = "https://kubernetes.io/docs/tasks/administer-cluster/cpu-management-policies/#changing-the-cpu-manager-policy"
@@ -15,13 +17,19 @@ _CHANGE = "https://kubernetes.io/docs/tasks/administer-cluster/cpu-management-po
 _DEFAULTS = {"cpu": "none", "memory": "None"}
 
 
-@Check(levels=(Level.BLOCKER,), reads=("kubelet_values", "nodes"), on_nodes=("host", "system"), only_upgrades=True)
-def kubelet_state(facts: Facts, _: CheckContext) -> Iterator[Finding]:
+@Check(
+    levels=(Level.BLOCKER,),
+    reads=("kubelet_values", "nodes"),
+    on_nodes=("host", "system"),
+    only_upgrades=True,
+    reconfigures=True,
+)
+def kubelet_state(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Kubelets are given the policies of which their state files are.
 
     A kubelet ends when it starts if its configuration names another policy for processors or memory than its state
     files (https://github.com/gardener/gardener/issues/9265). Somebody sets cpuManagerPolicy in kubelet-config, for new
-    nodes: an upgrade brings it to all others, and none of their kubelets comes back.
+    nodes: an upgrade or `plan --reconfigure` rolls it out to all others, and none of their kubelets comes back.
     """
     alike = defaultdict[tuple[ManagerState, str], list[str]](list)
     for node, _host, system in systems(facts):
@@ -29,12 +37,13 @@ def kubelet_state(facts: Facts, _: CheckContext) -> Iterator[Finding]:
             policy = _policy(facts, system, state)
             if policy != state.policy:
                 alike[state, policy].append(node.name)
+    change = "a reconfiguration" if context.reconfigures else "an upgrade"
     for (state, policy), names in alike.items():
         field = f"{state.resource}ManagerPolicy"
         yield finding_on(
             names,
             Level.BLOCKER,
-            f"{state.file} is of the policy {state.policy}, and an upgrade sets {field}: {policy}: the kubelet would "
+            f"{state.file} is of the policy {state.policy}, and {change} sets {field}: {policy}: the kubelet would "
             "not start",
             f"write `{field}: {state.policy}` into /etc/kubernetes/patches/kubeletconfiguration.yaml there; or change "
             f"the policy first, which takes a drain and the deletion of that file: {_CHANGE}",
@@ -46,6 +55,41 @@ def _policy(facts: Facts, system: System, state: ManagerState) -> str:
     flag = system.kubelet_flags.get(f"{state.resource}-manager-policy")
     told = facts.kubelet_values.get(f"{state.resource}ManagerPolicy")
     return flag or state.patched or told or _DEFAULTS[state.resource]
+
+
+@Check(
+    levels=(Level.INFO,),
+    reads=("kubelet_config_changed", "machines", "nodes"),
+    on_nodes=("kubelet_settings",),
+    only_upgrades=True,
+    reconfigures=True,
+)
+def node_capacity(facts: Facts, context: CheckContext) -> Iterator[Finding]:
+    """Nodes are drained before their kubelets get settings that may not leave capacity for all pods.
+
+    A kubelet that restarts admits its pods again, and fails those that no longer fit (OutOfmemory, OutOfcpu,
+    OutOfpods), whatever their PodDisruptionBudgets allow. Higher kubeReserved, systemReserved or eviction thresholds, a
+    lower maxPods and another topology policy can cause that. A reconfiguration or a patch upgrade drains nothing
+    otherwise, so this check says why the plan does.
+    """
+    alike = defaultdict[tuple[str, ...] | Unknown, list[str]](list)
+    for node, settings in shrinking_nodes(facts, context).items():
+        alike[settings].append(node)
+    for settings, names in alike.items():
+        why = (
+            f"the kubelet's new settings are unknown and may not leave capacity for all pods: {settings.reason}"
+            if isinstance(settings, Unknown)
+            else f"a restarted kubelet fails pods that do not fit its new {', '.join(settings)}"
+        )
+        yield finding_on(names, Level.INFO, f"drained before the kubelet restarts, because {why}")
+
+
+def shrinking_nodes(facts: Facts, context: CheckContext) -> Mapping[str, Maybe[tuple[str, ...]]]:
+    """The nodes that the plan drains because of new kubelet settings."""
+    if context.reconfigures:
+        return shrinking_in_reconfiguration(facts)
+    versions = () if context.stays else (*context.stops, context.target)
+    return {node: settings for to in versions for node, settings in shrinking_in_upgrade(facts, to).items()}
 
 
 _LAST_ID = 2**32 - 1

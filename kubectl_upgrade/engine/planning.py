@@ -8,9 +8,11 @@ from datetime import UTC, datetime
 
 from kubectl_upgrade.checks import CheckResult, run_checks
 from kubectl_upgrade.checks.base import CheckContext
+from kubectl_upgrade.checks.kubelets import shrinking_nodes
 from kubectl_upgrade.facts.config_maps import read_config_maps, read_replaced_objects
 from kubectl_upgrade.facts.gather import (
     ProbeWorkers,
+    ask_for_drains,
     ask_for_images,
     ask_others_for_objects,
     gather,
@@ -75,6 +77,7 @@ async def check_upgrade(
         left_out=left_out_of(facts, options.selection),
         one_restart=options.one_restart,
     )
+    facts, context = await _with_drains_for_settings(world, facts, context)
     check_results = run_checks(facts, _maintaining(context, options), options.waived)
     return CheckedUpgrade(
         facts=facts,
@@ -104,6 +107,13 @@ def _maintaining(context: CheckContext, options: Options) -> CheckContext:
     return replace(context, updates=chosen.updates or "", reboots=chosen.reboots, drains_all=True)
 
 
+async def _with_drains_for_settings(world: World, facts: Facts, context: CheckContext) -> tuple[Facts, CheckContext]:
+    """Let the checks judge the drains that new kubelet settings make necessary."""
+    if not shrinking_nodes(facts.without(context.left_out), context):
+        return facts, context
+    return await ask_for_drains(world, facts), replace(context, drains=True, drains_all=True)
+
+
 async def _check_maintenance(world: World, options: Options, probe_workers: ProbeWorkers) -> CheckedUpgrade:
     facts = await _gather_for_maintenance(world, options, probe_workers)
     target = version_to_stay_at(facts)
@@ -115,6 +125,7 @@ async def _check_maintenance(world: World, options: Options, probe_workers: Prob
         reconfigures=options.reconfigure,
         renews_certificates=options.renew_certificates,
     )
+    facts, context = await _with_drains_for_settings(world, facts, context)
     more = "an upgrade would do this, too" if options.renews else _HOW_TO_UPGRADE
     owned = len(facts.machines.owners)
     alone = (f"{several(owned, 'worker')} of Machines stay as they are: a new image brings their updates",)

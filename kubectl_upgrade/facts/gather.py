@@ -139,6 +139,14 @@ async def ask_for_images(world: World, facts: Facts, wanted: Iterable[str]) -> F
     return replace(facts, hosts=hosts)
 
 
+async def ask_for_drains(world: World, facts: Facts) -> Facts:
+    """Adds pods and PodDisruptionBudgets to the facts, if they were left out because no drain was expected."""
+    if facts.pods != _NOTHING_DRAINED:
+        return facts
+    pods, budgets = await _drains(world.cluster, facts.nodes, None)
+    return replace(facts, pods=pods, budgets=budgets)
+
+
 async def ask_others_for_objects(world: World, facts: Facts) -> Facts:
     """Adds to the facts what kubeadm would change in its objects in the API, if the control plane that was asked does
     not know. One that knows will do: it asks the API server twice for each object.

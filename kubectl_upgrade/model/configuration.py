@@ -82,6 +82,8 @@ class KubeletSettings:
 
     differences: Maybe[tuple[Difference, ...]]
     """between config.yaml and what kubeadm would write: `kubelet/maxPods`"""
+    shrinking: tuple[str, ...] = ()
+    """fields among these differences after whose change the node may hold fewer pods: `maxPods`"""
     changed: float = 0
     """when config.yaml was last written, in seconds since 1970"""
     runtime: str

@@ -93,7 +93,12 @@ class Plan:
     @property
     def drains_all(self) -> bool:
         """Does this plan drain every node, also where the kubelet stays in its minor?"""
-        return any(stage.steps_of(InstallUpdates, RebootNode) for hop in self.hops for stage in hop.stages)
+        return any(
+            stage.steps_of(InstallUpdates, RebootNode)
+            or (stage.steps_of(ReconfigureNode) and stage.steps_of(DrainNode))
+            for hop in self.hops
+            for stage in hop.stages
+        )
 
     @property
     def renews_certificates(self) -> bool:

@@ -18,6 +18,7 @@ from kubectl_upgrade.model.inventory import (
 )
 from kubectl_upgrade.model.kept_settings import settings_to_keep
 from kubectl_upgrade.model.kubelet_endpoint import may_use_endpoint, one_restart_obstacle
+from kubectl_upgrade.model.shrinking import shrinking_in_reconfiguration, shrinking_in_upgrade
 from kubectl_upgrade.model.text import visible
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
@@ -62,6 +63,11 @@ class Basis:
     options: Options
     control_planes: tuple[ControlPlane, ...]
     pools: tuple[Pool, ...]
+
+    @property
+    def planned_facts(self) -> Facts:
+        """The facts without the workers that the plan leaves out, as checks get them."""
+        return self.facts.without(left_out_of(self.facts, self.options.selection))
 
 
 def make_plan(facts: Facts, target: Version, check_results: tuple[CheckResult, ...], options: Options) -> Plan:
@@ -113,6 +119,7 @@ def _renewal_hops(basis: Basis, target: Version, renewal: Renewal) -> tuple[Hop,
         renewal=renewal,
         settings=settings_to_keep(basis.facts, add_ons=renewal.add_ons) if renewal.settings else {},
         drains_all=basis.options.maintenance is not None,
+        shrinking=frozenset(shrinking_in_reconfiguration(basis.planned_facts) if renewal.settings else ()),
     )
     return (Hop(from_=target, to=target, stages=order.renewal_stages(basis.control_planes, basis.pools)),)
 
@@ -201,6 +208,7 @@ def _hops(basis: Basis, start: Version, target: Version, managed: ManagedEntries
             etcd_tag=etcd_tag if to.line != before.line and isinstance(etcd_tag, str) else "",
             settings=settings_to_keep(facts),
             drains_all=drains_all,
+            shrinking=frozenset(shrinking_in_upgrade(basis.planned_facts, to)),
         )
 
     hops = hops_of(way, start, control_planes, pools, order, managed)

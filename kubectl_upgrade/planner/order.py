@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from kubectl_upgrade.model.etcd import etcd_version
-from kubectl_upgrade.model.inventory import ControlPlane, Pool, kubelets_of
+from kubectl_upgrade.model.inventory import ControlPlane, Pool, PoolNode, kubelets_of
 from kubectl_upgrade.model.kept_settings import Names
 from kubectl_upgrade.model.machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.nodes import needs_drain
@@ -103,6 +103,8 @@ class Order:
     """number of nodes in the cluster, which decides how long the rollout of kube-proxy takes: one node at a time"""
     drains_all: bool = False
     """drain every node of the hop, also where the kubelet stays in its minor"""
+    shrinking: frozenset[str] = frozenset()
+    """nodes whose new kubelet settings may not leave capacity for all pods: their stages drain"""
 
     def stages(
         self,
@@ -205,7 +207,11 @@ class Order:
         return self.to < self.from_
 
     def _drains(self, control_planes: tuple[ControlPlane, ...]) -> bool:
-        return self.drains_all or any(needs_drain(node.versions.kubelet, self.to) for node in control_planes)
+        new_minor = any(needs_drain(node.versions.kubelet, self.to) for node in control_planes)
+        return self.drains_all or new_minor or self._shrinks(control_planes)
+
+    def _shrinks(self, nodes: Iterable[ControlPlane | PoolNode]) -> bool:
+        return any(node.name in self.shrinking for node in nodes)
 
     def _keep(self, nodes: tuple[str, ...]) -> Iterator[Stage]:
         """Remember what kubeadm would take away. Nodes with the same settings share a stage."""
@@ -361,7 +367,7 @@ class Order:
             return self._drained((), self.pool_options.on_drain_timeout)
         left = flags_left(pool.kubelet, self.to)
         replace: tuple[Step, ...] = (ReplaceKubelet(version=self.to), WaitNode(version=self.to))
-        if self.drains_all or needs_drain(pool.kubelet, self.to):
+        if self.drains_all or needs_drain(pool.kubelet, self.to) or self._shrinks(pool.nodes):
             replace = self._drained(replace, self.pool_options.on_drain_timeout)
         # whatever can be done while the node serves is done before its drain, or afterwards
         return (

@@ -70,8 +70,8 @@ def renewal_of(facts: Facts, *, reconfigure: bool, certificates: bool) -> Renewa
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RenewalOrder(Order):
-    """Builds the stages in which kubeadm writes files anew. Containers run on: nodes are drained only if their
-    operating system is maintained, too.
+    """Builds the stages in which kubeadm writes files anew. Containers keep running, so nodes are drained only if their
+    operating system is maintained too, or if the kubelet's new settings may not leave capacity for all pods.
     """
 
     renewal: Renewal
@@ -88,7 +88,7 @@ class RenewalOrder(Order):
             self._prepared(nodes, workers),
             Stage(stage="backup", targets=nodes, steps=self._backup()),
             Stage(stage="trial", targets=changed, steps=self._tried()),
-            Stage(stage="control-planes", targets=nodes, steps=planned(*marked(*self._renewed()))),
+            Stage(stage="control-planes", targets=nodes, steps=planned(*marked(*self._renewed(control_planes)))),
             Stage(stage="upgrade-add-ons", targets=nodes[:1], steps=only_if(add_ons, UpgradeAddOns(version=self.to))),
             Stage(stage="add-ons", targets="cluster", steps=only_if(add_ons, self._wait_add_ons())),
             *self._reconfigured(workers),
@@ -110,17 +110,17 @@ class RenewalOrder(Order):
     def _tried(self) -> tuple[PlannedStep, ...]:
         return only_if(self.trial, TryControlPlane(version=self.to, add_ons=self.renewal.add_ons))
 
-    def _renewed(self) -> tuple[Step, ...]:
+    def _renewed(self, control_planes: tuple[ControlPlane, ...]) -> tuple[Step, ...]:
         steps: tuple[Step, ...] = (RenewCertificates(), *self._settled(self.to))
         if self.renewal.settings:
             step = ReconfigureNode(names=self.renewal.names, renew_certificates=self.renewal.certificates)
             steps = (step, WaitNode(), *self._settled(self.to))
-        return self._drained(steps) if self.drains_all else steps
+        return self._drained(steps) if self.drains_all or self._shrinks(control_planes) else steps
 
     def _reconfigured(self, pools: tuple[Pool, ...]) -> Iterator[Stage]:
         for pool in pools:
             steps: tuple[Step, ...] = (ReconfigureNode(), WaitNode()) if self.renewal.settings else ()
-            if self.drains_all:
+            if self.drains_all or self._shrinks(pool.nodes):
                 steps = self._drained(steps, self.pool_options.on_drain_timeout)
             steps = marked(*steps)
             yield from pool_stages(pool, steps, self.pool_options, self.max_unavailable, only_pool=len(pools) == 1)

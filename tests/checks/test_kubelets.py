@@ -6,6 +6,8 @@ from dataclasses import replace
 
 import pytest
 
+from kubectl_upgrade.checks import blockers, run_checks
+from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.facts.kubelet_config import fields
 from kubectl_upgrade.model.system import ManagerState
 from tests.checks.conftest import findings_of, results_of, with_system
@@ -70,3 +72,10 @@ def test_a_range_with_the_last_user_id_blocks(ids: tuple[int, int] | None, targe
     found = findings_of(facts, "subordinate-ids", target)
     assert [(one.level.value, one.node) for one in found] == ([("blocker", "w1")] if blocks else [])
     assert all(one.fix.startswith("write `kubelet:65536:4294836224` into /etc/subuid") for one in found)
+
+
+def test_a_reconfiguration_checks_the_state_files_too() -> None:
+    facts = with_system(replace(sample_facts(), kubelet_values={"cpuManagerPolicy": "static"}), "w1", managers=(NONE,))
+    context = CheckContext(facts.kubeadm_config.kubernetes_version, stays=True, reconfigures=True)
+    (blocker,) = [one for one in blockers(run_checks(facts, context)) if one.check == "kubelet-state"]
+    assert "a reconfiguration sets cpuManagerPolicy: static" in str(blocker)

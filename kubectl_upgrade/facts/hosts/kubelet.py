@@ -10,6 +10,7 @@ from datetime import UTC, datetime
 import yaml
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
+from kubectl_upgrade.facts.kubelet_capacity import shrinking_fields
 from kubectl_upgrade.facts.kubelet_config import fields
 from kubectl_upgrade.model.configuration import ComponentFlags, Difference, KubeletSettings, component_flags
 from kubectl_upgrade.model.endpoint import EndpointSeen
@@ -38,10 +39,12 @@ def kubelet_settings(lines: Lines) -> KubeletSettings:
     """The configuration of a node's kubelet, field by field."""
     here, changed = _configuration(lines.one("config")), float(lines.one("changed"))
     unknown = " ".join(lines.all("unknown"))
+    if unknown:
+        return KubeletSettings(differences=Unknown(unknown), changed=changed, runtime=lines.one("runtime"))
+    rendered = _configuration(lines.one("rendered"))
     return KubeletSettings(
-        differences=Unknown(unknown)
-        if unknown
-        else tuple(_differences(here, _configuration(lines.one("rendered")), f"in a file of {_day(changed)}")),
+        differences=tuple(_differences(here, rendered, f"in a file of {_day(changed)}")),
+        shrinking=shrinking_fields(here, rendered),
         changed=changed,
         runtime=lines.one("runtime"),
     )

@@ -1,0 +1,65 @@
+"""Nodes that have to be drained although their kubelet stays in its minor, because its new settings may not leave
+capacity for all pods.
+"""
+
+from __future__ import annotations
+
+from kubectl_upgrade.model.configuration import KubeletSettings
+from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.nodes import NodeObject, needs_drain
+from kubectl_upgrade.model.reconfiguration import new_settings
+from kubectl_upgrade.model.unknown import NOT_ASKED, Maybe, Unknown
+from kubectl_upgrade.model.versions import Version
+
+_NOT_PROBED = Unknown("not probed; plan --probe-workers all compares every worker")
+
+
+def shrinking_in_upgrade(facts: Facts, to: Version) -> dict[str, Maybe[tuple[str, ...]]]:
+    """Node → the settings for which an upgrade drains it, as far as the facts show them."""
+    patched = {node.name for node in facts.linux if node.kubelet != to and not needs_drain(node.kubelet, to)}
+    known = _known(facts)
+    found: dict[str, Maybe[tuple[str, ...]]] = {**known, **_not_probed(facts)} if known else {}
+    return {name: fields for name, fields in found.items() if name in patched}
+
+
+def shrinking_in_reconfiguration(facts: Facts) -> dict[str, Maybe[tuple[str, ...]]]:
+    """Node → the settings for which a reconfiguration drains it, or why they are unknown. Workers that were not probed
+    are spared only if others were, and no node shrinks. Empty in `apply`, which asks no node for its settings.
+    """
+    asked = {node.name: found for node in facts.linux if (found := _settings(facts, node)) != NOT_ASKED}
+    if not asked:
+        return {}
+    unknown = {name: why for name, found in asked.items() if (why := _why_unknown(found))}
+    known = _known(facts)
+    if known or not any(node.name in asked for node in facts.workers):
+        unknown |= _not_probed(facts)
+    return {**unknown, **known}
+
+
+def _not_probed(facts: Facts) -> dict[str, Unknown]:
+    """Workers of Machines are in no plan."""
+    in_place = (node for node in facts.workers if node.name not in facts.machines.owners)
+    return {node.name: _NOT_PROBED for node in in_place if _settings(facts, node) == NOT_ASKED}
+
+
+def _known(facts: Facts) -> dict[str, tuple[str, ...]]:
+    """Settings that a plan keeps as they are on the node do not count."""
+    found = {}
+    for name, changes in new_settings(facts):
+        host = facts.hosts[name]
+        settings = host.kubelet_settings if isinstance(host, HostFacts) else host
+        if isinstance(settings, KubeletSettings) and not isinstance(changes, Unknown):
+            changed = {one.what.removeprefix("kubelet/") for one in changes}
+            found[name] = tuple(field for field in settings.shrinking if field in changed)
+    return {name: fields for name, fields in found.items() if fields}
+
+
+def _settings(facts: Facts, node: NodeObject) -> Maybe[KubeletSettings]:
+    """A node that does not answer counts as not asked: the check nodes-reachable reports it."""
+    host = facts.hosts.get(node.name)
+    return host.kubelet_settings if isinstance(host, HostFacts) else NOT_ASKED
+
+
+def _why_unknown(settings: Maybe[KubeletSettings]) -> Unknown | None:
+    found = settings if isinstance(settings, Unknown) else settings.differences
+    return found if isinstance(found, Unknown) else None
