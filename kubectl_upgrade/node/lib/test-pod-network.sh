@@ -11,7 +11,7 @@ in_pod_network() {
 
 # Sets `pod_address`.
 pod_is_running() {
-    find_pod_process || return 1
+    find_pod_process || { remind_kubelet; return 1; }
     pod_address=$(in_pod_network ip -o address show scope global 2>/dev/null | awk '{ sub("/.*", "", $4); print $4; exit }')
     [ -n "$pod_address" ]
 }

@@ -110,6 +110,8 @@ start_pod() {
     exec 7<"$UPGRADE_CP_KEEP"
     flock -w 20 7 || { why="an earlier test pod is still in use" && return 1; }
     set -- "$manifests/$pod_file" "$manifests/.$pod_file" "$boot_cleanup"
+    is_watched=yes
+    [ -d "$manifests" ] || is_watched=
     trap remove_pod EXIT
     trap 'exit 1' HUP INT TERM
     said=$({
@@ -118,6 +120,11 @@ start_pod() {
             printf 'r! %s\n' "$@" >"$boot_cleanup" && sync "$boot_cleanup" "${boot_cleanup%/*}" &&
             pod_manifest >"$2" && mv "$2" "$1"
     } 2>&1) || { why="its manifest cannot be written: $(printf '%s' "$said" | one_line)" && return 1; }
+}
+
+# The kubelet starts to watch a new directory within a second, but notices files that are already in it only after 20 s.
+remind_kubelet() {
+    [ -n "$is_watched" ] || touch -c "$manifests/$pod_file"
 }
 
 # Sets `pod_pid` to the process of the pod's container. It is identified by its cgroup, which no other pod can enter.
