@@ -9,6 +9,7 @@ import pytest
 from kubectl_upgrade.checks import blockers, run_checks
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.facts.kubelet_config import fields
+from kubectl_upgrade.model.configuration import Difference, KubeletSettings
 from kubectl_upgrade.model.system import ManagerState
 from tests.checks.conftest import findings_of, results_of, with_system
 from tests.sample_facts import sample_facts
@@ -72,6 +73,20 @@ def test_a_range_with_the_last_user_id_blocks(ids: tuple[int, int] | None, targe
     found = findings_of(facts, "subordinate-ids", target)
     assert [(one.level.value, one.node) for one in found] == ([("blocker", "w1")] if blocks else [])
     assert all(one.fix.startswith("write `kubelet:65536:4294836224` into /etc/subuid") for one in found)
+
+
+def test_nodes_are_named_that_are_drained_only_for_their_new_settings() -> None:
+    lower = Difference(what="kubelet/maxPods", now="110", later="50")
+    settings = KubeletSettings(differences=(lower,), shrinking=("maxPods",), runtime="")
+    same = KubeletSettings(differences=(), runtime="")
+    facts = replace(sample_facts(), kubelet_config_changed=1)
+    hosts = {name: replace(h, kubelet_settings=settings if name == "w1" else same) for name, h in facts.hosts.items()}
+    facts = replace(facts, hosts=hosts)
+    said = (
+        "info w1: drained before the kubelet restarts, because a restarted kubelet fails pods that do not fit its new"
+    )
+    assert results_of(facts, "node-capacity", "v1.34.9") == [f"{said} maxPods"]
+    assert results_of(facts, "node-capacity", "v1.35.4") == [], "a new minor drains anyway"
 
 
 def test_a_reconfiguration_checks_the_state_files_too() -> None:

@@ -15,7 +15,8 @@ from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.targets import places
 from kubectl_upgrade.planner.stages import STAGES
 from kubectl_upgrade.steps import STEPS
-from kubectl_upgrade.steps.base import WholeCluster
+from kubectl_upgrade.steps.base import WholeCluster, Worker
+from kubectl_upgrade.steps.pod_test import TakePodBaseline
 
 PLANS = sorted((Path(__file__).parents[2] / "plans").glob("*.yaml"))
 
@@ -103,4 +104,7 @@ def test_steps_run_the_actions_that_explain_names(file: Path) -> None:
             continue
         for planned in place.stage.steps:
             action = planned.step.action(place.target, plan.cluster_configuration)
-            assert (action.name if action else None) in (actions_run(type(planned.step)) or (None,))
+            if isinstance(planned.step, TakePodBaseline) and not isinstance(place.target, Worker):
+                assert action is None
+            else:
+                assert (action.name if action else None) in (actions_run(type(planned.step)) or (None,))

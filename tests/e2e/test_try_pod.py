@@ -1,4 +1,4 @@
-"""The CNI plugin of a worker breaks during its drain, on a cluster of 1 control plane and 2 workers."""
+"""The test pod on a cluster of 1 control plane and 2 workers, whose CNI plugin breaks during a drain."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from kubectl_upgrade import node
+from tests.e2e.actions import config_map
 from tests.e2e.conftest import SOURCE
 from tests.e2e.figures import figure
 from tests.e2e.operator import FROM, TO, WAIVER, Operator, edit, stage
@@ -25,6 +26,7 @@ pytestmark = pytest.mark.full
 
 BRIDGE = "/usr/lib/cni/bridge"
 DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
+MERGE = "application/merge-patch+json"
 REPLICAS = 4
 # where tests put the actions to run them without a plan
 SCRIPTS = "/root/try-pod"
@@ -118,6 +120,29 @@ def test_no_pod_is_left_after_a_kill_or_a_power_failure(cluster: Lab) -> None:
     cluster.wait_settled()
 
 
+def test_what_a_node_cannot_help_is_left_out(cluster: Lab) -> None:
+    install_actions(cluster, "w1")
+    assert "resolved" in cluster.run("w1", f"{ACT}/take-pod-baseline.sh").out
+    scale = "/apis/apps/v1/namespaces/kube-system/deployments/coredns/scale"
+    cluster.api.must("PATCH", scale, {"spec": {"replicas": 0}}, MERGE)
+    try:
+        no_pod = "the cluster's DNS has no Ready pod"
+        until("DNS to be left out", 60, lambda: "" if no_pod in cluster.run("w1", f"{ACT}/try-pod.sh 20").out else "no")
+    finally:
+        cluster.api.must("PATCH", scale, {"spec": {"replicas": 2}}, MERGE)
+
+    count = f"lib={SCRIPTS}/lib; . $lib/test-pod.sh; count_free_slots; echo $free_slots"
+    pods = "/api/v1/pods?fieldSelector=spec.nodeName%3Dw1"
+
+    def miscounted() -> str:
+        free, there = int(cluster.run("w1", count).out), len(cluster.api.get(pods)["items"])
+        return "" if free == 110 - there else f"{free} free slots beside {there} pods"
+
+    until("the node's free slots", 30, miscounted)
+    cluster.run("w1", f"rm -r {SCRIPTS}")
+    cluster.wait_settled()
+
+
 def test_a_broken_cni_plugin_stops_the_run_at_the_first_worker(cluster: Lab, tmp_path: Path) -> None:
     deploy_shop(cluster)
     hook = tmp_path / "hooks" / "after-drain"
@@ -157,6 +182,18 @@ def test_a_broken_cni_plugin_stops_the_run_at_the_first_worker(cluster: Lab, tmp
         if work["step"] in {"take-pod-baseline", "try-pod"} and work["how"] == "done":
             seconds = (datetime.fromisoformat(work["ended"]) - datetime.fromisoformat(work["began"])).total_seconds()
             figure(f"{work['step']}-seconds-{name}", seconds, "s", "reported")
+
+
+def test_a_lower_max_pods_is_rolled_out_to_drained_nodes(cluster: Lab, tmp_path: Path) -> None:
+    operator = Operator(cluster, tmp_path / "state")
+    with config_map(cluster, "kubelet-config", "kubelet", lambda found: found.update(maxPods=50)):
+        planned = operator.run("plan", "--reconfigure")
+        assert "fails pods that do not fit its new maxPods" in planned.stderr
+        (tmp_path / "p.yaml").write_text(planned.stdout)
+        said = operator.run("apply", str(tmp_path / "p.yaml"), "--yes").stderr
+    assert [said.count(f"{step}: done") for step in ("drain-node", "wait-node", "try-pod")] == [3, 3, 1]
+    assert "try-pod left out" not in said
+    assert {one["status"]["allocatable"]["pods"] for one in cluster.api.get("/api/v1/nodes")["items"]} == {"50"}
 
 
 def _give_up_early(document: Any) -> None:

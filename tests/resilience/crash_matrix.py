@@ -217,8 +217,10 @@ async def _resume(operator: Operator, plan: Plan) -> str:
 
 
 def _repeated(model: ModelCluster, expected: Undisturbed) -> str:
-    """Actions that ran again although they had succeeded."""
-    repeated = [f"{action} on {node}" for node, action, _ in _succeeded(model) - expected.finished]
+    """Actions that ran again although they had succeeded. Each apply runs try-pod on its own first worker."""
+    succeeded = _succeeded(model)
+    further = {one for one in succeeded if one[1] == "try-pod" and one not in expected.finished}
+    repeated = [f"{action} on {node}" for node, action, _ in succeeded - expected.finished - Counter(further)]
     return f"done more often than in an undisturbed run: {', '.join(repeated)}" if repeated else ""
 
 

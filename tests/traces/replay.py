@@ -101,6 +101,7 @@ def _apply_record(node: Node, record: RunRecord) -> None:
     names = Counter(action[0] for action in done)
     node.fetched |= {Version.parse(f"v{action[1]}") for action in done if action[0].endswith("-fetch-packages")}
     node.images |= {Version.parse(action[1]) for action in done if action[0] == "pull-images"}
+    node.pod_baseline = {} if names["take-pod-baseline"] else None
     # each hop goes to the endpoint once and back once
     node.kept_server = node.kept_server or names["kubelet-via-endpoint"] > names["kubelet-via-own-apiserver"]
     if names["kubeadm-apply"] or names["kubeadm-node"]:
