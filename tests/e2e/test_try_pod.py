@@ -187,7 +187,7 @@ def test_a_broken_cni_plugin_stops_the_run_at_the_first_worker(cluster: Lab, tmp
 def test_a_lower_max_pods_is_rolled_out_to_drained_nodes(cluster: Lab, tmp_path: Path) -> None:
     operator = Operator(cluster, tmp_path / "state")
     with config_map(cluster, "kubelet-config", "kubelet", lambda found: found.update(maxPods=50)):
-        planned = operator.run("plan", "--reconfigure")
+        planned = operator.run("plan", "--reconfigure", *WAIVER)
         assert "fails pods that do not fit its new maxPods" in planned.stderr
         (tmp_path / "p.yaml").write_text(planned.stdout)
         said = operator.run("apply", str(tmp_path / "p.yaml"), "--yes").stderr
