@@ -92,7 +92,7 @@ hops:
 - from: v1.36.3
   to: v1.37.3
   stages:
-  # All 11 nodes, control planes one at a time, workers 2 at a time: fetch packages; ask the new kubelet whether it would start; pull images.
+  # All 11 nodes, control planes one at a time, workers 2 at a time: fetch packages; ask the new kubelet whether it would start; pull images; record what a test pod can do on a worker.
   - stage: prepare
     targets: all
     parallel: true
@@ -101,6 +101,7 @@ hops:
     - {do: fetch-packages, with: {version: v1.37.3}}
     - {do: try-kubelet, with: {version: v1.37.3}}
     - {do: pull-images, with: {version: v1.37.3}}
+    - {do: take-pod-baseline}
   # cp1, cp2, cp3, one at a time: pull etcd's image.
   - stage: prepare-etcd
     targets: [cp1, cp2, cp3]
@@ -164,7 +165,7 @@ hops:
     steps:
     - {do: wait-add-ons, with: {version: v1.37.3, timeoutSeconds: 765}}
     - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
-  # Pool workers, 1 node: install kubeadm; prepare the new kubelet and its settings; cordon and drain; replace the kubelet; install kubelet and kubectl.
+  # Pool workers, 1 node: install kubeadm; prepare the new kubelet and its settings; cordon and drain; replace the kubelet; test the node with a pod; install kubelet and kubectl.
   # A node that cannot be drained in time is uncordoned and skipped. The run ends with a list of them.
   # When the drains of one `apply` have taken 7200 s in all, no further one is begun.
   # Nodes are begun only in the hours mon,tue,wed,thu 22:00-04:00 Europe/Berlin, if they can be expected to be done by then.
@@ -182,10 +183,11 @@ hops:
     - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: skip-node, emptyDir: delete, unmanagedPods: stop}}
     - {do: replace-kubelet, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
+    - {do: try-pod, with: {timeoutSeconds: 180}}
     - {do: uncordon-node}
     - {do: install-kubelet, with: {version: v1.37.3}}
     - {do: unmark-node}
-  # Pool workers, 7 nodes, at most 25% at once: install kubeadm; prepare the new kubelet and its settings; cordon and drain; replace the kubelet; install kubelet and kubectl.
+  # Pool workers, 7 nodes, at most 25% at once: install kubeadm; prepare the new kubelet and its settings; cordon and drain; replace the kubelet; test the node with a pod; install kubelet and kubectl.
   # If more than 1 of them fail, no further one is begun. After any failure the run ends with exit 5. A failed node that is still cordoned or not Ready counts against maxUnavailable.
   # A node that cannot be drained in time is uncordoned and skipped. The run ends with a list of them.
   # The next nodes do the steps up to prepare-kubelet meanwhile, and stay in service.
@@ -205,6 +207,7 @@ hops:
     - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: skip-node, emptyDir: delete, unmanagedPods: stop}}
     - {do: replace-kubelet, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
+    - {do: try-pod, with: {timeoutSeconds: 180}}
     - {do: uncordon-node}
     - {do: install-kubelet, with: {version: v1.37.3}}
     - {do: unmark-node}

@@ -83,13 +83,14 @@ hops:
 - from: v1.36.3
   to: v1.36.3
   stages:
-  # All 5 nodes, control planes one at a time, workers 2 at a time: ask the new kubelet whether it would start.
+  # All 5 nodes, control planes one at a time, workers 2 at a time: ask the new kubelet whether it would start; record what a test pod can do on a worker.
   - stage: prepare
     targets: all
     parallel: true
     atOnce: 2
     steps:
     - {do: try-kubelet, with: {version: v1.36.3}}
+    - {do: take-pod-baseline}
   # cp1, cp2, cp3, one at a time: back up etcd and /etc/kubernetes.
   - stage: backup
     targets: [cp1, cp2, cp3]
@@ -111,7 +112,7 @@ hops:
     - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
     - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
     - {do: unmark-node}
-  # Pool workers, 2 nodes, at most 10% at once: put new settings in place, in one restart.
+  # Pool workers, 2 nodes, at most 10% at once: put new settings in place, in one restart; test the node with a pod.
   - stage: workers
     targets: {pool: workers}
     maxUnavailable: 10%
@@ -119,4 +120,5 @@ hops:
     - {do: mark-node}
     - {do: reconfigure-node}
     - {do: wait-node, with: {timeoutSeconds: 300}}
+    - {do: try-pod, with: {timeoutSeconds: 180}}
     - {do: unmark-node}

@@ -87,7 +87,7 @@ hops:
 - from: v1.33.4
   to: v1.34.4
   stages:
-  # All 6 nodes, control planes one at a time, workers 2 at a time: fetch packages; ask the new kubelet whether it would start; pull images.
+  # All 6 nodes, control planes one at a time, workers 2 at a time: fetch packages; ask the new kubelet whether it would start; pull images; record what a test pod can do on a worker.
   - stage: prepare
     targets: all
     parallel: true
@@ -96,6 +96,7 @@ hops:
     - {do: fetch-packages, with: {version: v1.34.4}}
     - {do: try-kubelet, with: {version: v1.34.4}}
     - {do: pull-images, with: {version: v1.34.4}}
+    - {do: take-pod-baseline}
   # cp1, cp2, cp3, one at a time: pull etcd's image.
   - stage: prepare-etcd
     targets: [cp1, cp2, cp3]
@@ -159,7 +160,7 @@ hops:
     steps:
     - {do: wait-add-ons, with: {version: v1.34.4, timeoutSeconds: 690}}
     - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
-  # Pool workers, 3 nodes, at most 10% at once: install kubeadm; prepare the new kubelet and its settings; cordon and drain; replace the kubelet; install kubelet and kubectl.
+  # Pool workers, 3 nodes, at most 10% at once: install kubeadm; prepare the new kubelet and its settings; cordon and drain; replace the kubelet; test the node with a pod; install kubelet and kubectl.
   # The next nodes do the steps up to prepare-kubelet meanwhile, and stay in service.
   - stage: workers
     targets: {pool: workers}
@@ -172,6 +173,7 @@ hops:
     - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
     - {do: replace-kubelet, with: {version: v1.34.4}}
     - {do: wait-node, with: {version: v1.34.4, timeoutSeconds: 300}}
+    - {do: try-pod, with: {timeoutSeconds: 180}}
     - {do: uncordon-node}
     - {do: install-kubelet, with: {version: v1.34.4}}
     - {do: unmark-node}

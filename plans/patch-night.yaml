@@ -72,13 +72,14 @@ hops:
 - from: v1.36.3
   to: v1.36.3
   stages:
-  # All 6 nodes, control planes one at a time, workers 2 at a time: fetch updates of the operating system.
+  # All 6 nodes, control planes one at a time, workers 2 at a time: fetch updates of the operating system; record what a test pod can do on a worker.
   - stage: prepare-updates
     targets: all
     parallel: true
     atOnce: 2
     steps:
     - {do: fetch-updates, with: {take: security}}
+    - {do: take-pod-baseline}
   # cp1, cp2, cp3, one at a time: back up etcd and /etc/kubernetes.
   - stage: backup
     targets: [cp1, cp2, cp3]
@@ -98,7 +99,7 @@ hops:
     - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
     - {do: uncordon-node}
     - {do: unmark-node}
-  # Pool workers, 3 nodes, at most 10% at once: cordon and drain; install the fetched updates; reboot.
+  # Pool workers, 3 nodes, at most 10% at once: cordon and drain; install the fetched updates; reboot; test the node with a pod.
   # Only nodes that need it are rebooted: for a new kernel, or if a program that all others use was replaced.
   - stage: workers
     targets: {pool: workers}
@@ -109,5 +110,6 @@ hops:
     - {do: install-updates, with: {take: security}}
     - {do: reboot-node, with: {when: needed, timeoutSeconds: 900}}
     - {do: wait-machine, with: {timeoutSeconds: 300}}
+    - {do: try-pod, with: {timeoutSeconds: 180}}
     - {do: uncordon-node}
     - {do: unmark-node}

@@ -80,7 +80,7 @@ hops:
 - from: v1.37.3
   to: v1.36.3
   stages:
-  # All 6 nodes, control planes one at a time, workers 2 at a time: fetch packages; pull images.
+  # All 6 nodes, control planes one at a time, workers 2 at a time: fetch packages; pull images; record what a test pod can do on a worker.
   - stage: prepare
     targets: all
     parallel: true
@@ -88,6 +88,7 @@ hops:
     steps:
     - {do: fetch-packages, with: {version: v1.36.3, back: true}}
     - {do: pull-images, with: {version: v1.36.3}}
+    - {do: take-pod-baseline}
   # cp1, cp2, cp3, one at a time: pull etcd's image.
   - stage: prepare-etcd
     targets: [cp1, cp2, cp3]
@@ -116,7 +117,7 @@ hops:
     targets: cluster
     steps:
     - {do: wait-add-ons, with: {version: v1.36.3, timeoutSeconds: 690}}
-  # Pool workers, 3 nodes, at most 10% at once: install kubeadm; prepare the new kubelet and its settings; cordon and drain; replace the kubelet; install kubelet and kubectl.
+  # Pool workers, 3 nodes, at most 10% at once: install kubeadm; prepare the new kubelet and its settings; cordon and drain; replace the kubelet; test the node with a pod; install kubelet and kubectl.
   # The next nodes do the steps up to prepare-kubelet meanwhile, and stay in service.
   - stage: workers
     targets: {pool: workers}
@@ -129,6 +130,7 @@ hops:
     - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
     - {do: replace-kubelet, with: {version: v1.36.3}}
     - {do: wait-node, with: {version: v1.36.3, timeoutSeconds: 300}}
+    - {do: try-pod, with: {timeoutSeconds: 180}}
     - {do: uncordon-node}
     - {do: install-kubelet, with: {version: v1.36.3, back: true}}
     - {do: unmark-node}

@@ -47,7 +47,7 @@ hops:
 - from: v1.36.3
   to: v1.36.8
   stages:
-  # All 2 nodes, control planes one at a time, workers 2 at a time: fetch packages; ask the new kubelet whether it would start; pull images.
+  # All 2 nodes, control planes one at a time, workers 2 at a time: fetch packages; ask the new kubelet whether it would start; pull images; record what a test pod can do on a worker.
   - stage: prepare
     targets: all
     parallel: true
@@ -56,6 +56,7 @@ hops:
     - {do: fetch-packages, with: {version: v1.36.8}}
     - {do: try-kubelet, with: {version: v1.36.8}}
     - {do: pull-images, with: {version: v1.36.8}}
+    - {do: take-pod-baseline}
   # cp1: back up etcd and /etc/kubernetes.
   # As long as these backups exist, `kubectl upgrade-cp rollback` can take this hop back. It keeps what was written since.
   - stage: backup
@@ -87,7 +88,7 @@ hops:
     steps:
     - {do: wait-add-ons, with: {version: v1.36.8, timeoutSeconds: 630}}
     - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
-  # Pool workers, 1 node: install kubeadm; prepare the new kubelet and its settings; replace the kubelet; install kubelet and kubectl.
+  # Pool workers, 1 node: install kubeadm; prepare the new kubelet and its settings; replace the kubelet; test the node with a pod; install kubelet and kubectl.
   - stage: workers
     targets: {pool: workers}
     maxUnavailable: 10%
@@ -97,5 +98,6 @@ hops:
     - {do: prepare-kubelet, with: {version: v1.36.8}}
     - {do: replace-kubelet, with: {version: v1.36.8}}
     - {do: wait-node, with: {version: v1.36.8, timeoutSeconds: 300}}
+    - {do: try-pod, with: {timeoutSeconds: 180}}
     - {do: install-kubelet, with: {version: v1.36.8}}
     - {do: unmark-node}

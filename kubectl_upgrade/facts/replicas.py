@@ -27,6 +27,7 @@ _ADD_ONS = frozenset({Workload(DEPLOYMENT, "kube-system/coredns"), Workload(DAEM
 # labels by which Deployments and Argo's Rollouts name the template of a ReplicaSet
 _TEMPLATE_HASHES = ("pod-template-hash", "rollouts-pod-template-hash")
 _REVISION = "controller-revision-hash"
+_MANAGED_BY = "app.kubernetes.io/managed-by"
 _RESTARTS = 3
 # a container that ran for less than this before its last crash has to outlive that run before it counts as Ready
 _SHORT_RUN_SECONDS = 60
@@ -52,6 +53,8 @@ def replica(pod: Json, now: float = inf) -> Instance | None:
     """
     metadata, spec = pod["metadata"], pod["spec"]
     if spec.get("restartPolicy", "Always") != "Always":
+        return None
+    if (metadata.get("labels") or {}).get(_MANAGED_BY) == "upgrade-cp":  # the pod of try-pod
         return None
     workload, revision = _identity(pod)
     crashes = list(_crashes(pod))

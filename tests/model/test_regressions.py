@@ -76,6 +76,7 @@ def test_pods_that_are_meant_to_finish_are_no_workload():
     job = pod("job")
     job["spec"]["restartPolicy"] = "OnFailure"
     assert replica(shaped(job, ReplicaShape)) is None
+    assert replica(pod("upgrade-cp-try-pod", labels={"app.kubernetes.io/managed-by": "upgrade-cp"})) is None
 
 
 def test_a_pod_that_was_ready_only_between_two_crashes_is_not_in_the_baseline():
