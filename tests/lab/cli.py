@@ -115,7 +115,9 @@ def _spec(args: argparse.Namespace) -> Spec:
         following = f"v{version.major}.{version.minor + 1}"
         also = [minors.newest(following)] if following in minors.known() else []
     sizes = (args.control_planes, args.workers, version, tuple(also))
-    return Spec(*sizes, args.load_balancer, args.hardened, args.packages, args.source, args.virtual_machines)
+    balanced = args.load_balancer and not args.virtual_ip
+    more = (args.hardened, args.packages, args.source, args.virtual_machines)
+    return Spec(*sizes, balanced, *more, virtual_ip=args.virtual_ip)
 
 
 def _parser() -> argparse.ArgumentParser:
@@ -163,6 +165,7 @@ def _add_sizes(parser: argparse.ArgumentParser) -> None:
     also = "a version to upgrade to; default: the newest known patch of the next minor"
     parser.add_argument("--also", type=Version.parse, action="append", help=also)
     parser.add_argument("--no-load-balancer", dest="load_balancer", action="store_false")
+    parser.add_argument("--virtual-ip", action="store_true", help="keepalived in place of the load balancer")
     parser.add_argument("--hardened", action="store_true", help="use the strict settings in tests/lab/hardened.py")
     source = "build versions of earlier minors from this minor's source, so that Kubernetes is compiled only once"
     parser.add_argument("--source", choices=minors.known(), default="", help=source)

@@ -63,6 +63,12 @@ def build(cache: Cache, release: Release, rootfs: Path) -> list[Image]:
     return images
 
 
+def of_program(cache: Cache, rootfs: Path, program: str) -> Image:
+    """An image with one program of the root file system, and its libraries."""
+    files = {path: rootfs / path for path in (program, *_libraries(rootfs, (program,)))}
+    return _image(cache, Path(program).name, "lab", Content(f"/{program}", files))
+
+
 def _image(cache: Cache, name: str, tag: str, content: Content) -> Image:
     inputs = {
         "entry": content.entry,

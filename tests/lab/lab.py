@@ -6,6 +6,7 @@ import os
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, contextmanager
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TypeVar
@@ -28,6 +29,7 @@ from tests.lab import (
     registry,
     services,
     snapshots,
+    virtual_ip,
     virtual_machine,
 )
 from tests.lab.api import Api
@@ -218,6 +220,8 @@ class Lab:
 
     def _parts(self) -> Parts:
         parts = everything(self.cache, self.spec.versions, self.spec.packages, self.spec.source)
+        if self.spec.virtual_ip:
+            parts = replace(parts, rootfs=virtual_ip.with_keepalived(self.cache, parts.rootfs))
         if self.spec.virtual_machines:
             virtual_machine.rootfs(self.cache, parts.rootfs)
         return parts

@@ -5,7 +5,7 @@ import shutil
 import uuid
 from pathlib import Path
 
-from tests.lab import authority, hardened, keys, registry, virtual_machine
+from tests.lab import authority, hardened, keys, registry, virtual_ip, virtual_machine
 from tests.lab.packages import FAMILIES
 from tests.lab.place import Place
 from tests.lab.spec import GATEWAY, NAMED_ENDPOINT, Node, Role, Spec
@@ -34,6 +34,7 @@ MIRROR = 'server = "http://{0}"\n[host."http://{0}"]\n  capabilities = ["pull", 
 def write(place: Place, spec: Spec, node: Node, root: Path, pause: str) -> None:
     """Write a node's own files to its root file system. `pause` is the sandbox image of its kubeadm."""
     more = virtual_machine.files(spec, node) if node.virtual else {}
+    more |= virtual_ip.files(node) if spec.virtual_ip else {}
     for name, text in {**_texts(spec, node, pause), **more}.items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text(text)

@@ -9,6 +9,7 @@ from tests.lab.versions import Version
 
 DEFAULT_VERSION = Version(1, 36, 3)
 GATEWAY = "10.99.0.1"
+VIRTUAL_IP = "10.99.0.5"
 # a hardened cluster's name for its endpoint; only the nodes know it
 NAMED_ENDPOINT = "api.lab.example"
 API_PORT = 6443
@@ -72,6 +73,8 @@ class Spec:
     """more workers, each with its own kernel: tests/lab/virtual_machine.py"""
     crio: bool = False
     """containerd listens where CRI-O does, and kubeadm keeps the socket as v1.33 did: v1.34 to v1.36 can be told to"""
+    virtual_ip: bool = False
+    """keepalived holds the endpoint's address, in place of the load balancer: tests/lab/virtual_ip.py"""
 
     def __post_init__(self) -> None:
         """Refuse impossible sizes and combinations."""
@@ -79,8 +82,10 @@ class Spec:
             raise ValueError(f"{self.control_planes} control planes and {self.workers} workers: too few or too many")
         if not 0 <= self.virtual_machines <= MOST_VIRTUAL_MACHINES:
             raise ValueError(f"{self.virtual_machines} virtual machines: too few or too many")
-        if self.control_planes > 1 and not self.load_balancer:
-            raise ValueError("more than one control plane needs the load balancer")
+        if self.control_planes > 1 and not (self.load_balancer or self.virtual_ip):
+            raise ValueError("more than one control plane needs the load balancer or a virtual IP")
+        if self.load_balancer and self.virtual_ip:
+            raise ValueError("the endpoint is either the load balancer or a virtual IP")
         if self.hardened and not self.load_balancer:
             raise ValueError("a hardened cluster needs the load balancer: its endpoint is a name of it")
 
@@ -118,6 +123,8 @@ class Spec:
     @property
     def reachable_endpoint(self) -> str:
         """The endpoint's address, for machines that cannot resolve its name."""
+        if self.virtual_ip:
+            return f"{VIRTUAL_IP}:{API_PORT}"
         host = GATEWAY if self.load_balancer else self.control_plane_nodes[0].address
         return f"{host}:{API_PORT}"
 
