@@ -30,6 +30,7 @@ from kubectl_upgrade.checks import (
     settings,
     updates,
     versions,
+    virtual_ip,
 )
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.model.facts import Facts
@@ -111,6 +112,7 @@ _ALL = (
     machines.machine_deployments,
     configuration.one_restart,
     configuration.kubelets_via_endpoint,
+    virtual_ip.virtual_ip,
 )
 CHECKS: dict[str, Check] = {check.name: check for check in _ALL}
 

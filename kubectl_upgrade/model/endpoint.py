@@ -21,6 +21,10 @@ class EndpointSeen:
     """/readyz answered 200 through it"""
     said: str
     """the answer or error when it is not ready"""
+    virtual_ip: str = ""
+    """the endpoint's address, if that is a virtual IP which this node holds at the moment"""
+    virtual_ip_managers: str = ""
+    """what an action would suspend to move it: `kube-vip.yaml`, `keepalived.service`"""
 
 
 # kubeadm's default port for a controlPlaneEndpoint without one

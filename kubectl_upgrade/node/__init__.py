@@ -22,7 +22,7 @@ _LIBRARIES = {
     "kubelet": ("kubelet-health",),
     "components": ("certificates-folder", "kubelet-health", "kubelet-pods"),
     "run": ("unit-state",),
-    "endpoint": ("certificates-folder", "endpoint"),
+    "endpoint": ("certificates-folder", "endpoint", "virtual-ip"),
     "configured-paths": ("static-pod", "certificates-folder", "endpoint"),
     "kubelet-settings": ("container-runtime", "programs", "render-kubelet"),
     "system": ("container-runtime", "programs", "swap-allowed", "file-locks"),

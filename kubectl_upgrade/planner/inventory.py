@@ -17,13 +17,20 @@ from kubectl_upgrade.model.system import Host, Packages
 from kubectl_upgrade.model.text import natural
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version, image_version
+from kubectl_upgrade.model.virtual_ip import holders
 
 T = TypeVar("T")
 
 
 def leader_first(facts: Facts) -> tuple[NodeObject, ...]:
-    """Control planes in upgrade order. The first one needs /etc/kubernetes/admin.conf for `kubeadm upgrade apply`."""
-    return tuple(sorted(facts.control_planes, key=lambda node: (not _admin_conf(facts, node), natural(node.name))))
+    """Control planes in upgrade order. The first one needs /etc/kubernetes/admin.conf for `kubeadm upgrade apply`. The
+    holder of the endpoint's virtual IP is the last, so that the address moves only once, and to an upgraded node.
+    """
+    holding = holders(facts)
+    ordered = sorted(
+        facts.control_planes, key=lambda node: (not _admin_conf(facts, node), node.name in holding, natural(node.name))
+    )
+    return (*ordered[:1], *sorted(ordered[1:], key=lambda node: node.name in holding))
 
 
 def control_plane_entry(facts: Facts, node: NodeObject) -> ControlPlane:

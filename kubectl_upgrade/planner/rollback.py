@@ -15,6 +15,7 @@ from kubectl_upgrade.model.nodes import needs_drain
 from kubectl_upgrade.model.records import Backup
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.model.virtual_ip import holders
 from kubectl_upgrade.planfile.plan import Hop, Plan, PlannedStep, Stage, planned
 from kubectl_upgrade.planner.backups import target_of, with_objects
 from kubectl_upgrade.planner.inventory import component_version, control_plane_entry, leader_first, managed_of, pools_of
@@ -66,6 +67,7 @@ def make_rollback_plan(
         etcd_between="" if directly else _etcd_between(etcd_before, newest, to),
         objects_on=with_objects(backups, [node.name for node in control_planes]),
         may_lose=options.may_lose,
+        last=frozenset(holders(facts)),
     )
     moving = tuple(pool for pool in pools if max(kubelets_of(pool)) > to or pool.programs is not None)
     hops = (
@@ -108,6 +110,8 @@ class RollbackOrder(Order):
     objects_on: str
     """the control plane whose backup has kubeadm's ConfigMaps and add-ons"""
     may_lose: tuple[str, ...]
+    last: frozenset[str]
+    """the control plane that holds the endpoint's virtual IP, if there is one"""
 
     def rollback_stages(self, control_planes: tuple[ControlPlane, ...], pools: tuple[Pool, ...]) -> tuple[Stage, ...]:
         """First kubeadm's ConfigMaps and the add-ons, then workers, then control planes: neither kubelets nor
@@ -116,6 +120,7 @@ class RollbackOrder(Order):
         `pools`: those with newer kubelets.
         """
         nodes = tuple(node.name for node in control_planes)
+        backwards = tuple(sorted(nodes, key=lambda name: (name in self.last, -nodes.index(name))))
         new_kubelets = tuple(node for node in control_planes if max(kubelets_of(node.versions)) > self.to)
         # only the newest API server shows everything that is stored
         newest = max(control_planes, key=lambda node: node.versions.apiserver).name
@@ -145,8 +150,8 @@ class RollbackOrder(Order):
             Stage(stage="last-trial", targets=(newest,), steps=self._trial() if pools else ()),
             # static pods
             Stage(stage="etcd-downgrade", targets=nodes[:1], steps=self._etcd_downgrade(control_planes)),
-            Stage(stage="control-planes", targets=nodes[::-1], steps=self._restored(new_kubelets)),
-            Stage(stage="etcd-members", targets=nodes[::-1], steps=self._etcd_restored()),
+            Stage(stage="control-planes", targets=backwards, steps=self._restored(new_kubelets)),
+            Stage(stage="etcd-members", targets=backwards, steps=self._etcd_restored()),
             Stage(stage="add-ons", targets="cluster", steps=self._add_ons()),
         )
         return tuple(stage for stage in stages if stage.targets and stage.steps)

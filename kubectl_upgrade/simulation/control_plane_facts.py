@@ -97,10 +97,12 @@ def endpoint(cluster: ModelCluster, node: Node) -> list[str]:
         raise NotObservedError("no /etc/kubernetes/admin.conf with one server in it on this node")
     endpoint = cluster.configuration.endpoint
     refused = f"curl: (7) Failed to connect to {endpoint}: Connection refused"
+    holds = (f"virtual-ip {endpoint.rpartition(':')[0]}", f"virtual-ip-managers {node.virtual_ip_manager}")
     return [
         f"kubelet {endpoint if node.kubelet.conf_via_endpoint else f'{node.address}:6443'}",
         f"endpoint {endpoint}",
-        f"own {'yes' if endpoint.rpartition(':')[0] == node.address else 'no'}",
+        f"own {'yes' if endpoint.rpartition(':')[0] == node.address or node.virtual_ip_manager else 'no'}",
+        *(holds if node.virtual_ip_manager else ()),
         f"readyz {'ok' if cluster.serving() else refused}",
     ]
 

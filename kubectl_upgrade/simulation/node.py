@@ -216,6 +216,8 @@ class Node:
     patches_hash: str = f"sha256:{'0' * 64}"
     """the hash of the folder with patches, if `patches` is standard"""
     admin_conf: bool = False
+    virtual_ip_manager: str = ""
+    """`kube-vip.yaml` if this node holds the endpoint's virtual IP; only facts read it, actions do not move it"""
     health: Health = field(default_factory=Health)
     static_pods: dict[str, StaticPod] = field(default_factory=dict)
     etcd_member: str = ""

@@ -111,4 +111,6 @@ def endpoint(lines: Lines) -> EndpointSeen:
         own=lines.yes("own"),
         ready=said == "ok",
         said="" if said == "ok" else said,
+        virtual_ip="".join(lines.all("virtual-ip")),
+        virtual_ip_managers="".join(lines.all("virtual-ip-managers")),
     )

@@ -11,10 +11,7 @@ server() {
 kubelet=$(server /etc/kubernetes/kubelet.conf) || exit 1
 # kubeadm writes the controlPlaneEndpoint there, and the local address into all others of its files
 endpoint=$(server /etc/kubernetes/admin.conf) || exit 1
-host=${endpoint#https://}
-host=${host%:*}
-host=${host#[}
-own_address "${host%]}"
+own_address "$(host_of "$endpoint")"
 case $? in
     0) own=yes ;;
     1) own=no ;;
@@ -23,4 +20,8 @@ esac
 echo "kubelet ${kubelet#https://}"
 echo "endpoint ${endpoint#https://}"
 echo "own $own"
+if virtual_ip=$(held_virtual_ip); then
+    echo "virtual-ip $virtual_ip"
+    virtual_ip_managers | sed -n 's/^./virtual-ip-managers &/p'
+fi
 echo "readyz $(ready_at "$endpoint")"

@@ -6,10 +6,19 @@ server_of() {
     sed -n "s|^ *\(- \)\{0,1\}server: *\([\"']\{0,1\}\)\(https://[][A-Za-z0-9.:-]*\)\2 *\(#.*\)\{0,1\}\$|\3|p" "$1"
 }
 
+# host_of URL: print the host of https://HOST:PORT, without brackets.
+host_of() {
+    printf '%s\n' "${1#https://}" | sed 's/:[0-9]*$//; s/[][]//g'
+}
+
+addresses_of() {
+    timeout 5 getent ahosts "$1" </dev/null | cut -d ' ' -f 1 | sort -u
+}
+
 # own_address HOST: is one of its addresses this very machine's? Returns 2 when nobody can tell.
 own_address() {
     command -v ip >/dev/null || return 2
-    addresses=$(timeout 5 getent ahosts "$1" </dev/null | cut -d ' ' -f 1 | sort -u)
+    addresses=$(addresses_of "$1")
     [ -n "$addresses" ] || return 2
     for address in $addresses; do
         # the kernel knows best: all of 127.0.0.0/8, and addresses that a load balancer keeps on this node

@@ -1,0 +1,35 @@
+"""The virtual IP of the cluster's endpoint."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
+from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.virtual_ip import holders
+
+
+@Check(levels=(Level.WARN, Level.INFO), reads=("nodes",), on_nodes=("endpoint",))
+def virtual_ip(facts: Facts, _: CheckContext) -> Iterator[Finding]:
+    """The endpoint's virtual IP can be moved to another control plane before an API server stops.
+
+    No load balancer keeps clients away from a stopped API server that has the address, so their requests fail until it
+    is ready again. The control plane that holds the address goes last. Whichever holds it when its API server is about
+    to stop suspends kube-vip or keepalived, so that another one takes over. That works for static pods and for
+    keepalived.service, but not for a DaemonSet.
+    """
+    if len(facts.control_planes) == 1:
+        return
+    for name, seen in holders(facts).items():
+        holds = f"holds the endpoint's virtual IP {seen.virtual_ip}, so it goes last"
+        if seen.virtual_ip_managers:
+            message = f"{holds}. The address moves to another control plane first ({seen.virtual_ip_managers})"
+            yield Finding(Level.INFO, message, name)
+        else:
+            yield Finding(
+                Level.WARN,
+                f"{holds}. Requests may fail while its API server restarts: the address cannot be moved, as neither "
+                "a static pod of kube-vip or keepalived nor keepalived.service manages it",
+                name,
+                fix="expect a short outage of the API, or run kube-vip as a static pod instead of a DaemonSet",
+            )

@@ -1,0 +1,35 @@
+# Does this node hold the endpoint's virtual IP, and what manages that? Sourced, and sent in front of the fact `endpoint`, after
+# endpoint.sh.
+
+# Print the address of the endpoint in admin.conf if it is a virtual IP on an interface of this node. The API server's own
+# address is none, nor is an address on lo, which all nodes have at once (BGP, direct server return).
+held_virtual_ip() (
+    host=$(server_of /etc/kubernetes/admin.conf 2>/dev/null) || exit 1
+    advertised=$(sed -n 's/^ *- --advertise-address=//p' /etc/kubernetes/manifests/kube-apiserver.yaml 2>/dev/null)
+    for address in $(addresses_of "$(host_of "$host")"); do
+        if [ "$address" != "$advertised" ] && is_assigned "$address"; then echo "$address" && exit; fi
+    done
+    exit 1
+)
+
+# is_assigned ADDRESS: is it on an interface other than lo?
+is_assigned() {
+    ip -o address show to "$1" 2>/dev/null </dev/null | awk '$2 != "lo" { found = 1 } END { exit !found }'
+}
+
+# Print the manifests of static pods that run kube-vip or keepalived.
+virtual_ip_manifests() {
+    grep -Els "^[^#]*image[\"']? *: *[\"']?[^ \"']*(kube-vip|keepalived)" /etc/kubernetes/manifests/[!.]*
+}
+
+keepalived_runs() {
+    [ "$(systemctl show keepalived --property=SubState --value 2>/dev/null </dev/null)" = running ]
+}
+
+# Print what can be stopped to move the address, on one line: `kube-vip.yaml`, `keepalived.service`.
+virtual_ip_managers() {
+    {
+        virtual_ip_manifests | sed 's,.*/,,'
+        ! keepalived_runs || echo keepalived.service
+    } | paste -s -d ' '
+}

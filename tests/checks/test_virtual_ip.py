@@ -1,0 +1,30 @@
+"""The virtual IP of the cluster's endpoint."""
+
+from __future__ import annotations
+
+from kubectl_upgrade.model.endpoint import EndpointSeen
+from kubectl_upgrade.model.facts import Facts
+from tests.checks.conftest import results_of, with_host
+from tests.sample_facts import sample_facts
+
+
+def _held(facts: Facts, name: str, managers: str) -> Facts:
+    servers = {"kubelet": "10.0.0.2:6443", "endpoint": "api.example:6443"}
+    seen = EndpointSeen(**servers, own=True, ready=True, said="", virtual_ip="10.0.0.5", virtual_ip_managers=managers)
+    return with_host(facts, name, endpoint=seen)
+
+
+def test_nothing_is_said_behind_a_load_balancer() -> None:
+    assert results_of(sample_facts(), "virtual-ip") == []
+
+
+def test_the_holder_is_named() -> None:
+    (said,) = results_of(_held(sample_facts(), "cp2", "kube-vip.yaml"), "virtual-ip")
+    assert said.startswith("info cp2: holds the endpoint's virtual IP 10.0.0.5, so it goes last")
+    assert "kube-vip.yaml" in said
+
+
+def test_an_address_that_cannot_be_moved_is_a_warning() -> None:
+    (said,) = results_of(_held(sample_facts(), "cp2", ""), "virtual-ip")
+    assert said.startswith("warn cp2: ")
+    assert "the address cannot be moved" in said
