@@ -29,8 +29,14 @@ STUBS = {
     "kubelet": "#!/bin/sh\necho Kubernetes v1.35.4\n",
     **CLOCK,
 }
+# like a kubelet, it watches plugins_registry once it is initialized
 HEALTHZ = """
-import http.server, os, sys
+import ctypes, http.server, os, sys
+open('/proc/self/comm', 'w').write('kubelet')
+os.makedirs('/var/lib/kubelet/plugins_registry', exist_ok=True)
+libc = ctypes.CDLL(None)
+watched = b'/var/lib/kubelet' if os.path.exists('/uninitialized') else b'/var/lib/kubelet/plugins_registry'
+libc.inotify_add_watch(libc.inotify_init(), watched, 0x100)
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         self.send_response(200 if sys.argv[1] == 'ok' else 500)
@@ -132,6 +138,20 @@ def test_without_healthz_the_unit_is_watched_for_longer(kubelet: Machine) -> Non
     assert "Failed: kubelet v1.35.4 does not stay up" in done.text
 
 
+def test_an_initialized_kubelet_costs_no_waiting(kubelet: Machine) -> None:
+    with healthz(kubelet, "ok"):
+        assert kubelet.act("restart-kubelet", "v1.35.4", "apt").code == 0
+    assert kubelet.must("cat /slept-tenths") == "12\n"
+
+
+def test_a_kubelet_without_a_sign_of_its_container_manager_is_watched_for_longer(kubelet: Machine) -> None:
+    kubelet.must("touch /uninitialized")
+    with healthz(kubelet, "ok"):
+        done = kubelet.act("restart-kubelet", "v1.35.4", "apt")
+    assert done.code == 0, done.text
+    assert "has been healthy for 30 s, but gives no sign" in done.text
+
+
 def test_a_kubelet_may_take_two_minutes(kubelet: Machine) -> None:
     slow = SYSTEMCTL.replace("cat /unit/state ;;", "[ $(cat /slept) -gt 120 ] && echo active || echo activating ;;")
     kubelet.program("systemctl", slow)
@@ -170,6 +190,7 @@ case "$*" in
         echo "a, started, cp2, https://10.99.0.12:2380, https://10.99.0.12:2379, true"
         echo "b, unstarted, , https://10.99.0.13:2380, , false"
         echo "c, started, cp4, https://10.99.0.14:2380, https://10.99.0.14:2379, false"
+        echo "e, started, cp6, https://10.99.0.16:2380, https://10.99.0.16:2379, false"
         echo "d, started, cp5, https://10.99.0.15:2380, https://10.99.0.15:2379, false" ;;
     *"--endpoints https://10.99.0.11:2379 "*"move-leader c")
         cat /unit/calls >/restarted-before 2>&1
@@ -183,6 +204,7 @@ CURL = """\
 case "$*" in
     *"https://10.99.0.14:2379/metrics") [ -e /all-are-dead ] || echo "process_start_time_seconds 1.79761280931e+09" ;;
     *"https://10.99.0.15:2379/metrics") [ -e /all-are-dead ] || echo "process_start_time_seconds 1.797612809e+09" ;;
+    *10.99*/health) ;;
     *10.99*) exit 9 ;;
     *) exec /usr/bin/curl "$@" ;;
 esac

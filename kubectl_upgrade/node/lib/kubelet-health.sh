@@ -41,30 +41,52 @@ seconds_since_boot() {
     cut -d . -f 1 /proc/uptime
 }
 
-# kubelet_stays_up GOOD: is it active, healthy, and not restarted by systemd since the last look, GOOD times in a row with
-# half a second between? Where healthz is off it has to be up for longer than kubeadm's unit waits before a restart, 10 s.
-# A node full of pods may take minutes; a kubelet that systemd has restarted four times will not get well. Leaves the last
-# look in state, restarts and healthz.
-kubelet_stays_up() {
+# Has the running kubelet got past its container manager? It serves healthz before that, and exits there if it rejects settings
+# such as cpuManagerPolicy or kubeReserved. The next thing that it starts is the plugin manager, which watches plugins_registry
+# with inotify (pkg/kubelet/kubelet.go, initializeRuntimeDependentModules). /proc shows that without an API server or credentials.
+kubelet_is_initialized() (
+    pids=$(grep -lsx kubelet /proc/[0-9]*/comm | tr -dc '0-9\n')
+    for pid in $pids; do
+        root=$(tr '\0' '\n' 2>/dev/null <"/proc/$pid/cmdline" | sed -n '/^--root-dir$/{n;p;}; s/^--root-dir=//p' | tail -n 1)
+        registry=${root:-/var/lib/kubelet}/plugins_registry
+        inode=$(stat -L -c %i "$registry" 2>/dev/null) || continue
+        device=$(findmnt --noheadings --raw --output MAJ:MIN --target "$registry" | tail -n 1)
+        [ -n "$device" ] || continue
+        watch=$(printf 'ino:%x sdev:%x' "$inode" "$((${device%:*} << 20 | ${device#*:}))")
+        ! grep -qs "^inotify .* $watch " "/proc/$pid/fdinfo/"* || exit 0
+    done
+    exit 1
+)
+
+# kubelet_holds GOOD: is one and the same kubelet healthy in GOOD checks, half a second apart, and initialized? Returns 1 at the
+# first bad check. A kubelet that gives no sign of being initialized has to stay healthy for 30 s. Leaves the last check in state,
+# restarts and healthz.
+kubelet_holds() {
     good=0
-    wanted=$1
     restarts=
-    first=
-    end=$(($(seconds_since_boot) + 180))
-    while [ "$good" -lt "$wanted" ]; do
-        [ "$(seconds_since_boot)" -lt "$end" ] || return 1
-        if [ "$good" -eq 0 ]; then sleep 0.2; else sleep 0.5; fi
+    while :; do
         last=$restarts
         state=$(kubelet_state)
         restarts=$(kubelet_restarts)
         healthz=$(kubelet_healthz)
-        first=${first:-$restarts}
-        [ "$healthz" != off ] || wanted=30
-        [ "$((restarts - first))" -lt 4 ] || return 1
-        if kubelet_looks_well; then
-            good=$((good + 1))
-        else
-            good=0
+        kubelet_looks_well || return 1
+        good=$((good + 1))
+        if [ "$good" -ge "$1" ] && kubelet_is_initialized; then return 0; fi
+        if [ "$good" -gt 60 ]; then
+            echo "the kubelet has been healthy for 30 s, but gives no sign that its container manager has started"
+            return 0
         fi
+        sleep 0.5
+    done
+}
+
+# kubelet_stays_up GOOD: wait until kubelet_holds. A node full of pods may take minutes; a kubelet that systemd has restarted four
+# times will not recover.
+kubelet_stays_up() {
+    first=
+    end=$(($(seconds_since_boot) + 180))
+    while sleep 0.2 && ! kubelet_holds "$1"; do
+        first=${first:-$restarts}
+        [ "$((restarts - first))" -lt 4 ] && [ "$(seconds_since_boot)" -lt "$end" ] || return 1
     done
 }
