@@ -8,7 +8,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from tests.node.conftest import CLOCK, Machine
+from tests.node.conftest import CLOCK, KEEP, Machine
 
 MANIFEST = "/etc/kubernetes/manifests/kube-apiserver.yaml"
 SS = """\
@@ -98,3 +98,51 @@ def test_an_api_server_with_an_open_port_gets_no_signal(bare: Machine, reason: s
     assert done.code == 0, done.text
     assert "told to end" not in done.text
     assert not bare.file("/port-closed").exists()
+
+
+# With a shutdown delay, the port stays open after SIGTERM. A second one ends the process at once.
+DELAYING = """\
+#include <signal.h>
+#include <stdio.h>
+#include <unistd.h>
+void on(int number) {}
+int main(void) {
+    signal(SIGTERM, on);
+    FILE *pid = fopen("/apiserver.pid", "w");
+    fprintf(pid, "%d", getpid());
+    fclose(pid);
+    pause();
+    if (sleep(DELAY)) return 1;
+    fclose(fopen("/port-closed", "w"));
+    pause();
+    return !fopen("/told-twice", "w");
+}
+"""
+
+
+@pytest.mark.parametrize(
+    ("flag", "delay", "grace", "told_twice"),
+    [
+        ("--profiling=false", 0, 30, True),
+        ("--shutdown-delay-duration=4s", 4, 30, True),
+        ("--shutdown-delay-duration=0m4s", 4, 1, False),
+    ],
+    ids=["no delay", "a delay", "a delay that is longer than the grace period"],
+)
+def test_one_restart_respects_the_shutdown_delay(
+    bare: Machine, flag: str, delay: int, grace: int, *, told_twice: bool
+) -> None:
+    bare.program("ss", SS)
+    bare.write("/delaying.c", DELAYING)
+    bare.must(f"cc -DDELAY={delay} -o /usr/local/bin/kube-apiserver /delaying.c")
+    words = ("kube-apiserver", "--secure-port=6443", flag)
+    command = "".join(f"    - {word}\n" for word in words)
+    container = f"  containers:\n  - command:\n{command}    name: kube-apiserver\n"
+    bare.write(MANIFEST, f"spec:\n{container}  terminationGracePeriodSeconds: {grace}\n")
+    process = bare.start(" ".join(words))
+    bare.must("until [ -s /apiserver.pid ]; do sleep 0.1; done")
+    libraries = f"UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh; . $lib/one-restart.sh"
+    bare.must(f"{libraries}; end_all_but_etcd kube-apiserver")
+    process.wait(timeout=10)
+    assert bare.file("/port-closed").exists()
+    assert bare.file("/told-twice").exists() == told_twice

@@ -67,6 +67,38 @@ def test_settings_that_the_kubelet_refuses_are_put_back(worker: Machine) -> None
     assert "maxPods" not in settings(worker)
 
 
+# With the new settings, the kubelet is healthy for 3 s and exits. systemd starts it again 10 s later.
+EXITS_LATE = f"""\
+#!/bin/sh
+age=0
+! grep -q maxPods {SETTINGS} || age=$(cat /slept)
+case "$*" in
+    *ActiveState*) [ $((age % 13)) -ge 3 ] && echo activating || echo active ;;
+    *SubState*) [ $((age % 13)) -ge 3 ] && echo auto-restart || echo running ;;
+    *NRestarts*) echo $((age / 13)) ;;
+esac
+"""
+
+
+@pytest.mark.parametrize("role", ["worker", "control plane"])
+def test_a_kubelet_that_exits_after_healthz_gets_its_settings_back(worker: Machine, role: str) -> None:
+    worker.program("systemctl", EXITS_LATE)
+    # its container manager never starts
+    worker.must("echo 0 >/slept; cd /var/lib/kubelet; mv plugins_registry watched; mkdir plugins_registry")
+    if role == "control plane":
+        worker.write(f"{MANIFESTS}/kube-scheduler.yaml", "")
+    script = f"""
+        UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh; . $lib/one-restart.sh
+        answers() {{ true; }}
+        mkdir -p /new/var/lib/kubelet && echo 'maxPods: 200' | cat {SETTINGS} - >/new{SETTINGS}
+        replace_by /new
+    """
+    done = worker.run(script)
+    assert done.code == 1
+    assert "Failed: kubelet does not stay up:" in done.text
+    assert "maxPods" not in settings(worker)
+
+
 @pytest.mark.parametrize("file", ["all", "kube-apiserver=sha256:12", "kube-proxy=sha256:" + 64 * "0", "--kubelet"])
 def test_other_files_are_refused(worker: Machine, file: str) -> None:
     assert worker.act("renew-files", "none", file).code == 2

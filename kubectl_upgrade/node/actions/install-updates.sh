@@ -4,6 +4,8 @@
 lib=${0%/*}/../lib
 . "$lib/action.sh"
 . "$lib/system-packages.sh"
+. "$lib/etcd-member.sh"
+. "$lib/etcd-quorum.sh"
 
 all_installed() {
     say "all of $(grep -c '^update ' "$record") updates are installed"
@@ -23,6 +25,8 @@ others=$(printf '%s\n' "$found" | awk -v list="$record" '
     NF && $1 != "held" && !(($2, $4) in fetched) { printf "%s ", $2 }')
 [ -z "$others" ] || fail "this would also change packages that were not fetched: $others" \
     "see who has changed packages on this node since, then make a new plan"
+# an update may restart the container runtime, and etcd with it
+quorum_holds || refuse_for_quorum "install updates"
 say "installing $(printf '%s\n' "$left" | wc -l) updates"
 install_updates "$left"
 left=$(not_installed <"$record" | cut -d ' ' -f 2 | tr '\n' ' ')

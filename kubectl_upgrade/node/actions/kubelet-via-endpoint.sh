@@ -8,6 +8,7 @@ lib=${0%/*}/../lib
 . "$lib/endpoint.sh"
 . "$lib/kubelet-health.sh"
 . "$lib/kubelet-server.sh"
+. "$lib/before-stop.sh"
 
 argument HOST "$1" '[A-Za-z0-9][A-Za-z0-9.:-]{0,252}'
 argument PORT "$2" '[1-9][0-9]{0,4}'
@@ -21,6 +22,7 @@ case $1 in *:*) endpoint="https://[$1]:$2" ;; *) endpoint=https://$1:$2 ;; esac
 
 server=$(server_of "$conf")
 [ -n "$server" ] || leave "$conf has no line \`server:\` of the usual form"
+kubelet_keeps_static_pods || quorum_holds || refuse_for_quorum "restart the kubelet, which recreates the static pods"
 if [ ! -e "$kept" ]; then
     [ "$server" != "$endpoint" ] || leave "the kubelet talks to $endpoint already"
     own_address "$1"

@@ -4,8 +4,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/etcd-member.sh"
-. "$lib/etcd-leader.sh"
+. "$lib/before-stop.sh"
 . "$lib/kernels.sh"
 . "$lib/reboot-needed.sh"
 
@@ -29,8 +28,8 @@ if [ "$1" = needed ] && [ -z "$reasons" ]; then
     say "no reboot is needed"
     exit 0
 fi
+before_etcd_stops || refuse_for_quorum "reboot this node"
 say "rebooting${reasons:+: $(printf '%s' "$reasons" | tr '\n' ';')}"
-hand_over_leadership
 echo "$boot $(uname -r) $(date +%s)" | keep boot-before
 said=$(systemctl reboot </dev/null 2>&1) ||
     fail "systemctl reboot: $said" "see why systemd refuses (systemctl list-jobs; systemd-inhibit), then apply again"

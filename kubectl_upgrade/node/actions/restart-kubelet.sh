@@ -7,8 +7,7 @@
 lib=${0%/*}/../lib
 . "$lib/action.sh"
 . "$lib/kubelet-health.sh"
-. "$lib/etcd-member.sh"
-. "$lib/etcd-leader.sh"
+. "$lib/before-stop.sh"
 
 argument VERSION "$1" "v$version_pattern"
 argument FAMILY "$2" '[a-z]+'
@@ -19,16 +18,16 @@ if [ -e "$step_back_with" ]; then
     . "$step_back_with"
 fi
 
-# Is the kubelet that runs of the same minor as the one on disk? Then etcd goes on running, and its leader may stay.
-same_minor() {
-    running=$(running_kubelet)
-    next=$("$program" --version 2>/dev/null </dev/null)
-    [ -n "$running" ] && [ "${running%.*}" = "${next%.*}" ]
-}
-
+# restart [back]: going back to the former kubelet is recovery, so the quorum guard does not apply.
 restart() {
     systemctl daemon-reload || fail "systemctl daemon-reload" "read systemd's words above, then apply again"
-    same_minor || hand_over_leadership
+    if kubelet_keeps_static_pods; then
+        :
+    elif [ "${1-}" = back ]; then
+        hand_over_leadership
+    else
+        before_etcd_stops || refuse_for_quorum "restart the kubelet, which recreates the static pods"
+    fi
     say "restarting the kubelet"
     systemctl restart kubelet || fail "systemctl restart kubelet" "read systemd's words above, then apply again"
 }
@@ -43,6 +42,8 @@ command -v curl >/dev/null || fail "there is no curl on this node to ask the kub
 
 restart
 if kubelet_stays_up 3; then
+    await_apiserver_stop 20
+    resume_virtual_ip
     say "kubelet $1 is active, its healthz $healthz"
     exit 0
 fi
@@ -55,7 +56,7 @@ else
     false
 fi || fail "$why" "read its last lines above and put the cause right on this node, then apply again"
 
-restart
+restart back
 if kubelet_stays_up 3; then
     fail "$why. Kubelet $old, which ran before, is installed again and healthy" \
         "read the new one's last lines above and put the cause right on this node, then apply again: it installs $1 anew"

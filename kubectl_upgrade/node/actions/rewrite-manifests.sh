@@ -18,6 +18,10 @@ etcd_stays() {
     true
 }
 
+apiserver_stays() {
+    false
+}
+
 demand_kubeadm "$version"
 demand_control_plane "$version"
 upgrade "$patches" none node phase control-plane --certificate-renewal=false --etcd-upgrade=false

@@ -15,6 +15,10 @@ etcd_stays() {
     true
 }
 
+apiserver_stays() {
+    true
+}
+
 demand_kubeadm "$version"
 upgrade "$patches" none node phase addon all
 say "kubeadm $version has upgraded CoreDNS and kube-proxy"

@@ -11,6 +11,11 @@ say() {
     printf '%s\n' "$*"
 }
 
+# warn TEXT: the action continues, but the operator should know.
+warn() {
+    printf 'Attention: %s\n' "$*"
+}
+
 # fail WHAT WHAT_TO_DO: the end of an action that did not succeed.
 fail() {
     printf 'Failed: %s\nWhat to do: %s\n' "$1" "$2"

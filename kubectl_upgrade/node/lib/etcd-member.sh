@@ -47,10 +47,10 @@ etcdctl() {
         --cacert "$etcd_pki/ca.crt" --cert "$etcd_pki/healthcheck-client.crt" --key "$etcd_pki/healthcheck-client.key" "$@" </dev/null 2>&1
 }
 
-# ask_member URL: what a member answers at an address like https://10.0.0.2:2379/metrics. Fails unless it answers well.
+# ask_member URL [OPTION…]: what a member answers at an address like https://10.0.0.2:2379/metrics. Fails unless it answers well.
 ask_member() {
     curl -q --silent --fail --noproxy '*' --connect-timeout 2 --max-time 4 --cacert "$etcd_pki/ca.crt" \
-        --cert "$etcd_pki/healthcheck-client.crt" --key "$etcd_pki/healthcheck-client.key" "$1" 2>/dev/null </dev/null
+        --cert "$etcd_pki/healthcheck-client.crt" --key "$etcd_pki/healthcheck-client.key" "$@" 2>/dev/null </dev/null
 }
 
 # number KEY TEXT: the number that stands there in JSON

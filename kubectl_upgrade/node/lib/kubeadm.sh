@@ -1,12 +1,10 @@
 # Run kubeadm's upgrade and judge it by its exit code alone. Sourced.
 
 . "$lib/own-manifests.sh"
+. "$lib/before-stop.sh"
 . "$lib/apiserver-grace.sh"
-. "$lib/endpoint.sh"
-. "$lib/kubeconfig.sh"
 . "$lib/emulation.sh"
-. "$lib/etcd-member.sh"
-. "$lib/etcd-leader.sh"
+. "$lib/stale-pods.sh"
 . "$lib/kubelet-health.sh"
 . "$lib/kubelet-pods.sh"
 . "$lib/nudge-kubelet.sh"
@@ -30,7 +28,12 @@ upgrade() {
     skipped="${emulated:+,addon}$checked"
     [ -z "$skipped" ] || set -- "$@" "--skip-phases=${skipped#,}"
     say "kubeadm upgrade $*"
-    etcd_stays || hand_over_leadership
+    note_mounted_credentials
+    if ! etcd_stays; then
+        before_etcd_stops || refuse_for_quorum "run kubeadm, which restarts etcd"
+    elif ! apiserver_stays; then
+        move_virtual_ip
+    fi
     # if kubeadm fails, no hashes of an earlier call may stay
     rm -f "$UPGRADE_CP_KEEP/manifests"
     helpers=
@@ -47,6 +50,8 @@ upgrade() {
         # kubeadm is done and must not run again for want of a record
         keep_manifests >/dev/null ||
             say "cannot write $UPGRADE_CP_KEEP/manifests: changes of manifests on this node go unnoticed in this run"
+        resume_virtual_ip
+        restart_stale_pods
         give_objects_back
         return 0
     fi
@@ -65,6 +70,11 @@ etcd_stays() {
     old=$(tag_of kube-apiserver)
     [ -n "$etcd" ] && new=$(kubeadm version -o short </dev/null) && [ "$new" = "$old" ] &&
         kubeadm config images list --kubernetes-version "$new" 2>/dev/null </dev/null | grep -Fq "/etcd:$etcd"
+}
+
+# Does kubeadm leave the API server alone, too?
+apiserver_stays() {
+    [ "$(kubeadm version -o short </dev/null)" = "$(tag_of kube-apiserver)" ]
 }
 
 # beside FUNCTION ARGS…: run it in the background while kubeadm runs.

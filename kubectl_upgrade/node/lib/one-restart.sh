@@ -2,17 +2,14 @@
 # kubelet alone. Sourced after action.sh.
 
 . "$lib/own-manifests.sh"
-. "$lib/kubeconfig.sh"
-. "$lib/own-apiserver.sh"
-. "$lib/etcd-member.sh"
+. "$lib/before-stop.sh"
 . "$lib/await-etcd.sh"
-. "$lib/etcd-leader.sh"
-. "$lib/etcd-quorum.sh"
+. "$lib/apiserver-grace.sh"
 . "$lib/kubelet-health.sh"
 . "$lib/static-pod.sh"
-. "$lib/put-back.sh"
 . "$lib/exchange.sh"
 . "$lib/static-programs.sh"
+. "$lib/stale-pods.sh"
 
 # A trial has told how long the API server needs with these data.
 patience() {
@@ -59,6 +56,7 @@ present() {
 
 # Settle what an attempt left that died: new files stay if all of them are in place and the programs are ready.
 finish_earlier_exchange() {
+    adopt_suspension
     if [ ! -e "$exchange/open" ]; then
         # it has changed nothing, or the kubelet has put everything back
         forget_exchange "$exchange"
@@ -74,7 +72,7 @@ finish_earlier_exchange() {
     minor_of_etcd=
     concerned=$(present)
     etcd_stays=yes
-    restart_with put_all_back
+    restart_as_before
     # shellcheck disable=SC2046 # a list of words
     await_programs 300 kubelet $(present) || fail "$why" "see why on this node, then apply again"
     close_exchange
@@ -99,42 +97,45 @@ replace_by_prepared() {
         forget_exchange "$exchange"
         say "every file of this node is as it should be"
         keep_manifests >/dev/null
+        resume_virtual_ip
+        restart_stale_pods
         return
     fi
     concerned=$(concerned)
     was=$(version_here)
     hold_newer_etcd
+    note_mounted_credentials
     others=
-    case $concerned in *etcd*) let_etcd_go_on ;; esac
+    case $concerned in
+        *etcd*) before_etcd_stops || { forget_exchange "$exchange" && refuse_for_quorum "restart this control plane"; } ;;
+        *kube-apiserver*) move_virtual_ip ;;
+    esac
     rm -f "$UPGRADE_CP_KEEP/manifests"
     open_exchange
+    stop_all_but_etcd
+    case $concerned in *etcd*) quorum_holds || keep_etcd ;; esac
     why="the new files could not be put in place"
     # shellcheck disable=SC2046 # a list of words
-    if restart_with exchange_files && await_programs "$(patience)" kubelet $(present); then
+    if stop_etcd_and_start_with exchange_files && await_programs "$(patience)" kubelet $(present); then
         close_exchange
         keep_manifests >/dev/null ||
             say "cannot write $UPGRADE_CP_KEEP/manifests: changes of manifests on this node go unnoticed in this run"
         say "$(version_here) was ready $(($(seconds_since_boot) - away)) s after $was was told to end"
+        resume_virtual_ip
+        restart_stale_pods
         return
     fi
     leave_without_quorum
     go_back
 }
 
-# The others have to go on without this node's etcd member. Set `others` to their addresses.
-let_etcd_go_on() {
-    others=$(other_members)
-    end=$(($(seconds_since_boot) + 15))
-    # shellcheck disable=SC2086 # a list of words
-    while missing=$(missing_for_quorum health 0 $others) && [ -n "$missing" ]; do
-        if [ "$(seconds_since_boot)" -ge "$end" ]; then
-            forget_exchange "$exchange"
-            fail "etcd would have no quorum while this node is away: not healthy: $missing" \
-                "bring the other members back, then apply again; nothing was changed"
-        fi
-        sleep 0.5
-    done
-    hand_over_leadership
+# Another member has failed while the API server shut down, which can take minutes. No file has changed yet, and the kubelet starts
+# the same components again.
+keep_etcd() {
+    start_kubelet
+    close_exchange
+    keep_manifests >/dev/null
+    refuse_for_quorum "finish restarting this control plane"
 }
 
 # The former programs would have no quorum either. So the new ones stay, and serve as soon as the other members are back. The
@@ -147,18 +148,33 @@ leave_without_quorum() {
         "bring these members back, then apply again"
 }
 
-# restart_with COMMAND…: run it while neither a kubelet nor the programs concerned run.
-restart_with() {
+stop_all_but_etcd() {
     away=$(seconds_since_boot)
     systemctl stop kubelet
     # shellcheck disable=SC2086 # a list of words
-    end_programs $concerned
+    end_all_but_etcd $concerned
+}
+
+# stop_etcd_and_start_with COMMAND…: run it while neither the kubelet nor the components concerned run.
+stop_etcd_and_start_with() {
+    case $concerned in *etcd*) end_program etcd 8 ;; esac
     "$@"
     changed=$?
+    start_kubelet
+    return "$changed"
+}
+
+start_kubelet() {
     : >"$exchange/started"
     systemctl reset-failed kubelet 2>/dev/null
     systemctl start kubelet || say "the kubelet does not start"
-    return "$changed"
+}
+
+# Restart with the former files. This is recovery, so the quorum guard does not apply.
+restart_as_before() {
+    case $concerned in *kube-apiserver*) move_virtual_ip ;; esac
+    stop_all_but_etcd
+    stop_etcd_and_start_with put_all_back
 }
 
 # etcd of an earlier minor cannot read what a later one has written when all members run that. So after a power cut the new
@@ -200,11 +216,12 @@ go_back() {
     # the new one may not answer any more: then its predecessor is tried
     ! find_member || { status=$(etcdctl 6 --command-timeout 5s endpoint status -w json) && is_stored_as "$minor_of_etcd"; } ||
         etcd_stays=yes
-    restart_with put_all_back || fail "$failure. The former files could not be put back" \
+    restart_as_before || fail "$failure. The former files could not be put back" \
         "look for .upgrade-cp-old-* beside the files that $exchange/files names, move them back by hand, and restart the kubelet"
     # shellcheck disable=SC2046 # a list of words
     if await_programs 300 kubelet $(present); then
         close_exchange
+        resume_virtual_ip
         fail "$failure. This node runs $was again, after $(($(seconds_since_boot) - since)) s" \
             "put the cause right, then apply again"
     fi

@@ -12,6 +12,16 @@ begin_of() {
     sed 's/.*) //' "/proc/$1/stat" 2>/dev/null | cut -d ' ' -f 20
 }
 
+# gone PID BEGIN SECONDS: has it exited by then?
+gone() {
+    left=$(($3 * 5))
+    while [ "$(begin_of "$1")" = "$2" ]; do
+        [ "$left" -gt 0 ] || return 1
+        left=$((left - 1))
+        sleep 0.2
+    done
+}
+
 is_at_work() {
     read -r boot pid begun <"$1/open" && [ "$boot" = "$(cat /proc/sys/kernel/random/boot_id)" ] &&
         [ -n "$begun" ] && [ "$(begin_of "$pid")" = "$begun" ]

@@ -31,7 +31,7 @@ pids_of() {
     done
 }
 
-# end_program COMPONENT SECONDS: tell it to end; after so many seconds again, which ends an API server at once; then kill it.
+# end_program COMPONENT SECONDS: send SIGTERM, a second one after so many seconds, and then SIGKILL.
 end_program() {
     for pid in $(pids_of "$1"); do
         begun=$(begin_of "$pid")
@@ -41,37 +41,26 @@ end_program() {
     done
 }
 
-# gone PID BEGIN SECONDS: has it ended by then?
-gone() {
-    left=$(($3 * 5))
-    while [ "$(begin_of "$1")" = "$2" ]; do
-        [ "$left" -gt 0 ] || return 1
-        left=$((left - 1))
-        sleep 0.2
-    done
-}
-
-# end_programs COMPONENT…: etcd last, since API servers need it for what they still answer.
-end_programs() {
+# end_all_but_etcd COMPONENT…: in parallel. etcd is stopped afterwards, since the API server needs it for its last requests.
+end_all_but_etcd() {
     ends=
     for component; do
-        [ "$component" != etcd ] || continue
-        # an API server with open watches ends by itself after a minute; what else it answers takes a moment
-        end_program "$component" 2 &
+        case $component in
+            etcd) continue ;;
+            kube-apiserver) for pid in $(pids_of "$component"); do stop_apiserver "$pid" 2; done & ;;
+            *) end_program "$component" 2 & ;;
+        esac
         ends="$ends $!"
     done
     # shellcheck disable=SC2086 # a list of numbers
     [ -z "$ends" ] || wait $ends
-    case " $* " in *" etcd "*) end_program etcd 8 ;; esac
 }
 
 is_ready() {
     case $1 in
         kubelet)
-            healthz=$(kubelet_healthz)
-            state=$(kubelet_state)
-            # on a control plane, the programs that it starts show whether it stays up
-            last= restarts= kubelet_looks_well && { [ -n "$(present)" ] || (kubelet_stays_up 3); }
+            # a control plane is watched for longer anyway, while its static pods start
+            if [ -n "$(present)" ]; then kubelet_holds 1; else kubelet_holds 3; fi
             ;;
         etcd)
             version_there=$(tag_of etcd | sed -n 's/^v\{0,1\}\([0-9]*\.[0-9]*\.[0-9]*\)-.*/\1/p')

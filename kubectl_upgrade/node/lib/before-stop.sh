@@ -1,0 +1,23 @@
+# What every action does immediately before it stops this node's etcd member or API server. Sourced after action.sh.
+
+. "$lib/etcd-member.sh"
+. "$lib/etcd-quorum.sh"
+. "$lib/etcd-leader.sh"
+. "$lib/virtual-ip-move.sh"
+
+# Returns 1 if etcd must keep running; the caller then ends with refuse_for_quorum. An API server is useless without its etcd
+# member, so the virtual IP moves, too.
+before_etcd_stops() {
+    quorum_holds || return 1
+    move_virtual_ip
+    # moving it takes seconds
+    [ ! -e "$suspended" ] || quorum_holds || return 1
+    hand_over_leadership
+}
+
+# Does a restart of the kubelet leave the static pods alone? A kubelet of another minor recreates them.
+kubelet_keeps_static_pods() {
+    running=$(running_kubelet)
+    on_disk=$("$(kubelet_program)" --version 2>/dev/null </dev/null)
+    [ -n "$running" ] && [ "${running%.*}" = "${on_disk%.*}" ]
+}

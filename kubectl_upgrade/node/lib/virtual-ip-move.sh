@@ -1,0 +1,140 @@
+# Move the endpoint's virtual IP to another control plane while this node's API server is down. kube-vip and keepalived release
+# the address when they are stopped, so they are suspended: a static pod by hiding its manifest from the kubelet, the service
+# through systemd. Sourced after action.sh.
+
+. "$lib/endpoint.sh"
+. "$lib/kubeconfig.sh"
+. "$lib/own-apiserver.sh"
+. "$lib/put-back.sh"
+. "$lib/virtual-ip.sh"
+. "$lib/virtual-ip-resume.sh"
+
+# Best effort, so it never fails the action. Call it while the kubelet and the API server still run: the kubelet stops the static
+# pod, and kube-vip releases its Lease through the API server. Runs in a subshell to keep its variables from the caller.
+move_virtual_ip() (
+    _move_virtual_ip
+)
+
+_move_virtual_ip() {
+    adopt_suspension
+    virtual_ip=$(held_virtual_ip) || return 0
+    endpoint=$(server_of /etc/kubernetes/admin.conf)
+    managers=$(virtual_ip_managers)
+    if ! servers=$(count_other_apiservers); then
+        _stays "the EndpointSlice default/kubernetes does not tell whether another API server is ready"
+    elif [ "$servers" = 0 ]; then
+        say "the virtual IP $virtual_ip stays on this node: no other API server is ready"
+    elif [ -z "$managers" ]; then
+        _stays "neither a static pod of kube-vip or keepalived nor keepalived.service manages it"
+    elif ! said=$(_install_resume_unit 2>&1 && _suspend_managers 2>&1); then
+        _resume
+        _stays "cannot stop $managers: $(printf '%s' "$said" | tail -n 1)"
+    elif _await_move; then
+        say "the virtual IP $virtual_ip has moved to another control plane; suspended until this API server is ready: $managers"
+    else
+        _resume
+        _stays "10 s after stopping $managers, $said"
+    fi
+}
+
+_stays() {
+    warn "the virtual IP $virtual_ip was not moved, so requests to it may fail until this node's API server is back: $1"
+}
+
+# Take over what an earlier attempt has suspended, so that its unit does not resume it in the middle of this one. Returns 1 if
+# nothing is suspended.
+adopt_suspension() (
+    { exec 7<"$suspension"; } 2>/dev/null && flock -w 30 7 && [ -e "$suspended" ] && _claim
+)
+
+_claim() {
+    echo "$(cat /proc/sys/kernel/random/boot_id) $$ $(begin_of $$)" >"$suspension/open"
+}
+
+# Every ready API server lists its address in this EndpointSlice, also with external etcd.
+count_other_apiservers() {
+    own=$(own_apiserver 2>/dev/null) || return 1
+    for server in "$own" "$endpoint"; do
+        slice=$(ask_apiserver admin.conf "$server/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes" 4)
+        [ "$(printf '%s\n' "$slice" | tail -n 1)" = 200 ] || continue
+        printf '%s' "$slice" | tr -d ' \n' | grep -o '"addresses":\["[^"]*"' | grep -Fvc "\"$(host_of "$own")\""
+        return 0
+    done
+    return 1
+}
+
+# The unit is on disk and running before anything is suspended. It has its own copy of the scripts, as the bundle is removed at
+# the end of a run.
+_install_resume_unit() {
+    unit=/etc/systemd/system/$resume_unit wants=/etc/systemd/system/multi-user.target.wants
+    # the unit of an earlier suspension may not have exited yet
+    systemctl stop "$resume_unit" </dev/null >/dev/null 2>&1
+    mkdir -p "$suspension" "$wants" && _claim &&
+        cp "$lib/virtual-ip-resume.sh" "$lib/put-back.sh" "$lib/kubeconfig.sh" "$lib/own-apiserver.sh" "$suspension/" || return
+    ! is_listening "${endpoint##*:}" || echo "${endpoint##*:}" >"$suspension/port"
+    cat >"$unit" <<UNIT || return
+# Written by kubectl upgrade-cp. This unit removes itself.
+[Unit]
+Description=Start kube-vip or keepalived again when the API server is ready
+[Service]
+ExecStart=/bin/sh $suspension/virtual-ip-resume.sh
+Restart=on-failure
+RestartSec=10
+UNIT
+    ln -sf "$unit" "$wants/" && sync "$suspension"/* "$suspension" "${suspension%/*}" "$unit" "${unit%/*}" "$wants" || return
+    if keepalived_runs; then
+        mkdir -p "${keepalived_drop_in%/*}" &&
+            printf '[Unit]\nConditionPathExists=!%s\n' "$suspended" >"$keepalived_drop_in" &&
+            sync "$keepalived_drop_in" "${keepalived_drop_in%/*}" || return
+    fi
+    systemctl daemon-reload </dev/null && systemctl start "$resume_unit" </dev/null
+}
+
+_suspend_managers() {
+    : >"$suspended" && sync "$suspension" || return
+    virtual_ip_manifests | while IFS= read -r file; do mv -T "$file" "$hidden${file##*/}" || exit; done || return
+    sync "${hidden%/*}" || return
+    [ ! -e "$keepalived_drop_in" ] || systemctl stop keepalived </dev/null
+}
+
+# Wait until another node serves the endpoint. Sets `said` to what is missing.
+_await_move() {
+    deadline=$(($(cut -d . -f 1 /proc/uptime) + 10))
+    while :; do
+        if is_assigned "$virtual_ip"; then
+            said="this node still has the address"
+        else
+            said=$(ready_at "$endpoint")
+            [ "$said" != ok ] || return 0
+            said="no other node serves it: $said"
+        fi
+        [ "$(cut -d . -f 1 /proc/uptime)" -lt "$deadline" ] || return 1
+        sleep 0.2
+    done
+}
+
+_resume() {
+    said_by_resume=$(resume_managers 2>&1) && return
+    warn "cannot start kube-vip or keepalived again: $said_by_resume. The node keeps trying: journalctl -u $resume_unit"
+    return 1
+}
+
+# await_apiserver_stop SECONDS: for an API server that the kubelet is about to replace. The old one is still ready at first.
+await_apiserver_stop() (
+    deadline=$(($(cut -d . -f 1 /proc/uptime) + $1))
+    while [ -e "$suspended" ] && can_serve_endpoint && [ "$(cut -d . -f 1 /proc/uptime)" -lt "$deadline" ]; do sleep 0.3; done
+)
+
+# Let this node compete for the virtual IP again, as soon as its API server is ready. After two minutes the unit takes over.
+resume_virtual_ip() (
+    adopt_suspension || exit 0
+    deadline=$(($(cut -d . -f 1 /proc/uptime) + 120))
+    until can_serve_endpoint; do
+        if [ "$(cut -d . -f 1 /proc/uptime)" -ge "$deadline" ]; then
+            warn "this node does not serve the endpoint yet. kube-vip or keepalived starts again when it does, or in 5 minutes"
+            exit 0
+        fi
+        sleep 0.3
+    done
+    ! _resume || say "the API server is ready, so this node may hold the virtual IP again"
+)

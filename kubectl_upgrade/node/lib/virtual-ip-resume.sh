@@ -1,0 +1,76 @@
+#!/bin/sh
+# Start kube-vip or keepalived again after virtual-ip-move.sh has suspended it. The action does that itself when it succeeds. If
+# it fails, is killed or reboots the node, a systemd unit runs a copy of this file. Sourced after put-back.sh and
+# own-apiserver.sh.
+#   suspended   exists while something may be suspended; keepalived.service does not start meanwhile, even after a reboot
+#   open        BOOT PID START of the action that is responsible
+#   port        the endpoint's port, if something on this node listened there
+
+suspension=/var/lib/upgrade-cp/virtual-ip
+suspended=$suspension/suspended
+resume_unit=upgrade-cp-virtual-ip.service
+keepalived_drop_in=/etc/systemd/system/keepalived.service.d/99-upgrade-cp.conf
+# the kubelet ignores files whose names start with a dot
+hidden=/etc/kubernetes/manifests/.upgrade-cp-suspended-
+
+# Can this node serve the endpoint? A local haproxy may listen on another port than the API server.
+can_serve_endpoint() (
+    server=$(own_apiserver 2>/dev/null) &&
+        [ "$(ask_apiserver kubelet.conf "$server/readyz" 4 | tr '\n' ' ')" = 'ok 200' ] &&
+        { [ ! -e "$suspension/port" ] || is_listening "$(cat "$suspension/port")"; }
+)
+
+is_listening() {
+    ss -Hltn "sport = :$1" 2>/dev/null </dev/null | grep -q .
+}
+
+# Can be repeated. The unit is removed last, so that it finishes the job if this is interrupted.
+resume_managers() (
+    for file in "$hidden"*; do
+        [ -e "$file" ] || [ -h "$file" ] || continue
+        original=${hidden%/*}/${file#"$hidden"}
+        # a manifest that somebody has written meanwhile is newer
+        if [ -e "$original" ]; then rm "$file"; else mv -T "$file" "$original"; fi || exit
+    done
+    rm -f "$suspended" && sync "${hidden%/*}" "$suspension" || exit
+    if [ -e "$keepalived_drop_in" ]; then
+        systemctl start keepalived </dev/null || exit
+        rm "$keepalived_drop_in"
+        rmdir --ignore-fail-on-non-empty "${keepalived_drop_in%/*}"
+    fi
+    rm -f "/etc/systemd/system/multi-user.target.wants/$resume_unit" "/etc/systemd/system/$resume_unit"
+    rm -rf "$suspension"
+    systemctl daemon-reload </dev/null
+)
+
+# The unit's job. Once no action is responsible, wait for the API server, but for five minutes at most: nothing may stay stopped.
+resume_when_abandoned() {
+    exec 7<"$suspension" || return 0
+    deadline=
+    while sleep 1; do
+        flock 7
+        [ -e "$suspension/open" ] || return 0
+        # a reboot kills the action before the API server
+        if is_at_work "$suspension" || [ "$(systemctl is-system-running 2>&1 </dev/null)" = stopping ]; then
+            deadline=
+        else
+            now=$(cut -d . -f 1 /proc/uptime)
+            if can_serve_endpoint || [ "$now" -ge "${deadline:=$((now + 300))}" ]; then
+                resume_managers && echo "started again what manages the endpoint's virtual IP"
+                return
+            fi
+        fi
+        flock -u 7
+    done
+}
+
+case $0 in
+    */virtual-ip/virtual-ip-resume.sh)
+        lib=${0%/*}
+        # shellcheck source=/dev/null # actions have sourced it before this file
+        . "$lib/put-back.sh"
+        . "$lib/kubeconfig.sh"
+        . "$lib/own-apiserver.sh"
+        resume_when_abandoned
+        ;;
+esac

@@ -1,0 +1,110 @@
+"""Every action that can stop the node's etcd member checks the quorum first. etcd and systemd are stand-ins."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+
+from tests.node.conftest import CLOCK, KEEP, KUBERNETES, Machine
+from tests.node.test_facts import MANIFEST, URL, running
+from tests.node.test_replace_kubelet import SYSTEMCTL
+
+ETCDCTL = """\
+#!/bin/sh
+case "$*" in
+    *"member list"*)
+        [ ! -e /no-list ] || { echo 'Error: context deadline exceeded'; exit 1; }
+        for n in $(cat /members); do
+            echo "$n, started, cp$n, https://10.99.0.$n:2380, https://10.99.0.$n:2379, false"
+        done
+        cat /more 2>/dev/null || true ;;
+    *"endpoint status"*) echo '[{"member_id":11,"leader":12}]' ;;
+esac
+"""
+CURL = """\
+#!/bin/sh
+case "$*" in
+    */v3/cluster/member/list*) [ ! -e /hangs ] && for n in $(cat /members); do printf '{"peerURLs":[]},'; done ;;
+    *:2379/health) ! echo "$*" | grep -qsFf /down ;;
+    *) exit 7 ;;
+esac
+"""
+KUBEADM = '#!/bin/sh\ncase $1 in version) echo v1.36.3 ;; upgrade) echo "kubeadm $*" >>/calls ;; esac\n'
+GUARD = f"UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh; . $lib/before-stop.sh; quorum_holds || echo $risk"
+LOSES = "etcd would lose its quorum without this node: not healthy:"
+UNKNOWN = "cannot tell whether etcd would keep its quorum without this node: etcdctl member list: Error: context"
+
+
+@pytest.fixture
+def node(bare: Machine) -> Machine:
+    """One of three control planes."""
+    for name, text in {"etcdctl": ETCDCTL, "curl": CURL, "systemctl": SYSTEMCTL, "kubeadm": KUBEADM, **CLOCK}.items():
+        bare.program(name, text)
+    bare.program("kubelet", KUBERNETES.format(version="1.36.3", removed="--nothing"))
+    bare.write("/etc/kubernetes/manifests/etcd.yaml", f"{MANIFEST}    image: registry.k8s.io/etcd:3.6.5-0\n")
+    bare.write("/opt/etcd", "#!/bin/sh\necho up\n/usr/bin/sleep 60\n")
+    bare.must("echo 11 12 13 >/members; echo 10 >/pace; touch /calls")
+    return bare
+
+
+@pytest.fixture
+def member(node: Machine) -> Iterator[Machine]:
+    with running(node, URL):
+        yield node
+
+
+@pytest.mark.parametrize(
+    ("state", "risk"),
+    [
+        ("true", ""),
+        ("echo 0.12: >/down", f"{LOSES} https://10.99.0.12:2379"),
+        ("echo 11 12 13 14 15 >/members; echo 0.12: >/down", ""),
+        ("echo 11 12 >/members; echo 'c, unstarted, , https://10.99.0.13:2380, , false' >/more", LOSES),
+        ("echo 'e, started, e, https://10.99.0.14:2380, https://10.99.0.14:2379, true' >/more; echo 0.14: >/down", ""),
+        ("touch /no-list", UNKNOWN),
+        ("touch /no-list /hangs; echo 11 >/members", UNKNOWN),
+        ("touch /no-list; echo 11 >/members", ""),
+    ],
+    ids=["healthy", "one down", "one of five down", "unstarted", "learner", "no list", "no answer", "only member"],
+)
+def test_unknown_is_unhealthy(member: Machine, state: str, risk: str) -> None:
+    said = member.must(f"{state}; {GUARD}")
+    assert said.startswith(risk)
+    assert bool(said) == bool(risk)
+
+
+def test_a_member_that_does_not_run_may_be_restarted(node: Machine) -> None:
+    assert node.must(f"touch /no-list; {GUARD}") == ""
+
+
+@pytest.mark.parametrize("state", ["echo 0.12: >/down", "touch /no-list"])
+@pytest.mark.parametrize(
+    "action",
+    [
+        "reboot-node always",
+        "replace-etcd 3.6.11-0",
+        "kubeadm-apply v1.36.3 none none",
+        "kubeadm-node none none",
+        "restart-kubelet v1.36.3 apt",
+        "kubelet-via-endpoint 10.99.0.1 6443",
+    ],
+)
+def test_nothing_is_stopped_without_quorum(member: Machine, action: str, state: str) -> None:
+    member.must(f"{state}; echo '    server: https://10.99.0.11:6443' >/etc/kubernetes/kubelet.conf")
+    member.must("touch /etc/kubernetes/admin.conf")
+    done = member.act(*action.split())
+    assert done.code == 1
+    assert "Failed: did not " in done.text
+    assert member.must("grep -v daemon-reload /calls; find /etc -name '*upgrade-cp*'") == ""
+
+
+def test_a_member_that_fails_while_the_api_server_shuts_down_keeps_etcd_running(member: Machine) -> None:
+    fails = '"stop kubelet") echo 0.12: >/down ;;\n    *ActiveState*)'
+    member.program("systemctl", SYSTEMCTL.replace("*ActiveState*)", fails))
+    done = member.act("replace-etcd", "3.6.11-0")
+    assert done.code == 1
+    assert f"did not finish restarting this control plane: {LOSES}" in done.text
+    assert "start kubelet" in member.must("cat /calls")
+    member.must("pgrep -x etcd && grep -q 3.6.5-0 /etc/kubernetes/manifests/etcd.yaml")
+    assert member.must("find /etc -name '*upgrade-cp*'") == ""
