@@ -11,6 +11,7 @@ from kubectl_upgrade.simulation.action import Action, ActionFailedError
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.simulation.objects import CRI_SOCKET, DNS_RESOURCES, KUBE_SYSTEM, RUNTIME
+from kubectl_upgrade.simulation.quorum import demand_quorum
 from kubectl_upgrade.simulation.releases import (
     CGROUP_V1_REFUSED_SINCE,
     COMPONENTS,
@@ -279,6 +280,7 @@ async def _replace(action: Action, component: str, target: Version, sooner: int)
         action.say(f'[upgrade/staticpods] Current and new manifests of "{component}" are equal, skipping upgrade')
         return
     if component == "etcd":
+        await demand_quorum(action, "run kubeadm, which restarts etcd")
         await _etcd_healthy(action)
     action.say(f'[upgrade/staticpods] Moving new manifest to "/etc/kubernetes/manifests/{component}.yaml"')
     static.manifest_image, static.manifest_hash, static.emulated = image, manifest_hash, emulated

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
+from kubectl_upgrade.simulation.quorum import demand_quorum
 from kubectl_upgrade.simulation.restarts import reboot
 
 
@@ -29,6 +30,7 @@ async def install_updates(action: Action, take: str) -> None:
         if node.fetched_updates is None:
             raise ActionFailedError(REFUSED, "no updates were fetched")
         if node.updates:
+            await demand_quorum(action, "install updates")
             await action.takes(30, 90)
             node.updates = tuple(update for update in node.updates if update not in node.fetched_updates)
         action.say("all updates that were fetched are installed")
@@ -45,6 +47,7 @@ async def reboot_node(action: Action, when: str) -> None:
         action.say("no reboot is needed")
         return
     async with action.phase("reboot"):
+        await demand_quorum(action, "reboot this node")
         node.boot_before, node.kernel_before = node.boot_id, node.kernel
         reboot(action.cluster, node)
         # the reboot cancelled this very task: let that take effect

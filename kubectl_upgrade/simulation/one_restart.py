@@ -18,6 +18,7 @@ from kubectl_upgrade.simulation.kubeadm import (
 )
 from kubectl_upgrade.simulation.node import Manifest, Node, Unfinished
 from kubectl_upgrade.simulation.packages import install_kubelet
+from kubectl_upgrade.simulation.quorum import demand_quorum
 from kubectl_upgrade.simulation.releases import etcd_version, kubeadm_flags
 from kubectl_upgrade.simulation.restarts import replace_static_pod, start_kubelet
 
@@ -150,7 +151,10 @@ async def _exchange(
         action.say("every file of this control plane is as it should be")
         keep_manifests(node)
         return
+    restarted = list(node.static_pods) if new_kubelet or certificates else changed
     async with action.phase("exchange"):
+        if "etcd" in restarted:
+            await demand_quorum(action, "restart this control plane")
         node.unfinished = Unfinished.of(node)
         for name in changed:
             node.static_pods[name].manifest = manifests[name]
@@ -161,7 +165,7 @@ async def _exchange(
                 renew_kubelet_settings(action, kubelet)
                 node.kubelet.kubeadm_flags += _returned_flags(node, kubelet)
     async with action.phase("restart"):
-        refusal = await _restart(action, list(node.static_pods) if new_kubelet or certificates else changed)
+        refusal = await _restart(action, restarted)
     if refusal is not None:
         await action.takes(_GIVEN_UP_AFTER)
         await _restart(action, list(node.static_pods), put_back=True)

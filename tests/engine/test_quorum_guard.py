@@ -1,0 +1,48 @@
+"""An etcd member fails after the gate has let a control plane pass: the node itself refuses to stop its own."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import replace
+
+import pytest
+
+from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.planner.options import Maintenance, Options
+from kubectl_upgrade.simulation.restarts import reboot
+from kubectl_upgrade.simulation.sample import sample
+from tests.engine.conftest import Operator, leftovers, when_step_begins
+
+OPTIONS = Options(availability_probe=False)
+DOWN_SECONDS = 900
+# step → the target version, and the options of a plan that has it
+PLANS = {
+    "reboot-node": ("", replace(OPTIONS, stays=True, maintenance=Maintenance(reboot="always"))),
+    "install-updates": ("", replace(OPTIONS, stays=True, maintenance=Maintenance(updates="security"))),
+    "replace-control-plane": ("v1.37.3", OPTIONS),
+    "renew-certificates": ("", replace(OPTIONS, stays=True, renew_certificates=True)),
+}
+
+
+def _fail_before(operator: Operator, step: str, name: str) -> None:
+    node = operator.model.nodes[name]
+
+    def fail() -> None:
+        node.boot_seconds = DOWN_SECONDS
+        reboot(operator.model, node)
+
+    when_step_begins(operator, "cp1", step, fail)
+
+
+@pytest.mark.parametrize("step", PLANS)
+async def test_the_run_stops_with_the_api_up_and_finishes_after_the_repair(step: str) -> None:
+    operator = Operator(sample(3, 1, "v1.36.8"))
+    plan = await operator.plan(*PLANS[step])
+    _fail_before(operator, step, "cp3")
+    with pytest.raises(StepError, match="etcd would lose its quorum without this node"):
+        await operator.apply(plan)
+    assert operator.model.etcd_members_up() == ["cp1", "cp2"]
+    assert operator.model.nodes["cp1"].boots == 1
+    await asyncio.sleep(DOWN_SECONDS + 60)
+    await operator.apply(plan)
+    assert await leftovers(operator.model) == []
