@@ -90,7 +90,7 @@ def test_a_member_that_fails_before_the_restart_prevents_it(upgrade: Upgrade) ->
     with _off(upgrade.lab, others[:1]):
         _, output = apply.communicate(timeout=1800)
         assert apply.returncode == 5, output
-        assert "etcd would have no quorum while this node is away" in output
+        assert "etcd would lose its quorum without this node" in output
         assert upgrade.lab.run(first, MANIFESTS).out == before
         assert upgrade.versions() == [FROM] * 3
     upgrade.recovered()
