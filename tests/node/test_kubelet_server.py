@@ -34,7 +34,7 @@ SYSTEMCTL = f"""\
 case "$*" in
     *ActiveState*) cat /unit/state ;;
     *NRestarts*) echo 0 ;;
-    *ExecStart*) ;;
+    *ExecStart* | *MainPID*) ;;
     *)
         echo "$* $(sed -n 's/.*server: *//p' {CONF})" >>/unit/calls
         echo active >/unit/state
@@ -57,6 +57,7 @@ esac
 """
 IP = """\
 #!/bin/sh
+[ "$2" = route ] || exit 0
 grep -qxF "$4" /unit/addresses && echo "local $4 dev lo src $4 uid 0" && exit
 case $4 in 127.*) echo "local $4 dev lo" ;; *) echo "$4 via 10.99.0.254 dev eth0" ;; esac
 """

@@ -46,6 +46,7 @@ _quorum_holds_now() {
     if ! find_member; then
         # a worker, external etcd, or a member that is down already
         case $why in "no $manifest on this node" | "etcd is not running"*) return 0 ;; esac
+        grep -qsx etcd /proc/[0-9]*/comm || return 0
         risk="cannot tell whether etcd would keep its quorum without this node: $why"
         return 1
     fi
