@@ -22,7 +22,6 @@ from tests.lab.versions import Version
 
 pytestmark = pytest.mark.full
 
-FRESH = "fresh"
 HOLDER = "cp1"
 FORMS = ("service", "static-pod")
 MOVED = f"the virtual IP {VIRTUAL_IP} has moved to another control plane"
@@ -32,22 +31,28 @@ LEFT = "find /etc/systemd/system /etc/kubernetes/manifests -name '*upgrade-cp*'"
 
 @pytest.fixture(scope="module")
 def built() -> Iterator[Lab]:
+    """Tests share one cluster until one of them upgrades it, so their order saves time."""
     new = Version.parse(TO)
     lab = Lab(Spec(3, 0, Version.parse(FROM), (new,), load_balancer=False, source=new.minor_name, virtual_ip=True))
     with lab.hold("a virtual IP"):
         lab.up()
-        lab.snapshot(FRESH)
         yield lab
         lab.down()
 
 
-def _fresh(lab: Lab, form: str, folder: Path) -> Operator:
-    lab.restore(FRESH)
-    if form == "static-pod":
+def _operator(lab: Lab, form: str, folder: Path) -> Operator:
+    """Get the cluster to version FROM, with keepalived in this form."""
+    if lab.api.get("/version")["gitVersion"] != FROM or (form == "service" and _has_static_pods(lab)):
+        lab.up()
+    if form == "static-pod" and not _has_static_pods(lab):
         virtual_ip.use_static_pods(lab.place, lab.spec, lab.cache)
     _await_holder(lab)
     lab.wait_settled()
     return Operator(lab, folder / "state")
+
+
+def _has_static_pods(lab: Lab) -> bool:
+    return lab.run(HOLDER, f"test -e {virtual_ip.MANIFEST}", check=False).code == 0
 
 
 def _await_holder(lab: Lab) -> None:
@@ -89,40 +94,8 @@ def _assert_resumed_after_apiserver(lab: Lab) -> None:
     assert_clean(lab)
 
 
-@pytest.mark.parametrize(
-    ("form", "way"), [("service", "restart-once"), ("static-pod", "restart-once"), ("static-pod", "no-restart-once")]
-)
-def test_the_address_moves_away_during_an_upgrade(built: Lab, tmp_path: Path, form: str, way: str) -> None:
-    operator = _fresh(built, form, tmp_path)
-    flags = () if way == "restart-once" else (f"--{way}",)
-    output = _apply(operator, _plan(operator, tmp_path / "p.yaml", "--to", TO, *flags), f"keepalived-{form}-{way}")
-    assert f"is at {TO}" in output
-    assert MOVED in output
-    assert "was not moved" not in output
-    assert "gives no sign that its container manager has started" not in output
-    _assert_resumed_after_apiserver(built)
-
-
-@pytest.mark.parametrize("form", FORMS)
-def test_the_address_stays_away_during_a_reboot(built: Lab, tmp_path: Path, form: str) -> None:
-    operator = _fresh(built, form, tmp_path)
-    plan = _plan(operator, tmp_path / "p.yaml", "--reboot", "always", *MOUNTED)
-    with booting_again(built):
-        assert MOVED in _apply(operator, plan, f"keepalived-{form}-reboot")
-    _assert_resumed_after_apiserver(built)
-
-
-def test_static_pods_that_mount_a_renewed_file_are_restarted(built: Lab, tmp_path: Path) -> None:
-    operator = _fresh(built, "static-pod", tmp_path)
-    output = _apply(operator, _plan(operator, tmp_path / "p.yaml", "--renew-certificates"), "keepalived-renewal")
-    assert "container keepalived, which mounts the renewed /etc/kubernetes/admin.conf" in output
-    for node in built.nodes:
-        inside = "/proc/$(pgrep --oldest -x keepalived)/root/etc/kubernetes/admin.conf"
-        built.run(node.name, f"until cmp {inside} /etc/kubernetes/admin.conf; do sleep 1; done", limit=60)
-
-
 def test_nothing_stays_stopped_after_a_killed_action(built: Lab, tmp_path: Path) -> None:
-    operator = _fresh(built, "service", tmp_path)
+    operator = _operator(built, "service", tmp_path)
     plan = _plan(operator, tmp_path / "p.yaml", "--renew-certificates")
     apply = operator.start("apply", str(plan), "--yes")
     stopped = f"[ -e {SUSPENDED} ] && ! pgrep -x keepalived"
@@ -136,7 +109,7 @@ def test_nothing_stays_stopped_after_a_killed_action(built: Lab, tmp_path: Path)
 
 
 def test_an_address_that_no_other_node_takes_does_not_stop_the_run(built: Lab, tmp_path: Path) -> None:
-    operator = _fresh(built, "service", tmp_path)
+    operator = _operator(built, "service", tmp_path)
     plan = _plan(operator, tmp_path / "p.yaml", "--renew-certificates")
     for name in ("cp2", "cp3"):
         built.run(name, "systemctl stop keepalived")
@@ -144,3 +117,37 @@ def test_an_address_that_no_other_node_takes_does_not_stop_the_run(built: Lab, t
     assert f"the virtual IP {VIRTUAL_IP} was not moved" in output
     _await_holder(built)
     assert built.run(HOLDER, LEFT).out == ""
+    for name in ("cp2", "cp3"):
+        built.run(name, "systemctl start keepalived")
+
+
+@pytest.mark.parametrize("form", FORMS)
+def test_the_address_stays_away_during_a_reboot(built: Lab, tmp_path: Path, form: str) -> None:
+    operator = _operator(built, form, tmp_path)
+    plan = _plan(operator, tmp_path / "p.yaml", "--reboot", "always", *MOUNTED)
+    with booting_again(built):
+        assert MOVED in _apply(operator, plan, f"keepalived-{form}-reboot")
+    _assert_resumed_after_apiserver(built)
+
+
+def test_static_pods_that_mount_a_renewed_file_are_restarted(built: Lab, tmp_path: Path) -> None:
+    operator = _operator(built, "static-pod", tmp_path)
+    output = _apply(operator, _plan(operator, tmp_path / "p.yaml", "--renew-certificates"), "keepalived-renewal")
+    assert "container keepalived, which mounts the renewed /etc/kubernetes/admin.conf" in output
+    for node in built.nodes:
+        inside = "/proc/$(pgrep --oldest -x keepalived)/root/etc/kubernetes/admin.conf"
+        built.run(node.name, f"until cmp {inside} /etc/kubernetes/admin.conf; do sleep 1; done", limit=60)
+
+
+@pytest.mark.parametrize(
+    ("form", "way"), [("static-pod", "no-restart-once"), ("static-pod", "restart-once"), ("service", "restart-once")]
+)
+def test_the_address_moves_away_during_an_upgrade(built: Lab, tmp_path: Path, form: str, way: str) -> None:
+    operator = _operator(built, form, tmp_path)
+    flags = () if way == "restart-once" else (f"--{way}",)
+    output = _apply(operator, _plan(operator, tmp_path / "p.yaml", "--to", TO, *flags), f"keepalived-{form}-{way}")
+    assert f"is at {TO}" in output
+    assert MOVED in output
+    assert "was not moved" not in output
+    assert "gives no sign that its container manager has started" not in output
+    _assert_resumed_after_apiserver(built)
