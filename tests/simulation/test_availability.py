@@ -92,7 +92,7 @@ async def test_a_kubelet_without_its_api_server_becomes_not_ready(operate: Opera
     assert seen[-1] == "True"
 
 
-async def test_kubeadm_fails_with_an_unhealthy_etcd(operate: Operate) -> None:
+async def test_kubeadm_is_not_run_with_an_unhealthy_etcd(operate: Operate) -> None:
     operator = operate()
     await operator.hold("cp1")
     await operator.act("cp1", *KUBEADM)
@@ -100,7 +100,7 @@ async def test_kubeadm_fails_with_an_unhealthy_etcd(operate: Operate) -> None:
     operator.model.settle(operator.model.nodes["cp3"])
     status = await operator.act("cp1", *APPLY)
     assert status.exit_code == 1
-    assert "etcd cluster is not healthy" in status.output
+    assert "etcd would lose its quorum without this node" in status.output
     assert (await operator.fact("cp1", "manifests"))[0].endswith("etcd:3.6.5-0")
 
 
