@@ -277,6 +277,12 @@ async def _act(  # noqa: PLR0913, PLR0917 - who does what, and where its report 
 ) -> None:
     """Run the step's action on the node, or attach to it."""
     step_id = past.place.id_of(planned)
+
+    def say(line: str) -> None:
+        # `warn` in node/lib/action.sh: shown without --verbose, too
+        warning = line.removeprefix("Attention: ")
+        run.watch(StepSays(step_id, line) if warning == line else Note(f"{target.name}: {warning}"))
+
     runner = ActionRunner(
         nodes=run.world.nodes,
         clock=run.world.clock,
@@ -286,7 +292,7 @@ async def _act(  # noqa: PLR0913, PLR0917 - who does what, and where its report 
         last=past.attempt(planned),
         by_hand=planned.step.by_hand(target),
         if_lost=if_lost(run.plan, target),
-        say=lambda line: run.watch(StepSays(step_id, line)),
+        say=say,
     )
     with judging_pod_test(run, past.place, planned, runner.printed):
         await planned.step.run(step_context(run, target, step_id, partial(runner, action), told.append))

@@ -21,6 +21,7 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.facts import RECORDED, observe
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.node import ActionRecord, Node, Unit
+from kubectl_upgrade.simulation.quorum import demand_quorum
 from kubectl_upgrade.simulation.releases import release, unknown_flags
 from kubectl_upgrade.simulation.restarts import start_kubelet
 from kubectl_upgrade.world import BACKUP_PARTS, BACKUP_SUMS
@@ -33,6 +34,8 @@ async def restart_kubelet(action: Action, version: str, family: str) -> None:
     if node.packages["kubelet"] != wanted:
         raise ActionFailedError(REFUSED, f"the kubelet on disk is {node.packages['kubelet']}, not {wanted}")
     async with action.phase("restart"):
+        if node.kubelet.version.line != wanted.line:
+            await demand_quorum(action, "restart the kubelet, which recreates the static pods")
         await action.takes(1)
         refusal = start_kubelet(action.cluster, node)
     async with action.phase("healthy"):

@@ -20,6 +20,7 @@ PLANS = {
     "reboot-node": ("", replace(OPTIONS, stays=True, maintenance=Maintenance(reboot="always"))),
     "install-updates": ("", replace(OPTIONS, stays=True, maintenance=Maintenance(updates="security"))),
     "replace-control-plane": ("v1.37.3", OPTIONS),
+    "restart-kubelet": ("v1.37.3", replace(OPTIONS, one_restart=False)),
     "renew-certificates": ("", replace(OPTIONS, stays=True, renew_certificates=True)),
 }
 

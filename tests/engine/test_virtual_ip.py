@@ -6,8 +6,11 @@ from dataclasses import replace
 
 import pytest
 
+from kubectl_upgrade.engine.events import Note
+from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.options import Maintenance, Options
+from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from tests.engine.conftest import Operator, assert_upgraded
 from tests.engine.test_rollback import rollback_plan
@@ -62,3 +65,12 @@ async def test_an_address_that_has_moved_is_no_drift_and_a_rollback_ends_with_it
     assert _order(rollback, "control-planes") == ["cp3", "cp1", "cp2"]
     await operator.apply(rollback)
     assert_upgraded(operator.model, FROM)
+
+
+async def test_a_warning_of_an_action_is_a_note() -> None:
+    operator = Operator(sample(3, 0, FROM))
+    text = "Attention: the virtual IP was not moved"
+    operator.model.faults.add(Fault(kind="action-fails", node="cp1", action="replace-control-plane", text=text))
+    with pytest.raises(StepError):
+        await operator.apply(await operator.plan(TO))
+    assert Note("cp1: the virtual IP was not moved") in operator.events
