@@ -91,9 +91,10 @@ async def demand_health_after_boot(run: Run, node: NodeTarget, limit_seconds: in
     try:
         await comparison.wait(limit_seconds=min(limit_seconds, _AWAITED_NODE_SECONDS))
     except StepError:
-        health = await retry_api(run.world.clock, run.health.cluster)
         baseline = await ensure_baseline(run)
-        if any(one.unschedulable for workload in baseline.served for one in health.live(workload)):
+        health = await retry_api(run.world.clock, run.health.cluster)
+        lacking = regressions(baseline, health, Allowance())
+        if any(pod.unschedulable for one in lacking for pod in health.live(one.workload)):
             run.watch(Note(f"{node.name} is uncordoned first: its own pods may need others that are waiting for it"))
             return
         await comparison.wait(limit_seconds=max(limit_seconds - _AWAITED_NODE_SECONDS, 0))
@@ -120,6 +121,7 @@ class _Comparison:
     excused: dict[Workload, str] = field(default_factory=dict)
     """workloads that served less at the last look, and why that does not count"""
     _awaited: frozenset[tuple[Workload, str]] = frozenset()
+    _since: float = float("inf")
     _answered: bool = False
     """the API answered the last look"""
 
@@ -127,6 +129,7 @@ class _Comparison:
         """StepError if the regressions last. The limit starts again while they shrink or other workers are at work."""
         run, clock = self.run, self.run.world.clock
         began = clock.monotonic()
+        self._since = min(self._since, began)
         await retry_api(clock, self._look)
         self._awaited = frozenset(one.key for one in self.found)
         if not self._awaited:
@@ -141,7 +144,7 @@ class _Comparison:
                 if not self._answered:
                     raise
                 if not busy and self._missing() >= missing:
-                    raise await self._error(clock.monotonic() - began) from None
+                    raise await self._error(clock.monotonic() - self._since) from None
             else:
                 run.raise_if_stopped(self.consequence)
                 return
