@@ -22,6 +22,8 @@ T = TypeVar("T")
 GOOD_ANSWERS = 3
 # between the starts of two questions; short, because a run waits hundreds of times
 _AGAIN_SECONDS = 0.5
+# so long between two answers means that the client was suspended; once in a wait, that does not count towards its limit
+_SUSPENDED_SECONDS = 120
 # a load balancer drops a stopped API server within seconds; a single control plane's is down for minutes
 API_PATIENCE_SECONDS = 300
 # for checks before a run: enough for a load balancer to drop a stopped API server; after that, only nodes are asked
@@ -53,19 +55,21 @@ async def until(  # noqa: PLR0913 - what is waited for, how long, how often, how
     """
     end = clock.monotonic() + limit_seconds
     good, enough = 0, at_first
-    last = "no answer came"
+    last, answered, suspended = "no answer came", clock.monotonic(), 0.0
     while good < enough:
         asked = clock.monotonic()
         try:
             missing = await condition()
         except AccessError as error:
             missing = error.message
+        gap, answered = clock.monotonic() - answered, clock.monotonic()
+        suspended = suspended or (gap if gap > _SUSPENDED_SECONDS else 0.0)
         if missing is None:
             good += 1
         else:
             good, enough, last = 0, GOOD_ANSWERS, missing
             told(missing)
-            if clock.monotonic() >= end:
+            if answered >= end + suspended:
                 raise StepError(
                     f"waited {limit_seconds:g} s for {what}; the last answer was: {last}",
                     fix="fix what it names, then run apply again: it goes on from here",

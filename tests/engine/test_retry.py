@@ -85,3 +85,16 @@ async def test_a_wait_that_fails_reports_the_last_answer() -> None:
 
     with pytest.raises(StepError, match=r"waited 4 s for rain; the last answer was: dry at 4$"):
         await until(clock, "rain", 4, answer, every_seconds=2)
+
+
+async def test_a_wait_does_not_fail_on_an_answer_from_before_the_client_was_suspended() -> None:
+    clock = simulated_world(sample()).clock
+    answers = iter(["not yet", None, None, None])
+
+    async def missing() -> str | None:
+        answer = next(answers)
+        await clock.sleep(1000 if answer else 0)
+        return answer
+
+    await until(clock, "a pod", 300, missing)
+    assert next(answers, "all were used") == "all were used"
