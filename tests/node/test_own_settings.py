@@ -45,6 +45,7 @@ def test_settings_of_a_kubelet_are_read(bare):
             Difference(what="kubelet/serializeImagePulls", now="false", later=None, by=by),
         ),
         changed=1_790_000_000,
+        shrinking=("maxPods",),
         runtime="unix:///run/crio/crio.sock",
     )
     bare.program("kubeadm", "#!/bin/sh\necho error: no cluster\nexit 1\n")
