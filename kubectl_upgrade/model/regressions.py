@@ -118,7 +118,7 @@ def _of_replicas(workload: Workload, served: Served, health: Health, excused: fr
         return
 
     def waits_for_node(one: Instance) -> bool:
-        return one.node in excused or (one.unschedulable and bool(health.cordoned or excused))
+        return one.node in excused or (one.unschedulable and bool(excused))
 
     unready = [one for one in live if not one.ready]
     faulty = [one for one in unready if not waits_for_node(one)]
