@@ -70,7 +70,7 @@ def renewal_of(facts: Facts, *, reconfigure: bool, certificates: bool) -> Renewa
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RenewalOrder(Order):
-    """Builds the stages in which kubeadm writes files anew. Containers keep running, so nodes are drained only if their
+    """Builds the stages in which kubeadm regenerates files. Containers keep running, so nodes are drained only if their
     operating system is maintained too, or if the kubelet's new settings may not leave capacity for all pods.
     """
 

@@ -43,7 +43,7 @@ resume_managers() (
     systemctl daemon-reload </dev/null
 )
 
-# The unit's job. Once no action is responsible, wait for the API server, but for five minutes at most: nothing may stay stopped.
+# The unit's job. Once no action is responsible, wait up to five minutes for the API server: nothing may stay stopped.
 resume_when_abandoned() {
     exec 7<"$suspension" || return 0
     deadline=
