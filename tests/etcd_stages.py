@@ -1,8 +1,14 @@
-"""Adds steps that move etcd members to the text of a plan, as a user may do by hand."""
+"""Plans in which kubeadm moves etcd members, as earlier releases wrote them."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
+
+from kubectl_upgrade.planfile.plan import Plan, Stage, planned
+from kubectl_upgrade.steps.control_plane import ReplaceEtcd
+from kubectl_upgrade.steps.kubelet import KubeletViaEndpoint, KubeletViaOwnApiserver
+from kubectl_upgrade.steps.released import MoveEtcd, PinEtcd, UnpinEtcd
 
 FIRST = "  - stage: first-control-plane\n"
 
@@ -48,3 +54,24 @@ def with_etcd_stages(text: str, version: str, tag: str, nodes: Sequence[str]) ->
     own = next((i for i, line in enumerate(lines) if line.startswith("  #")), len(lines))
     head = before[:at] + "".join(lines[:own])
     return head + stages + "".join(lines[own:]) + found + after
+
+
+def with_move_etcd(plan: Plan) -> Plan:
+    """Turn replace-etcd in a plan of one hop into pin-etcd, move-etcd and unpin-etcd."""
+    (hop,) = plan.hops
+    via_endpoint = any(stage.steps_of(KubeletViaEndpoint) for stage in hop.stages)
+    stages: list[Stage] = []
+    for stage in hop.stages:
+        if not stage.steps_of(ReplaceEtcd):
+            stages.append(stage)
+            continue
+        tag = stage.steps_of(ReplaceEtcd)[0].tag
+        move = MoveEtcd(version=hop.from_, tag=tag)
+        steps = planned(KubeletViaEndpoint(), move, KubeletViaOwnApiserver()) if via_endpoint else planned(move)
+        mark, _, *rest = stage.steps
+        stages += [
+            Stage(stage="pin-etcd", targets="cluster", steps=planned(PinEtcd(tag=tag))),
+            replace(stage, steps=(mark, *steps, *rest)),
+            Stage(stage="unpin-etcd", targets="cluster", steps=planned(UnpinEtcd())),
+        ]
+    return replace(plan, hops=(replace(hop, stages=tuple(stages)),))

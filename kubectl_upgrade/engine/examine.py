@@ -27,8 +27,8 @@ from kubectl_upgrade.planfile.targets import places
 from kubectl_upgrade.steps.base import Managed
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
 from kubectl_upgrade.steps.drain import DrainNode
-from kubectl_upgrade.steps.etcd import PinEtcd
 from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
+from kubectl_upgrade.steps.released import PinEtcd
 from kubectl_upgrade.world import Machine, World
 
 # these checks may fail on a node while the run works on it; the run's own waits check the node afterwards

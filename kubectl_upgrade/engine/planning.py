@@ -71,9 +71,7 @@ async def check_upgrade(
         choice.target,
         stops=stops,
         # with a waiver for an old etcd, the plan does not upgrade etcd first
-        etcd_tags={}
-        if "etcd-minimum" in options.waived
-        else choose_etcd_tags(facts, choice.target, one_restart=options.one_restart),
+        etcd_tags={} if "etcd-minimum" in options.waived else choose_etcd_tags(facts, choice.target),
         left_out=left_out_of(facts, options.selection),
         one_restart=options.one_restart,
     )

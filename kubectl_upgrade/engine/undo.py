@@ -25,18 +25,10 @@ from kubectl_upgrade.steps import managed_object
 from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG
 from kubectl_upgrade.steps.base import Action, Managed, NodeTarget, WholeCluster, machine
 from kubectl_upgrade.steps.emulation import EndEmulation, finish_emulation
-from kubectl_upgrade.steps.etcd import (
-    CANCEL,
-    CANCEL_BY_HAND,
-    AllowEtcdDowngrade,
-    PinEtcd,
-    UnpinEtcd,
-    clear_pin,
-    forget_pin,
-    read_pin,
-)
+from kubectl_upgrade.steps.etcd import CANCEL, CANCEL_BY_HAND, AllowEtcdDowngrade
 from kubectl_upgrade.steps.kubeadm import GIVE_BACK, KeepSettings, KubeadmApply
 from kubectl_upgrade.steps.kubelet import KubeletViaEndpoint, KubeletViaOwnApiserver
+from kubectl_upgrade.steps.released import PinEtcd, UnpinEtcd, clear_pin, forget_pin, read_pin
 
 _VIA_OWN = KubeletViaOwnApiserver()
 

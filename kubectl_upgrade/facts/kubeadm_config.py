@@ -49,7 +49,6 @@ def kubeadm_config(config_map: Json) -> KubeadmConfig:
         found = _parse(yaml.load(text, yaml.CSafeLoader))
         return replace(
             found,
-            etcd_tag_settable=is_etcd_tag_settable(text),
             etcd_pin=etcd_pin(config_map),
             emulation=emulation(config_map),
             why_not_emulating=why_not_emulating(text),
@@ -208,16 +207,6 @@ def with_etcd_tag(text: str, tag: str) -> str:
     if not local or yaml.load(changed, yaml.CSafeLoader) != wanted:
         raise ValueError("etcd.local cannot be edited without changing more than its imageTag")
     return changed
-
-
-@lru_cache(maxsize=8)  # a plan reads the same text several times
-def is_etcd_tag_settable(text: str) -> bool:
-    """Whether `with_etcd_tag` can change this text."""
-    try:
-        with_etcd_tag(text, "3.0.0-0")
-    except (ValueError, TypeError, KeyError, AttributeError, yaml.YAMLError):
-        return False
-    return True
 
 
 def _with_tag_line(text: str, tag: str) -> str:

@@ -53,8 +53,6 @@ class KubeadmConfig:
     dns_disabled: bool = False
     proxy_disabled: bool = False
     """true when kubeadm does not manage that add-on"""
-    etcd_tag_settable: bool = True
-    """etcd.local is formatted as kubeadm writes it, so that this tool can set a tag and change nothing else"""
     etcd_pin: EtcdPin = field(default_factory=EtcdPin)
     """the run that set etcd_image_tag, if one did"""
     emulated: Mapping[str, str] = field(default_factory=dict)

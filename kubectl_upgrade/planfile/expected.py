@@ -11,7 +11,7 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan, StepId
 from kubectl_upgrade.planfile.targets import Place, places, stages_of
 from kubectl_upgrade.steps.base import Step, Target, WholeCluster
-from kubectl_upgrade.steps.etcd import MoveEtcd, PinEtcd
+from kubectl_upgrade.steps.released import MoveEtcd, PinEtcd
 from kubectl_upgrade.steps.rollback import RestoreObjects
 
 

@@ -17,11 +17,12 @@ from kubectl_upgrade.steps.base import Managed, Target, Worker
 from kubectl_upgrade.steps.control_plane import ReplaceControlPlane, ReplaceStaticPods
 from kubectl_upgrade.steps.drain import DrainNode, MarkNode, UncordonNode, UnmarkNode
 from kubectl_upgrade.steps.emulation import EmulateVersion
-from kubectl_upgrade.steps.etcd import BackupEtcd, MoveEtcd
+from kubectl_upgrade.steps.etcd import BackupEtcd
 from kubectl_upgrade.steps.kubeadm import KUBELETS_GRACE
 from kubectl_upgrade.steps.kubelet import CleanKubeletFlags, KubeletViaEndpoint, KubeletViaOwnApiserver
 from kubectl_upgrade.steps.maintenance import RebootNode
 from kubectl_upgrade.steps.programs import InstallKubelet
+from kubectl_upgrade.steps.released import MoveEtcd
 from kubectl_upgrade.steps.renewal import ReconfigureNode, RenewCertificates
 from kubectl_upgrade.steps.waits import WaitControlPlane
 

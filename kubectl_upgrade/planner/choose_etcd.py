@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm
+from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
-from kubectl_upgrade.model.kubelet_endpoint import one_restart_obstacle
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.system import ImageSeen
 from kubectl_upgrade.model.unknown import Maybe, Unknown
@@ -30,33 +29,20 @@ def etcd_candidates(facts: Facts, target: Version) -> tuple[str, ...]:
     return tuple(dict.fromkeys(f"{repository}:{tag}" for rule in rules for tag in rule.tags))
 
 
-def choose_etcd_tags(facts: Facts, target: Version, *, one_restart: bool = False) -> dict[str, Maybe[str]]:
+def choose_etcd_tags(facts: Facts, target: Version) -> dict[str, Maybe[str]]:
     """Kubernetes minor (`1.34`) → the etcd image tag that members need before the upgrade to it; Unknown with the
-    reason if the plan cannot bring them there. Minors for which the members are new enough are missing.
-
-    `one_restart`: as in the planner's options.
+    reason if the plan cannot upgrade them. Minors for which the members are new enough are missing.
     """
-    return {
-        minor: _choose_tag(
-            facts, rule, minor, by_kubeadm=not one_restart or bool(one_restart_obstacle(facts, _first_of(minor)))
-        )
-        for minor, rule in _unmet(facts, target).items()
-    }
+    return {minor: _choose_tag(facts, rule, minor) for minor, rule in _unmet(facts, target).items()}
 
 
-def _first_of(minor: str) -> Version:
-    return Version.parse(f"v{minor}.0")
-
-
-def _choose_tag(facts: Facts, rule: EtcdRule, minor: str, *, by_kubeadm: bool) -> Maybe[str]:
+def _choose_tag(facts: Facts, rule: EtcdRule, minor: str) -> Maybe[str]:
     """The first of the rule's tags that every control plane can pull."""
     if not _is_possible(facts, rule):
         return Unknown(f"the plan only moves members to a later patch of {rule.minimum.line.removeprefix('v')}")
-    if by_kubeadm and not facts.kubeadm_config.etcd_tag_settable:
-        return Unknown("etcd.local in kubeadm-config is not formatted as kubeadm writes it")
-    changes = _other_changes(facts, minor, by_kubeadm=by_kubeadm)
-    if changes:
-        return Unknown(changes)
+    unfinished = _unfinished_upgrade(facts, minor)
+    if unfinished:
+        return Unknown(unfinished)
     lacking = []
     for tag in rule.tags:
         node = next((node.name for node in facts.control_planes if not _image(facts, node.name, tag).there), None)
@@ -85,12 +71,11 @@ def _is_possible(facts: Facts, rule: EtcdRule) -> bool:
     return all(version is not None and version.line == rule.minimum.line for version in versions)
 
 
-def _other_changes(facts: Facts, minor: str, *, by_kubeadm: bool) -> str:
-    """Why changing etcd's image would also change other static pods. Empty if it changes only etcd.
+def _unfinished_upgrade(facts: Facts, minor: str) -> str:
+    """Name a component that is not at the cluster's version; empty if there is none.
 
-    If the installed kubeadm moves etcd, it also rewrites every other manifest that differs from what it renders
-    (StaticPodControlPlane in its phases/upgrade/staticpods.go). Only the first minor on the way is checked: each
-    upgrade, also one that was begun and is finished first, leaves manifests as kubeadm renders them.
+    After each member, the plan waits for its control plane at that version. Only the first minor on the way is checked,
+    because every hop leaves all components at one version.
     """
     version = facts.kubeadm_config.kubernetes_version
     images = [(pod, image_version(pod.image)) for pod in facts.static_pods if pod.component in CONTROL_PLANE_COMPONENTS]
@@ -100,29 +85,6 @@ def _other_changes(facts: Facts, minor: str, *, by_kubeadm: bool) -> str:
     for pod, found in images:
         if found != version:
             return f"{pod.component} on {pod.node} is not at {version}: an upgrade is half done"
-    if not by_kubeadm:
-        return ""
-    for name in (node.name for node in facts.control_planes):
-        host = facts.hosts.get(name)
-        if not isinstance(host, HostFacts) or not isinstance(host.kubeadm, Kubeadm) or host.kubeadm.kubeadm != version:
-            return f"kubeadm on {name} is not {version}"
-        differing = _differing(host)
-        if differing:
-            return f"on {name} {differing}"
-    return ""
-
-
-def _differing(host: HostFacts) -> str:
-    """What kubeadm would change besides etcd, or why that is unknown."""
-    if isinstance(host.rendered, Unknown):
-        return f"manifests could not be compared with what kubeadm would write: {host.rendered.reason}"
-    if not host.rendered.comparable:
-        why = f": {host.rendered.skipped}" if host.rendered.skipped else ""
-        return f"manifests could not be compared with what kubeadm would write{why}"
-    for component in CONTROL_PLANE_COMPONENTS:
-        differences = host.rendered.differences.get(component, ())
-        if differences:
-            return f"kubeadm would change more than etcd: {component}.yaml ({differences[0].what})"
     return ""
 
 

@@ -10,9 +10,9 @@ from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.inventory import ControlPlane, Pool
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Hop, PlannedStep, PoolTargets, Stage, planned
+from kubectl_upgrade.planner.base_order import BaseOrder, at_once, marked
 from kubectl_upgrade.planner.inventory import component_version
 from kubectl_upgrade.planner.options import Maintenance
-from kubectl_upgrade.planner.order import Order, at_once, marked
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.drain import DrainNode
 from kubectl_upgrade.steps.maintenance import FetchUpdates, InstallUpdates, RebootNode, WaitMachine
@@ -35,7 +35,7 @@ def version_to_stay_at(facts: Facts) -> Version:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class MaintenanceOrder(Order):
+class MaintenanceOrder(BaseOrder):
     """Builds the stages of a hop from a version to itself. `with_maintenance` adds what is done to drained nodes."""
 
     def maintenance_stages(

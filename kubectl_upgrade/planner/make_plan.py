@@ -24,6 +24,7 @@ from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Availability, Hop, Plan, PlanCluster, PreflightEntry
 from kubectl_upgrade.planfile.read import MADE_BY
+from kubectl_upgrade.planner.base_order import BaseOrder
 from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags
 from kubectl_upgrade.planner.hooks import with_hooks
 from kubectl_upgrade.planner.hops import demand_two_steps, hops_of, unchosen_minors, way_to
@@ -49,7 +50,7 @@ from kubectl_upgrade.planner.workers import left_out_of
 # If one of these checks blocks, the cluster cannot get to the target at all, and the plan has no hops.
 _NO_WAY = frozenset({"known-minor", "upgrade-path", "versions-at-most-target"})
 
-OrderKind = TypeVar("OrderKind", bound=Order)
+OrderKind = TypeVar("OrderKind", bound=BaseOrder)
 
 _PROBE = Availability(write="lease/upgrade-cp-probe", every_seconds=1)
 
@@ -191,9 +192,7 @@ def _hops(basis: Basis, start: Version, target: Version, managed: ManagedEntries
     if options.two_step:
         demand_two_steps(facts, start, way)
     etcd_tags: Mapping[str, Maybe[str]] = (
-        {}
-        if waived("etcd-minimum", check_results)
-        else choose_etcd_tags(facts, target, one_restart=options.one_restart)
+        {} if waived("etcd-minimum", check_results) else choose_etcd_tags(facts, target)
     )
 
     def order(before: Version, to: Version, *, drains_all: bool = False) -> Order:

@@ -12,7 +12,7 @@ from kubectl_upgrade.model.inventory import ControlPlane, NewManifests, Pool
 from kubectl_upgrade.model.reconfiguration import compared, new_add_ons, new_manifests, new_names, new_settings
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import PlannedStep, Stage, planned
-from kubectl_upgrade.planner.order import Order, at_once, marked, only_if
+from kubectl_upgrade.planner.base_order import BaseOrder, at_once, marked, only_if
 from kubectl_upgrade.planner.workers import pool_stages
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.emulation import UpgradeAddOns
@@ -69,7 +69,7 @@ def renewal_of(facts: Facts, *, reconfigure: bool, certificates: bool) -> Renewa
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class RenewalOrder(Order):
+class RenewalOrder(BaseOrder):
     """Builds the stages in which kubeadm regenerates files. Containers keep running, so nodes are drained only if their
     operating system is maintained too, or if the kubelet's new settings may not leave capacity for all pods.
     """

@@ -18,10 +18,10 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.model.virtual_ip import holders
 from kubectl_upgrade.planfile.plan import Hop, Plan, PlannedStep, Stage, planned
 from kubectl_upgrade.planner.backups import target_of, with_objects
+from kubectl_upgrade.planner.base_order import BaseOrder, marked, only_if
 from kubectl_upgrade.planner.inventory import component_version, control_plane_entry, leader_first, managed_of, pools_of
 from kubectl_upgrade.planner.make_plan import Basis, assembled, order_of
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.planner.order import Order, marked, only_if
 from kubectl_upgrade.planner.workers import left_out_of
 from kubectl_upgrade.rules import rules_between
 from kubectl_upgrade.steps.base import Step
@@ -98,7 +98,18 @@ def _restored_configuration(facts: Facts, node: str) -> KubeadmConfig:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class RollbackOrder(Order):
+class _Way:
+    """The parts of a rollback that depend on whether a control plane is restored together with its kubelet."""
+
+    early_kubelets: tuple[ControlPlane, ...] = ()
+    """control planes whose kubelets are rolled back before any static pod"""
+    restore: tuple[Step, ...]
+    restore_etcd: tuple[Step, ...]
+    """steps that take a member from `etcd_between` to the version in the backup"""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RollbackOrder(BaseOrder):
     """Builds the stages of a rollback."""
 
     etcd_before: str
@@ -122,6 +133,7 @@ class RollbackOrder(Order):
         nodes = tuple(node.name for node in control_planes)
         backwards = tuple(sorted(nodes, key=lambda name: (name in self.last, -nodes.index(name))))
         new_kubelets = tuple(node for node in control_planes if max(kubelets_of(node.versions)) > self.to)
+        way = self._in_one_restart(new_kubelets) if self.one_restart else self._kubelets_first(new_kubelets)
         # only the newest API server shows everything that is stored
         newest = max(control_planes, key=lambda node: node.versions.apiserver).name
         stages = (
@@ -141,7 +153,7 @@ class RollbackOrder(Order):
             Stage(stage="restored-add-ons", targets="cluster", steps=planned(self._wait_add_ons())),
             *self._workers(pools),
             self._control_plane_kubelets(
-                () if self.one_restart else new_kubelets,
+                way.early_kubelets,
                 RestoreKubeletSettings(),
                 *self._kubelet(),
                 *self._settled(self.from_),
@@ -150,8 +162,14 @@ class RollbackOrder(Order):
             Stage(stage="last-trial", targets=(newest,), steps=self._trial() if pools else ()),
             # static pods
             Stage(stage="etcd-downgrade", targets=nodes[:1], steps=self._etcd_downgrade(control_planes)),
-            Stage(stage="control-planes", targets=backwards, steps=self._restored(new_kubelets)),
-            Stage(stage="etcd-members", targets=backwards, steps=self._etcd_restored()),
+            Stage(
+                stage="control-planes",
+                targets=backwards,
+                steps=planned(*marked(*way.restore, InstallKubeadm(version=self.to, back=True))),
+            ),
+            Stage(
+                stage="etcd-members", targets=backwards, steps=only_if(self.etcd_between, *marked(*way.restore_etcd))
+            ),
             Stage(stage="add-ons", targets="cluster", steps=self._add_ons()),
         )
         return tuple(stage for stage in stages if stage.targets and stage.steps)
@@ -167,21 +185,22 @@ class RollbackOrder(Order):
             return ()
         return planned(AllowEtcdDowngrade(line=f"{before.major}.{before.minor}"))
 
-    def _restored(self, new_kubelets: tuple[ControlPlane, ...]) -> tuple[PlannedStep, ...]:
-        if self.one_restart:
-            restore = RestoreControlPlane(version=self.to, etcd_tag=self.etcd_between or "none")
-            steps: tuple[Step, ...] = (restore, WaitNode(version=self.to), *self._settled(self.to))
-            if any(needs_drain(node.versions.kubelet, self.to) for node in new_kubelets):
-                steps = self._drained(steps)
-            return planned(*marked(*steps, InstallKubeadm(version=self.to, back=True)))
-        manifests = RestoreManifests(version=self.to, etcd_tag=self.etcd_between or "none")
-        return planned(*marked(manifests, *self._settled(self.to), InstallKubeadm(version=self.to, back=True)))
+    def _in_one_restart(self, new_kubelets: tuple[ControlPlane, ...]) -> _Way:
+        """Restore each control plane together with its kubelet."""
+        waits = (WaitNode(version=self.to), *self._settled(self.to))
+        restore: tuple[Step, ...] = (RestoreControlPlane(version=self.to, etcd_tag=self.etcd_between or "none"), *waits)
+        if any(needs_drain(node.versions.kubelet, self.to) for node in new_kubelets):
+            restore = self._drained(restore)
+        return _Way(restore=restore, restore_etcd=(RestoreControlPlane(version=self.to), *waits))
 
-    def _etcd_restored(self) -> tuple[PlannedStep, ...]:
-        if self.one_restart:
-            restore = (RestoreControlPlane(version=self.to), WaitNode(version=self.to), *self._settled(self.to))
-            return only_if(self.etcd_between, *marked(*restore))
-        return only_if(self.etcd_between, *marked(RestoreManifests(version=self.to), *self._settled(self.to)))
+    def _kubelets_first(self, new_kubelets: tuple[ControlPlane, ...]) -> _Way:
+        """Restore the kubelets of all control planes, then their static pods."""
+        waits = self._settled(self.to)
+        return _Way(
+            early_kubelets=new_kubelets,
+            restore=(RestoreManifests(version=self.to, etcd_tag=self.etcd_between or "none"), *waits),
+            restore_etcd=(RestoreManifests(version=self.to), *waits),
+        )
 
 
 def _etcd_order(tag: str) -> tuple[bool, Version]:

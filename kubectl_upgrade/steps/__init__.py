@@ -14,6 +14,7 @@ from kubectl_upgrade.steps import (  # noqa: F401 - importing a module registers
     managed,
     pod_test,
     programs,
+    released,
     renewal,
     rollback,
     waits,

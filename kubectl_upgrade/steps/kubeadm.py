@@ -6,7 +6,7 @@ from typing import Annotated
 
 from kubectl_upgrade.model.facts import HostFacts, ManifestFiles
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
-from kubectl_upgrade.model.kept_settings import KEPT, LOST, RESTORABLE
+from kubectl_upgrade.model.kept_settings import KEPT, LOST
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.types import KubeadmError, MinorLine, Pattern, Range, Size
 from kubectl_upgrade.model.versions import Version, image_version
@@ -20,7 +20,6 @@ KUBELETS_GRACE = 30
 Grace = Annotated[int, Range(5, KUBELETS_GRACE)]
 KeptSetting = Annotated[str, Pattern(KEPT, "a setting that can be kept, such as services/kube-dns/spec.type")]
 LostSetting = Annotated[str, Pattern(LOST, "a setting in the API, such as services/kube-dns/spec.type")]
-Resource = Annotated[str, Pattern(RESTORABLE, "a resource such as limits.memory=1Gi, or limits.memory=none")]
 
 
 @step("kubeadm upgrade apply", changes={"apiserver", "controllerManager", "scheduler", "etcd", "manifests"})
@@ -100,18 +99,6 @@ class KeepSettings(Step):
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (*self.settings, *(f"lost={name}" for name in self.lost)), 120)
-
-
-@step("give CoreDNS its resources back", undo="not needed: these are the values from before the upgrade", harmless=True)
-class KeepDnsResources(Step):
-    """Set the resources of CoreDNS that the cluster had before the upgrade. Plans of earlier releases have this step;
-    today's have keep-settings.
-    """
-
-    resources: Annotated[tuple[Resource, ...], Size(1, 4)]
-
-    def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
-        return Action(self.NAME, self.resources, 600)
 
 
 def ignored(errors: tuple[str, ...]) -> str:

@@ -30,7 +30,7 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.ssh import SimulatedNodes
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
-from kubectl_upgrade.steps.etcd import MoveEtcd
+from kubectl_upgrade.steps.released import MoveEtcd
 from kubectl_upgrade.world import FactOutput, Machine, World
 from tests.sample_facts import waivers
 

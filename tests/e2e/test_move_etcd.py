@@ -1,4 +1,4 @@
-"""Lets kubeadm move etcd members to a later patch before an upgrade to v1.37, whose etcd demands that."""
+"""Runs a plan as earlier releases wrote it: kubeadm moves etcd members to a later patch before the upgrade."""
 
 from __future__ import annotations
 
@@ -13,8 +13,10 @@ import yaml
 
 from kubectl_upgrade import node as node_files
 from kubectl_upgrade.planfile.read import load_checked
+from kubectl_upgrade.planfile.write import write
 from tests.e2e.figures import availability
 from tests.e2e.operator import FROM, TO, WAIVER, Operator
+from tests.etcd_stages import with_move_etcd
 from tests.lab.lab import Lab
 from tests.lab.spec import Spec
 from tests.lab.versions import Version
@@ -96,6 +98,7 @@ def test_members_move_first_and_the_upgrade_goes_on(cluster: Lab, tmp_path: Path
     traces = tmp_path / "traces.jsonl"
     operator = Operator(cluster, tmp_path / "state", user="upgrade-cp", traces=traces)
     plan = operator.plan(tmp_path / "p.yaml", "--no-restart-once", *WAIVER)
+    plan.write_text(write(with_move_etcd(load_checked(plan.read_bytes(), str(plan)))))
     order = [node.name for node in load_checked(plan.read_bytes(), str(plan)).control_planes]
     text, beside = _configuration(cluster)
     assert "imageTag" not in _local(text)

@@ -1,5 +1,5 @@
-"""Moves etcd members below kubeadm's minimum to a newer patch before the upgrade: in one restart each, or by kubeadm,
-which needs a temporary image tag.
+"""Moves etcd members below the next minor's minimum to a newer patch before the upgrade: by replace-etcd, or, in plans
+of earlier releases, by kubeadm with a temporary image tag.
 """
 
 from __future__ import annotations
@@ -24,9 +24,11 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
-from kubectl_upgrade.steps.etcd import MoveEtcd, PinEtcd, PullEtcd
+from kubectl_upgrade.steps.etcd import PullEtcd
+from kubectl_upgrade.steps.released import MoveEtcd, PinEtcd
 from kubectl_upgrade.world import Json
 from tests.engine.conftest import Operator, when_stage_begins
+from tests.etcd_stages import with_move_etcd
 
 TO = "v1.34.4"
 STAGES = ("pin-etcd", "etcd-members", "unpin-etcd", "first-control-plane")
@@ -45,7 +47,8 @@ def _model(control_planes: int = 3) -> ModelCluster:
 async def _planned(operator: Operator, way: str = ONE_RESTART) -> Plan:
     """Write the plan and read it again, as happens between `plan` and `apply`."""
     options = Options(availability_probe=False, one_restart=way == ONE_RESTART)
-    return load_checked(write(await operator.plan(TO, options)).encode(), "p.yaml")
+    plan = await operator.plan(TO, options)
+    return load_checked(write(plan if way == ONE_RESTART else with_move_etcd(plan)).encode(), "p.yaml")
 
 
 async def _config_map(model: ModelCluster) -> Json:
@@ -155,23 +158,15 @@ async def test_an_image_that_one_node_cannot_pull_is_not_chosen() -> None:
     assert "cp3 may be unable to pull etcd:3.5.26-0: https://registry.k8s.io answered 404" in blocker.fix
 
 
-async def test_no_member_moves_when_kubeadm_would_change_other_manifests_too() -> None:
-    """Kubeadm would rewrite that manifest too and restart the API server, days before the upgrade."""
-    model = _model()
-    model.nodes["cp2"].static_pods["kube-apiserver"].by_hand = ["--audit-log-path=/var/log/audit"]
-    plan = await _planned(Operator(model), BY_KUBEADM)
-    assert not [stage for stage in plan.hops[0].stages if "etcd" in stage.stage]
-    blocker = next(entry for entry in plan.preflight if entry.check == "etcd-minimum")
-    assert "on cp2 kubeadm would change more than etcd: kube-apiserver.yaml (--audit-log-path)" in blocker.fix
-
-
-async def test_a_member_is_replaced_beside_a_manifest_that_was_changed_by_hand() -> None:
+@pytest.mark.parametrize("one_restart", [True, False])
+async def test_a_member_is_replaced_beside_a_manifest_that_was_changed_by_hand(*, one_restart: bool) -> None:
     model = _model()
     by_hand = ["--audit-log-path=/var/log/audit"]
     model.nodes["cp2"].static_pods["kube-apiserver"].by_hand = by_hand
     operator = Operator(model, limits=Limits(pause_after="etcd-members"))
     with pytest.raises(StoppedError):
-        await operator.apply(await _planned(operator))
+        await operator.apply(await operator.plan(TO, Options(availability_probe=False, one_restart=one_restart)))
+    assert _nodes_with(model, ONE_RESTART) == ["cp1", "cp2", "cp3"]
     assert _etcd(model) == ["3.5.32-0"] * 3
     assert model.nodes["cp2"].static_pods["kube-apiserver"].by_hand == by_hand
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 import yaml
 
-from kubectl_upgrade.facts.kubeadm_config import is_etcd_tag_settable, kubeadm_config, with_etcd_tag
+from kubectl_upgrade.facts.kubeadm_config import with_etcd_tag
 
 BY_KUBEADM = """\
 apiServer:
@@ -67,10 +67,5 @@ def test_a_tag_that_looks_like_a_number_is_quoted() -> None:
 )
 def test_unusual_yaml_is_refused(etcd: str) -> None:
     text = f"kubernetesVersion: v1.33.9\n{etcd}\n"
-    assert not is_etcd_tag_settable(text)
-    if "[local]" not in etcd:
-        assert not kubeadm_config({"data": {"ClusterConfiguration": text}}).etcd_tag_settable
-
-
-def test_a_configuration_by_kubeadm_can_be_changed() -> None:
-    assert kubeadm_config({"data": {"ClusterConfiguration": BY_KUBEADM}}).etcd_tag_settable
+    with pytest.raises(ValueError, match="etcd"):
+        with_etcd_tag(text, "3.5.32-0")

@@ -6,8 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.model.configuration import Difference, Rendered
-from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm
+from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.system import ImageSeen
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
@@ -29,18 +28,8 @@ def old() -> Facts:
     """A cluster with the etcd of kubeadm 1.33 in which every needed image is available."""
     facts = sample_facts(version="v1.33.9")
     for name in ("cp1", "cp2", "cp3"):
-        facts = with_host(with_etcd(facts, name, version="3.5.24"), name, images=BOTH, rendered=_rendered())
+        facts = with_host(with_etcd(facts, name, version="3.5.24"), name, images=BOTH)
     return facts
-
-
-def _rendered(cluster: str = "v1.33.9", **differing: str) -> Rendered:
-    """Differences by component between the manifests and what kubeadm v1.33.9 would write."""
-    version = Version.parse("v1.33.9")
-    differences = {
-        component.replace("_", "-"): (Difference(what=what, now="", later=None),)
-        for component, what in differing.items()
-    }
-    return Rendered(kubeadm=version, cluster=Version.parse(cluster), manifests=version, differences=differences)
 
 
 def _refusal(facts: Facts) -> str:
@@ -81,31 +70,8 @@ def test_unknown_facts_block(old: Facts, unknown: str) -> None:
     assert unknown in _refusal(with_host(old, "cp2", images=Unknown(unknown)))
 
 
-def test_a_kubeadm_of_another_version_blocks(old: Facts) -> None:
-    host = old.hosts["cp2"]
-    assert isinstance(host, HostFacts)
-    assert isinstance(host.kubeadm, Kubeadm)
-    facts = with_host(old, "cp2", kubeadm=replace(host.kubeadm, kubeadm=Version.parse("v1.33.11")))
-    assert _refusal(facts).startswith("kubeadm on cp2 is not v1.33.9")
-
-
-@pytest.mark.parametrize("component", ["kube_apiserver", "kube_controller_manager", "kube_scheduler"])
-def test_manifests_that_kubeadm_would_change_too_block(old: Facts, component: str) -> None:
-    why = _refusal(with_host(old, "cp3", rendered=_rendered(**{component: "--audit-log-path"})))
-    name = component.replace("_", "-")
-    assert why.startswith(f"on cp3 kubeadm would change more than etcd: {name}.yaml (--audit-log-path); ")
-
-
-def test_differences_in_etcds_own_manifest_do_not_block(old: Facts) -> None:
-    assert choose_etcd_tags(with_host(old, "cp3", rendered=_rendered(etcd="--snapshot-count")), TO) == {
-        "1.34": "3.5.32-0"
-    }
-
-
-def test_manifests_that_were_not_compared_block(old: Facts) -> None:
-    why = "on cp2 manifests could not be compared with what kubeadm would write"
-    assert _refusal(with_host(old, "cp2", rendered=Unknown("no answer"))).startswith(f"{why}: no answer; ")
-    assert _refusal(with_host(old, "cp2", rendered=_rendered("v1.33.8"))).startswith(f"{why}; ")
+def test_what_kubeadm_would_write_does_not_matter(old: Facts) -> None:
+    assert choose_etcd_tags(with_host(old, "cp2", rendered=Unknown("no answer")), TO) == {"1.34": "3.5.32-0"}
 
 
 def test_etcd_is_not_moved_during_a_started_upgrade(old: Facts) -> None:
@@ -116,11 +82,6 @@ def test_etcd_is_not_moved_during_a_started_upgrade(old: Facts) -> None:
         for pod in old.static_pods
     )
     assert _refusal(replace(old, static_pods=pods)).startswith("kube-scheduler on cp3 is not at v1.33.9")
-
-
-def test_a_configuration_that_cannot_be_edited_blocks(old: Facts) -> None:
-    facts = replace(old, kubeadm_config=replace(old.kubeadm_config, etcd_tag_settable=False))
-    assert "is not formatted as kubeadm writes it" in _refusal(facts)
 
 
 def test_a_member_of_an_older_minor_blocks(old: Facts) -> None:

@@ -58,7 +58,7 @@ from tests.resilience.life import Life, defect_of
         # not a defect: a hop that was given up had brought etcd further than this version had it before
         (
             "1+1 v1.35.2; upgrade v1.36.8; rollback yes; "
-            "upgrade v1.37.3 by-kubeadm until=v1.37.3/unpin-etcd/cluster/unpin-etcd; settle"
+            "upgrade v1.37.3 by-kubeadm until=v1.37.3/etcd-members/cp3/replace-etcd; settle"
         ),
     ],
 )

@@ -8,8 +8,8 @@ from kubectl_upgrade.documents.problem import Problem, Where
 from kubectl_upgrade.model.endpoint import host_and_port, is_one_of
 from kubectl_upgrade.planfile.invariants.resolved_plan import KUBEADM, ResolvedPlan, ResolvedStage
 from kubectl_upgrade.steps.emulation import RewriteManifests
-from kubectl_upgrade.steps.etcd import MoveEtcd
 from kubectl_upgrade.steps.kubelet import KubeletViaEndpoint, KubeletViaOwnApiserver
+from kubectl_upgrade.steps.released import MoveEtcd
 from kubectl_upgrade.steps.rollback import RestoreManifests
 
 _AWAY, _BACK = KubeletViaEndpoint.NAME, KubeletViaOwnApiserver.NAME

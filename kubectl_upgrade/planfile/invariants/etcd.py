@@ -12,9 +12,10 @@ from kubectl_upgrade.planfile.plan import Kind
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
 from kubectl_upgrade.steps.drain import DrainNode, MarkNode, UnmarkNode
-from kubectl_upgrade.steps.etcd import BackupEtcd, MoveEtcd, PinEtcd, PullEtcd, UnpinEtcd
+from kubectl_upgrade.steps.etcd import BackupEtcd, PullEtcd
 from kubectl_upgrade.steps.kubelet import KubeletViaEndpoint, KubeletViaOwnApiserver
 from kubectl_upgrade.steps.programs import InstallKubeadm
+from kubectl_upgrade.steps.released import MoveEtcd, PinEtcd, UnpinEtcd
 from kubectl_upgrade.steps.waits import WaitControlPlane, WaitEtcd
 
 _TAGGED: tuple[type[PullEtcd | PinEtcd | MoveEtcd | ReplaceEtcd], ...] = (PullEtcd, PinEtcd, MoveEtcd, ReplaceEtcd)

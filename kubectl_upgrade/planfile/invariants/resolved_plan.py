@@ -19,11 +19,11 @@ from kubectl_upgrade.steps.control_plane import (
     RestoreControlPlane,
 )
 from kubectl_upgrade.steps.emulation import RewriteManifests
-from kubectl_upgrade.steps.etcd import MoveEtcd
 from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode
 from kubectl_upgrade.steps.kubelet import PrepareKubelet, ReplaceKubelet, RestartKubelet
 from kubectl_upgrade.steps.managed import UpgradeClusterTopology, UpgradeMachineDeployment
 from kubectl_upgrade.steps.programs import InstallKubelet
+from kubectl_upgrade.steps.released import MoveEtcd
 from kubectl_upgrade.steps.renewal import ReconfigureNode, RenewCertificates
 from kubectl_upgrade.steps.rollback import RestoreManifests
 

@@ -19,8 +19,9 @@ from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, Resol
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.control_plane import ReplaceControlPlane, ReplaceEtcd
-from kubectl_upgrade.steps.etcd import MoveEtcd, PullEtcd
+from kubectl_upgrade.steps.etcd import PullEtcd
 from kubectl_upgrade.steps.programs import InstallKubelet
+from kubectl_upgrade.steps.released import MoveEtcd
 
 
 def hops_lead_to_the_target(resolved: ResolvedPlan) -> Iterator[Problem]:

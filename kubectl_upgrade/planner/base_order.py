@@ -1,0 +1,196 @@
+"""What the stages of upgrades, rollbacks and maintenance have in common."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Literal
+
+from kubectl_upgrade.model.inventory import ControlPlane, Pool, PoolNode, kubelets_of
+from kubectl_upgrade.model.kept_settings import Names
+from kubectl_upgrade.model.nodes import needs_drain
+from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.planfile.plan import PARALLEL, PlannedStep, Stage, planned
+from kubectl_upgrade.planner.options import PoolOptions
+from kubectl_upgrade.planner.workers import pool_stages
+from kubectl_upgrade.steps.base import Step
+from kubectl_upgrade.steps.drain import DrainNode, MarkNode, UncordonNode, UnmarkNode
+from kubectl_upgrade.steps.etcd import BackupEtcd
+from kubectl_upgrade.steps.kubeadm import KeepSettings
+from kubectl_upgrade.steps.kubelet import (
+    CleanKubeletFlags,
+    PrepareKubelet,
+    ReplaceKubelet,
+    RestartKubelet,
+    flags_left,
+)
+from kubectl_upgrade.steps.programs import (
+    FetchPackages,
+    InstallKubeadm,
+    InstallKubelet,
+    PullImages,
+    TryKubelet,
+)
+from kubectl_upgrade.steps.waits import (
+    ENOUGH,
+    WaitAddOns,
+    WaitControlPlane,
+    WaitEtcd,
+    WaitKubeletConfigAccess,
+    WaitNode,
+)
+
+# How many workers of a small cluster prepare at the same time.
+_FEW = 2
+
+
+def only_if(wanted: object, *steps: Step) -> tuple[PlannedStep, ...]:
+    """The steps of a stage that not every upgrade needs. A stage without steps is left out."""
+    return planned(*steps) if wanted else ()
+
+
+def marked(*steps: Step) -> tuple[Step, ...]:
+    """Steps during which the node is labelled as being worked on."""
+    return (MarkNode(), *steps, UnmarkNode())
+
+
+def at_once(nodes: int) -> int:
+    """How many workers of a cluster with so many nodes prepare at the same time."""
+    return max(_FEW, min(PARALLEL, nodes // 10))
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BaseOrder:
+    """The inputs of one hop, and the stages and steps that several kinds of hop use."""
+
+    from_: Version
+    to: Version
+    stacked_etcd: bool
+    members: int
+    ignored: Mapping[str, tuple[str, ...]]
+    """node → preflight errors of kubeadm that steps ignore there because of a waiver"""
+    max_unavailable: str
+    drain_seconds: int
+    unmanaged_pods: Literal["delete", "stop"]
+    """what a drain does with pods that have no controller"""
+    pool_options: PoolOptions
+    one_restart: bool
+    """replace each control plane together with its kubelet; otherwise kubeadm replaces the static pods one at a time,
+    and the kubelets follow
+    """
+    kubelet_via_endpoint: bool
+    """let kubelets of control planes use the cluster's endpoint while kubeadm runs"""
+    trial: bool
+    """start the new components on a copy of the data before anything changes"""
+    settings: Mapping[str, Names] = field(default_factory=dict)
+    """node → settings there that kubeadm would take away"""
+    nodes: int
+    """number of nodes in the cluster, which decides how long the rollout of kube-proxy takes: one node at a time"""
+    drains_all: bool = False
+    """drain every node of the hop, also where the kubelet stays in its minor"""
+    shrinking: frozenset[str] = frozenset()
+    """nodes whose new kubelet settings may not leave capacity for all pods: their stages drain"""
+
+    @property
+    def _is_rollback(self) -> bool:
+        return self.to < self.from_
+
+    def _drains(self, control_planes: tuple[ControlPlane, ...]) -> bool:
+        new_minor = any(needs_drain(node.versions.kubelet, self.to) for node in control_planes)
+        return self.drains_all or new_minor or self._shrinks(control_planes)
+
+    def _shrinks(self, nodes: Iterable[ControlPlane | PoolNode]) -> bool:
+        return any(node.name in self.shrinking for node in nodes)
+
+    def _keep(self, nodes: tuple[str, ...]) -> Iterator[Stage]:
+        """Remember what kubeadm would take away. Nodes with the same settings share a stage."""
+        alike = defaultdict[Names, list[str]](list)
+        for node in nodes:
+            if node in self.settings:
+                alike[self.settings[node]].append(node)
+        for number, (settings, nodes_alike) in enumerate(alike.items(), 1):
+            yield Stage(
+                stage="keep-settings" if number == 1 else f"keep-settings-{number}",
+                targets=tuple(nodes_alike),
+                parallel=True,
+                steps=planned(KeepSettings(settings=settings.kept, lost=settings.lost)),
+            )
+
+    def _prepare(self, control_planes: tuple[str, ...], pools: tuple[Pool, ...]) -> Stage:
+        """Download packages and images before anything changes: this is slow, and may lack network or disk space.
+
+        A tenth of the nodes do so at once. Virtual machines often share disks and processors, which API servers need as
+        well.
+        """
+        kubelet = (TryKubelet(version=self.to),) if self.trial and not self._is_rollback else ()
+        return Stage(
+            stage="prepare",
+            targets="all" if pools else control_planes,
+            parallel=True,
+            at_once=at_once(self.nodes),
+            steps=planned(
+                FetchPackages(version=self.to, back=self._is_rollback), *kubelet, PullImages(version=self.to)
+            ),
+        )
+
+    def _backup(self) -> tuple[PlannedStep, ...]:
+        """Back up stacked etcd. For an external one, this tool has neither certificates nor access to its disks."""
+        return only_if(self.stacked_etcd, BackupEtcd(version=self.to))
+
+    def _ignored(self, nodes: Iterable[ControlPlane | PoolNode]) -> tuple[str, ...]:
+        """The preflight errors that a stage ignores: its steps are the same on all of its nodes."""
+        return tuple(sorted({error for node in nodes for error in self.ignored.get(node.name, ())}))
+
+    def _settled(self, version: Version) -> tuple[Step, ...]:
+        etcd = (WaitEtcd(members=self.members),) if self.stacked_etcd else ()
+        return (WaitControlPlane(version=version), *etcd)
+
+    def _add_ons(self) -> tuple[PlannedStep, ...]:
+        return planned(self._wait_add_ons(), WaitKubeletConfigAccess())
+
+    def _wait_add_ons(self) -> WaitAddOns:
+        return WaitAddOns(version=self.to, timeout_seconds=600 + 15 * min(self.nodes, ENOUGH))
+
+    def _control_plane_kubelets(self, nodes: tuple[ControlPlane, ...], *steps: Step) -> Stage:
+        """Take control planes through steps that replace their kubelets, drained if one goes to another minor."""
+        if self._drains(nodes):
+            steps = self._drained(steps)
+        return Stage(
+            stage="control-plane-kubelets",
+            targets=tuple(node.name for node in nodes),
+            steps=planned(*marked(*steps)),
+        )
+
+    def _workers(self, pools: tuple[Pool, ...]) -> Iterator[Stage]:
+        for pool in pools:
+            steps = marked(*self._worker(pool))
+            yield from pool_stages(pool, steps, self.pool_options, self.max_unavailable, only_pool=len(pools) == 1)
+
+    def _worker(self, pool: Pool) -> tuple[Step, ...]:
+        if self.from_ == self.to or ({*kubelets_of(pool)} == {self.to} and pool.programs is None):
+            return self._drained((), self.pool_options.on_drain_timeout)
+        left = flags_left(pool.kubelet, self.to)
+        replace: tuple[Step, ...] = (ReplaceKubelet(version=self.to), WaitNode(version=self.to))
+        if self.drains_all or needs_drain(pool.kubelet, self.to) or self._shrinks(pool.nodes):
+            replace = self._drained(replace, self.pool_options.on_drain_timeout)
+        # whatever can be done while the node serves is done before its drain, or afterwards
+        return (
+            InstallKubeadm(version=self.to, back=self._is_rollback),
+            *((CleanKubeletFlags(flags=left),) if left else ()),
+            PrepareKubelet(version=self.to, ignore_preflight_errors=self._ignored(pool.nodes)),
+            *replace,
+            InstallKubelet(version=self.to, back=self._is_rollback),
+        )
+
+    def _kubelet(self) -> tuple[Step, ...]:
+        """Replace the kubelet of a control plane whose static pods kubeadm has replaced."""
+        return (
+            InstallKubelet(version=self.to, back=self._is_rollback),
+            RestartKubelet(version=self.to),
+            WaitNode(version=self.to),
+        )
+
+    def _drained(self, steps: tuple[Step, ...], on_timeout: Literal["stop", "skip-node"] = "stop") -> tuple[Step, ...]:
+        drain = DrainNode(timeout_seconds=self.drain_seconds, on_timeout=on_timeout, unmanaged_pods=self.unmanaged_pods)
+        return (drain, *steps, UncordonNode())
