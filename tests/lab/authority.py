@@ -38,11 +38,15 @@ def install(place: Place, root: Path) -> None:
     shutil.copy(_key(place), pki)
 
 
-def pair(place: Place, name: str) -> Path:
-    """Create a certificate for a server or client of this name. Returns a file with key and certificate."""
+def pair(place: Place, name: str, *alternatives: str) -> Path:
+    """Create a certificate for a server or client of this name. Returns a file with key and certificate.
+
+    `alternatives` are further names in openssl's notation, such as `IP:127.0.0.1`.
+    """
     file = place.authority / f"{name}.pem"
     key, certificate = file.with_suffix(".key"), file.with_suffix(".crt")
-    extensions = (f"subjectAltName=DNS:{name}", "extendedKeyUsage=serverAuth,clientAuth")
+    names = ",".join((f"DNS:{name}", *alternatives))
+    extensions = (f"subjectAltName={names}", "extendedKeyUsage=serverAuth,clientAuth")
     _issue(name, key, certificate, extensions, "-CA", certificate_of(place), "-CAkey", _key(place))
     file.write_text(key.read_text() + certificate.read_text())
     return file

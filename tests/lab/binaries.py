@@ -17,6 +17,8 @@ FILES = Path(__file__).parent / "files"
 INSTALL = (FILES / "binary-install.sh").read_text()
 NAMES = ("kubeadm", "kubectl", "kubelet")
 HOST = "releases.lab.example"
+MIRROR = f"https://{HOST}:{https.PORT}/release/v{{version}}/bin/linux/{{arch}}"
+UPSTREAM = "dl.k8s.io"
 CA = "etc/ssl/certs/lab.pem"
 UNITS = "etc/systemd/system"
 # users who log in have the programs' folder on their PATH
@@ -48,19 +50,26 @@ def publish(place: Place, version: Version, built: Path) -> None:
 
 def files(place: Place, spec: Spec) -> dict[str, bytes]:  # noqa: ARG001 - other families need the spec
     """A node's files: the download address, settings for curl, and the kubelet's unit with its path."""
-    location = f"https://{HOST}:{https.PORT}/release/v{{version}}/bin/linux/{{arch}}\n"
-    curl = f'cacert = "/{CA}"\nresolve = "{HOST}:{https.PORT}:{GATEWAY}"\n'
     texts = {
-        "etc/upgrade-cp/binaries": location,
-        "root/.curlrc": curl,
+        "etc/upgrade-cp/binaries": f"{MIRROR}\n",
         "etc/environment": ENVIRONMENT,
         f"{UNITS}/kubelet.service": _unit("kubelet.service"),
         f"{UNITS}/kubelet.service.d/10-kubeadm.conf": _unit("10-kubeadm.conf"),
     }
-    return {
-        **{name: text.encode() for name, text in texts.items()},
-        CA: authority.certificate_of(place).read_bytes(),
+    return {name: text.encode() for name, text in texts.items()} | curl_files(place)
+
+
+def curl_files(place: Place) -> dict[str, bytes]:
+    """Settings with which root's curl reaches the lab's server. It also gets requests for Kubernetes' own release
+    address, so that none leaves the lab.
+    """
+    settings = {
+        "cacert": f"/{CA}",
+        "resolve": f"{HOST}:{https.PORT}:{GATEWAY}",
+        "connect-to": f"{UPSTREAM}:443:{GATEWAY}:{https.PORT}",
     }
+    curlrc = "".join(f'{name} = "{value}"\n' for name, value in settings.items())
+    return {"root/.curlrc": curlrc.encode(), CA: authority.certificate_of(place).read_bytes()}
 
 
 def _unit(name: str) -> str:

@@ -13,8 +13,9 @@ from pathlib import Path
 from tests.lab import host_packages, minors
 from tests.lab.errors import LabError
 from tests.lab.lab import Lab
+from tests.lab.layouts import LAYOUTS
 from tests.lab.packages import FAMILIES
-from tests.lab.spec import DEFAULT_VERSION, Spec
+from tests.lab.spec import DEFAULT_VERSION, LAYOUT_PACKAGES, Spec
 from tests.lab.versions import Version
 
 Command = Callable[[argparse.Namespace], int]
@@ -116,8 +117,9 @@ def _spec(args: argparse.Namespace) -> Spec:
         also = [minors.newest(following)] if following in minors.known() else []
     sizes = (args.control_planes, args.workers, version, tuple(also))
     balanced = args.load_balancer and not args.virtual_ip
-    more = (args.hardened, args.packages, args.source, args.virtual_machines)
-    return Spec(*sizes, balanced, *more, virtual_ip=args.virtual_ip)
+    packages = args.packages or LAYOUT_PACKAGES.get(args.layout, "apt")
+    more = (args.hardened, packages, args.source, args.virtual_machines)
+    return Spec(*sizes, balanced, *more, virtual_ip=args.virtual_ip, layout=args.layout)
 
 
 def _parser() -> argparse.ArgumentParser:
@@ -169,4 +171,6 @@ def _add_sizes(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--hardened", action="store_true", help="use the strict settings in tests/lab/hardened.py")
     source = "build versions of earlier minors from this minor's source, so that Kubernetes is compiled only once"
     parser.add_argument("--source", choices=minors.known(), default="", help=source)
-    parser.add_argument("--packages", choices=FAMILIES, default="apt", help="how nodes install Kubernetes")
+    parser.add_argument("--packages", choices=FAMILIES, help="how nodes install Kubernetes; default: as in the layout")
+    layout = "the installer whose clusters this one resembles"
+    parser.add_argument("--layout", choices=LAYOUTS, default="kubeadm", help=layout)

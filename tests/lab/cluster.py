@@ -4,8 +4,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.lab import authority, hardened, kubeadm, machine
-from tests.lab.packages import FAMILIES
-from tests.lab.place import Place
+from tests.lab.layouts.base import Layout
 from tests.lab.spec import Node, Role, Spec
 from tests.lab.ssh import Ssh
 from tests.lab.timings import Timings
@@ -15,20 +14,24 @@ LOG = "/var/log/kubeadm.log"
 LIMIT = 600
 
 
-def make(place: Place, spec: Spec, timings: Timings) -> None:
+def make(layout: Layout, timings: Timings) -> None:
     """Create a cluster and join every machine. Control planes join one at a time, workers in parallel."""
+    place, spec = layout.place, layout.spec
     ssh = Ssh(place)
     known = kubeadm.Secrets.new()
     first, *others = spec.control_plane_nodes
     with ThreadPoolExecutor(max_workers=len(spec.nodes)) as pool:
         with timings.part("install packages"):
+            layout.prepare()
             containers = [
                 node for node in spec.nodes if not node.virtual
             ]  # the others have them since before they booted
-            list(pool.map(lambda node: ssh.run(node.name, install_script(spec), limit=LIMIT), containers))
+            list(pool.map(lambda node: ssh.run(node.name, layout.install_script(node), limit=LIMIT), containers))
         prefetched = {node: pool.submit(_pull, ssh, spec, node) for node in others}
         with timings.part(f"kubeadm init {first.name}"):
-            output = _kubeadm(ssh, first, "init --upload-certs", kubeadm.init_config(spec, known))
+            output = _kubeadm(
+                ssh, first, "init --upload-certs", kubeadm.init_config(spec, known, layout.overrides(first))
+            )
         ca_hash = kubeadm.ca_hash(output)
         admin = (machine.root(place, first) / "etc/kubernetes/admin.conf").read_text()
         place.kubeconfig.touch(0o600)
@@ -36,7 +39,7 @@ def make(place: Place, spec: Spec, timings: Timings) -> None:
         if spec.hardened:
             found = kubeadm.discovery(spec, known, authority.bundle(place))
             list(pool.map(lambda node: _write(ssh, node, hardened.DISCOVERY, found), (*others, *spec.worker_nodes)))
-        join = _joiner(ssh, spec, known, ca_hash, timings)
+        join = _joiner(ssh, layout, known, ca_hash, timings)
         workers = [pool.submit(join, node) for node in spec.worker_nodes]
         for node in others:
             prefetched[node].result()
@@ -45,17 +48,12 @@ def make(place: Place, spec: Spec, timings: Timings) -> None:
             worker.result()
 
 
-def _joiner(ssh: Ssh, spec: Spec, known: kubeadm.Secrets, ca_hash: str, timings: Timings) -> Callable[[Node], None]:
+def _joiner(ssh: Ssh, layout: Layout, known: kubeadm.Secrets, ca_hash: str, timings: Timings) -> Callable[[Node], None]:
     def join(node: Node) -> None:
         with timings.part(f"kubeadm join {node.name}"):
-            _kubeadm(ssh, node, "join", kubeadm.join_config(spec, node, known, ca_hash))
+            _kubeadm(ssh, node, "join", kubeadm.join_config(layout.spec, node, known, ca_hash, layout.overrides(node)))
 
     return join
-
-
-def install_script(spec: Spec) -> str:
-    """Installs Kubernetes on a node."""
-    return f"version={spec.version.number}\n{FAMILIES[spec.packages].INSTALL}"
 
 
 def _pull(ssh: Ssh, spec: Spec, node: Node) -> None:

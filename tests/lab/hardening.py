@@ -17,9 +17,14 @@ APPROVED = {"type": "Approved", "status": "True", "reason": "Lab", "message": "a
 
 def finish(place: Place, spec: Spec, api: Api) -> None:
     """Approve the kubelets' serving certificates, then create the objects that protect kube-system."""
-    until("a serving certificate for each kubelet", LIMIT, lambda: _approve(spec, api))
+    approve_serving_certificates(spec, api)
     for collection, body in hardened.objects(authority.bundle(place)):
         api.must("POST", collection, body)
+
+
+def approve_serving_certificates(spec: Spec, api: Api) -> None:
+    """Approve the kubelets' requests until each has a serving certificate."""
+    until("a serving certificate for each kubelet", LIMIT, lambda: _approve(spec, api))
 
 
 def _approve(spec: Spec, api: Api) -> str:

@@ -4,7 +4,7 @@ import json
 import re
 import secrets
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from tests.lab import hardened
 from tests.lab.errors import LabError
@@ -29,13 +29,25 @@ class Secrets:
         return cls(f"{secrets.token_hex(3)}.{secrets.token_hex(8)}", secrets.token_hex(32))
 
 
-def init_config(spec: Spec, known: Secrets) -> str:
+@dataclass(frozen=True)
+class Overrides:
+    """Additional fields of the ClusterConfiguration, the KubeletConfiguration and a node's nodeRegistration."""
+
+    cluster: Mapping[str, object] = field(default_factory=dict)
+    kubelet: Mapping[str, object] = field(default_factory=dict)
+    registration: Mapping[str, object] = field(default_factory=dict)
+
+
+NO_OVERRIDES = Overrides()
+
+
+def init_config(spec: Spec, known: Secrets, overrides: Overrides = NO_OVERRIDES) -> str:
     """The configuration of `kubeadm init` on the first control plane."""
     init = {
         "apiVersion": API,
         "kind": "InitConfiguration",
         "localAPIEndpoint": _endpoint(spec.control_plane_nodes[0]),
-        "nodeRegistration": _registration(spec, spec.control_plane_nodes[0]),
+        "nodeRegistration": {**_registration(spec, spec.control_plane_nodes[0]), **overrides.registration},
         "certificateKey": known.certificate_key,
         "bootstrapTokens": [{"token": known.token}],
         **_patches(spec),
@@ -49,14 +61,7 @@ def init_config(spec: Spec, known: Secrets) -> str:
         "networking": {"podSubnet": POD_SUBNET, "serviceSubnet": SERVICE_SUBNET},
         **({"featureGates": {"NodeLocalCRISocket": False}} if spec.crio else {}),
         **(hardened.CLUSTER if spec.hardened else {}),
-    }
-    kubelet = {
-        "apiVersion": "kubelet.config.k8s.io/v1beta1",
-        "kind": "KubeletConfiguration",
-        "cgroupDriver": "cgroupfs",
-        "failSwapOn": False,
-        "failCgroupV1": False,
-        **(hardened.KUBELET if spec.hardened else {}),
+        **overrides.cluster,
     }
     proxy = {
         "apiVersion": "kubeproxy.config.k8s.io/v1alpha1",
@@ -64,10 +69,22 @@ def init_config(spec: Spec, known: Secrets) -> str:
         "mode": "iptables",
         "conntrack": {"maxPerCore": 0, "min": 0},  # these limits belong to the machine, not to a network namespace
     }
-    return _documents(init, cluster, kubelet, proxy)
+    return _documents(init, cluster, {**kubelet_config(spec), **overrides.kubelet}, proxy)
 
 
-def join_config(spec: Spec, node: Node, known: Secrets, ca_hash: str) -> str:
+def kubelet_config(spec: Spec) -> dict[str, object]:
+    """The KubeletConfiguration that the lab's nodes need."""
+    return {
+        "apiVersion": "kubelet.config.k8s.io/v1beta1",
+        "kind": "KubeletConfiguration",
+        "cgroupDriver": "cgroupfs",
+        "failSwapOn": False,
+        "failCgroupV1": False,
+        **(hardened.KUBELET if spec.hardened else {}),
+    }
+
+
+def join_config(spec: Spec, node: Node, known: Secrets, ca_hash: str, overrides: Overrides = NO_OVERRIDES) -> str:
     """The configuration of `kubeadm join` on another node."""
     token = {"token": known.token, "apiServerEndpoint": spec.endpoint, "caCertHashes": [ca_hash]}
     file = {"kubeConfigPath": hardened.DISCOVERY}
@@ -75,7 +92,7 @@ def join_config(spec: Spec, node: Node, known: Secrets, ca_hash: str) -> str:
         "apiVersion": API,
         "kind": "JoinConfiguration",
         "discovery": {"file": file} if spec.hardened else {"bootstrapToken": token},
-        "nodeRegistration": _registration(spec, node),
+        "nodeRegistration": {**_registration(spec, node), **overrides.registration},
     }
     if node.virtual:
         join["patches"] = {"directory": hardened.PATCHES}

@@ -37,6 +37,8 @@ from tests.lab.cache import Cache
 from tests.lab.errors import LabError
 from tests.lab.hold import hold, refuse_if_held
 from tests.lab.host import Done
+from tests.lab.layouts import LAYOUTS
+from tests.lab.layouts.base import Layout
 from tests.lab.packages import FAMILIES, published
 from tests.lab.parts import Parts, everything
 from tests.lab.place import Place
@@ -116,10 +118,13 @@ class Lab:
             with self.timings.part("publish images and packages"):
                 for version in self.spec.versions:
                     self._offer(version, parts)
+            layout = LAYOUTS[self.spec.layout](self.place, self.spec, self.cache, parts.releases[self.spec.version])
             with self.timings.part("boot"):
-                self._each(lambda node: self._first_boot(node, parts))
-            cluster.make(self.place, self.spec, self.timings)
+                self._each(lambda node: self._first_boot(node, parts, layout))
+            cluster.make(layout, self.timings)
             self.wait_ready()
+            with self.timings.part(f"finish the layout {self.spec.layout}"):
+                layout.finish()
             if self.spec.hardened:
                 hardening.finish(self.place, self.spec, self.api)
             self.wait_settled()
@@ -245,16 +250,16 @@ class Lab:
                 registry.push(hardened.own(image))
         FAMILIES[self.spec.packages].publish(self.place, version, parts.packages[version])
 
-    def _first_boot(self, node: Node, parts: Parts) -> None:
+    def _first_boot(self, node: Node, parts: Parts, layout: Layout) -> None:
         machine.make_folders(self.place, node)
         if node.virtual:
             root = virtual_machine.rootfs(self.cache, parts.rootfs)
             virtual_machine.make_disk(machine.folder(self.place, node), root)
         machine.mount(self.place, node)
         pause = next(image for image in parts.releases[self.spec.version].images if "/pause:" in image)
-        node_files.write(self.place, self.spec, node, machine.root(self.place, node), pause)
+        node_files.write(layout, node, machine.root(self.place, node), pause)
         if node.virtual:
-            virtual_machine.install(machine.root(self.place, node), cluster.install_script(self.spec))
+            virtual_machine.install(machine.root(self.place, node), layout.install_script(node))
         machine.start(self.place, self.spec, node)
         machine.wait_ssh(node)
 

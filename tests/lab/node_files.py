@@ -6,7 +6,7 @@ import uuid
 from pathlib import Path
 
 from tests.lab import authority, hardened, keys, registry, virtual_ip, virtual_machine
-from tests.lab.packages import FAMILIES
+from tests.lab.layouts.base import Layout
 from tests.lab.place import Place
 from tests.lab.spec import GATEWAY, NAMED_ENDPOINT, Node, Role, Spec
 
@@ -31,14 +31,15 @@ version = 2
 MIRROR = 'server = "http://{0}"\n[host."http://{0}"]\n  capabilities = ["pull", "resolve"]\n'
 
 
-def write(place: Place, spec: Spec, node: Node, root: Path, pause: str) -> None:
+def write(layout: Layout, node: Node, root: Path, pause: str) -> None:
     """Write a node's own files to its root file system. `pause` is the sandbox image of its kubeadm."""
+    place, spec = layout.place, layout.spec
     more = virtual_machine.files(spec, node) if node.virtual else {}
     more |= virtual_ip.files(node) if spec.virtual_ip else {}
     for name, text in {**_texts(spec, node, pause), **more}.items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text(text)
-    for name, content in FAMILIES[spec.packages].files(place, spec).items():
+    for name, content in layout.files().items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_bytes(content)
     host_key = keys.host_key(place, node.name)

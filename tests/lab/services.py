@@ -107,7 +107,7 @@ def _guard(place: Place, _: Spec) -> tuple[list[str], int]:
 
 def _releases(place: Place, _: Spec) -> tuple[list[str], int]:
     server = [sys.executable, "-u", https.__file__, GATEWAY]
-    return [*server, str(authority.pair(place, binaries.HOST)), str(place.www)], https.PORT
+    return [*server, str(authority.pair(place, binaries.HOST, f"DNS:{binaries.UPSTREAM}")), str(place.www)], https.PORT
 
 
 def balancer_config(spec: Spec, pair: Path | None = None) -> str:

@@ -22,6 +22,8 @@ FIRST_VIRTUAL_MACHINE = 221
 MOST_CONTROL_PLANES = FIRST_WORKER - FIRST_CONTROL_PLANE
 MOST_WORKERS = FIRST_VIRTUAL_MACHINE - FIRST_WORKER
 MOST_VIRTUAL_MACHINES = 30
+# layouts that exist with one package family only
+LAYOUT_PACKAGES = {"kubespray": "binary", "kubeone": "apt"}
 
 
 class Role(Enum):
@@ -75,6 +77,8 @@ class Spec:
     """containerd listens where CRI-O does, and kubeadm keeps the socket as v1.33 did: v1.34 to v1.36 can be told to"""
     virtual_ip: bool = False
     """keepalived holds the endpoint's address, in place of the load balancer: tests/lab/virtual_ip.py"""
+    layout: str = "kubeadm"
+    """the installer whose clusters this one resembles: a name in tests/lab/layouts"""
 
     def __post_init__(self) -> None:
         """Refuse impossible sizes and combinations."""
@@ -88,6 +92,10 @@ class Spec:
             raise ValueError("the endpoint is either the load balancer or a virtual IP")
         if self.hardened and not self.load_balancer:
             raise ValueError("a hardened cluster needs the load balancer: its endpoint is a name of it")
+        if self.layout != "kubeadm" and (self.hardened or self.virtual_machines):
+            raise ValueError(f"the layout {self.layout} can neither be hardened nor have virtual machines")
+        if self.packages != LAYOUT_PACKAGES.get(self.layout, self.packages):
+            raise ValueError(f"the layout {self.layout} needs the package family {LAYOUT_PACKAGES[self.layout]}")
 
     @property
     def control_plane_nodes(self) -> tuple[Node, ...]:
@@ -118,6 +126,8 @@ class Spec:
         """The control plane's endpoint in kubeadm's configuration."""
         if self.hardened:
             return f"{NAMED_ENDPOINT}:{API_PORT}"
+        if self.layout == "kubespray":
+            return f"{self.control_plane_nodes[0].address}:{API_PORT}"
         return self.reachable_endpoint
 
     @property

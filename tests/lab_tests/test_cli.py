@@ -27,6 +27,12 @@ def test_sizes_are_taken_as_given() -> None:
     assert (spec.control_planes, spec.workers, spec.virtual_machines, spec.load_balancer) == (1, 0, 1, False)
 
 
+def test_a_layout_chooses_its_package_family() -> None:
+    assert (parse("--layout", "kubespray").packages, parse("--layout", "no-kube-proxy").packages) == ("binary", "apt")
+    with pytest.raises(ValueError, match="kubespray needs the package family binary"):
+        parse("--layout", "kubespray", "--packages", "dnf")
+
+
 def test_a_command_without_a_lab_says_how_to_start_one(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

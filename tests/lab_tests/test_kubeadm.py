@@ -39,6 +39,17 @@ def test_a_virtual_machine_needs_no_exceptions() -> None:
         assert (join["nodeRegistration"]["ignorePreflightErrors"], join.get("patches")) == (ignored, patches)
 
 
+def test_overrides_are_added_to_the_settings_of_the_lab() -> None:
+    spec = Spec(1, 1)
+    overrides = kubeadm.Overrides({"certificatesDir": "/ssl"}, {"maxPods": 50}, {"name": "other"})
+    init = documents(kubeadm.init_config(spec, SECRETS, overrides))
+    join = documents(kubeadm.join_config(spec, spec.node("w1"), SECRETS, "sha256:1", overrides))
+    assert init["ClusterConfiguration"]["certificatesDir"] == "/ssl"
+    assert init["KubeletConfiguration"] == {**kubeadm.kubelet_config(spec), "maxPods": 50}
+    for config in (init["InitConfiguration"], join["JoinConfiguration"]):
+        assert {"name", "criSocket"} <= set(config["nodeRegistration"])
+
+
 def test_only_named_preflight_errors_are_ignored() -> None:
     assert "all" not in [name.lower() for name in kubeadm.IGNORED]
 

@@ -1,0 +1,15 @@
+"""Layouts: how installers other than plain kubeadm arrange a cluster. `Spec.layout` names one."""
+
+from collections.abc import Mapping
+
+from tests.lab.layouts.base import Layout
+from tests.lab.layouts.kubeone import KubeOne
+from tests.lab.layouts.kubespray import Kubespray
+from tests.lab.layouts.no_kube_proxy import NoKubeProxy
+
+LAYOUTS: Mapping[str, type[Layout]] = {
+    "kubeadm": Layout,
+    "kubespray": Kubespray,
+    "kubeone": KubeOne,
+    "no-kube-proxy": NoKubeProxy,
+}

@@ -1,0 +1,85 @@
+"""The layout of Kubernetes' own documentation, and the points at which another one can differ from it."""
+
+import shutil
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from tests.lab import machine
+from tests.lab.api import Api
+from tests.lab.cache import Cache
+from tests.lab.kubeadm import Overrides
+from tests.lab.minors import Release
+from tests.lab.packages import FAMILIES
+from tests.lab.place import Place
+from tests.lab.spec import Node, Spec
+from tests.lab.ssh import Ssh
+
+KUBERNETES = "/etc/kubernetes"
+SYSTEM = "/api/v1/namespaces/kube-system"
+SYSTEM_APPS = "/apis/apps/v1/namespaces/kube-system"
+LIMIT = 300
+
+
+@dataclass(frozen=True)
+class Layout:
+    """Creates a cluster with `release`. The lab calls the public methods in the order in which they are listed."""
+
+    place: Place
+    spec: Spec
+    cache: Cache
+    release: Release
+
+    def files(self) -> dict[str, bytes]:
+        """The files that a new node needs to install Kubernetes, by path."""
+        return FAMILIES[self.spec.packages].files(self.place, self.spec)
+
+    def prepare(self) -> None:
+        """Change the booted nodes before Kubernetes is installed."""
+
+    def install_script(self, node: Node) -> str:  # noqa: ARG002 - other layouts need the node
+        """The script that installs Kubernetes on a node."""
+        return f"version={self.spec.version.number}\n{FAMILIES[self.spec.packages].INSTALL}"
+
+    def overrides(self, node: Node) -> Overrides:  # noqa: ARG002 - other layouts need the node
+        """Additional settings for `kubeadm init` or `kubeadm join` on a node."""
+        return Overrides()
+
+    def finish(self) -> None:
+        """Change nodes and API objects after all nodes have joined."""
+
+    @property
+    def _api(self) -> Api:
+        return Api(self.place.kubeconfig)
+
+    def _run(self, node: Node, script: str) -> str:
+        return Ssh(self.place).run(node.name, f"set -eu\n{script}", limit=LIMIT).out
+
+    def _path(self, node: Node, path: str) -> Path:
+        """Where this machine sees a file of the node. The path must not lead through an absolute link."""
+        return machine.root(self.place, node) / path.lstrip("/")
+
+    def _write(self, node: Node, path: str, text: str, mode: int = 0o600) -> None:
+        """Replace a file atomically. The kubelet ignores the hidden temporary file."""
+        file = self._path(node, path)
+        file.parent.mkdir(parents=True, exist_ok=True)
+        temporary = file.with_name(f".{file.name}")
+        temporary.write_text(text)
+        temporary.chmod(mode)
+        temporary.rename(file)
+
+    def _install_binary(self, node: Node, binary: Path, name: str) -> None:
+        shutil.copy(binary, self._path(node, f"/usr/local/bin/{name}"))
+
+    def _rename_dns_service(self) -> None:
+        """Replace the Service kube-dns with one named coredns, at the same address."""
+        old = self._api.get(f"{SYSTEM}/services/kube-dns")
+        self._api.must("DELETE", f"{SYSTEM}/services/kube-dns")
+        metadata = {"name": "coredns", "labels": old["metadata"]["labels"]}
+        self._api.must("POST", f"{SYSTEM}/services", {"metadata": metadata, "spec": old["spec"]})
+
+
+def name_value_list(values: Mapping[str, str]) -> list[dict[str, Any]]:
+    """The form of kubeadm's extraArgs and of a container's env."""
+    return [{"name": name, "value": value} for name, value in values.items()]
