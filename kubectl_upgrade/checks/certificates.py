@@ -27,9 +27,9 @@ def certificates(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
     Every upgrade renews the certificates that kubeadm can sign, by default for a year, even if they were made for ten.
     `plan --renew-certificates` does so without an upgrade. Nothing renews those whose CA key is kept elsewhere, such as
-    the front proxy's, nor a kubeconfig that was copied from admin.conf. If admin.conf expires on the day of the
-    upgrade, the API server refuses kubeadm between two nodes. Messages name dates, not remaining days, so that planning
-    again gives the same text.
+    the front proxy's, nor a kubeconfig that was copied from admin.conf, nor a kubelet's self-signed serving
+    certificate. If admin.conf expires on the day of the upgrade, the API server refuses kubeadm between two nodes.
+    Messages name dates, not remaining days, so that planning again gives the same text.
     """
     known: dict[str, Certificates] = {}
     for name, host in facts.hosts.items():
@@ -40,6 +40,7 @@ def certificates(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             yield Finding(Level.WARN, f"its certificates could not be read: {answer.reason}", node=name)
     outside = {"etcd/ca"} if facts.kubeadm_config.etcd == "external" else set()
     yield from _authorities(known)
+    yield from _kubelet_serving(known)
     for name, found in known.items():
         yield from _kubelet(name, found)
         yield from _not_renewed(name, found, outside)
@@ -69,6 +70,26 @@ def _authorities(known: Mapping[str, Certificates]) -> Iterator[Finding]:
                 f"the CA certificate {name} of {', '.join(nodes)} expires {_date(end)}, and no upgrade renews it",
                 fix="replace it: https://kubernetes.io/docs/tasks/tls/manual-rotation-of-ca-certificates/",
             )
+
+
+def _kubelet_serving(known: Mapping[str, Certificates]) -> Iterator[Finding]:
+    """Without serverTLSBootstrap a kubelet creates its serving certificate once, and nothing renews it
+    (https://github.com/kubernetes/kubernetes/issues/99418). Only clients that verify it are affected.
+    """
+    ends = {
+        node: found.serving_ends
+        for node, found in known.items()
+        if found.serving_ends is not None and found.serving_ends - found.now < _SOON
+    }
+    if ends:
+        yield finding_on(
+            list(ends),
+            Level.WARN,
+            f"nothing renews the kubelet's serving certificate (earliest expiry date: {_date(min(ends.values()))}); "
+            "clients that verify it, such as metrics-server, reject an expired one",
+            "delete kubelet.crt and kubelet.key in /var/lib/kubelet/pki and restart the kubelet; if it has a "
+            "tlsCertFile, replace that file instead",
+        )
 
 
 def _kubelet(node: str, found: Certificates) -> Iterator[Finding]:

@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import asyncio
 import re
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 import yaml
 
 from kubectl_upgrade.facts.forbidden import if_there
+from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model.configuration import ComponentFlags, component_flags, settings
 from kubectl_upgrade.model.errors import NotFoundError
 from kubectl_upgrade.model.kubeadm_config import AddOns, Broken, Corefile, CorefilePlugin
+from kubectl_upgrade.model.text import several
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.world import Cluster, Json
@@ -180,21 +183,26 @@ _CLOUD = re.compile(r"cloud-controller-manager|cloud-provider-|openstack-ccm")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Neighbours:
-    """CNI plugins, CSI drivers and cloud controllers: they must fit the version of Kubernetes, but their owners upgrade
-    them. Each one in words: `calico/node:v3.29.1 (DaemonSet calico-system/calico-node)`.
+    """What an upgrade leaves alone although it must fit the Kubernetes version, or expires. Each is a line for the
+    summary: `calico/node:v3.29.1 (DaemonSet calico-system/calico-node)`.
     """
 
     network: tuple[str, ...] = ()
     storage: tuple[str, ...] = ()
     cloud: tuple[str, ...] = ()
+    runtimes: tuple[str, ...] = ()
+    """`containerd 2.1.5 (5 nodes)`"""
+    serving_certificates: tuple[str, ...] = ()
+    """when the first kubelet serving certificate that nothing renews expires"""
     kubeone: bool = False
     """KubeOne has deployed something here, so its own manifest must get the new version too"""
 
     @classmethod
     def of(cls, entry: Json) -> Neighbours:
         """Reads them from an entry of the journal."""
-        network, storage, cloud = (tuple(map(str, entry[kind])) for kind in ("network", "storage", "cloud"))
-        return cls(network=network, storage=storage, cloud=cloud, kubeone=bool(entry["kubeone"]))
+        # journals of earlier releases lack the last two
+        kinds = ("network", "storage", "cloud", "runtimes", "serving_certificates")
+        return cls(**{kind: tuple(map(str, entry.get(kind, ()))) for kind in kinds}, kubeone=bool(entry["kubeone"]))
 
 
 async def read_neighbours(cluster: Cluster) -> Neighbours:
@@ -203,7 +211,9 @@ async def read_neighbours(cluster: Cluster) -> Neighbours:
         *await cluster.reduced(_DAEMON_SETS, lambda obj: _Workload.of("DaemonSet", obj)),
         *await cluster.reduced(DEPLOYMENTS, lambda obj: _Workload.of("Deployment", obj)),
     ]
+    runtimes = Counter(node.runtime.replace("://", " ") for node in await read_nodes(cluster) if node.runtime)
     return Neighbours(
+        runtimes=tuple(f"{runtime} ({several(count, 'node')})" for runtime, count in sorted(runtimes.items())),
         network=tuple(_told(found, _NETWORK, "DaemonSet")),
         storage=tuple(str(one) for one in found if any(map(_STORAGE.search, one.images))),
         cloud=tuple(_told(found, _CLOUD)),

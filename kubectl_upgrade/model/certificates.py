@@ -13,6 +13,8 @@ class Certificates:
     """by the node's own clock, which decides there whether a certificate has expired"""
     certificates: tuple[Certificate, ...]
     authorities: tuple[Authority, ...]
+    serving_ends: int | None = None
+    """when the kubelet's serving certificate expires; None if the kubelet rotates it (serverTLSBootstrap)"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -14,7 +14,7 @@ from kubectl_upgrade.planfile.targets import left_behind
 from kubectl_upgrade.report.run_report import Apply, RunReport, TargetReport
 
 REHEARSAL = "REHEARSAL: nothing was changed"
-NOT_UPGRADED = "network (CNI), storage (CSI) and cloud controller"
+NOT_UPGRADED = "container runtime, network (CNI), storage (CSI) and cloud controller"
 
 Kind: TypeAlias = Literal["prepare", "kubeadm", "drain", "waits", "rest"]
 
@@ -163,11 +163,15 @@ def headline(report: RunReport) -> str:
 
 
 def other_add_ons(neighbours: Neighbours) -> Iterator[tuple[str, tuple[str, ...]]]:
-    """Add-ons that the upgrade does not touch, by kind."""
+    """What the upgrade does not touch, by kind."""
     unknown = ("none recognised by its image",)
+    if neighbours.runtimes:
+        yield "container runtime", neighbours.runtimes
     yield "network (CNI)", neighbours.network or unknown
     yield "storage (CSI)", neighbours.storage or unknown
     yield "cloud controller", neighbours.cloud or unknown
+    if neighbours.serving_certificates:
+        yield "kubelet", neighbours.serving_certificates
 
 
 def record_lines(report: RunReport) -> Iterator[tuple[str, str]]:

@@ -156,7 +156,8 @@ def _certificates(cluster: ModelCluster, node: Node) -> list[str]:
             for name, authority in _SIGNED.items()
             if authority in authorities
         ]
-    return [*lines, f"certificate kubelet - {identity.certificate(start, start + _YEAR)}"]
+    kubelet = identity.certificate(start, start + _YEAR)
+    return [*lines, f"certificate kubelet - {kubelet}", f"kubelet-serving {kubelet}"]
 
 
 def _run(_: ModelCluster, node: Node) -> list[str]:

@@ -148,3 +148,13 @@ def test_kubelets_without_a_serving_certificate_are_reported() -> None:
     assert results_of(many, "serving-certificates")[0].endswith("w9 and 2 more")
     denied = replace(facts, unsigned_kubelets=Unknown("may not list certificatesigningrequests"))
     assert "may not list certificatesigningrequests" in results_of(denied, "serving-certificates")[0]
+
+
+@pytest.mark.parametrize(("days", "date"), [(31, ""), (5, "2026-09-26"), (-100, "2026-06-13")])
+def test_the_kubelets_serving_certificate_is_named_before_it_expires(days, date):
+    facts = sample_facts()
+    for node in ("w1", "w2"):
+        found = host_of(facts, node).certificates
+        facts = with_host(facts, node, certificates=replace(found, serving_ends=found.now + days * DAY))
+    expected = f"warn w1, w2: nothing renews the kubelet's serving certificate (earliest expiry date: {date})"
+    assert [one.partition(";")[0] for one in results_of(facts, "certificates")] == [expected] * bool(date)

@@ -27,6 +27,16 @@ async def test_kubeadms_own_add_ons_are_left_out() -> None:
     assert (found.storage, found.cloud, found.kubeone) == ((), (), False)
 
 
+async def test_container_runtimes_are_counted() -> None:
+    (runtime,) = (await _found()).runtimes
+    assert runtime.startswith("containerd ")
+    assert runtime.endswith(" (2 nodes)")
+
+
+def test_a_journal_of_an_earlier_release_has_no_runtimes() -> None:
+    assert Neighbours.of({"network": ["a"], "storage": [], "cloud": [], "kubeone": False}) == Neighbours(network=("a",))
+
+
 async def test_every_known_program_is_named_with_its_version() -> None:
     found = await _found(
         ("DaemonSet", "kube-system", "cilium", "quay.io/cilium/cilium:v1.18.2@sha256:0"),

@@ -17,6 +17,7 @@ def certificates(lines: Lines) -> Certificates:
         now=int(lines.one("now")),
         certificates=tuple(map(_certificate, lines.all("certificate"))),
         authorities=tuple(map(_authority, lines.all("authority"))),
+        serving_ends=next((validity(b64decode(text, validate=True))[1] for text in lines.all("kubelet-serving")), None),
     )
 
 
