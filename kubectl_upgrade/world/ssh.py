@@ -51,6 +51,7 @@ _HANDSHAKES = 8
 _PAUSES = (1, 1, 2, 2, 4, 4, 4, 4, 4, 4)
 _DESTINATION = re.compile(r"[A-Za-z0-9:][A-Za-z0-9.:-]{0,252}")
 _WORD = re.compile(r"[A-Za-z0-9/][A-Za-z0-9._,:=+/-]{0,255}")
+_NOT_ROOT = re.compile(r"(sudo|sudo-rs|doas): ")
 _EXIT_TIMEOUT_SECONDS = 5
 _OPEN_TIMEOUT_SECONDS = 60
 _CHUNK = 65536
@@ -289,7 +290,7 @@ def _check(machine: Machine, doing: str, answer: Answer, limit_seconds: float) -
         raise unreachable(machine, doing, answer.stderr)
     if answer.exit_code == SYSTEMD_SILENT:
         raise systemd_silent(machine, doing, answer.stderr)
-    if answer.exit_code in (1, 127) and ("sudo: " in answer.stderr or "doas: " in answer.stderr):
+    if answer.exit_code in (1, 127) and _NOT_ROOT.search(answer.stderr):
         raise not_root(machine, doing, answer.stderr)
     if answer.exit_code:
         # nologin prints its message to standard output

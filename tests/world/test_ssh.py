@@ -139,7 +139,14 @@ async def test_sudo_makes_a_user_root(stub: Stub) -> None:
     assert (await call(SshOptions())).stdout == b"by sudo\nyes\n"
 
 
-@pytest.mark.parametrize("refusal", ["sudo: a password is required", "sudo: sorry, you must have a tty to run sudo"])
+@pytest.mark.parametrize(
+    "refusal",
+    [
+        "sudo: a password is required",
+        "sudo: sorry, you must have a tty to run sudo",
+        "sudo-rs: interactive authentication is required",
+    ],
+)
 async def test_a_refusal_by_sudo_is_reported(stub: Stub, refusal: str) -> None:
     stub('for last; do :; done; exec sh -c "$last"')
     stub("echo 1000", "id")
