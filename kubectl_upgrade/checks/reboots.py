@@ -59,8 +59,9 @@ def _problems(
             "remove old kernels there (apt-get autoremove --purge; dnf remove --oldinstallonly)",
         )
     for setting in reboot.unset:
-        message = f"{setting} is in no file that is read at boot: after a reboot it is off unless a program turns it on"
-        yield Level.WARN, message, "write it to a file in /etc/sysctl.d or /etc/modules-load.d"
+        message = f"{setting} is in effect now, but is not set at boot: it is lost unless a service sets it again"
+        fix = "set it in /etc/sysctl.d or /etc/modules-load.d; `systemd-analyze cat-config sysctl.d` lists the files"
+        yield Level.WARN, message, f"{fix} in the order in which they are read, and the last value wins"
     if node.control_plane and node.internal_ip in reboot.dynamic:
         message = "its address is from DHCP: if it comes back with another one, its etcd and API server do not start"
         yield Level.WARN, message, "see that the DHCP server always gives it this address"

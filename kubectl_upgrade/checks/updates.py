@@ -61,6 +61,9 @@ def _findings(found: Updates, context: CheckContext) -> Iterator[tuple[Level, st
         return
     for why in found.refused:
         yield Level.BLOCKER, why, "update that by hand there, or put it on hold to leave it as it is"
+    if found.release_locked:
+        message = "Amazon Linux locks its repositories to the installed release, so dnf finds no updates"
+        yield Level.WARN, message, "write the release that you want, or `latest`, to /etc/dnf/vars/releasever"
     if found.listed_seconds is None:
         yield Level.WARN, "nobody has fetched its package lists: what there is to update is not known yet", _PREPARE
         return

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Literal, TypeAlias, get_args
 
+from kubectl_upgrade.model.repository_key import RepositoryKey
 from kubectl_upgrade.model.versions import Version
 
 # folders to which an upgrade writes: their file systems need free space. So does the container runtime's, for images
@@ -71,6 +72,10 @@ class System:
     failed_units: tuple[str, ...] = ()
     """failed systemd units of the kubelet, of container runtimes and of package tools"""
     kept: tuple[KeptFolder, ...] = ()
+    missing_binaries: tuple[str, ...] = ()
+    """binaries that steps may call and that are not installed"""
+    noexec_mount: str = ""
+    """the mount point of PACKAGES_FOLDER if it has the option noexec"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -147,9 +152,13 @@ class Offers:
     """minor → why its index cannot be fetched or trusted"""
     silent: Mapping[str, str] = field(default_factory=dict)
     """minor → why its index did not come in time"""
+    key: RepositoryKey | None = None
+    """None unless apt verifies the repository with a key"""
 
     def why_not(self, line: str) -> str:
         """Why nothing is known about a minor. Empty when something is."""
+        if line in self.refused and self.key and self.key.mismatch:
+            return f"{self.refused[line]}; {self.key.mismatch}: verify the new fingerprint with the key's publisher"
         return self.refused.get(line) or self.silent.get(line, "")
 
 
@@ -173,6 +182,8 @@ class Updates:
     """since the package lists were fetched; None if they never were"""
     errata: bool = True
     """the repositories tell which updates are for security"""
+    release_locked: bool = False
+    """the repositories are those of the installed release, which get no updates (Amazon Linux)"""
     updates: tuple[Update, ...] = ()
     held: tuple[Update, ...] = ()
     """those that stay away because of a hold"""
@@ -195,7 +206,7 @@ class Reboot:
     by_hand: tuple[str, ...] = ()
     """file systems of Kubernetes that were mounted by hand"""
     unset: tuple[str, ...] = ()
-    """settings of the kernel that are in force now, and in no file"""
+    """kernel settings that are in effect now, and that a boot does not set"""
     boot_mib: int
     """free in /boot"""
     kernel_mib: int

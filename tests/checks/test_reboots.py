@@ -40,7 +40,7 @@ def test_healthy_nodes_survive_a_reboot() -> None:
         ({"by_hand": ("/var/lib/etcd",)}, "blocker cp1: /var/lib/etcd was mounted by hand, and is empty after"),
         ({"relabels": True}, "blocker cp1: SELinux will label every file at the next boot"),
         ({"boot_mib": 59}, "blocker cp1: /boot has 59 MiB free, and one more kernel needs 60"),
-        ({"unset": ("net.ipv4.ip_forward=1",)}, "warn cp1: net.ipv4.ip_forward=1 is in no file that is read at boot"),
+        ({"unset": ("net.ipv4.ip_forward=1",)}, "warn cp1: net.ipv4.ip_forward=1 is in effect now, but is not set at"),
         ({"dynamic": ("10.0.0.11",)}, "warn cp1: its address is from DHCP"),
         ({"reasons": ("kernel 6.2 is installed, 6.1 runs",)}, "info cp1: a reboot is needed already: kernel 6.2"),
     ],
@@ -111,6 +111,13 @@ FOUND = Updates(manager="apt", listed_seconds=60, updates=(SSL, Update("vim", "1
         (
             replace(FOUND, errata=False),
             ["warn w1: its repositories do not tell which updates are for security (those of CentOS Stream never do)"],
+        ),
+        (
+            replace(FOUND, updates=(), release_locked=True),
+            [
+                "warn w1: Amazon Linux locks its repositories to the installed release, so dnf finds no updates",
+                "info w1: no security updates",
+            ],
         ),
         (
             Updates(manager="none"),

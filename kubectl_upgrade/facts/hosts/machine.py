@@ -81,6 +81,8 @@ def system(lines: Lines) -> System:
         locks=tuple(map(_lock, lines.all("lock"))),
         failed_units=lines.all("failed"),
         kept=tuple(map(_kept, lines.all("kept"))),
+        missing_binaries=lines.all("missing"),
+        noexec_mount="".join(lines.all("noexec")),
     )
 
 

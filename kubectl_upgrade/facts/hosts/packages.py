@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 import re
+from base64 import b64decode
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
+from kubectl_upgrade.facts.hosts.openpgp import signing_keys
+from kubectl_upgrade.model.repository_key import RepositoryKey, SigningKey
 from kubectl_upgrade.model.system import IMAGE_STATES, ImageSeen, Offers, Packages, Update, Updates
 from kubectl_upgrade.model.versions import package_version
 
@@ -46,12 +50,32 @@ def offers(lines: Lines) -> Offers:
         served=lines.all("served"),
         refused=_reasons(lines.all("refused")),
         silent=_reasons(lines.all("silent")),
+        key=_repository_key(lines),
     )
     if offered and not found.versions:
         raise ValueError(f"no version among {offered}")
     if found == Offers(versions=()):
         raise ValueError("no repository of this node offers kubeadm")
     return found
+
+
+def _repository_key(lines: Lines) -> RepositoryKey | None:
+    trusted = _keys(lines.all("trusted-keys"))
+    if not trusted:
+        return None
+    return RepositoryKey(
+        keyring=lines.one("keyring"),
+        trusted=trusted,
+        line=f"v1.{int(lines.one('key-line').removeprefix('v1.'))}",
+        published=_keys(lines.all("published-keys")),
+    )
+
+
+def _keys(encoded: Sequence[str]) -> tuple[SigningKey, ...]:
+    """Empty for what is not a keyring, such as a mirror's error page."""
+    with suppress(ValueError, IndexError):
+        return signing_keys(b64decode("".join(encoded)))
+    return ()
 
 
 def _reasons(lines: Sequence[str]) -> dict[str, str]:
@@ -96,6 +120,7 @@ def updates(lines: Lines) -> Updates:
         manager=lines.one("manager"),
         listed_seconds=next(map(int, lines.all("listed")), None),
         errata=not lines.all("errata"),
+        release_locked=bool(lines.all("release-locked")),
         updates=tuple(map(_update, lines.all("update"))),
         held=tuple(map(_update, lines.all("held"))),
         refused=lines.all("refused"),

@@ -1,0 +1,75 @@
+"""Checks that a node can run the scripts and binaries of an upgrade."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on, systems
+from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.system import PACKAGES_FOLDER, Packages
+from kubectl_upgrade.packages import DNF, ZYPPER
+
+# Of the binaries that system.sh looks for, these are needed only on some nodes. Every node needs the others.
+_FOR_RPM = frozenset({"cpio", "rpm2cpio"})
+_FOR_CONTROL_PLANES = frozenset({"tar", "ss", "pgrep"})
+_FOR_TRIAL = frozenset({"fallocate", "mkfs.ext4"})
+# binaries whose package has another name
+_PACKAGES = {
+    "awk": "gawk",
+    "cmp": "diffutils",
+    "ip": "iproute2 (iproute with dnf)",
+    "ss": "iproute2 (iproute with dnf)",
+    "mkfs.ext4": "e2fsprogs",
+    "pgrep": "procps (procps-ng with dnf)",
+    "rpm2cpio": "rpm",
+    **dict.fromkeys(("find", "xargs"), "findutils"),
+    **dict.fromkeys(("fallocate", "findmnt", "flock", "nsenter", "unshare"), "util-linux"),
+}
+
+
+@Check(levels=(Level.BLOCKER, Level.WARN), reads=("nodes",), on_nodes=("host", "packages", "system"))
+def required_binaries(facts: Facts, _: CheckContext) -> Iterator[Finding]:
+    """Every node has the binaries that the steps call.
+
+    A minimal installation of RHEL has no tar, so the backup of etcd fails. Without cmp, every file in /etc/kubernetes
+    would count as changed.
+    """
+    alike = defaultdict[tuple[Level, tuple[str, ...]], list[str]](list)
+    for node, host, system in systems(facts):
+        missing = set(system.missing_binaries)
+        if not (isinstance(host.packages, Packages) and host.packages.family in {DNF.name, ZYPPER.name}):
+            missing -= _FOR_RPM
+        if not node.control_plane:
+            missing -= _FOR_CONTROL_PLANES | _FOR_TRIAL
+        for level, binaries in ((Level.BLOCKER, missing - _FOR_TRIAL), (Level.WARN, missing & _FOR_TRIAL)):
+            if binaries:
+                alike[level, tuple(sorted(binaries))].append(node.name)
+    for (level, names), nodes in alike.items():
+        effect = "" if level is Level.BLOCKER else ", so the trial of the new control plane is skipped"
+        packages = ", ".join(sorted({_PACKAGES.get(name, name) for name in names}))
+        yield finding_on(nodes, level, f"not installed: {', '.join(names)}{effect}", f"install {packages}")
+
+
+@Check(levels=(Level.BLOCKER,), reads=("nodes",), on_nodes=("host", "system"))
+def noexec_mount(facts: Facts, context: CheckContext) -> Iterator[Finding]:
+    """Binaries can be executed in /var/lib/upgrade-cp.
+
+    The new kubeadm and kubelet are unpacked and tested there before they are installed. Some hardening profiles mount
+    /var with noexec, and then both fail with "Permission denied".
+    """
+    if context.stays:
+        return
+    alike = defaultdict[str, list[str]](list)
+    for node, _, system in systems(facts):
+        if system.noexec_mount:
+            alike[system.noexec_mount].append(node.name)
+    for mount, nodes in alike.items():
+        directory = PACKAGES_FOLDER
+        yield finding_on(
+            nodes,
+            Level.BLOCKER,
+            f"{mount} is mounted with noexec, so the new kubeadm and kubelet cannot run in {directory}",
+            f"allow it for that directory alone: `mkdir -p -m 700 {directory} && mount --bind {directory} {directory} "
+            f"&& mount -o remount,bind,exec {directory}`; add it to /etc/fstab if the plan reboots nodes",
+        )

@@ -1,0 +1,70 @@
+"""The check of the key that signs a node's Kubernetes repository."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from datetime import UTC, datetime
+
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on, systems
+from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.repository_key import RepositoryKey, SigningKey
+from kubectl_upgrade.model.system import Offers
+
+_STEP = "the step refresh-repository-key"
+
+
+@Check(levels=(Level.BLOCKER, Level.WARN, Level.INFO), reads=("nodes",), on_nodes=("host", "system", "offers"))
+def repository_key(facts: Facts, context: CheckContext) -> Iterator[Finding]:
+    """The key with which apt verifies the Kubernetes repository is valid, or can be refreshed.
+
+    Kubernetes extends the expiry date of its signing key, but the copy on a node keeps the old date. From that day on
+    apt refuses the repository with EXPKEYSIG (https://github.com/kubernetes/release/issues/3818). This check compares
+    the node's copy with the repository's Release.key, and warns 60 days ahead. A plan refreshes a key whose fingerprint
+    is unchanged. It never installs another key: only you can verify one.
+    """
+    installs = not context.stays or bool(context.updates)
+    alike = defaultdict[tuple[Level, str, str], list[str]](list)
+    for node, host, system in systems(facts):
+        if isinstance(host.offers, Offers) and (key := host.offers.key):
+            refused = key.line in host.offers.refused
+            for problem in _problems(key, system.clock, refused=refused, installs=installs):
+                alike[problem].append(node.name)
+    for (level, message, fix), names in alike.items():
+        yield finding_on(names, level, message, fix)
+
+
+def _problems(key: RepositoryKey, now: float, *, refused: bool, installs: bool) -> Iterator[tuple[Level, str, str]]:
+    """Level, message and fix. `refused`: apt does not accept the repository, even with the refreshed key. `installs`:
+    the plan downloads packages.
+    """
+    expiry = f"the repository's signing key in {key.keyring} {_expiry(key.current, now)}"
+    if key.mismatch and (refused or key.expires_soon(now)):
+        fix = (
+            "verify the new fingerprint with the repository's publisher through another channel, such as its "
+            "announcement of the change (`gpg --show-keys Release.key` prints it). If it matches, add the key to "
+            f"{key.keyring}, then plan again"
+        )
+        yield (
+            Level.BLOCKER if installs else Level.WARN,
+            f"{key.mismatch}, which {_expiry(key.current, now)}",
+            fix,
+        )
+    elif key.refreshed != key.current:
+        message = f"{expiry}; the same key in the {key.line} repository {_expiry(key.refreshed, now)}"
+        level = Level.WARN if key.expires_soon(now) or not installs else Level.INFO
+        yield level, message, f"{_STEP} refreshes it" if installs else "the next upgrade refreshes it"
+    elif key.expires_soon(now):
+        why = "has no later expiry date" if key.published else "could not be downloaded"
+        fix = f"update Release.key on your mirror, or copy a newer minor's Release.key to {key.keyring}"
+        yield (
+            Level.WARN,
+            f"{expiry}, and Release.key of the {key.line} repository {why}",
+            f"{fix}; {_STEP} tries again" if installs else fix,
+        )
+
+
+def _expiry(key: SigningKey, now: float) -> str:
+    if key.expires is None:
+        return "never expires"
+    return f"{'expired' if key.expires <= now else 'expires'} on {datetime.fromtimestamp(key.expires, UTC):%Y-%m-%d}"

@@ -1,0 +1,108 @@
+"""Reads fingerprints and expiry dates from a binary OpenPGP keyring (RFC 4880, version 4 keys).
+
+Signatures are not verified, so the result is only reported. On the node, apt decides what is valid.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from hashlib import sha1
+
+from kubectl_upgrade.model.repository_key import SigningKey
+
+_SIGNATURE, _PRIMARY_KEY, _SUBKEY = 2, 6, 14
+_CREATED, _KEY_LIFETIME, _ISSUER, _KEY_FLAGS, _ISSUER_FINGERPRINT = 2, 9, 16, 27, 33
+# signature types that may carry a key's lifetime: certifications, subkey binding, direct-key signature
+_SELF_SIGNATURES = {0x10, 0x11, 0x12, 0x13, 0x18, 0x1F}
+_SIGNS_DATA = 0x02
+_VERSION = b"\x04"
+_OLD_HEADER, _NEW_HEADER = 0x80, 0xC0
+_TWO_BYTES, _FIVE_BYTES = 192, 255
+
+# the body of a key packet, and those of the signatures that follow it
+_SignedKey = tuple[bytes, list[bytes]]
+
+
+def signing_keys(keyring: bytes) -> tuple[SigningKey, ...]:
+    """The primary keys of a keyring. ValueError or IndexError if it is malformed."""
+    certificates: list[list[_SignedKey]] = []
+    for tag, body in _packets(keyring):
+        if tag == _PRIMARY_KEY:
+            certificates.append([(body, [])])
+        elif tag == _SUBKEY:
+            certificates[-1].append((body, []))
+        elif tag == _SIGNATURE:
+            certificates[-1][-1][1].append(body)
+    return tuple(_signing_key(primary, subkeys) for primary, *subkeys in certificates if primary[0][:1] == _VERSION)
+
+
+def _signing_key(primary: _SignedKey, subkeys: Sequence[_SignedKey]) -> SigningKey:
+    """A key with signing subkeys is usable until the last of them expires."""
+    digest = sha1(b"\x99" + (len(primary[0]) & 0xFFFF).to_bytes(2) + primary[0], usedforsecurity=False).digest()
+    expiries = [_expiry(primary, digest)]
+    signing = [_expiry(key, digest) for key in subkeys if _flags(key, digest) & _SIGNS_DATA]
+    if signing and all(signing):
+        expiries.append(max(signing))
+    return SigningKey(digest.hex().upper(), min(filter(None, expiries), default=None))
+
+
+def _expiry(key: _SignedKey, fingerprint: bytes) -> int:
+    """Seconds since 1970; 0 for never."""
+    lifetime = int.from_bytes(_self_signature(key, fingerprint).get(_KEY_LIFETIME, b"")[:4])
+    return lifetime and int.from_bytes(key[0][1:5]) + lifetime
+
+
+def _flags(key: _SignedKey, fingerprint: bytes) -> int:
+    return int.from_bytes(_self_signature(key, fingerprint).get(_KEY_FLAGS, b"")[:1])
+
+
+def _self_signature(key: _SignedKey, fingerprint: bytes) -> dict[int, bytes]:
+    """The subpackets of the newest signature that the primary key has made on this key."""
+    own = []
+    for body in key[1]:
+        if body[:1] == _VERSION and body[1] in _SELF_SIGNATURES:
+            hashed, rest = _area(body[4:])
+            found = _area(rest)[0] | hashed
+            if found.get(_ISSUER, found.get(_ISSUER_FINGERPRINT, b""))[-8:] == fingerprint[-8:]:
+                own.append(hashed)
+    return max(own, key=lambda subpackets: subpackets.get(_CREATED, b""), default={})
+
+
+def _area(data: bytes) -> tuple[dict[int, bytes], bytes]:
+    """The subpackets at the start of `data` by type, and what follows them."""
+    area, rest = _split(data[2:], int.from_bytes(data[:2]))
+    found = {}
+    while area:
+        subpacket, area = _sized(area)
+        found[subpacket[0] & 0x7F] = subpacket[1:]
+    return found, rest
+
+
+def _packets(data: bytes) -> Iterator[tuple[int, bytes]]:
+    """Tag and body of each packet."""
+    while data:
+        first = data[0]
+        if first >= _NEW_HEADER:
+            body, data = _sized(data[1:])
+            yield first & 0x3F, body
+        elif first >= _OLD_HEADER:
+            size, data = _split(data[1:], 1 << (first & 3))
+            body, data = _split(data, int.from_bytes(size))
+            yield first >> 2 & 0x0F, body
+        else:
+            raise ValueError("not an OpenPGP packet")
+
+
+def _sized(data: bytes) -> tuple[bytes, bytes]:
+    """Split off a body that starts with its length in one, two or five bytes."""
+    if data[0] < _TWO_BYTES:
+        return _split(data[1:], data[0])
+    if data[0] < _FIVE_BYTES:
+        return _split(data[2:], (data[0] - _TWO_BYTES << 8) + data[1] + _TWO_BYTES)
+    return _split(data[5:], int.from_bytes(data[1:5]))
+
+
+def _split(data: bytes, size: int) -> tuple[bytes, bytes]:
+    if size > len(data):
+        raise ValueError("truncated OpenPGP packet")
+    return data[:size], data[size:]

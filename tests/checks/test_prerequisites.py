@@ -1,0 +1,47 @@
+"""Missing binaries, and mounts with noexec."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from kubectl_upgrade.model.system import Packages
+from tests.checks.conftest import findings_of, host_of, results_of, with_host, with_system
+from tests.sample_facts import sample_facts
+
+
+@pytest.mark.parametrize(
+    ("node", "missing", "expected"),
+    [
+        ("cp1", (), []),
+        ("cp1", ("tar", "cmp", "cpio"), ["blocker cp1: not installed: cmp, tar"]),
+        (
+            "cp1",
+            ("mkfs.ext4",),
+            ["warn cp1: not installed: mkfs.ext4, so the trial of the new control plane is skipped"],
+        ),
+        ("w1", ("tar", "cmp", "mkfs.ext4"), ["blocker w1: not installed: cmp"]),
+    ],
+)
+def test_only_binaries_that_the_node_needs_are_reported(
+    node: str, missing: tuple[str, ...], expected: list[str]
+) -> None:
+    assert results_of(with_system(sample_facts(), node, missing_binaries=missing), "required-binaries") == expected
+
+
+def test_a_node_with_rpm_needs_cpio() -> None:
+    facts = with_system(sample_facts(), "w1", missing_binaries=("cpio", "cmp"))
+    packages = host_of(facts, "w1").packages
+    assert isinstance(packages, Packages)
+    (finding,) = findings_of(with_host(facts, "w1", packages=replace(packages, family="dnf")), "required-binaries")
+    assert finding.fix == "install cpio, diffutils"
+
+
+def test_noexec_blocks_a_change_of_version() -> None:
+    assert results_of(sample_facts(), "noexec-mount") == []
+    facts = with_system(sample_facts(), "w1", noexec_mount="/var")
+    assert results_of(facts, "noexec-mount") == [
+        "blocker w1: /var is mounted with noexec, so the new kubeadm and kubelet cannot run in /var/lib/upgrade-cp"
+    ]
+    assert results_of(facts, "noexec-mount", stays=True) == []

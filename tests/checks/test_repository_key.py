@@ -1,0 +1,60 @@
+"""The check of the repository's signing key."""
+
+from __future__ import annotations
+
+import pytest
+
+from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.repository_key import RepositoryKey, SigningKey
+from kubectl_upgrade.model.system import Offers
+from tests.checks.conftest import TARGET, findings_of, results_of, with_host, with_system
+from tests.sample_facts import sample_facts
+
+NOW, DAY = 1_798_243_200, 86_400  # 2026-12-26
+EXPIRED, EXPIRING, EXTENDED = (SigningKey("AAAA", NOW + days * DAY) for days in (-1, 3, 730))
+OTHER = SigningKey("BBBB", None)
+KEY = "the repository's signing key in /k8s.gpg"
+
+
+def with_key(trusted: SigningKey, *published: SigningKey, refused: bool = False) -> Facts:
+    key = RepositoryKey(keyring="/k8s.gpg", trusted=(trusted,), line="v1.35", published=published)
+    offers = Offers(versions=(TARGET,), refused={"v1.35": "NO_PUBKEY"} if refused else {}, key=key)
+    return with_host(with_system(sample_facts(), "w1", clock=NOW), "w1", offers=offers)
+
+
+@pytest.mark.parametrize(
+    ("trusted", "published", "expected"),
+    [
+        (
+            EXPIRED,
+            (EXTENDED,),
+            f"info w1: {KEY} expired on 2026-12-25; the same key in the v1.35 repository expires on",
+        ),
+        (EXPIRING, (OTHER, EXTENDED), f"info w1: {KEY} expires on 2026-12-29; the same key in the v1.35 repository"),
+        (EXPIRING, (EXPIRED,), f"warn w1: {KEY} expires on 2026-12-29, and Release.key of the v1.35 repository has no"),
+        (EXPIRING, (), f"warn w1: {KEY} expires on 2026-12-29, and Release.key of the v1.35 repository could not be"),
+        (EXPIRING, (OTHER,), "blocker w1: the v1.35 repository publishes the signing key BBBB, but /k8s.gpg has AAAA"),
+    ],
+)
+def test_an_expiring_key_is_reported(trusted: SigningKey, published: tuple[SigningKey, ...], expected: str) -> None:
+    (found,) = results_of(with_key(trusted, *published), "repository-key")
+    assert found.startswith(expected)
+
+
+@pytest.mark.parametrize("published", [(), (EXTENDED,), (EXPIRED,), (OTHER,)])
+def test_a_valid_key_that_apt_accepts_needs_nothing(published: tuple[SigningKey, ...]) -> None:
+    facts = with_key(EXTENDED, *published)
+    assert results_of(facts, "repository-key") == []
+
+
+@pytest.mark.parametrize("published", [(OTHER,), (EXTENDED, OTHER)])
+def test_a_repository_signed_by_another_key_blocks(published: tuple[SigningKey, ...]) -> None:
+    (finding,) = findings_of(with_key(EXTENDED, *published, refused=True), "repository-key")
+    assert finding.level.value == "blocker"
+    assert "verify the new fingerprint" in finding.fix
+
+
+@pytest.mark.parametrize("published", [OTHER, EXTENDED])
+def test_a_plan_that_downloads_nothing_only_warns(published: SigningKey) -> None:
+    (finding,) = findings_of(with_key(EXPIRING, published), "repository-key", stays=True)
+    assert finding.level.value == "warn"
