@@ -6,5 +6,5 @@ repos:
       - {id: ruff-format, name: ruff format, entry: .venv/bin/ruff format, language: system, types: [python]}
       - {id: mypy, name: mypy, entry: .venv/bin/mypy, language: system, types: [python], pass_filenames: false}
       - {id: imports, name: import-linter, entry: .venv/bin/lint-imports, language: system, types: [python], pass_filenames: false}
-      - {id: shellcheck, name: shellcheck, entry: .venv/bin/shellcheck --shell=sh --check-sourced, language: system, files: '\.sh$', exclude: '^kubectl_upgrade/node/lib/'}
+      - {id: shellcheck, name: shellcheck, entry: .venv/bin/python tools/lint_shell.py, language: system, files: '^kubectl_upgrade/node/', pass_filenames: false}
       - {id: schema, name: published schema is current, entry: .venv/bin/pytest -q tests/planfile/test_schema.py, language: system, files: '^(kubectl_upgrade/(model|steps|checks|packages|planfile)|schemas)/', pass_filenames: false}

@@ -40,8 +40,8 @@ lint: dev  ## ruff, mypy, import-linter, shellcheck
 	$(BIN)/ruff format --check
 	$(BIN)/mypy
 	$(BIN)/lint-imports
-	# actions and facts are read together with what they source from lib/
-	$(BIN)/shellcheck --shell=sh --check-sourced $$(git ls-files '*.sh' ':!kubectl_upgrade/node/lib')
+	$(BIN)/python tools/lint_shell.py
+	$(BIN)/shellcheck --shell=sh $$(git ls-files '*.sh' ':!kubectl_upgrade/node')
 	$(BIN)/shellcheck .ci/run
 
 lab-cache: dev  ## Build what the real clusters are made of (root, Go; ten minutes from nothing)

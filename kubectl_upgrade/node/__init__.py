@@ -2,45 +2,32 @@
 
 from __future__ import annotations
 
+import re
 from importlib.resources import files
 
 _HERE = files(__name__)
-_SOURCES = ("apt-repository", "rpm-repository", "package-family")
-_PLAIN = ("programs", "binary-location", "binary-place", "binary-facts")
-_API = ("certificates-folder", "kubeconfig", "own-apiserver")
-_KUBEADM = ("programs", "kubeadm-configuration", "render-manifests")
-# files of lib/ that a fact needs: it is sent to the node as one script, and these come first
-_LIBRARIES = {
-    "etcd": ("certificates-folder", "etcd-member"),
-    "certificates": ("certificates-folder", "kubeconfig"),
-    "identity": ("certificates-folder", "kubeconfig"),
-    "kubelet-config-access": ("kubeconfig",),
-    "apiserver": ("kubeconfig", "own-apiserver"),
-    "deprecated-apis": ("kubeconfig", "own-apiserver"),
-    "packages": (*_SOURCES, *_PLAIN),
-    "kubeadm": ("programs",),
-    "kubelet": ("kubelet-health",),
-    "components": ("certificates-folder", "kubelet-health", "kubelet-pods"),
-    "run": ("unit-state",),
-    "endpoint": ("certificates-folder", "endpoint", "virtual-ip"),
-    "configured-paths": ("static-pod", "certificates-folder", "endpoint"),
-    "kubelet-settings": ("container-runtime", "programs", "render-kubelet"),
-    "system": ("container-runtime", "programs", "swap-allowed", "file-locks"),
-    "reboot": ("container-runtime", "swap-allowed", "kernels", "reboot-needed"),
-    "images": ("container-runtime", "registry"),
-    "flags": ("kubelet-flags",),
-    "changed-files": ("package-family",),
-    "updates": (*_SOURCES, "container-runtime", "updates", "apt-updates", "rpm-updates"),
-    "offers": (*_SOURCES, "repository-switch", "rpm-offers", *_PLAIN),
-    "rendered": (*_API, *_KUBEADM),
-    "kubeadm-objects": (*_API, *_KUBEADM, "saved-objects", "kubeadm-objects"),
-}
+_INCLUDE = re.compile(r"^include (.+)\n", re.MULTILINE)
 
 
 def fact(name: str) -> str:
     """The whole script that observes one fact (`etcd`). FileNotFoundError when there is no such fact."""
-    functions = [_HERE.joinpath("lib", f"{library}.sh").read_text() for library in _LIBRARIES.get(name, ())]
-    return "".join((*functions, _HERE.joinpath("facts", f"{name}.sh").read_text()))
+    return "set -u\n" + inlined(_HERE.joinpath("facts", f"{name}.sh").read_text())
+
+
+def inlined(script: str) -> str:
+    """A script with the text of each library in place of its first `include`."""
+    included: set[str] = set()
+
+    def library(name: str) -> str:
+        if name in included:
+            return ""
+        included.add(name)
+        return resolve(_HERE.joinpath("lib", f"{name}.sh").read_text())
+
+    def resolve(text: str) -> str:
+        return _INCLUDE.sub(lambda line: "".join(map(library, line[1].split())), text)
+
+    return resolve(script)
 
 
 def bundle() -> dict[str, bytes]:

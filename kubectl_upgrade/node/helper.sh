@@ -81,6 +81,7 @@ check_fence() {
 }
 
 check_action() {
+    local word
     is_action "$1" || fail 64 "no action of this bundle: $1"
     shift
     for word; do is_argument "$word" || fail 64 "no argument of an action: $word"; done
@@ -110,6 +111,7 @@ state_of() {
 
 # the unit that runs on this node, nothing when none does
 running_unit() {
+    local unit_folder unit_name unit_state
     for unit_folder in "$base"/units/*/; do
         # units that have ended are left out: else each step would make the next start slower
         if [ ! -d "$unit_folder" ] || [ -e "$unit_folder/exit" ]; then continue; fi
@@ -123,6 +125,7 @@ running_unit() {
 # gives_way HELD RUN EPOCH OWNER: may this run take the node over from the fence that holds it? Only from none, from a
 # preparation's, from its own, or from a lower epoch of the same run.
 gives_way() {
+    local lower
     case $1 in
         none | "$ahead "* | "$2 $3 $4") return 0 ;;
         "$2 "*) ;;
@@ -137,6 +140,7 @@ gives_way() {
 
 # RUN EPOCH OWNER → raised | raised unused, where no action is remembered | held RUN EPOCH OWNER
 raise_fence() {
+    local held
     check_fence "$1" "$2" "$3"
     lock
     held=$(fence)
@@ -148,6 +152,7 @@ raise_fence() {
 
 # RUN EPOCH OWNER UNIT ACTION ARGS… → started | attached | held RUN EPOCH OWNER | held none | busy UNIT | refused WHY
 start() {
+    local wanted unit held state busy
     check_fence "$1" "$2" "$3"
     check_unit "$4"
     wanted="$1 $2 $3" unit=$4
@@ -175,7 +180,7 @@ record_exit() {
 
 # UNIT FENCE ACTION ARGS…
 begin() {
-    unit=$1 held=$2
+    local unit="$1" held="$2" start_record said state
     shift 2
     start_record="boot-id $(cat /proc/sys/kernel/random/boot_id)
 started $(date +%s)
@@ -201,6 +206,7 @@ action $*"
 
 # UNIT ACTION ARGS…, inside the unit
 run() {
+    local unit_record run action code
     check_unit "$1"
     unit_record=$base/units/$1
     shift
@@ -228,12 +234,14 @@ run() {
 }
 
 uptime_seconds() {
+    local seconds
     read -r seconds _ </proc/uptime
     echo "${seconds%.*}"
 }
 
 # UNIT SECONDS OFFSET → absent | running | exited N | interrupted, then at most 64 KiB of output from that byte on
 await() {
+    local unit_record deadline state
     check_unit "$1"
     if ! is_number "$2" || ! is_number "$3" || [ "$2" -gt 30 ]; then fail 64 "no time or offset: $2 $3"; fi
     unit_record=$base/units/$1
@@ -251,6 +259,7 @@ await() {
 
 # RUN EPOCH OWNER → released | held RUN EPOCH OWNER | busy UNIT
 release() {
+    local held busy unfinished mark
     check_fence "$1" "$2" "$3"
     lock
     held=$(fence)
@@ -279,6 +288,7 @@ release() {
 
 # RUN EPOCH OWNER VERSION NAME → held RUN EPOCH OWNER | absent | sends BYTES, then that file of this run's backup
 fetch() {
+    local held file
     check_fence "$1" "$2" "$3"
     is_version "$4" || fail 64 "no version: $4"
     case $5 in SHA256SUMS | etcd.db | kubernetes.tar | etcdutl) ;; *) fail 64 "no file of a backup: $5" ;; esac

@@ -21,6 +21,7 @@ fail() {
 
 # FOLDER SHA256: root's alone, plain files, the very bytes
 is_sound() {
+    local strange found
     strange=$(find "$1" ! -user root -o -perm /022 -o ! -type f ! -type d) || return 1
     [ -z "$strange" ] || return 1
     found=$(cd "$1" && find . -type f | sort | xargs sha256sum | sha256sum)
@@ -29,6 +30,7 @@ is_sound() {
 
 # answers present, altered, or goes on
 begin() {
+    local base bundle sha256
     base=$1 bundle=$1/$2 sha256=$3
     mkdir -p "$base" || fail "cannot make $base"
     [ "$(stat -c '%u %a' "$base")" = "0 700" ] || fail "$base must belong to root and be closed to others (0700)"

@@ -13,7 +13,7 @@ cd / || exit 70
 # fact NAME PROGRAM ARGUMENT…: run it and print `upgrade-cp: NAME BASE64`, the last 256 KiB of its output and, in the last
 # line, its exit code.
 fact() {
-    name=$1 program=$2
+    local name="$1" program="$2"
     shift 2
     printf 'upgrade-cp: %s ' "$name"
     {

@@ -131,7 +131,7 @@ def test_what_a_node_cannot_help_is_left_out(cluster: Lab) -> None:
     finally:
         cluster.api.must("PATCH", scale, {"spec": {"replicas": 2}}, MERGE)
 
-    count = f"lib={SCRIPTS}/lib; . $lib/test-pod.sh; count_free_slots; echo $free_slots"
+    count = f"lib={SCRIPTS}/lib; . $lib/include.sh; include test-pod; count_free_slots; echo $free_slots"
     pods = "/api/v1/pods?fieldSelector=spec.nodeName%3Dw1"
 
     def miscounted() -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
 from pathlib import Path
 
@@ -35,11 +36,10 @@ def test_a_fact_with_its_libraries_is_valid_shell(name: str) -> None:
     subprocess.run(["dash", "-n"], check=True, input=node.fact(name), text=True, timeout=10)
 
 
-def test_the_bundle_contains_all_sourced_files() -> None:
+def test_the_bundle_contains_all_included_files() -> None:
     bundle = node.bundle()
     for path, content in bundle.items():
-        for line in content.decode().splitlines():
-            if line.startswith('. "$lib/'):
-                assert f"lib/{line[8:-1]}" in bundle, f"{path}: {line}"
+        for names in re.findall(r"\binclude ((?:[a-z-]+ ?)+)(?:;;|&&|$)", content.decode(), re.MULTILINE):
+            assert {f"lib/{name}.sh" for name in names.split()} <= set(bundle), path
     assert "helper.sh" in bundle
     assert not any(path.startswith("facts/") for path in bundle)

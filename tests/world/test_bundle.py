@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from kubectl_upgrade import node
 from kubectl_upgrade.world.bundle import Bundle, probe
 
 
@@ -68,13 +69,7 @@ def test_arguments_of_facts_are_plain_words(argument: str) -> None:
 
 def test_functions_of_the_trial_have_names_of_their_own() -> None:
     """Its action reads most of lib/: of two functions with one name, the second would run in the place of the first."""
-    files = Bundle.ours().files
-    read, left = set(), {"actions/try-control-plane.sh"}
-    while left - read:
-        path = (left - read).pop()
-        read.add(path)
-        sourced = re.findall(r'^\s*\. "\$lib/([a-z-]+\.sh)"', files[path].decode(), re.MULTILINE)
-        left |= {f"lib/{name}" for name in sourced}
-    names = Counter(name for path in read for name in re.findall(r"^(\w+)\(\)", files[path].decode(), re.MULTILINE))
+    script = node.inlined("include action\n" + node.bundle()["actions/try-control-plane.sh"].decode())
+    names = Counter(re.findall(r"^(\w+)\(\)", script, re.MULTILINE))
     assert len(names) > 100
     assert [name for name, count in names.items() if count > 1] == []

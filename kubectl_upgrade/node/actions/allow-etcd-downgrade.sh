@@ -4,8 +4,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/etcd-member.sh"
-. "$lib/await-etcd.sh"
+include etcd-member await-etcd
 
 argument LINE "$1" "3\\.$number"
 await_member

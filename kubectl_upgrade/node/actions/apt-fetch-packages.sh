@@ -6,10 +6,6 @@
 family=apt
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/package-manager.sh"
-. "$lib/apt.sh"
-. "$lib/apt-world.sh"
-. "$lib/kubelet-flags.sh"
-. "$lib/fetch-packages.sh"
+include package-manager apt-world kubelet-flags fetch-packages
 
 fetch_packages "$@"

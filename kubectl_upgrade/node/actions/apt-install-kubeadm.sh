@@ -5,9 +5,6 @@
 family=apt
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/package-manager.sh"
-. "$lib/apt.sh"
-. "$lib/apt-world.sh"
-. "$lib/install-packages.sh"
+include package-manager apt-world install-packages
 
 install_kubeadm "$@"

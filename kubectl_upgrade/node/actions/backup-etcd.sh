@@ -4,11 +4,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/etcd-member.sh"
-. "$lib/await-etcd.sh"
-. "$lib/kubeconfig.sh"
-. "$lib/own-apiserver.sh"
-. "$lib/saved-objects.sh"
+include etcd-member await-etcd saved-objects
 
 # everything written here holds Secrets
 umask 077
@@ -39,6 +35,7 @@ make_folder() {
 }
 
 tell_older() {
+    local older
     older=$(find "$backups" -mindepth 1 -maxdepth 1 ! -path "$place" ! -path "$new" -print)
     [ -z "$older" ] || say "older backups in $backups occupy $(
         find "$backups" -mindepth 1 -maxdepth 1 ! -path "$place" ! -path "$new" -exec du -sk {} + |
@@ -49,6 +46,7 @@ tell_older() {
 # A backup needs twice the size of the database, because kubeadm also copies etcd's data on this node before it changes
 # etcd.
 check_room() {
+    local size needed free
     size=$(number dbSize "$1")
     [ -n "$size" ] || fail "etcd did not say how large it is: $1" "see whether etcd is healthy, then apply again"
     needed=$((2 * size + margin + $(du -sk --exclude=/etc/kubernetes/tmp /etc/kubernetes | cut -f 1) * 1024))
@@ -58,6 +56,7 @@ check_room() {
 }
 
 save_snapshot() {
+    local before said found saved keys
     before=$(number revision "$1")
     # no limit of etcdctl's own: it notices a member that dies, and a large database takes its time
     said=$(etcdctl 3000 snapshot save "$new/etcd.db") || fail "etcdctl snapshot save: $said" \
@@ -78,6 +77,7 @@ save_snapshot() {
 # Save /etc/kubernetes, the kubelet's files that kubeadm changes, and kubeadm's objects in the API. Leave out kubeadm's
 # own backups in tmp, which may be large.
 save_files() {
+    local pki file
     set -- etc/kubernetes
     # /etc/kubernetes/pki may be a link, too
     pki=$(readlink -f "$(certificates_folder)")

@@ -5,11 +5,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/disk-room.sh"
-. "$lib/binary-location.sh"
-. "$lib/binary-place.sh"
-. "$lib/binary.sh"
-. "$lib/kubelet-flags.sh"
+include disk-room binary-place binary kubelet-flags
 
 # So that the kubelet that runs now can run again.
 keep_installed() {

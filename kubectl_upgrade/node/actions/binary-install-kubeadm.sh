@@ -4,10 +4,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/disk-room.sh"
-. "$lib/binary-location.sh"
-. "$lib/binary-place.sh"
-. "$lib/binary.sh"
+include binary-place binary
 
 argument VERSION "$1" "$version_pattern"
 argument LINE "$2" "v1\\.$number"

@@ -5,11 +5,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/disk-room.sh"
-. "$lib/binary-location.sh"
-. "$lib/binary-place.sh"
-. "$lib/binary.sh"
-. "$lib/kubelet-flags.sh"
+include binary-place binary kubelet-flags
 
 argument VERSION "$1" "$version_pattern"
 

@@ -3,8 +3,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/etcd-member.sh"
-. "$lib/await-etcd.sh"
+include etcd-member await-etcd
 
 await_member
 said=$(etcdctl 30 downgrade cancel) || case $said in

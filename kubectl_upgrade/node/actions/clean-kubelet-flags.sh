@@ -4,7 +4,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/kubeadm-flags.sh"
+include kubeadm-flags
 
 kept_flags=$UPGRADE_CP_KEEP/kubeadm-flags.env
 [ "$#" -gt 0 ] || fail "no flag is named" "plan again"

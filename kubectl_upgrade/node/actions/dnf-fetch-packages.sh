@@ -6,10 +6,6 @@
 family=dnf
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/package-manager.sh"
-. "$lib/rpm.sh"
-. "$lib/dnf.sh"
-. "$lib/kubelet-flags.sh"
-. "$lib/fetch-packages.sh"
+include package-manager dnf kubelet-flags fetch-packages
 
 fetch_packages "$@"

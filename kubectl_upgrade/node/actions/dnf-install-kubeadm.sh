@@ -5,9 +5,6 @@
 family=dnf
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/package-manager.sh"
-. "$lib/rpm.sh"
-. "$lib/dnf.sh"
-. "$lib/install-packages.sh"
+include package-manager dnf install-packages
 
 install_kubeadm "$@"

@@ -6,10 +6,6 @@
 family=dnf
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/package-manager.sh"
-. "$lib/rpm.sh"
-. "$lib/dnf.sh"
-. "$lib/kubelet-flags.sh"
-. "$lib/install-packages.sh"
+include package-manager dnf kubelet-flags install-packages
 
 install_kubelet "$@"

@@ -5,10 +5,10 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/system-packages.sh"
-. "$lib/kernels.sh"
+include system-packages kernels
 
 refuse_harmful() {
+    local refused
     refused=$(printf '%s\n' "$found" | refusals)
     [ -z "$refused" ] || fail "updates that need a person: $(printf '%s' "$refused" | tr '\n' ';')" \
         "do them by hand on this node, or put these packages on hold, then apply again"

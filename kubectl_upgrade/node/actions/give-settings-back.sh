@@ -3,11 +3,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/kubeconfig.sh"
-. "$lib/own-apiserver.sh"
-. "$lib/saved-objects.sh"
-. "$lib/kubeadm-objects.sh"
-. "$lib/kept-settings.sh"
+include kubeadm-objects kept-settings
 
 give_objects_back
 say "nothing is left to give back"

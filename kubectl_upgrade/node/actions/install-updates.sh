@@ -3,9 +3,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/system-packages.sh"
-. "$lib/etcd-member.sh"
-. "$lib/etcd-quorum.sh"
+include system-packages etcd-quorum
 
 all_installed() {
     say "all of $(grep -c '^update ' "$record") updates are installed"

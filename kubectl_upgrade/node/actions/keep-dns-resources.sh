@@ -3,11 +3,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/kubeconfig.sh"
-. "$lib/own-apiserver.sh"
-. "$lib/saved-objects.sh"
-. "$lib/kubeadm-objects.sh"
-. "$lib/kept-settings.sh"
+include saved-objects kubeadm-objects kept-settings
 
 [ "$#" -gt 0 ] || fail "no resource is named" "plan again"
 for resource; do

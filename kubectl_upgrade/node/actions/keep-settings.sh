@@ -5,13 +5,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/kubeconfig.sh"
-. "$lib/own-apiserver.sh"
-. "$lib/kubeadm-configuration.sh"
-. "$lib/render-manifests.sh"
-. "$lib/saved-objects.sh"
-. "$lib/kubeadm-objects.sh"
-. "$lib/kept-settings.sh"
+include own-apiserver render-manifests kubeadm-objects kept-settings
 
 objects='deployments/coredns|daemonsets/kube-proxy|services/kube-dns|(configmaps|serviceaccounts)/(coredns|kube-proxy)|clusterroles/system:coredns|clusterrolebindings/(system:coredns|kubeadm:node-proxier)|(roles|rolebindings)/kube-proxy'
 

@@ -5,7 +5,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/kubeadm.sh"
+include kubeadm
 
 argument VERSION "$1" "v$version_pattern"
 argument PATCHES "$2" 'none|standard'

@@ -4,9 +4,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/kubeadm.sh"
-. "$lib/kubeadm-flags.sh"
-. "$lib/name-runtime.sh"
+include kubeadm kubeadm-flags name-runtime
 
 argument PATCHES "$1" 'none|standard'
 ignored_argument "$2"

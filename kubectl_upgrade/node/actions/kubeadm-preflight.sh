@@ -4,8 +4,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/kubeadm.sh"
-. "$lib/same-version.sh"
+include kubeadm same-version
 
 argument VERSION "$1" "v$version_pattern"
 ignored_argument "$2"

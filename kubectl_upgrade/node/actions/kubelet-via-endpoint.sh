@@ -5,10 +5,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/endpoint.sh"
-. "$lib/kubelet-health.sh"
-. "$lib/kubelet-server.sh"
-. "$lib/before-stop.sh"
+include endpoint kubelet-health kubelet-server before-stop
 
 argument HOST "$1" '[A-Za-z0-9][A-Za-z0-9.:-]{0,252}'
 argument PORT "$2" '[1-9][0-9]{0,4}'

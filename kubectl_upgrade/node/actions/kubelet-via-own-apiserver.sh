@@ -3,9 +3,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/endpoint.sh"
-. "$lib/kubelet-health.sh"
-. "$lib/kubelet-server.sh"
+include endpoint kubelet-health kubelet-server
 
 if [ ! -e "$kept" ]; then
     say "nothing to put back: this run did not change which server the kubelet talks to"

@@ -6,8 +6,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/kubeadm.sh"
-. "$lib/same-version.sh"
+include kubeadm same-version
 
 argument VERSION "$1" "v$version_pattern"
 argument TAG "$2" '3\.[0-9]{1,3}\.[0-9]{1,3}-[0-9]{1,3}'

@@ -5,13 +5,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/kubeadm.sh"
-. "$lib/one-restart.sh"
-. "$lib/next-files.sh"
-. "$lib/new-kubelet.sh"
-. "$lib/kubelet-flags.sh"
-. "$lib/kubelet-sources.sh"
-. "$lib/name-runtime.sh"
+include kubeadm one-restart next-files new-kubelet kubelet-flags kubelet-sources name-runtime
 
 argument VERSION "$1" "v$version_pattern"
 argument PATCHES "$2" 'none|standard'
@@ -40,13 +34,13 @@ if older "$version" v1.35 && ! older "$(version_here)" v1.35; then
     pause=$("$kubeadm" config images list --config "$UPGRADE_CP_KEEP/images.yaml" 2>/dev/null </dev/null | grep '/pause:')
 fi
 # shellcheck disable=SC2016 # it is the shell inside that sees its variables
-in_copy /bin/sh -c 'lib=$1 && . "$lib/action.sh" && . "$lib/kubeadm-flags.sh" && keep_runtime && keep_pause_image "$2"' \
+in_copy /bin/sh -c 'lib=$1 && . "$lib/action.sh" && include kubeadm-flags && keep_runtime && keep_pause_image "$2"' \
     sh "$lib" "$pause" || exit 1
 end_next
 add_kubelet "$version" "$family" "$next"
 # with the flags that kubeadm has left in its file; add_kubelet sets `kubelet`
 # shellcheck disable=SC2016,SC2154 # it is the shell inside that sees its variables
-in_copy /bin/sh -c 'lib=$2 && . "$lib/action.sh" && . "$lib/kubelet-flags.sh" && flags_known "$1"' sh "$kubelet" "$lib" ||
+in_copy /bin/sh -c 'lib=$2 && . "$lib/action.sh" && include kubelet-flags && flags_known "$1"' sh "$kubelet" "$lib" ||
     refuse_kubelet "$version"
 prepare_exchange "$next"
 rm -rf "$next"

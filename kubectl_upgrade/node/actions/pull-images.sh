@@ -6,9 +6,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/container-runtime.sh"
-. "$lib/find-kubeadm.sh"
-. "$lib/kubeadm-configuration.sh"
+include container-runtime find-kubeadm kubeadm-configuration
 
 repository='[a-z0-9]([a-z0-9._/:-]{0,198}[a-z0-9])?'
 tag='[A-Za-z0-9_][A-Za-z0-9._-]{0,127}'

@@ -4,12 +4,11 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/before-stop.sh"
-. "$lib/kernels.sh"
-. "$lib/reboot-needed.sh"
+include before-stop kernels reboot-needed
 
 # Print the seconds since the kubelet started, or since now when it does not run yet.
 kubelet_seconds() {
+    local started
     started=$(systemctl show kubelet --property=ExecMainStartTimestampMonotonic --value </dev/null)
     awk -v started="${started:-0}" '{ print (started > 0 ? int($1 - started / 1e6) : 0) }' /proc/uptime
 }

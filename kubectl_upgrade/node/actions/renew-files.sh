@@ -6,8 +6,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/one-restart.sh"
-. "$lib/next-files.sh"
+include one-restart next-files
 
 argument PATCHES "$1" 'none|standard'
 with_patches=$1

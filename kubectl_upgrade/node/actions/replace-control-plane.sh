@@ -5,9 +5,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/one-restart.sh"
-. "$lib/next-files.sh"
-. "$lib/new-kubelet.sh"
+include one-restart next-files new-kubelet
 
 argument VERSION "$1" "v$version_pattern"
 argument PATCHES "$2" 'none|standard'
@@ -18,6 +16,7 @@ emulated=
 
 # What was tried is what is started. Somebody may have changed kubeadm-config since.
 try_again_if_changed() {
+    local tried
     tried=$UPGRADE_CP_KEEP/tried-$version${emulated:+-as-$emulated}
     [ -e "$tried" ] && ! grep -Fxq "$(hash_of_manifests "$next$manifests")" "$tried" || return 0
     say "kubeadm would write other manifests than were tried: trying these"

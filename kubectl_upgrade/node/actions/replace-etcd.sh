@@ -4,7 +4,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/one-restart.sh"
+include one-restart
 
 argument TAG "$1" '3\.[0-9]{1,3}\.[0-9]{1,3}-[0-9]{1,3}'
 finish_earlier_exchange

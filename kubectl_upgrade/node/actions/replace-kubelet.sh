@@ -5,8 +5,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/one-restart.sh"
-. "$lib/kubelet-sources.sh"
+include one-restart kubelet-sources
 
 argument VERSION "$1" "v$version_pattern"
 [ ! -e "$exchange/open" ] || finish_earlier_exchange

@@ -6,17 +6,13 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/kubelet-health.sh"
-. "$lib/before-stop.sh"
+include kubelet-health before-stop family-step-back
 
 argument VERSION "$1" "v$version_pattern"
 argument FAMILY "$2" '[a-z]+'
 
-step_back_with=$lib/$2-step-back.sh
-if [ -e "$step_back_with" ]; then
-    # shellcheck source=/dev/null
-    . "$step_back_with"
-fi
+can_step_back=yes
+include_step_back "$2" || can_step_back=no
 
 # restart [back]: going back to the former kubelet is recovery, so the quorum guard does not apply.
 restart() {
@@ -50,7 +46,7 @@ fi
 kubelet_log
 why="kubelet $1 does not stay up: $state, $restarts restarts, healthz: $healthz"
 old=
-if [ -e "$step_back_with" ]; then
+if [ "$can_step_back" = yes ]; then
     step_back
 else
     false

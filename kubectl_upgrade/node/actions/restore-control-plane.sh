@@ -5,11 +5,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/one-restart.sh"
-. "$lib/new-kubelet.sh"
-. "$lib/before-upgrade.sh"
-. "$lib/endpoint.sh"
-. "$lib/name-runtime.sh"
+include one-restart new-kubelet before-upgrade name-runtime
 
 argument VERSION "$2" "v$version_pattern"
 argument FAMILY "$3" '[a-z]+'

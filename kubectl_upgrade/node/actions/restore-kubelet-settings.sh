@@ -4,7 +4,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/before-upgrade.sh"
+include before-upgrade
 
 find_backup "$1"
 taken_out --wildcards 'var/lib/kubelet/*.yaml' 'var/lib/kubelet/*.env'

@@ -6,10 +6,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/one-restart.sh"
-. "$lib/before-upgrade.sh"
-. "$lib/endpoint.sh"
-. "$lib/name-runtime.sh"
+include one-restart before-upgrade name-runtime
 
 argument VERSION "$2" "v$version_pattern"
 backup=$1 version=$2 pin=

@@ -4,10 +4,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/kubeconfig.sh"
-. "$lib/own-apiserver.sh"
-. "$lib/saved-objects.sh"
-. "$lib/before-upgrade.sh"
+include saved-objects before-upgrade
 
 # send METHOD URL: send the object as a client does that replaces it whatever it is now, so without uid and resourceVersion. Set
 # `code` and `answer`.

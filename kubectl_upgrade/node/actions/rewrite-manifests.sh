@@ -5,8 +5,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/kubeadm.sh"
-. "$lib/same-version.sh"
+include kubeadm same-version
 
 argument VERSION "$1" "v$version_pattern"
 argument PATCHES "$2" 'none|standard'

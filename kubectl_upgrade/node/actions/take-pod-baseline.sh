@@ -4,8 +4,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/test-pod.sh"
-. "$lib/test-pod-network.sh"
+include test-pod test-pod-network
 
 # outcome COMMAND…: print `ok` if it succeeds, or why it does not.
 outcome() {

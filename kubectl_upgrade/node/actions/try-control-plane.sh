@@ -9,30 +9,8 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/certificates-folder.sh"
-. "$lib/container-runtime.sh"
-. "$lib/image-files.sh"
-. "$lib/etcd-member.sh"
-. "$lib/await-etcd.sh"
-. "$lib/endpoint.sh"
-. "$lib/kubeconfig.sh"
-. "$lib/own-apiserver.sh"
-. "$lib/own-manifests.sh"
-. "$lib/next-files.sh"
-. "$lib/static-pod.sh"
-. "$lib/private-disk.sh"
-. "$lib/pod-root.sh"
-. "$lib/trial-room.sh"
-. "$lib/trial-data.sh"
-. "$lib/trial-external-etcd.sh"
-. "$lib/trial-programs.sh"
-. "$lib/trial-findings.sh"
-. "$lib/trial-objects.sh"
-. "$lib/trial-losses.sh"
-. "$lib/before-upgrade.sh"
-. "$lib/kubeadm-objects.sh"
-. "$lib/render-kubelet.sh"
-. "$lib/trial-settings.sh"
+include image-files etcd-member await-etcd next-files private-disk pod-root trial-room trial-data trial-external-etcd
+include trial-programs trial-findings trial-objects trial-losses before-upgrade trial-settings
 
 argument VERSION "$1" "v$version_pattern"
 version=$1
@@ -75,6 +53,7 @@ not_tried() {
 
 # Does this node have everything that a trial needs?
 look_first() {
+    local code
     # in a rollback the manifests come from the backup
     case $backup:$version in :v1.[0-9].* | :v1.[12][0-9].* | :v1.3[01].*)
         not_tried "kubeadm before v1.32 does not say what it would write"
@@ -93,6 +72,7 @@ look_first() {
 }
 
 forget_images() {
+    local component
     for component in $today $components; do
         forget_image "$place/$component/image"
     done
@@ -100,6 +80,7 @@ forget_images() {
 
 # In a file system and a process list of our own: copy the data, and make each program's files.
 prepare_copy() {
+    local settings component
     echo 1000 >/proc/self/oom_score_adj # where memory runs out, the trial ends first
     private_disk "$UPGRADE_CP_DISK" "$place" || not_tried "this node cannot mount a file as a disk"
     find_image_files
@@ -123,6 +104,7 @@ prepare_copy() {
 
 # In a network of our own: the programs meet nobody but each other.
 start_programs() {
+    local begun revision parts data
     begun=$(seconds_since_boot)
     set_up_network
     [ ! -e "$place/etcd-today" ] || lower_etcd

@@ -5,10 +5,7 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/find-kubeadm.sh"
-. "$lib/kubelet-flags.sh"
-. "$lib/render-kubelet.sh"
-. "$lib/kept-settings.sh"
+include find-kubeadm kubelet-flags render-kubelet kept-settings
 
 argument VERSION "$1" "v$version_pattern"
 argument PATCHES "$2" 'none|standard'
@@ -19,6 +16,7 @@ place=$UPGRADE_CP_KEEP/try-kubelet
 
 # Print the new kubelet: the one that was fetched, or the one that runs here already.
 new_kubelet() {
+    local file
     for file in "$UPGRADE_CP_KEEP/kubelet-${version#v}"-* "$UPGRADE_CP_KEEP/binaries/kubelet" "$(kubelet_program)"; do
         [ "$("$file" --version 2>/dev/null </dev/null)" != "Kubernetes $version" ] || { echo "$file" && return 0; }
     done
@@ -52,6 +50,7 @@ start_kubelet() {
 
 # where WORDS: the file or ConfigMap that holds the setting of which they speak
 where() {
+    local file key
     file=$(printf '%s\n' "$found" | SAID=$1 awk -F '\t' '
         {
             word = $2; sub(/^--/, "", word)

@@ -4,14 +4,14 @@
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/test-pod.sh"
-. "$lib/test-pod-network.sh"
+include test-pod test-pod-network
 
 argument SECONDS "$1" '[1-9][0-9]{0,5}'
 end=$(($(seconds_since_boot) + $1))
 
 # After a late start, each part still gets a few attempts.
 seconds_left() {
+    local left
     left=$((end - $(seconds_since_boot)))
     echo $((left > 10 ? left : 10))
 }

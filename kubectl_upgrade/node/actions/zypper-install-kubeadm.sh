@@ -5,9 +5,6 @@
 family=zypper
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/package-manager.sh"
-. "$lib/rpm.sh"
-. "$lib/zypper.sh"
-. "$lib/install-packages.sh"
+include package-manager zypper install-packages
 
 install_kubeadm "$@"

@@ -6,10 +6,6 @@
 family=zypper
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-. "$lib/package-manager.sh"
-. "$lib/rpm.sh"
-. "$lib/zypper.sh"
-. "$lib/kubelet-flags.sh"
-. "$lib/install-packages.sh"
+include package-manager zypper kubelet-flags install-packages
 
 install_kubelet "$@"

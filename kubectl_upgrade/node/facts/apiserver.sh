@@ -1,6 +1,8 @@
 #!/bin/sh
 # The API server on this node, asked on its own address as this node's kubelet.
 
+include own-apiserver
+
 server=$(own_apiserver) || exit 1
 answer=$(ask_apiserver kubelet.conf "$server/readyz" 8)
 code=$(printf '%s\n' "$answer" | tail -n 1)

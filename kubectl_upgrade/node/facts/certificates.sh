@@ -2,6 +2,8 @@
 # Certificates of kubeadm and of the kubelet on this node: the first one of each file, as the base64 of its DER form. Nothing
 # of a key is printed. openssl may be missing here, and kubeadm says nothing of the kubelet's.
 
+include certificates-folder kubeconfig
+
 # the first certificate of a PEM text on stdin, whole; kubelet-client-current.pem has a key in it, too
 first() {
     awk '

@@ -2,6 +2,8 @@
 # Files that belong to the packages kubeadm and kubelet and were changed on this node, by the package manager's own comparison.
 # Configuration files are left out: new packages keep them.
 
+include package-family
+
 family=
 find_family || family=none
 case $family in

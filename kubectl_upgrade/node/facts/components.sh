@@ -4,7 +4,10 @@
 # the static pods that this kubelet runs, asked of the kubelet itself with the API server's credentials. A mirror pod in
 # the API may still be an earlier kubelet's word.
 
+include kubelet-pods
+
 health() {
+    local manifest address port url said
     manifest=/etc/kubernetes/manifests/$1.yaml
     if [ ! -e "$manifest" ]; then
         echo "no $manifest on this node"

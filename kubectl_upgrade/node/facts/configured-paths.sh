@@ -2,6 +2,8 @@
 # Does this control plane have what kubeadm-config names? Arguments are etcd-data=FOLDER, needs=PATH for each file or folder
 # without which a component does not start, and endpoint=HOST:PORT, which is asked where admin.conf names another one.
 
+include static-pod endpoint
+
 manifest=/etc/kubernetes/manifests/etcd.yaml
 
 # Print the folder of this machine in which etcd's data lie: what the manifest mounts where --data-dir is.

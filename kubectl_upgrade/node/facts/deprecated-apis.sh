@@ -2,6 +2,8 @@
 # Which deprecated APIs were requested of the API server on this node since it started: each counts for itself alone. And of
 # which of Kubernetes' own resources there are objects: `stored` and the labels of the series that counts them.
 
+include own-apiserver
+
 server=$(own_apiserver) || exit 1
 # megabytes on a big cluster: they go no further than this pipe
 found=$({

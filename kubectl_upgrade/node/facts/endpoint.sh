@@ -1,6 +1,8 @@
 #!/bin/sh
 # Which API server this node's kubelet talks to, and how the cluster's endpoint looks from here.
 
+include endpoint virtual-ip
+
 server() {
     if ! server_of "$1" | grep .; then
         echo "no $1 with one server in it on this node" >&2

@@ -1,6 +1,8 @@
 #!/bin/sh
 # The etcd member on this node, asked with the running member's own etcdctl.
 
+include etcd-member
+
 refuse() {
     echo "$1" >&2
     exit 1

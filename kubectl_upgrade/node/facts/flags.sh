@@ -2,6 +2,8 @@
 # What the kubelet and kubeadm's static pods are given to start with, and in which file: names of flags alone, for values
 # may be secrets; only of feature gates and admission plugins the values too.
 
+include kubelet-flags
+
 patches=/etc/kubernetes/patches
 
 # Lines `FILE<tab>WORD` -> `flag COMPONENT NAME VALUE FILE`

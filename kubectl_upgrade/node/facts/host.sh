@@ -6,6 +6,7 @@ os_release() {
 }
 
 host_key() {
+    local key
     for key in /etc/ssh/ssh_host_ed25519_key.pub /etc/ssh/ssh_host_*_key.pub; do
         if [ -r "$key" ]; then
             ssh-keygen -l -f "$key" </dev/null | cut -d ' ' -f 2

@@ -2,6 +2,8 @@
 # Whose node this machine is, by what its kubelet shows and trusts: the client certificate of kubelet.conf, as the base64 of
 # its DER form, or the user for whom the API server takes it, and a hash of each authority. Nothing of a key is printed.
 
+include certificates-folder kubeconfig
+
 conf=/etc/kubernetes/kubelet.conf
 
 refuse() {

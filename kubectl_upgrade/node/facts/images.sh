@@ -2,6 +2,8 @@
 # What is known of IMAGE… (registry.k8s.io/etcd:3.5.32-0) on this node, each asked at the same time: whether it lies in the
 # runtime's store, or else in the registry, asked where the runtime would pull from. Nothing is pulled.
 
+include container-runtime registry
+
 answer_seconds=4
 
 refuse() {

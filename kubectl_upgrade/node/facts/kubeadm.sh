@@ -1,12 +1,15 @@
 #!/bin/sh
 # What kubeadm left on this node, and which binaries lie on its disk.
 
+include programs
+
 yes_if() {
     if "$@"; then echo yes; else echo no; fi
 }
 
 # version_of PROGRAM WORD…: print what it says of its version.
 version_of() {
+    local code
     timeout 10 "$@" </dev/null && return
     code=$?
     if [ "$code" = 124 ]; then echo "$1 did not say its version within 10 s: is this node very busy?" >&2; fi

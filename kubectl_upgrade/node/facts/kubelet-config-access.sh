@@ -1,6 +1,8 @@
 #!/bin/sh
 # May the kubelet of this node read the ConfigMap kubelet-config? kubeadm's `upgrade node` will, with these credentials.
 
+include kubeconfig
+
 conf=/etc/kubernetes/kubelet.conf
 if [ ! -e "$conf" ]; then
     echo "no $conf on this node" >&2

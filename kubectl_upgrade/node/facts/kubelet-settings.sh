@@ -1,6 +1,8 @@
 #!/bin/sh
 # How this node's kubelet is configured, and how the kubeadm that is installed here would configure it now.
 
+include container-runtime programs render-kubelet
+
 config=/var/lib/kubelet/config.yaml
 if [ ! -f "$config" ]; then
     echo "no $config on this node" >&2

@@ -1,6 +1,8 @@
 #!/bin/sh
 # The kubelet's unit on this node.
 
+include kubelet-health
+
 state=$(kubelet_state) || exit 1
 restarts=$(kubelet_restarts) || exit 1
 healthz=$(kubelet_healthz)

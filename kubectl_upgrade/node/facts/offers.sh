@@ -3,6 +3,8 @@
 # know, without any network, and what the repository serves now of LINE and of the minors on the way there from this node's
 # own. Those indexes are read in a world of their own, which believes the keys that the system's apt believes.
 
+include apt-repository package-family repository-switch rpm-offers binary-facts
+
 answer_seconds=8
 # a fact is killed after 30 s, and could not clean up then
 last_second=15
@@ -53,6 +55,7 @@ both_there() {
 # Print settings that take out the commands which apt's configuration starts with an update: a question must not run
 # them.
 without_hooks() {
+    local hook
     for hook in Pre-Invoke Post-Invoke Post-Invoke-Success Post-Invoke-Stats; do
         echo "#clear APT::Update::$hook;"
     done
@@ -60,6 +63,7 @@ without_hooks() {
 
 # source_of LINE: the node's source file as it would serve that minor, without what else stands in it; sets `copy`.
 source_of() {
+    local address
     copy=$world/switched-${source##*/}
     switched_to "$1" <"$source" >"$copy" || return 1
     address=$(printf '%s\n' "$found" | cut -d ' ' -f 2 | head -n 1)
@@ -88,7 +92,7 @@ ask_apt() {
 
 # ask LINE: `served LINE` and what its index names, else `refused LINE WHY`, or `silent LINE WHY` in want of time, and 1.
 ask() {
-    line=$1
+    local line="$1" offers said
     if [ $(($(uptime_seconds) - begun)) -gt "$last_second" ]; then
         echo "silent $line the repository answers too slowly"
         return 1

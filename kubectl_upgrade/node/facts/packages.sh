@@ -1,6 +1,8 @@
 #!/bin/sh
 # Packages of Kubernetes on this node, and where they come from.
 
+include apt-repository rpm-repository package-family programs binary-facts
+
 family=
 if ! find_family; then
     plain_packages

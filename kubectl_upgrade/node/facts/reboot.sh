@@ -1,6 +1,8 @@
 #!/bin/sh
 # Does this node need a reboot, would it come back as it is now, and who else might reboot it?
 
+include container-runtime swap-allowed kernels reboot-needed
+
 # Sets `runtime` to the unit of the container runtime.
 find_runtime_unit() {
     case $(runtime_endpoint) in
@@ -34,6 +36,7 @@ swaps() {
 
 # by-hand FOLDER: mounted there now, but neither by /etc/fstab nor by a unit
 mounts() {
+    local folder mount
     for folder in /var/lib/etcd /var/lib/kubelet /var/lib/containerd /var/lib/containers /var/lib/docker; do
         [ ! -d "$folder" ] || findmnt --noheadings --output TARGET --target "$folder"
     done | sort -u | while read -r mount; do

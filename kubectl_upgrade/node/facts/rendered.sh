@@ -2,6 +2,8 @@
 # Print the manifests of kubeadm's static pods on this node, and what the kubeadm that is installed here would write in their
 # place now, from kubeadm-config and this node's patches.
 
+include certificates-folder own-apiserver render-manifests
+
 # of a manifest; kubeadm's own have 4000
 most_bytes=20000
 
@@ -16,6 +18,7 @@ unread_proxies() {
 
 # Why there is nothing to compare with, though nothing is wrong.
 hindrance() {
+    local folder
     # it writes them elsewhere
     case $kubeadm in v1.[0-9].* | v1.[12][0-9].* | v1.3[01].*)
         echo "kubeadm before v1.32 does not say what it would write"
@@ -29,6 +32,7 @@ hindrance() {
 
 # What there is. It is printed last: no manifest shall stand beside a reason why it could not be compared.
 said() {
+    local component file
     echo "kubeadm $kubeadm"
     echo "cluster $cluster"
     for component in etcd kube-apiserver kube-controller-manager kube-scheduler; do

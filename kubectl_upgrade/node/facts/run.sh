@@ -2,6 +2,8 @@
 # What this tool left on this node: the fence, the records of its units, the manifests as its kubeadm left them, and the
 # packages that it has put back.
 
+include unit-state
+
 place=/var/lib/upgrade-cp
 if [ -e $place/fence ]; then
     held=$(head -n 1 $place/fence) || exit 1

@@ -2,8 +2,11 @@
 # What of this machine an upgrade leans on: its clock, room on disk, swap, the package manager's order and its locks,
 # units that have failed, what older runs left. Few processes: a plan asks hundreds of nodes.
 
+include container-runtime programs swap-allowed file-locks
+
 # ticks_of PID: print when a process started, in ticks since the boot.
 ticks_of() {
+    local line
     read -r line 2>/dev/null <"/proc/$1/stat" || return 1
     # the name in brackets may hold anything
     # shellcheck disable=SC2086 # a list of words
@@ -13,6 +16,7 @@ ticks_of() {
 
 # age_of PID: seconds; 100 ticks a second is what the kernel promises to programs
 age_of() {
+    local began
     began=$(ticks_of "$1") && echo "$(((now - began) / 100))"
 }
 
@@ -27,6 +31,7 @@ there() {
 
 # FOLDER…: room FOLDER KIB MOUNT
 rooms() {
+    local wanted places folder free mount
     wanted=$*
     places=
     for folder in $wanted; do
@@ -44,6 +49,7 @@ rooms() {
 
 # `root`, a top-level key of its configuration; what stands in brackets has keys of its own
 containerd_root() {
+    local root
     root=$(sed -n '/^[[:space:]]*\[/q; s#^[[:space:]]*root[[:space:]]*=[[:space:]]*["'\'']\(/[A-Za-z0-9._/-]*\)["'\''].*#\1#p' \
         /etc/containerd/config.toml 2>/dev/null)
     echo "${root:-/var/lib/containerd}"
@@ -59,6 +65,7 @@ image_folder() {
 
 # swap DEVICE, and where this node allows it
 swaps() {
+    local device
     [ -r /proc/swaps ] || return 0
     {
         read -r _
@@ -69,6 +76,7 @@ swaps() {
 
 # manager NAME POLICY [PATCHED]: the policy of which a state file of the kubelet is, and the one that kubeadm's patches set.
 managers() {
+    local manager patched patch
     for manager in cpu memory; do
         state=
         read -r state 2>/dev/null <"/var/lib/kubelet/${manager}_manager_state" || [ -n "$state" ] || continue
@@ -103,6 +111,7 @@ kubelet_flags() {
 
 # failed UNIT, and how the kubelet is that runs
 units() {
+    local shown key value
     shown=$(timeout 10 systemctl show --property=Id,ActiveState,MainPID kubelet.service containerd.service \
         crio.service docker.service cri-docker.service apt-daily.service apt-daily-upgrade.service \
         unattended-upgrades.service packagekit.service dnf-makecache.service </dev/null 2>/dev/null)
@@ -120,6 +129,7 @@ END
 }
 
 unit_seen() {
+    local age
     [ "$state" != failed ] || echo "failed $unit"
     if [ "$unit" = kubelet.service ] && [ "${pid:-0}" -gt 0 ]; then
         age=$(age_of "$pid") && echo "kubelet-seconds $age"
@@ -130,6 +140,7 @@ unit_seen() {
 
 # lock FILE PID SECONDS PROGRAM, for each lock of a package manager that a process holds
 locks() {
+    local file holder
     # dnf and zypper write down who holds theirs
     for file in /var/cache/dnf/metadata_lock.pid /var/lib/dnf/rpmdb_lock.pid /run/zypp.pid; do
         holder=
@@ -143,11 +154,13 @@ locks() {
 
 # lock_seen PID FILE
 lock_seen() {
+    local program age
     read -r program 2>/dev/null <"/proc/$1/comm" && age=$(age_of "$1") && echo "lock $2 $1 $age $program"
 }
 
 # dpkg yes or no; broken PACKAGE STATE. Pending triggers are none: the next transaction runs them.
 packages() {
+    local journal
     # an rpm that is there twice
     ! command -v rpm >/dev/null || rpm -q --qf '%{NAME}\n' kubeadm kubelet kubectl 2>/dev/null | grep -v ' ' | sort | uniq -d |
         sed 's/.*/broken & installed-twice/'
@@ -162,6 +175,7 @@ packages() {
 
 # kept RUN, with the word `holds` when packages of this node were never put on hold again
 kept() {
+    local folder holds
     for folder in /var/lib/upgrade-cp/keep-*/; do
         case $folder in */keep-*[!0/]*/) ;; *) continue ;; esac # what `prepare` has brought is no leftover
         [ -d "$folder" ] || continue

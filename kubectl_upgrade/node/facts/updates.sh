@@ -2,9 +2,11 @@
 # Which updates of the operating system this node would get by the rule TAKE (`security` or `all`), as the package lists say
 # that are on the node: asking every repository would take minutes.
 
+include apt-repository updates apt-updates rpm-updates
+
 # nothing is written but in /run; with a cache there, only the first call takes seconds
 aptly() {
-    program=$1
+    local program="$1"
     shift
     "$program" -o "Dir::Cache::pkgcache=$rules/pkgcache.bin" -o Dir::Cache::srcpkgcache= "$@" </dev/null
 }

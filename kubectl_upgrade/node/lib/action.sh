@@ -1,10 +1,10 @@
-# How every action speaks, fails and reads its arguments. Sourced first.
+# How every action speaks, fails and reads its arguments.
 
 umask 022
 export HOME=/root
 : "${UPGRADE_CP_KEEP:?is the folder of this run on this node}"
-. "$lib/programs.sh"
-. "$lib/certificates-folder.sh"
+. "$lib/include.sh"
+include programs certificates-folder
 (umask 077 && mkdir -p "$UPGRADE_CP_KEEP") || exit 1
 
 say() {

@@ -1,10 +1,13 @@
 # Let an API server that is replaced exit sooner. After SIGTERM it serves for its --shutdown-delay-duration, then closes its
-# port and gives requests time to finish. Watches never do, so the kubelet kills it after the Pod's 30 s. A second SIGTERM makes it
-# exit at once (k8s.io/apiserver, pkg/server/signal.go); clients then open their watches again, as after a kill. Sourced after
-# put-back.sh.
+# port and gives requests time to finish. Watches never do, so the kubelet kills it after the Pod's 30 s. A second SIGTERM
+# makes it
+# exit at once (k8s.io/apiserver, pkg/server/signal.go); clients then open their watches again, as after a kill.
+
+include put-back
 
 # Print the pids of the API servers that listen on a port, once each; fail when that cannot be told.
 listening() {
+    local sockets
     sockets=$(ss -Hltnp "sport = :$1" 2>/dev/null) || return 1
     printf '%s\n' "$sockets" | sed -n 's/.*("kube-apiserver",pid=\([0-9]*\),.*/\1/p' | sort -u
 }
@@ -12,6 +15,7 @@ listening() {
 # find_apiserver [PID]: set `port`, `old` (the pid) and `begin` of this node's API server, by default the one that listens. Return 1,
 # after saying why, when it has to get its whole grace period.
 find_apiserver() {
+    local apiserver_manifest
     apiserver_manifest=/etc/kubernetes/manifests/kube-apiserver.yaml
     port=$(sed -n 's/^ *- --secure-port=\([0-9]\{1,5\}\)$/\1/p' "$apiserver_manifest" 2>/dev/null)
     if [ -z "$port" ]; then
@@ -55,6 +59,7 @@ shutdown_delay() {
 
 # stop_apiserver PID SECONDS: stop it while no kubelet runs. It gets its shutdown delay, and then SECONDS or its whole grace period.
 stop_apiserver() {
+    local begun delay
     begun=$(begin_of "$1")
     delay=$(shutdown_delay "$1")
     [ "$delay" = 0 ] || say "waiting for the API server's --shutdown-delay-duration of $delay s"
@@ -65,6 +70,7 @@ stop_apiserver() {
 
 # shorten_grace SECONDS: send the second SIGTERM so long after the API server has closed its port.
 shorten_grace() {
+    local closed now
     closed=0
     while sleep 1; do
         [ "$(begin_of "$old")" = "$begin" ] || return 0

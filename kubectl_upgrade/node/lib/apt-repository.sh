@@ -3,6 +3,7 @@
 
 # What kubernetes_sources prints (package-family.sh).
 apt_sources() {
+    local addresses file served
     addresses=
     for file in /etc/apt/sources.list /etc/apt/sources.list.d/*.list /etc/apt/sources.list.d/*.sources; do
         grep -qs '/v1\.' "$file" || continue
@@ -15,6 +16,7 @@ $served"
 
 # served_by FILE: the same for one file, wherever it lies.
 served_by() {
+    local fetched served
     fetched=$(apt-get update --print-uris -o "Dir::Etc::sourcelist=$1" -o Dir::Etc::sourceparts=- </dev/null) ||
         return 1
     # CRI-O is published under the minors of Kubernetes too

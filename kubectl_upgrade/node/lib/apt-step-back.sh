@@ -1,7 +1,4 @@
-# How restart-kubelet goes back with apt. Sourced after action.sh.
+# How restart-kubelet goes back with apt.
 
 family=apt
-. "$lib/package-manager.sh"
-. "$lib/apt.sh"
-. "$lib/apt-world.sh"
-. "$lib/step-back.sh"
+include package-manager apt apt-world step-back

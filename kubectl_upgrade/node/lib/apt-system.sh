@@ -1,10 +1,12 @@
-# How system-packages.sh does it with apt: in a private world with the system's own sources. Sourced after apt.sh,
-# apt-world.sh and apt-updates.sh.
+# How system-packages.sh does it with apt: in a private world with the system's own sources.
+
+include disk-room packages apt-updates apt apt-world
 
 own_world=$UPGRADE_CP_KEEP/updates
 rules=$own_world
 
 refresh_lists() {
+    local needed
     { mkdir -p "$own_world/lists/partial" "$own_world/archives/partial" && ln -sfn /etc/apt "$own_world/sources"; } ||
         fail "cannot make $own_world" "$no_room"
     index=
@@ -29,6 +31,7 @@ use_lists() {
 }
 
 download_updates() {
+    local more
     missing || fail "apt does not say what it would fetch" "$read_manager"
     need_room "$UPGRADE_CP_KEEP" "$bytes" "to fetch updates"
     # shellcheck disable=SC2086 # a list of words
@@ -42,6 +45,7 @@ download_updates() {
 }
 
 install_updates() {
+    local package new
     # apt takes a package for installed that was cut off while dpkg unpacked it
     for package in $(broken_packages); do
         new=$(printf '%s\n' "$1" | sed -n "s/^update $package [^ ]* //p" | sed 's/:/%3a/')
@@ -55,6 +59,7 @@ install_updates() {
 }
 
 has_update() {
+    local now
     now=$(installed "$1")
     [ -n "$now" ] && dpkg --compare-versions "$now" ge "$2"
 }

@@ -1,12 +1,14 @@
 # How updates.sh does it with apt. The caller gives `aptly PROGRAM WORDS…`, which runs apt-get or apt-cache, and the folder
 # `rules`. Needs no network.
 
+include package-family
+
 # No holds are broken, and nothing is removed.
 upgrade_words='--no-install-recommends --no-install-suggests --no-auto-remove --with-new-pkgs upgrade'
 
 # pins PACKAGES RELEASE PRIORITY…
 pins() {
-    packages=$1
+    local packages="$1" release
     shift
     printf '%s\n' "$@" | while read -r release && read -r priority; do
         printf 'Package: %s\nPin: release %s\nPin-Priority: %s\n\n' "$packages" "$release" "$priority"
@@ -15,6 +17,7 @@ pins() {
 
 # The node's own files of preferences that apt reads.
 preference_files() {
+    local file
     for file in /etc/apt/preferences /etc/apt/preferences.d/*; do
         case ${file##*/} in *.pref) ;; *.*) continue ;; esac
         [ ! -f "$file" ] || echo "$file"
@@ -56,6 +59,7 @@ plain_output='-o APT::Output-Version=0 -o APT::Get::Show-Upgraded=true'
 
 # would_change WORDS…: print what apt-get would do, without its locks. A simulation takes four times as long.
 would_change() {
+    local said
     # shellcheck disable=SC2086 # a list of words
     said=$(aptly apt-get $plain_output --verbose-versions --print-uris --assume-yes -o Debug::NoLocking=true $rule "$@") || return 1
     printf '%s\n' "$said" | awk '
@@ -75,6 +79,7 @@ would_change() {
 }
 
 apt_updates() {
+    local changes kept
     make_rule "$1" || return 1
     # shellcheck disable=SC2086 # a list of words
     changes=$(would_change $upgrade_words) || return 1

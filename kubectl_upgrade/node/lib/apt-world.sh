@@ -1,11 +1,13 @@
 # A private world for apt in the run's folder: lists, archives and the system's sources, of which that of Kubernetes
 # serves the wanted minor. Downloads there change nothing of the system, and are installed later without a network.
-# Sourced after apt.sh and repository-switch.sh.
+
+include disk-room apt-repository repository-switch packages apt
 
 own_world=$UPGRADE_CP_KEEP/apt
 
 # build_world v1.N: goes there; `index` is the source file whose index has to be fetched, empty when that is every one's.
 build_world() {
+    local index file copy
     find_source
     index=
     rm -rf "$own_world/sources"
@@ -30,6 +32,7 @@ build_world() {
 
 # The other sources' indexes are the system's, also on disk; that of Kubernetes is fetched anew.
 seed_lists() {
+    local list release
     find "$own_world/lists" -type f -delete
     for list in /var/lib/apt/lists/*; do
         [ ! -f "$list" ] || [ "${list##*/}" = lock ] || cp -al "$list" "$own_world/lists/" 2>/dev/null ||
@@ -104,6 +107,7 @@ install_kept() {
 
 # unpack PACKAGE REVISION: set `aside` to a folder with usr/bin/PACKAGE of it.
 unpack() {
+    local archives deb
     aside=$UPGRADE_CP_KEEP/$1-new
     rm -rf "$aside" && mkdir "$aside" || exit 1
     # shellcheck disable=SC2086 # a list of words

@@ -1,4 +1,6 @@
-# How packages.sh does it with apt and dpkg: locks, holds, interrupted transactions, simulation. Sourced after packages.sh.
+# How packages.sh does it with apt and dpkg: locks, holds, interrupted transactions, simulation.
+
+include package-family packages
 
 export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 APT_LISTCHANGES_FRONTEND=none
 # the folder of a private world (apt-world.sh), empty for the system's
@@ -6,7 +8,7 @@ world=
 
 # aptly PROGRAM WORDS…: apt-get or apt-cache in that world. Packages, holds and preferences are the system's always.
 aptly() {
-    apt=$1
+    local apt="$1"
     shift
     if [ -n "$world" ]; then
         # apt's own user cannot look into the run's folder
@@ -61,6 +63,7 @@ let_others_finish() {
 
 # Finish what an attempt of ours began when the machine went down; stop at anything that is not ours.
 recover() {
+    local package
     ! dpkg_is_whole || return 0
     let_others_finish
     ! dpkg_is_whole || return 0
@@ -92,6 +95,7 @@ installed() {
 
 # candidate PACKAGE VERSION: print the newest revision of exactly this version that a source offers.
 candidate() {
+    local offered
     aptly apt-cache madison "$1" </dev/null | sed 's/ //g' | cut -d '|' -f 2 | while read -r offered; do
         case $offered in "$2"-*) echo "$offered" && break ;; esac
     done
@@ -157,8 +161,10 @@ install_only() {
 
 # The names in PACKAGE=VERSION… and PATH/PACKAGE_VERSION_….deb…; options have none.
 names_of() {
+    local package
     for package in "$@"; do
         package=${package##*/}
+        # shellcheck disable=SC2031 # shellcheck takes the `_` of the pattern for a variable
         case $package in --*) ;; *) printf '%s ' "${package%%[=_]*}" ;; esac
     done
 }
@@ -166,6 +172,7 @@ names_of() {
 # Read a simulation and print what it would install, upgrade or remove besides the named packages and their dependencies
 # that belong to Kubernetes.
 changes_besides() {
+    local named verb package
     named=" $(names_of "$@")"
     while read -r verb package _; do
         case $verb in

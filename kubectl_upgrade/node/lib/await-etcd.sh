@@ -1,7 +1,10 @@
-# For actions that may begin while a node boots: its etcd starts later. Sourced after action.sh and etcd-member.sh.
+# For actions that may begin while a node boots: its etcd starts later.
+
+include etcd-member
 
 # Wait for etcd, and set `status` to its answer. After a reboot etcd may start a minute later than this action.
 await_member() {
+    local looks
     looks=0
     until find_member && why="etcdctl endpoint status:" &&
         status=$(etcdctl 10 --command-timeout 8s endpoint status -w json); do

@@ -1,9 +1,6 @@
-# What every action does immediately before it stops this node's etcd member or API server. Sourced after action.sh.
+# What every action does immediately before it stops this node's etcd member or API server.
 
-. "$lib/etcd-member.sh"
-. "$lib/etcd-quorum.sh"
-. "$lib/etcd-leader.sh"
-. "$lib/virtual-ip-move.sh"
+include etcd-quorum etcd-leader virtual-ip-resume virtual-ip-move
 
 # Returns 1 if etcd must keep running; the caller then ends with refuse_for_quorum. An API server is useless without its etcd
 # member, so the virtual IP moves, too.
@@ -17,6 +14,7 @@ before_etcd_stops() {
 
 # Does a restart of the kubelet leave the static pods alone? A kubelet of another minor recreates them.
 kubelet_keeps_static_pods() {
+    local running on_disk
     running=$(running_kubelet)
     on_disk=$("$(kubelet_program)" --version 2>/dev/null </dev/null)
     [ -n "$running" ] && [ "${running%.*}" = "${on_disk%.*}" ]

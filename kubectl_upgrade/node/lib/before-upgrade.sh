@@ -1,7 +1,8 @@
-# Restore files from a backup that was made before an upgrade. Sourced after action.sh.
+# Restore files from a backup that was made before an upgrade.
 
 # find_backup NAME: set `backup` to its folder, after comparing its checksums.
 find_backup() {
+    local said
     argument BACKUP "$1" "[0-9a-f]{8}-v$version_pattern"
     backup=/var/backups/upgrade-cp/$1
     said=$(cd "$backup" 2>&1 && sha256sum --check --strict --quiet SHA256SUMS 2>&1) ||
@@ -19,6 +20,7 @@ taken_out() {
 # take_out_control_plane BACKUP PIN PATH…: extract kubeadm's manifests and these files. PIN is empty, or names the tag with
 # which etcd runs instead of the backup's (etcd=3.6.11-0).
 take_out_control_plane() {
+    local pin file
     find_backup "$1"
     pin=$2
     shift 2
@@ -33,6 +35,7 @@ take_out_control_plane() {
 
 # put_back PATH: replace today's file by the one from the backup in one go; return 1 when they are the same.
 put_back() {
+    local new
     ! cmp -s "$before/$1" "/$1" || return 1
     new=/etc/kubernetes/.upgrade-cp-new
     case $1 in etc/kubernetes/*) ;; *) new=/$1.upgrade-cp ;; esac

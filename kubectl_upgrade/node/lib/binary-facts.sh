@@ -1,5 +1,6 @@
-# What the facts `packages` and `offers` say of a node whose kubelet belongs to no package. Sent in front of them, after
-# programs.sh, binary-location.sh and binary-place.sh.
+# What the facts `packages` and `offers` say of a node whose kubelet belongs to no package.
+
+include programs binary-location binary-place
 
 # In binary-place.sh this is the end; here it is what a node says of itself.
 fail() {
@@ -9,10 +10,12 @@ fail() {
 
 # Print `binary`, or `sysext` where an image that systemd-sysext has merged brings the kubelet; 1 when there is no kubelet.
 plain_family() {
+    local program place merged
     program=$(kubelet_program)
     [ -x "$program" ] || return 1
     place=$(readlink -f "$program")
     # what it merges is mounted under its name
+    # shellcheck disable=SC2013 # the words are wanted
     for merged in $(awk '$1 == "sysext" { print $2 }' /proc/self/mounts); do
         case $place in "$merged"/*) echo sysext && return ;; esac
     done
@@ -21,6 +24,7 @@ plain_family() {
 
 # The lines of the fact `packages`.
 plain_packages() {
+    local family why program old
     family=$(plain_family) || family=unknown
     echo "family $family"
     echo "repository none"
@@ -37,6 +41,7 @@ plain_packages() {
 # one publishes the others), else `refused v1.MINOR WHY`, or `silent v1.MINOR WHY` in want of time. An address cannot be
 # listed: it is asked for the 25 first patches, more than any minor has had.
 offered_patches() {
+    local folder files answer why file codes offered
     folder=$(address "1.$1.@")
     files=$(seq 0 24 | awk -v folder="$folder" '{ file = folder; gsub(/@/, $1, file); print file "/kubeadm" }')
     folder=$(printf '%s' "$folder" | tr @ '*')
@@ -47,6 +52,7 @@ offered_patches() {
         *)
             patience=6
             # shellcheck disable=SC2046 # a list of words
+            # shellcheck disable=SC2086 # a list of words
             codes=$(set -- $(printf -- '--output /dev/null %s ' $files) &&
                 ask_location --head --fail-early --write-out '%{http_code}\n' "$@" 2>&1)
             case $? in
@@ -67,6 +73,7 @@ offered_patches() {
 
 # plain_offers MINOR: the lines of the fact `offers`, of this node's minor and of those that follow up to MINOR.
 plain_offers() {
+    local why program own minor
     why=$(location) || { echo "$why" >&2 && exit 1; }
     own=$(for program in kubeadm kubelet; do version_of "$program" "$(path_of "$program")"; done | cut -d . -f 2 | sort -n | head -n 1)
     [ -n "$own" ] || { echo "neither kubeadm nor kubelet says its version" >&2 && exit 1; }

@@ -1,11 +1,12 @@
 # Where this node gets Kubernetes' programs from when they are plain files: a file of its administrator's says so, as
-# apt's sources do. Sourced, and sent in front of facts.
+# apt's sources do.
 
 location_file=/etc/upgrade-cp/binaries
 usual_location='https://dl.k8s.io/release/v{version}/bin/linux/{arch}'
 
 # Print the location as it stands there; else why there is none, and 1.
 location() {
+    local found
     if [ ! -f "$location_file" ]; then
         echo "nothing says where a new kubelet comes from: $location_file is missing, one line such as $usual_location"
         return 1
@@ -28,6 +29,7 @@ location() {
 
 # address VERSION: of the folder with that version's programs.
 address() {
+    local machine
     machine=$(uname -m)
     case $machine in
         x86_64) machine=amd64 ;;

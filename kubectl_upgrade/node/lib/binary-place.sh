@@ -1,5 +1,6 @@
-# Where Kubernetes' programs lie on this node when they are plain files. Sourced after action.sh, and sent in front of facts,
-# which have a `fail` of their own.
+# Where Kubernetes' programs lie on this node when they are plain files.
+
+include programs
 
 # version_of PROGRAM FILE: as the file itself says it, 1.35.4; nothing when it does not.
 version_of() {

@@ -1,13 +1,11 @@
-# Put the kubelet back that ran before, which binary-fetch-packages has kept. Sourced after action.sh.
+# Put the kubelet back that ran before, which binary-fetch-packages has kept.
 
-. "$lib/disk-room.sh"
-. "$lib/binary-location.sh"
-. "$lib/binary-place.sh"
-. "$lib/binary.sh"
+include binary-place binary
 
 # Sets `old` to its version; 1 when none is kept that is older. The next apply finds the note and installs the new kubelet
 # again.
 step_back() {
+    local before
     before=$(version_of kubelet "$store/kubelet-before")
     older "$before" "$(version_of kubelet "$(kubelet_program)")" || return 1
     say "going back to kubelet $before"

@@ -1,5 +1,6 @@
-# Programs of Kubernetes that are plain files: fetched, verified, put in the place of their predecessors. Sourced after
-# action.sh, disk-room.sh, binary-location.sh, binary-place.sh and, to prove flags, kubelet-flags.sh.
+# Programs of Kubernetes that are plain files: fetched, verified, put in the place of their predecessors.
+
+include disk-room binary-location binary-place
 
 store=$UPGRADE_CP_KEEP/binaries
 
@@ -10,6 +11,7 @@ download() {
 
 # has_its_checksum FILE ADDRESS: the one that lies beside it there, the digest alone or as sha256sum writes it.
 has_its_checksum() {
+    local kind digest
     for kind in sha256 sha512; do
         download "$2.$kind" "$1.$kind" || continue
         digest=$(head -c 1000 "$1.$kind" | tr '[:upper:]' '[:lower:]' | grep -Eo '^[0-9a-f]{64,128}' | head -n 1)
@@ -24,6 +26,7 @@ has_its_checksum() {
 
 # fetch PROGRAM VERSION: into the store, whole and verified, unless it is there; `said` tells why it cannot be had.
 fetch() {
+    local from new length is
     [ "$(version_of "$1" "$store/$1")" != "$2" ] || return 0
     said=$(location) || return 1
     from=$(address "$2")/$1
@@ -56,6 +59,7 @@ prove_flags() {
 # has_other_kubectl VERSION [back]: beside kubeadm or the kubelet, an older one, or a newer one in a rollback. One from
 # elsewhere is not ours to replace. Sets `old`.
 has_other_kubectl() {
+    local found
     found=$(command -v kubectl) || return 1
     case ${found%/*} in "$(dirname "$(path_of kubeadm)")" | "$(dirname "$(path_of kubelet)")") ;; *) return 1 ;; esac
     old=$(version_of kubectl "$found")
@@ -66,6 +70,7 @@ has_other_kubectl() {
 # and capabilities. Where a link names the old version, the new one gets a neighbour of that name, and the link leads there:
 # no folder of a version ever holds another one.
 put_in_place() {
+    local like target file new
     find_place "$1"
     like=$file
     [ -e "$like" ] || like=$(readlink -f "$(kubelet_program)")

@@ -1,7 +1,8 @@
-# Where kubeadm keeps the certificates of this control plane. Sourced, and sent in front of facts.
+# Where kubeadm keeps the certificates of this control plane.
 
 # Print certificatesDir of kubeadm's ClusterConfiguration, which kubeadm mounts into the API server as k8s-certs.
 certificates_folder() {
+    local folder
     folder=$(awk '
         $2 == "mountPath:" { folder = $3 }
         $1 == "name:" && $2 == "k8s-certs" && folder { gsub(/["\047]/, "", folder); print folder; exit }

@@ -1,4 +1,6 @@
-# Compare objects as two API servers show them, and give one's form to the other. Sourced by trial-losses.sh.
+# Compare objects as two API servers show them, and give one's form to the other.
+
+include trial-programs
 
 # Functions of awk that read objects from JSON with one key in each line. What a controller writes into `status`, and what every
 # write changes, is no part of an object here.
@@ -69,6 +71,7 @@ list_pages() {
 # Compare the pages in $place/round while both API servers send them. An object that differs gets a line `NUMBER KIND STATUS PATH
 # NAME` in $place/differ, and its two forms the files NUMBER-earlier and NUMBER-today. What follows a page goes to $place/further.
 compare_round() {
+    local senders
     list_pages "$url" earlier >"$place/from-earlier" &
     senders=$!
     list_pages "$today_url" today >"$place/from-today" &
@@ -162,6 +165,7 @@ give_differing_back() {
 # ask_again NUMBER KIND STATUS PATH NAME: an object may come out differently for other reasons, too: somebody wrote it
 # meanwhile, or a write sets more than a read. So both forms of it are given back now, and the two answers compared.
 ask_again() {
+    local revision method target form
     for _ in 1 2 3; do
         code=$(ask --retry 6 --output "$place/now" --write-out '%{http_code}' "$today_url$4?pretty=true")
         revision=$(sed -n 's/^    "resourceVersion": "\([0-9]*\)".*/\1/p' "$place/now" | head -n 1)

@@ -1,4 +1,4 @@
-# Which container runtime the kubelet of this node uses, and what images it has. Sourced.
+# Which container runtime the kubelet of this node uses, and what images it has.
 
 # Print the address of its socket, as the kubelet is told it; nothing when it is not told.
 runtime_endpoint() {
@@ -52,6 +52,7 @@ has_image() {
 
 # pull IMAGE, with the runtime's own client; what it says lies in `said`.
 pull() {
+    local folder
     said=$UPGRADE_CP_KEEP/pull.out
     case $client in
         crictl) runtime pull "$1" ;;

@@ -1,7 +1,4 @@
-# How restart-kubelet goes back with dnf. Sourced after action.sh.
+# How restart-kubelet goes back with dnf.
 
 family=dnf
-. "$lib/package-manager.sh"
-. "$lib/rpm.sh"
-. "$lib/dnf.sh"
-. "$lib/step-back.sh"
+include package-manager rpm dnf step-back

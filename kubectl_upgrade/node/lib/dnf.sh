@@ -1,4 +1,6 @@
-# How rpm.sh does it with dnf 4 and 5. Sourced after rpm.sh.
+# How rpm.sh does it with dnf 4 and 5.
+
+include rpm-repository package-family packages rpm
 
 # dnf 5 has no such plugin: its excludes and version locks go off together
 case $(readlink -f "$(command -v dnf)") in
@@ -23,7 +25,7 @@ offers() {
 }
 
 bring() {
-    folder=$1
+    local folder="$1" verb these spec needed
     shift
     # what becomes older has a verb of its own
     for verb in install downgrade; do
@@ -58,6 +60,7 @@ loosened_holds() {
 }
 
 hold_again() {
+    local package now
     for package in "$@"; do
         now=$(rpm -q --qf '%{EPOCHNUM}:%{VERSION}-%{RELEASE}' "$package") || continue
         sed -i "s/^$package-[0-9]*:.*/$package-$now.*/" /etc/dnf/plugins/versionlock.list || return 1

@@ -1,10 +1,11 @@
-# The new programs behave as the minor before until people make the upgrade final. Sourced by kubeadm.sh, after kubeconfig.sh.
+# The new programs behave as the minor before until people make the upgrade final.
 
-. "$lib/own-apiserver.sh"
+include own-apiserver
 
 # demand_emulation MINOR (1.36): fail unless kubeadm's configuration tells all three programs to emulate it. A control plane that
 # starts without may store what the earlier minor does not know.
 demand_emulation() {
+    local end server answer
     end=$(($(cut -d . -f 1 /proc/uptime) + 60))
     # the API server may only just start
     until

@@ -1,4 +1,6 @@
-# How a server in a kubeconfig looks from this node. Sourced by actions, and sent in front of the fact `endpoint`.
+# How a server in a kubeconfig looks from this node.
+
+include certificates-folder
 
 # Print the server of a kubeconfig: of its one line `server:`, nothing when it has several or writes it in another form.
 server_of() {
@@ -17,6 +19,7 @@ addresses_of() {
 
 # own_address HOST: is one of its addresses this very machine's? Returns 2 when nobody can tell.
 own_address() {
+    local addresses address
     command -v ip >/dev/null || return 2
     addresses=$(addresses_of "$1")
     [ -n "$addresses" ] || return 2
@@ -29,6 +32,7 @@ own_address() {
 
 # Print ok when an API server answers ready at https://HOST:PORT, with this node's credentials; else what came instead.
 ready_at() {
+    local pki
     pki=$(certificates_folder)
     curl -q --silent --show-error --noproxy '*' --connect-timeout 2 --max-time 4 --fail \
         --cacert "$pki/ca.crt" --cert "$pki/apiserver-kubelet-client.crt" --key "$pki/apiserver-kubelet-client.key" \

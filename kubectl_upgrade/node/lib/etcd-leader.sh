@@ -1,8 +1,10 @@
-# Give the leadership of etcd to another member before this node's member is stopped. Sourced after etcd-member.sh.
+# Give the leadership of etcd to another member before this node's member is stopped.
 # While etcd has no leader, requests that a member has passed on to the old one are lost, and their clients wait for 7
 # s. That lasts some 10 ms at each change of the leader, also when a stopping member hands over by itself. So the leader
 # should change as rarely as possible. A stopping member would choose the one that has been up longest, which is the
 # next to be stopped.
+
+include etcd-member
 
 # Print when the member at this address started, in seconds since 1970; nothing when it does not answer.
 _began() {
@@ -11,6 +13,7 @@ _began() {
 
 # Print the ID of the member that should lead: the one that started last, because it will be stopped last.
 _next_leader() {
+    local id address began
     etcdctl 10 --command-timeout 5s member list -w simple |
         awk -F ', ' -v own="$url" '$2 == "started" && $NF == "false" && index($5, own) != 1 { print $1, $5 }' |
         while read -r id address; do

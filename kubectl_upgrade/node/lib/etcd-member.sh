@@ -1,5 +1,6 @@
-# The etcd member on this node, and how to ask it with its own etcdctl. Sourced by the action backup-etcd, and sent in front
-# of the fact `etcd`.
+# The etcd member on this node, and how to ask it with its own etcdctl.
+
+include certificates-folder
 
 manifest=/etc/kubernetes/manifests/etcd.yaml
 etcd_pki=$(certificates_folder)/etcd
@@ -7,6 +8,7 @@ etcd_pki=$(certificates_folder)/etcd
 # Is this process the node's own etcd? It has to be in the node's network, and run as the user that the manifest names,
 # root by default. A process in any pod may be called etcd, and its etcdctl would be run as root.
 _is_the_machines() {
+    local user
     user=$(sed -n 's/^ *runAsUser: *\([0-9]\{1,10\}\)$/\1/p' "$manifest" | head -n 1)
     [ "$(readlink "$1/ns/net")" = "$(readlink /proc/self/ns/net)" ] &&
         [ "$(awk '$1 == "Uid:" { print $2, $3, $4 }' "$1/status" 2>/dev/null)" = "${user:-0} ${user:-0} ${user:-0}" ]
@@ -19,6 +21,7 @@ _advertises() {
 # Set `member` (/proc/PID) and `url`; or set `why` and return 1. Other etcds may run on the node (a network plugin's, a
 # nested cluster's): the right one advertises the address in the manifest.
 find_member() {
+    local comm name process
     member=
     why="no $manifest on this node"
     [ -e "$manifest" ] || return 1

@@ -1,9 +1,11 @@
 # The quorum guard: would etcd keep its quorum without this node's member? A run checks that before it starts with a node, but
-# hooks, a drain and updates can take an hour, and other members may have failed since. Sourced after action.sh and
-# etcd-member.sh.
+# hooks, a drain and updates can take an hour, and other members may have failed since.
+
+include etcd-member
 
 # Set `others` to the client URLs of the other voting members. Returns 1 and sets `risk` if they are unknown.
 _list_others() {
+    local listed
     if listed=$(etcdctl 10 --command-timeout 5s member list -w simple) && printf '%s' "$listed" | grep -q ', started, '; then
         # a member that has never started counts for the quorum, but has no client URL yet
         others=$(printf '%s\n' "$listed" | awk -F ', ' -v own="$url" '
@@ -27,6 +29,7 @@ _is_only_member() {
 # missing_for_quorum PATH OWN MEMBER…: print the members that do not answer PATH, if the others are no majority together with
 # this node's OWN member (1, or 0 while it is stopped). At `health` a member answers if it has a leader, at `version` if it runs.
 missing_for_quorum() {
+    local path answering members silent other
     path=$1 answering=$2 members=1 silent=
     shift 2
     for other; do
@@ -42,6 +45,7 @@ missing_for_quorum() {
 
 # One check. Unknown counts as unhealthy.
 _quorum_holds_now() {
+    local missing
     others=
     if ! find_member; then
         # a worker, external etcd, or a member that is down already
@@ -59,6 +63,7 @@ _quorum_holds_now() {
 
 # May this node's member be stopped? Retries for 15 s, which covers a leader election. Sets `others`, and `risk` if it may not.
 quorum_holds() {
+    local quorum_deadline
     quorum_deadline=$(($(cut -d . -f 1 /proc/uptime) + 15))
     until _quorum_holds_now; do
         [ "$(cut -d . -f 1 /proc/uptime)" -lt "$quorum_deadline" ] || return 1

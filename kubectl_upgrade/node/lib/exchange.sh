@@ -1,5 +1,7 @@
 # Exchange files of this node as one: all are new, or all are as before, whoever dies in between. New and old files lie
-# beside each other, so that each exchange is a rename, which needs no room. Sourced after action.sh and put-back.sh.
+# beside each other, so that each exchange is a rename, which needs no room.
+
+include put-back
 
 exchange=$UPGRADE_CP_KEEP/exchange
 
@@ -15,6 +17,7 @@ prepare_exchange() {
 }
 
 lay_beside() {
+    local found path new
     while IFS= read -r found; do
         path=${found#.}
         ! cmp -s "$1$path" "$path" || continue
@@ -31,6 +34,7 @@ lay_beside() {
 
 # Keep the files that are replaced, as they are at this moment.
 keep_former() {
+    local path
     exchanged | while IFS= read -r path; do
         rm -f "$(former "$path")"
         [ ! -e "$path" ] || ln -P "$path" "$(former "$path")" || cp -a "$path" "$(former "$path")" || exit
@@ -39,6 +43,7 @@ keep_former() {
 
 # From now on the kubelet puts all back before it starts, unless this action lives.
 open_exchange() {
+    local boot
     boot=$(cat /proc/sys/kernel/random/boot_id)
     { keep_former && mkdir -p "${guard%/*}" && cat >"$guard" <<GUARD && sync "$guard" "${guard%/*}" && systemctl daemon-reload; } ||
 # of an upgrade that is at work; it removes this file
@@ -51,6 +56,7 @@ GUARD
 
 # Let the new files take their places.
 exchange_files() {
+    local path
     exchanged | while IFS= read -r path; do mv -T "$(coming "$path")" "$path" || exit; done && sync_folders "$exchange"
 }
 

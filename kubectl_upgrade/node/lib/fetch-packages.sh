@@ -1,10 +1,12 @@
-# Fetches kubeadm, kubelet and kubectl for a later installation, with any package manager; nothing of the node changes.
-# Sourced after packages.sh and kubelet-flags.sh. The package manager's file gives, besides what packages.sh names:
+# Fetches kubeadm, kubelet and kubectl for a later installation, with any package manager; nothing of the node changes. The
+# package manager's file gives, besides what packages.sh names:
 #   build_world LINE               an index of that minor in the run's folder; `search` reads it from then on
 #   download PACKAGE=REVISION…     into the run's folder, if nothing else would have to change with them
 #   unpacked_bytes PACKAGE=REVISION…   print what they take on disk
 #   kept_file REVISION             print where this kubelet's package lies in the run's folder when it is kept
 #   download_installed REVISION    the package of the kubelet that is installed, into the folder one is in
+
+include disk-room packages
 
 # want PACKAGE VERSION: add it to `wanted`, at its newest revision.
 want() {
@@ -17,6 +19,7 @@ want() {
 }
 
 choose() {
+    local package
     wanted=
     for package in kubeadm kubelet; do
         case $(installed "$package") in
@@ -33,6 +36,7 @@ choose() {
 
 # So that the kubelet that runs now can run again. Not having it stops nobody.
 keep_installed() {
+    local now file old
     now=$(installed kubelet)
     case $now in '' | "$1"-*) return ;; esac
     file=$(kept_file "$now")
@@ -54,6 +58,7 @@ keep_installed() {
 # Unpack kubeadm, and check that the new kubelet knows this node's flags. Those in kubeadm's own file are left out,
 # because kubeadm cleans that file first.
 prove() {
+    local spec
     for spec in $wanted; do
         case $spec in
             kubeadm=*)
@@ -67,6 +72,7 @@ prove() {
 
 # fetch_packages VERSION LINE [back]
 fetch_packages() {
+    local minor
     argument VERSION "$1" "$version_pattern"
     argument LINE "$2" "v1\\.$number"
     direction "${3-}"

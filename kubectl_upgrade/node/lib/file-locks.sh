@@ -1,4 +1,4 @@
-# Who holds a package manager's lock. Sourced by actions, and sent in front of the fact `system`.
+# Who holds a package manager's lock.
 
 # shellcheck disable=SC2034 # for the callers
 rpm_locks='/var/lib/rpm/.rpm.lock /usr/lib/sysimage/rpm/.rpm.lock'
@@ -7,6 +7,7 @@ rpm_locks='/var/lib/rpm/.rpm.lock /usr/lib/sysimage/rpm/.rpm.lock'
 # awk reads /proc/locks by the page. The shell would read it by the byte, and miss lines while other locks come and go.
 # The holder's open files say which file a lock is on: inode numbers repeat across file systems.
 lock_holders() {
+    local folders locked pid descriptor
     folders=$(awk '$2 == "POSIX" && $4 == "WRITE" && !seen[$5]++ { print "/proc/" $5 "/fd" }' /proc/locks 2>/dev/null)
     [ -n "$folders" ] || return 0
     for locked; do

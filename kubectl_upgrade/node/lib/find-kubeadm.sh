@@ -1,5 +1,3 @@
-# Sourced after action.sh.
-
 # find_kubeadm VERSION: set `kubeadm` to the one that was fetched, or is installed already.
 find_kubeadm() {
     for kubeadm in "$UPGRADE_CP_KEEP/kubeadm" kubeadm; do

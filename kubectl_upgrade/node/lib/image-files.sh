@@ -1,4 +1,6 @@
-# Show the files of a container image as a folder. Sourced after container-runtime.sh.
+# Show the files of a container image as a folder.
+
+include container-runtime
 
 # Find out how this node's runtime shows them; return 1 when it cannot. `layers` is CRI-O's folder of them, and empty with
 # containerd, which mounts images itself.
@@ -18,6 +20,7 @@ find_image_files() {
 
 # show_image IMAGE FOLDER: mount its files there, to be read.
 show_image() {
+    local top lower
     if [ -z "$layers" ]; then
         runtime mount "$1" "$2"
         return
@@ -40,6 +43,7 @@ show_image() {
 
 # forget_image FOLDER: containerd names a mount after its folder, and would show the same image there again.
 forget_image() {
+    local kind
     [ -z "$layers" ] || return 0
     for kind in snapshots leases; do
         timeout 60 ctr --address "${endpoint#unix://}" --namespace k8s.io "$kind" rm "$1" </dev/null >/dev/null 2>&1

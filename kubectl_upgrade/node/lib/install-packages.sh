@@ -1,7 +1,10 @@
-# Installs kubeadm or the kubelet, with any package manager. Sourced after packages.sh.
+# Installs kubeadm or the kubelet, with any package manager.
+
+include repository-switch packages
 
 # install_kubeadm VERSION LINE [back]
 install_kubeadm() {
+    local now said
     argument VERSION "$1" "$version_pattern"
     argument LINE "$2" "v1\\.$number"
     direction "${3-}"
@@ -25,6 +28,7 @@ install_kubeadm() {
 
 # install_kubelet VERSION [back]: and kubectl where one is installed that the same upgrade has to move.
 install_kubelet() {
+    local wanted now said
     argument VERSION "$1" "$version_pattern"
     direction "${2-}"
     record_holds

@@ -1,5 +1,4 @@
-# Settings of people that this run gives back after kubeadm, as keep-settings.sh has remembered them. Sourced after
-# kubeadm-objects.sh.
+# Settings of people that this run gives back after kubeadm, as keep-settings.sh has remembered them.
 
 kept_objects=$UPGRADE_CP_KEEP/kept-objects
 kept_fields=$UPGRADE_CP_KEEP/kept-kubelet.yaml
@@ -10,6 +9,7 @@ lost_names=$UPGRADE_CP_KEEP/lost-settings
 # kubelet_fields: print those fields of this node's config.yaml that are named on stdin, as a patch; `null` takes away one that
 # is not there.
 kubelet_fields() {
+    local name
     while read -r name; do
         awk -v name="$name" '
             /^[^ #-]/ { on = index($0, name ":") == 1; found += on }
@@ -22,6 +22,7 @@ kubelet_fields() {
 # find_patches none|standard: set `all_patches` to the folder that kubeadm has to use; empty when there is none. With fields to
 # keep, that is a copy of the node's own folder, and one patch more.
 find_patches() {
+    local copied
     all_patches=
     [ "$1" = none ] || all_patches=/etc/kubernetes/patches
     [ -s "$kept_fields" ] || return 0
@@ -34,6 +35,7 @@ find_patches() {
 
 # give_back OBJECT: give it the settings that are in $kept_objects and that it has no more.
 give_back() {
+    local wanted
     for _ in 1 2 3 4 5; do
         request "$1"
         # shellcheck disable=SC2154 # request sets it
@@ -72,6 +74,7 @@ give_back() {
 
 # Give all objects back what kubeadm has taken.
 give_objects_back() {
+    local object
     [ -s "$kept_objects" ] || return 0
     await_apiserver
     # shellcheck disable=SC2013 # names of objects have no blanks

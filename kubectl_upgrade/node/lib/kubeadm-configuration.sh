@@ -1,5 +1,4 @@
-# Which configuration a kubeadm reads: 1.30 refuses v1beta4, and later ones drop old versions. Sourced, and sent in front of
-# facts.
+# Which configuration a kubeadm reads: 1.30 refuses v1beta4, and later ones drop old versions.
 
 # configuration_version KUBEADM: print the apiVersion in which it writes its own defaults.
 configuration_version() {

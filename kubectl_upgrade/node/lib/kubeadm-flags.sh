@@ -1,4 +1,4 @@
-# The flags that kubeadm gives this node's kubelet, in one line `KUBELET_KUBEADM_ARGS="--a=b --c=d"`. Sourced after action.sh.
+# The flags that kubeadm gives this node's kubelet, in one line `KUBELET_KUBEADM_ARGS="--a=b --c=d"`.
 
 flags_file=/var/lib/kubelet/kubeadm-flags.env
 
@@ -18,6 +18,7 @@ without_flag() {
 # Since 1.34, kubeadm keeps the runtime's socket in instance-config.yaml and writes it into config.yaml. An earlier one does
 # neither, so that its kubelet would look for containerd: then it gets the flag again.
 keep_runtime() {
+    local socket
     socket=$(sed -n 's/^containerRuntimeEndpoint: *["'\'']\{0,1\}\([^"'\'' ]*\).*/\1/p' /var/lib/kubelet/instance-config.yaml 2>/dev/null)
     if [ -z "$socket" ] || has_flag container-runtime-endpoint || grep -q '^containerRuntimeEndpoint: *["'\'']\{0,1\}[^"'\'' ]' /var/lib/kubelet/config.yaml; then
         return
@@ -36,12 +37,14 @@ keep_pause_image() {
 
 # add_flag FLAG=VALUE
 add_flag() {
+    local rest
     rest=$(sed -n 's/^KUBELET_KUBEADM_ARGS="\{0,1\}\([^"]*\)"\{0,1\}$/\1/p' "$flags_file")
     echo "KUBELET_KUBEADM_ARGS=\"${rest:+$rest }--$1\"" | write_flags
 }
 
 # What comes in takes the file's place, its owner and its mode.
 write_flags() {
+    local real new
     real=$(readlink -f "$flags_file")
     new=$real.upgrade-cp
     if ! { cp -p "$real" "$new" && cat >"$new" && sync "$new" && mv "$new" "$real" && sync "${real%/*}"; }; then

@@ -1,5 +1,6 @@
-# The objects that kubeadm writes anew in every upgrade, split into their settings. Sourced after saved-objects.sh and
-# render-manifests.sh, and sent in front of a fact.
+# The objects that kubeadm writes anew in every upgrade, split into their settings.
+
+include programs saved-objects
 
 # settings: print each setting of the object on stdin, from JSON with one key in each line: the keys that lead to it, then its
 # value as JSON, with tabs between them. An entry of a list is one setting, `[]`, except for containers, `[coredns]`.
@@ -83,6 +84,7 @@ object_path() {
 # Print `OBJECT TEXT` for each object of the add-ons that kubeadm writes from `configuration`; the text is YAML, with \001 for its
 # line ends.
 written_objects() {
+    local texts add_on text
     texts=
     for add_on in coredns kube-proxy; do
         # shellcheck disable=SC2154 # who sources this sets it
@@ -115,6 +117,7 @@ settings_from_environment() {
 
 # request OBJECT ARGUMENT…: set `answer`, as JSON with one key in each line, and its HTTP `code`.
 request() {
+    local path
     path=$(object_path "$1")
     shift
     answer=$(as_administrator "$server$path?pretty=true" "$@")
@@ -125,7 +128,7 @@ request() {
 # request_all NAME ARGUMENT…: send several requests over one connection, and write the answers to $compared/NAME-1, $compared/NAME-2, …,
 # their HTTP codes to $compared/NAME-1-code, …
 request_all() {
-    name=$1
+    local name="$1"
     shift
     as_administrator --http1.1 --write-out '\n%{http_code}\n' "$@" | awk -v name="$compared/$name-" '
         BEGIN { number = 1 }
@@ -147,6 +150,7 @@ answered() {
 # that is only in LATER, and who has set what; nothing where there is no difference. NAME is what plans say:
 # deployments/coredns/spec.template.spec.nodeSelector.pool.
 compare() {
+    local differences
     differences=$({ settings <"$3" && settings_from_environment "$1" && echo / && settings <"$2"; } |
         grep -Ev "$no_setting" | awk -F '\t' -v object="$1" '
             function told(word, setting,    i, count, keys, name) {
@@ -170,6 +174,7 @@ compare() {
 # stores nothing. A kubeadm of another version than the cluster's would also write what that version has changed. Call it in a
 # subshell, which it ends.
 compare_all() {
+    local installed object number text now
     installed=$(timeout 10 kubeadm version -o short </dev/null) || exit 1
     if ! printf '%s\n' "$configuration" | grep -Eq "^kubernetesVersion: *[\"']?${installed}[\"']?\$"; then
         echo "kubeadm $installed is of another version than the cluster" >&2

@@ -1,22 +1,14 @@
-# Run kubeadm's upgrade and judge it by its exit code alone. Sourced.
+# Run kubeadm's upgrade and judge it by its exit code alone.
 
-. "$lib/own-manifests.sh"
-. "$lib/before-stop.sh"
-. "$lib/apiserver-grace.sh"
-. "$lib/emulation.sh"
-. "$lib/stale-pods.sh"
-. "$lib/kubelet-health.sh"
-. "$lib/kubelet-pods.sh"
-. "$lib/nudge-kubelet.sh"
-. "$lib/saved-objects.sh"
-. "$lib/kubeadm-objects.sh"
-. "$lib/kept-settings.sh"
+include own-manifests etcd-quorum put-back virtual-ip-move before-stop apiserver-grace emulation stale-pods
+include nudge-kubelet kubeadm-objects kept-settings
 
 # upgrade PATCHES IGNORED COMMAND…: PATCHES none|standard, IGNORED none or names of preflight errors with commas. The
 # grace of the old API server is shortened if `grace` is set, and the kubelet is nudged if `nudge` is. While the new programs
 # behave as the minor `emulated`, add-ons wait: kube-proxy must not be newer than what API servers behave as. `checked` skips
 # the preflight.
 upgrade() {
+    local skipped code
     [ "$1" = none ] || [ -d /etc/kubernetes/patches ] || fail "no /etc/kubernetes/patches on this node" \
         "put the cluster's kubeadm patches there, or plan again without patches"
     find_patches "$1"
@@ -66,6 +58,7 @@ upgrade() {
 # Does kubeadm leave this node's etcd alone? It restarts it, with another manifest or the same, whenever it replaces the API
 # server (staticpods.go, upgradeComponent). (And where somebody has changed what kubeadm renders: `plan` tells.)
 etcd_stays() {
+    local etcd new
     etcd=$(tag_of etcd)
     old=$(tag_of kube-apiserver)
     [ -n "$etcd" ] && new=$(kubeadm version -o short </dev/null) && [ "$new" = "$old" ] &&
@@ -85,6 +78,7 @@ beside() {
 
 # Stop the helpers that still run. Their pids may belong to other processes by now, so the start is compared, too.
 end_helpers() {
+    local helper begun
     for helper in $helpers; do
         begun=${helper#*:}
         if [ -n "$begun" ] && [ "$(begin_of "${helper%:*}")" = "$begun" ]; then
@@ -96,6 +90,7 @@ end_helpers() {
 # further_arguments PIN…: sets `grace` to its seconds, `nudge` to yes, `emulated` to a minor and `checked` to the preflight's
 # phase; each is empty without its pin.
 further_arguments() {
+    local pin
     grace=
     nudge=
     emulated=

@@ -1,4 +1,4 @@
-# Read a kubeconfig on this node and call the API as its user. Sourced by actions, and sent in front of facts.
+# Read a kubeconfig on this node and call the API as its user.
 
 # kubeconfig_value FILE KEY: print the value of a key, without quotes.
 kubeconfig_value() {
@@ -8,6 +8,7 @@ kubeconfig_value() {
 # kubeconfig_pem FILE NAME: print the PEM text that the kubeconfig embeds as NAME-data, else that of the file NAME. Where
 # it has both, every client uses what is embedded.
 kubeconfig_pem() {
+    local pem_data
     pem_data=$(kubeconfig_value "$1" "$2-data")
     if [ -n "$pem_data" ]; then
         printf '%s' "$pem_data" | base64 -d
@@ -30,7 +31,7 @@ as_kubelet() {
 # pipes: an embedded key is never written to a file. In place of a kubelet with another login, the administrator of that
 # control plane asks.
 curl_as() {
-    kubeconfig=$1
+    local kubeconfig="$1"
     shift
     ! other_login "$kubeconfig" || kubeconfig=/etc/kubernetes/admin.conf
     kubeconfig_pem "$kubeconfig" certificate-authority | {

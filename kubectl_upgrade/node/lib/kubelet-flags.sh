@@ -1,4 +1,4 @@
-# Does a kubelet know every flag that this node gives it? Sourced.
+# Does a kubelet know every flag that this node gives it?
 # A flag that a release removed keeps its kubelet from starting: kubeadm cleans its own kubeadm-flags.env, not what
 # people wrote into /etc/default/kubelet or a drop-in.
 
@@ -78,7 +78,7 @@ unit_files() {
 
 # flags_known KUBELET [FILE]: ask this very binary; says which file it would stumble over, and why. FILE is not judged.
 flags_known() {
-    binary=$1
+    local binary="$1" passed_over units words answer file word
     passed_over=${2-}
     units=$(unit_files)
     [ -n "$units" ] || fail "systemd knows no unit kubelet on this node" "set the kubelet up as a unit of systemd"

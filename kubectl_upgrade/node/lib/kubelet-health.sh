@@ -6,6 +6,7 @@ kubelet_setting() {
 
 # Print ok, off where the configuration turns it off, or what came instead.
 kubelet_healthz() {
+    local address port
     address=$(kubelet_setting healthzBindAddress)
     port=$(kubelet_setting healthzPort)
     case ${address:=127.0.0.1} in *:*) address="[$address]" ;; esac
@@ -62,6 +63,7 @@ kubelet_is_initialized() (
 # first bad check. A kubelet that gives no sign of being initialized has to stay healthy for 30 s. Leaves the last check in state,
 # restarts and healthz.
 kubelet_holds() {
+    local good
     good=0
     restarts=
     while :; do
@@ -83,6 +85,7 @@ kubelet_holds() {
 # kubelet_stays_up GOOD: wait until kubelet_holds. A node full of pods may take minutes; a kubelet that systemd has restarted four
 # times will not recover.
 kubelet_stays_up() {
+    local first end
     first=
     end=$(($(seconds_since_boot) + 180))
     while sleep 0.2 && ! kubelet_holds "$1"; do

@@ -1,5 +1,6 @@
-# The static pods that the kubelet of this node runs, in its own words. Sourced after kubelet-health.sh, and sent with it in
-# front of the fact `components`.
+# The static pods that the kubelet of this node runs, in its own words.
+
+include certificates-folder kubelet-health
 
 # reachable ADDRESS: how to reach on this node what listens there, for a URL; nothing is everywhere.
 reachable() {
@@ -13,6 +14,7 @@ reachable() {
 # Print the kubelet's pods as it lists them, then the HTTP code on a line of its own. It is asked with the API server's
 # credentials; on this very machine there is no other kubelet to meet.
 kubelet_pods() {
+    local pki port
     pki=$(certificates_folder)
     port=$(kubelet_setting port)
     curl -q --silent --show-error --insecure --noproxy '*' --connect-timeout 3 --max-time 8 --write-out '\n%{http_code}' \

@@ -1,11 +1,14 @@
-# Which API server the kubelet of this node talks to. Sourced after action.sh, endpoint.sh and kubelet-health.sh.
+# Which API server the kubelet of this node talks to.
 # The run's file `kubelet-server` has two lines: the former server, and the one that took its place.
+
+include endpoint kubelet-health
 
 conf=/etc/kubernetes/kubelet.conf
 kept=$UPGRADE_CP_KEEP/kubelet-server
 
 # write_server URL: a new file takes the old one's place, owner and mode; nothing but the address changes.
 write_server() {
+    local real new
     real=$(readlink -f "$conf")
     new=$real.upgrade-cp
     if ! { cp -p "$real" "$new" && OLD=$(server_of "$conf") NEW=$1 awk '
@@ -21,6 +24,7 @@ write_server() {
 
 # Restore the former server in kubelet.conf, unless kubeadm has already written the local address there.
 write_back() {
+    local before ours now
     before=$(sed -n 1p "$kept")
     ours=$(sed -n 2p "$kept")
     now=$(server_of "$conf")

@@ -1,8 +1,10 @@
 # What kubeadm makes a kubelet's settings from. A prepared worker may wait for days, and somebody may correct these meanwhile.
-# Sourced after kubeconfig.sh.
+
+include kubeconfig
 
 # Print a line for this node's files, and one for kubelet-config if the API answers.
 kubelet_sources() {
+    local conf map
     find -L /etc/kubernetes/patches /var/lib/kubelet/kubeadm-flags.env -type f -exec sha256sum {} + 2>/dev/null | sort | sha256sum
     conf=/etc/kubernetes/kubelet.conf
     map=/api/v1/namespaces/kube-system/configmaps/kubelet-config

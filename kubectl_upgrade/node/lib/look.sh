@@ -2,6 +2,7 @@
 
 # FACT ARGUMENTS… / FACT … of a bundle that has them → what probe.sh answers
 look() {
+    local asked word program
     # shellcheck source-path=SCRIPTDIR/.. source=probe.sh
     . "$bundle/probe.sh"
     asked=

@@ -1,11 +1,12 @@
 # kubeadm before 1.34 reads the container runtime's socket from an annotation of its Node, and stops without it. A later kubeadm
-# has moved it into a file. Sourced after kubeconfig.sh and endpoint.sh.
+# has moved it into a file.
 
-. "$lib/container-runtime.sh"
+include endpoint kubeconfig container-runtime
 
 # name_runtime VERSION: let this node's Node name the socket again, if the kubeadm of VERSION looks for it there. When that fails,
 # kubeadm says what it misses.
 name_runtime() {
+    local annotation answer node
     if ! older "$1" v1.34 || [ ! -e /var/lib/kubelet/instance-config.yaml ]; then return 0; fi
     find_runtime
     annotation=kubeadm.alpha.kubernetes.io/cri-socket
@@ -25,7 +26,7 @@ name_runtime() {
 
 # as_this_node TYPE URL ARGUMENT…: send data of that type with the kubelet's credentials.
 as_this_node() {
-    type=$1 url=$2
+    local type="$1" url="$2"
     shift 2
     curl_as /etc/kubernetes/kubelet.conf --connect-timeout 3 --max-time 8 --fail --header "Content-Type: $type" "$@" "$url"
 }

@@ -1,4 +1,6 @@
-# The kubelet program that fetch-packages has brought. Sourced after action.sh and programs.sh.
+# The kubelet program that fetch-packages has brought.
+
+include family-step-back
 
 # find_new_kubelet VERSION FAMILY: set `kubelet` to it. What it unpacked counts until the next boot only, since it isn't synced.
 find_new_kubelet() {
@@ -7,8 +9,7 @@ find_new_kubelet() {
         [ "$("$kubelet" --version 2>/dev/null </dev/null)" != "Kubernetes $1" ] || return 0
     done
     [ "$2" != binary ] || fail "there is no kubelet $1 on this node" "put fetch-packages before this step, then apply again"
-    # shellcheck source=/dev/null
-    . "$lib/$2-step-back.sh"
+    include_step_back "$2"
     # a rollback needs that, and nothing is installed here
     allow_older
     must_find kubelet "${1#v}"
@@ -19,6 +20,7 @@ find_new_kubelet() {
 # add_kubelet VERSION FAMILY FOLDER: lay it into FOLDER as this node starts it, with the present one's owner, mode and SELinux
 # context. Where a link names the old version, it leads to a new neighbour.
 add_kubelet() {
+    local path file target beside
     find_new_kubelet "$1" "$2"
     path=$(kubelet_program)
     old=$("$path" --version 2>/dev/null </dev/null | sed -n 's/^Kubernetes v//p')

@@ -1,11 +1,7 @@
 # The files with which this control plane would start another version, written by that version's kubeadm. Nothing of the node
-# changes. Sourced after own-manifests.sh, kubeconfig.sh and own-apiserver.sh.
+# changes.
 
-. "$lib/saved-objects.sh"
-. "$lib/find-kubeadm.sh"
-. "$lib/kubeadm-configuration.sh"
-. "$lib/render-manifests.sh"
-. "$lib/kept-settings.sh"
+include own-manifests saved-objects kept-settings find-kubeadm kubeadm-configuration render-manifests
 
 # `reviewed` has words such as kube-apiserver=sha256:… when a plan names the manifests that change. Then these are the only ones
 # that do, and kubeadm has to write the very files that were reviewed.
@@ -14,6 +10,7 @@ reviewed=
 reviewed_pattern='(etcd|kube-(apiserver|controller-manager|scheduler))=sha256:[0-9a-f]{64}'
 
 demand_reviewed() {
+    local component new
     for component in etcd kube-apiserver kube-controller-manager kube-scheduler; do
         new=$1/$component.yaml
         [ -e "$new" ] || continue
@@ -30,6 +27,7 @@ demand_reviewed() {
 
 # read_configuration VERSION: set `configuration` to the cluster's, for that version, and the endpoint of this node.
 read_configuration() {
+    local said
     said=$UPGRADE_CP_KEEP/rendered.said
     await_apiserver
     { configuration=$(cluster_configuration "$server") && find_endpoint; } 2>"$said" ||
@@ -41,6 +39,7 @@ read_configuration() {
 # write_manifests VERSION FOLDER: write into it the manifests with which `kubeadm` would start VERSION on this control plane, with
 # the cluster's present configuration. For actions: it fails as they do.
 write_manifests() {
+    local rendered given component text running new
     read_configuration "$1"
     rendered=$UPGRADE_CP_KEEP/rendered
     given=
@@ -72,6 +71,7 @@ next=$UPGRADE_CP_KEEP/next
 # write_next VERSION PATCHES [kubelet]: fill `next` with folders like those of /. With `kubelet`, the kubelet's settings
 # are renewed, too.
 write_next() {
+    local new
     begin_next
     write_manifests "$1" "$next$manifests"
     [ -z "${3-}" ] || renew_kubelet_settings "$2"
@@ -88,6 +88,7 @@ begin_next() {
 }
 
 end_next() {
+    local socket
     # its backups, and the certificates that the kubelet renews by itself
     rm -r "$next/etc/kubernetes/tmp" "$next/var/lib/kubelet/pki"
     # The first kubeadm that writes this file takes the runtime's socket off the Node. From then on the node needs the file,
@@ -100,6 +101,7 @@ end_next() {
 # Copy what kubeadm may write anew. Its own backups in /etc/kubernetes/tmp stay behind, and so does all that pods have below
 # /var/lib/kubelet.
 copy_today() {
+    local path
     mkdir -p "$next/etc/kubernetes/tmp" "$next/var/lib/kubelet" || return
     for path in /etc/kubernetes/* /var/lib/kubelet/*.yaml /var/lib/kubelet/*.env /var/lib/kubelet/pki; do
         case $path in /etc/kubernetes/tmp | *'*'*) continue ;; esac
@@ -126,6 +128,7 @@ in_copy() {
 
 # kubeadm_in_copy ARGUMENT…: without systemctl on its PATH, kubeadm restarts nothing.
 kubeadm_in_copy() {
+    local said
     said=$(in_copy env -i PATH=/nowhere HOME=/root "$(command -v "$kubeadm")" "$@" 2>&1) ||
         fail "kubeadm $1 $2 cannot write this node's files: $(printf '%s' "$said" | tail -n 3 | tr '\n' ' ')" \
             "fix what it names, then apply again; nothing was changed"

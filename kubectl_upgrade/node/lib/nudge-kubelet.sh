@@ -1,6 +1,8 @@
 # Let the kubelet start changed static pods without delay. Such a pod has a new uid, and starts when its predecessor is
 # gone. The kubelet looks for that only every 10 to 15 s (pkg/kubelet/pod_workers.go, backOffPeriod), but at once when
-# the pod's mirror in the API changes. Sourced after kubelet-health.sh, kubelet-pods.sh, kubeconfig.sh and endpoint.sh.
+# the pod's mirror in the API changes.
+
+include endpoint kubeconfig kubelet-pods
 
 # Names of static pods of the control plane that have not begun to start.
 waiting_static_pods() {
@@ -19,6 +21,7 @@ change_mirror() {
 # Change the mirrors of waiting pods each second, until this is killed; nothing depends on it. The annotation disappears
 # with the mirror, which the kubelet replaces next.
 nudge_kubelet() {
+    local told pod refusal
     told=
     while sleep 1; do
         server=$(server_of /etc/kubernetes/kubelet.conf) || continue
@@ -35,6 +38,7 @@ nudge_kubelet() {
 
 # Remove the annotations that came too late and are on the new mirrors.
 take_nudges_back() {
+    local pod
     [ -e "$UPGRADE_CP_KEEP/nudged" ] && server=$(server_of /etc/kubernetes/kubelet.conf) || return 0
     while read -r pod; do
         change_mirror "$server" "$pod" null >/dev/null

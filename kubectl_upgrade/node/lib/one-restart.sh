@@ -1,18 +1,12 @@
 # Put a node in place: its static pods, their files and the kubelet change in one restart, or not at all. A worker has the
-# kubelet alone. Sourced after action.sh.
+# kubelet alone.
 
-. "$lib/own-manifests.sh"
-. "$lib/before-stop.sh"
-. "$lib/await-etcd.sh"
-. "$lib/apiserver-grace.sh"
-. "$lib/kubelet-health.sh"
-. "$lib/static-pod.sh"
-. "$lib/exchange.sh"
-. "$lib/static-programs.sh"
-. "$lib/stale-pods.sh"
+include own-manifests etcd-member etcd-quorum put-back virtual-ip-move before-stop stale-pods kubelet-health await-etcd
+include exchange static-programs
 
 # A trial has told how long the API server needs with these data.
 patience() {
+    local needed
     needed=$(sed -n 's/^seconds //p' "$UPGRADE_CP_KEEP"/tried-* 2>/dev/null | sort -n | tail -n 1)
     if [ -z "$needed" ]; then echo 300; elif [ "$needed" -lt 12 ]; then echo 60; else echo $((5 * needed)); fi
 }
@@ -23,6 +17,7 @@ components='etcd kube-apiserver kube-controller-manager kube-scheduler'
 # kubelet gets another minor: it gives each pod a new identity. An API server without its etcd answers nobody, and the kubelet
 # would wait for it before it starts the new etcd: both end.
 concerned() {
+    local kubelet running component files file
     kubelet=$(exchanged | grep '/kubelet$')
     if [ -n "$kubelet" ]; then kubelet=$(coming "$kubelet"); else kubelet=$(kubelet_program); fi
     running=$(running_kubelet) || running=$("$(kubelet_program)" --version </dev/null)
@@ -49,6 +44,7 @@ version_here() {
 }
 
 present() {
+    local component
     for component in $components; do
         [ ! -e "$manifests/$component.yaml" ] || echo "$component"
     done
@@ -56,6 +52,7 @@ present() {
 
 # Settle what an attempt left that died: new files stay if all of them are in place and the programs are ready.
 finish_earlier_exchange() {
+    local path
     adopt_suspension
     if [ ! -e "$exchange/open" ]; then
         # it has changed nothing, or the kubelet has put everything back
@@ -88,11 +85,13 @@ replace_by() {
 
 # Does a kubelet of another version run?
 another_runs() {
+    local running
     running=$(running_kubelet) && [ "$running" != "Kubernetes $1" ]
 }
 
 # replace_by_prepared [VERSION]: the same with the files that prepare_exchange has laid beside the node's.
 replace_by_prepared() {
+    local concerned was
     if [ ! -s "$exchange/files" ] && { [ -z "$1" ] || ! another_runs "$1"; }; then
         forget_exchange "$exchange"
         say "every file of this node is as it should be"
@@ -141,6 +140,7 @@ keep_etcd() {
 # The former programs would have no quorum either. So the new ones stay, and serve as soon as the other members are back. The
 # exchange stays open: it is settled when this action runs again, or undone when the kubelet starts again before that.
 leave_without_quorum() {
+    local missing
     case $why in "etcd is not ready"* | "kube-apiserver is not ready"*) ;; *) return ;; esac
     # shellcheck disable=SC2086 # a list of words
     missing=$(missing_for_quorum version 1 $others)
@@ -157,6 +157,7 @@ stop_all_but_etcd() {
 
 # stop_etcd_and_start_with COMMAND…: run it while neither the kubelet nor the components concerned run.
 stop_etcd_and_start_with() {
+    local changed
     case $concerned in *etcd*) end_program etcd 8 ;; esac
     "$@"
     changed=$?
@@ -180,6 +181,7 @@ restart_as_before() {
 # etcd of an earlier minor cannot read what a later one has written when all members run that. So after a power cut the new
 # one stays: the trial has started it, and every API server can use it.
 hold_newer_etcd() {
+    local coming_etcd coming_minor
     minor_of_etcd=$(tag_of etcd | cut -d . -f 1,2)
     coming_etcd=$(image_of "$(coming "$manifests/etcd.yaml")" 2>/dev/null)
     coming_etcd=${coming_etcd##*:}
@@ -208,6 +210,7 @@ put_all_back() {
 
 # What is new did not come up: let the former programs run again, and say why.
 go_back() {
+    local failure since
     failure=$why
     since=$away
     say "$failure"

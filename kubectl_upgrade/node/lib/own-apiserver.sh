@@ -1,7 +1,10 @@
-# Ask the API server on this node, on its own address. Sent in front of facts, after kubeconfig.sh.
+# Ask the API server on this node, on its own address.
+
+include kubeconfig
 
 # Print its URL, as its manifest says; return 1 after saying why there is none.
 own_apiserver() {
+    local apiserver_manifest address port
     apiserver_manifest=/etc/kubernetes/manifests/kube-apiserver.yaml
     if [ ! -e "$apiserver_manifest" ]; then
         echo "no $apiserver_manifest on this node" >&2

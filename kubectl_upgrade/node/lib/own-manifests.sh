@@ -1,4 +1,4 @@
-# The manifests of this node's static pods. Sourced after action.sh.
+# The manifests of this node's static pods.
 
 manifests=/etc/kubernetes/manifests
 
@@ -9,6 +9,7 @@ tag_of() {
 
 # Record the hashes of the manifests as kubeadm left them. A plan cannot know these, so they are compared from now on.
 keep_manifests() {
+    local component hash
     (
         cd "$manifests" 2>/dev/null || exit 0
         for component in etcd kube-apiserver kube-controller-manager kube-scheduler; do

@@ -1,7 +1,7 @@
-# Which package manager kubeadm and kubelet belong to on this node, and which of its sources serve Kubernetes. Sourced after
-# apt-repository.sh and rpm-repository.sh, and sent in front of facts.
+# Which package manager kubeadm and kubelet belong to on this node, and which of its sources serve Kubernetes.
 
 # the packages of Kubernetes
+# shellcheck disable=SC2034 # for the files that use this library
 ours='kubeadm kubelet kubectl cri-tools kubernetes-cni'
 
 # Sets `family` to apt, dnf or zypper; 1 when neither of the two is a package.

@@ -1,5 +1,5 @@
-# What actions do alike with every package manager: holds, locks, one exact version. Sourced after action.sh, disk-room.sh,
-# package-family.sh and what says how with apt, dnf or zypper (apt.sh; rpm.sh and one of dnf.sh, zypper.sh), which give:
+# What actions do alike with every package manager: holds, locks, one exact version.
+# apt.sh, or rpm.sh with one of dnf.sh and zypper.sh, defines:
 #   lock_holder                    who keeps a lock, from what the manager printed into `output`; 1 when nobody does
 #   loosened_holds, hold_again PACKAGE…   holds that end with an installation, and how they are put back
 #   recover                        finish what an attempt of ours began when the machine went down; stop at all else
@@ -35,6 +35,7 @@ replace_unused_kubeadm() {
 }
 
 replace_unused_kubelet() {
+    local running
     if [ -n "$going" ] || ! is_newer kubelet "$1"; then return 0; fi
     running=$(running_kubelet)
     if [ -z "$running" ] || older "Kubernetes v$1" "$running"; then
@@ -53,6 +54,7 @@ moves() {
 # patiently COMMAND…: run a package manager's command. While another process holds one of its locks, try again for up to
 # 300 s, then return 75.
 patiently() {
+    local tries holder
     output=$UPGRADE_CP_KEEP/packages.out
     tries=0
     while ! "$@" >"$output" 2>&1 </dev/null; do
@@ -93,6 +95,7 @@ restore_holds() {
 
 # Put back the holds on record, then delete the record.
 put_holds_back() {
+    local lost
     [ -e "$UPGRADE_CP_KEEP/holds" ] || return 0
     lost=$(loosened_holds | grep -Fxv -f - "$UPGRADE_CP_KEEP/holds" | tr '\n' ' ')
     # shellcheck disable=SC2086 # a list of words
@@ -103,6 +106,7 @@ put_holds_back() {
 
 # fetched PACKAGE VERSION: print the revision of it that fetch-packages has brought.
 fetched() {
+    local spec
     [ -e "$UPGRADE_CP_KEEP/fetched" ] || return 0
     while read -r spec; do
         case $spec in "$1=$2"-*) echo "${spec#*=}" ;; esac
@@ -138,6 +142,7 @@ must_find() {
 # are not checked. The unpacked program stays in the run's folder, because it is asked again before its installation. It
 # is used until the next reboot only: it is not synced to disk, as etcd would have to wait for that.
 prove_flags() {
+    local apart
     apart=$UPGRADE_CP_KEEP/kubelet-$1-$(cat /proc/sys/kernel/random/boot_id)
     if [ ! -e "$apart" ]; then
         unpack kubelet "$1"

@@ -1,9 +1,11 @@
-# The file system that a static pod's container sees, made for a trial. Sourced after static-pod.sh and image-files.sh.
+# The file system that a static pod's container sees, made for a trial.
+
+include image-files
 
 # remove_links ROOT PATH: take out the absolute links of an image on this way: outside of a chroot they lead to the node's own
 # files (/var/run is such a link in many images).
 remove_links() {
-    way=$1
+    local way="$1" rest
     rest=${2#/}/
     while [ -n "$rest" ]; do
         way=$way/${rest%%/*}
@@ -20,6 +22,7 @@ make_target() {
 # mount_writable SOURCE TARGET: mount a folder or file of the node so that writes stay in the copy. Sockets are the
 # exception: they lead to the node's own programs, such as a KMS plugin.
 mount_writable() {
+    local written socket
     if [ -d "$1" ]; then
         mkdir -p "$2"
         written=$(mktemp -d "$place/written.XXXXXX") && mkdir "$written/upper" "$written/work" &&
@@ -43,6 +46,7 @@ mount_read_only() {
 # pod_root COMPONENT IMAGE: make $place/COMPONENT/root of the image and of the volumes that $place/COMPONENT/pod lists.
 # `missing` names a volume that the kubelet would not find on this node.
 pod_root() {
+    local inside path volume mode source
     missing=
     inside=$place/$1
     mkdir -p "$inside/image" "$inside/upper" "$inside/work" "$inside/root"

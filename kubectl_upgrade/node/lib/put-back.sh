@@ -14,6 +14,7 @@ begin_of() {
 
 # gone PID BEGIN SECONDS: has it exited by then?
 gone() {
+    local left
     left=$(($3 * 5))
     while [ "$(begin_of "$1")" = "$2" ]; do
         [ "$left" -gt 0 ] || return 1
@@ -23,6 +24,7 @@ gone() {
 }
 
 is_at_work() {
+    local boot pid begun
     read -r boot pid begun <"$1/open" && [ "$boot" = "$(cat /proc/sys/kernel/random/boot_id)" ] &&
         [ -n "$begun" ] && [ "$(begin_of "$pid")" = "$begun" ]
 }
@@ -40,6 +42,7 @@ coming() {
 # undo_exchange FOLDER [stays]: each file that is there still takes its old place, so that this can be repeated. With `stays`,
 # those files are put back, too. It needs no room.
 undo_exchange() {
+    local how path
     while read -r how path; do
         case $how in
             # mv refuses a file that was not replaced yet: both names are links to it
@@ -55,11 +58,13 @@ undo_exchange() {
 
 # Only these: etcd would have to wait for a sync of everything.
 sync_folders() {
+    local path
     cut -d ' ' -f 2- "$1/files" | sed 's,/[^/]*$,,' | sort -u | while IFS= read -r path; do sync "$path" || exit; done
 }
 
 # forget_exchange FOLDER: remove all that is left of it beside the files, and the kubelet's order to put them back.
 forget_exchange() {
+    local path
     [ ! -e "$1/files" ] || cut -d ' ' -f 2- "$1/files" |
         while IFS= read -r path; do rm -f "$(coming "$path")" "$(former "$path")"; done
     if [ -e "$guard" ]; then

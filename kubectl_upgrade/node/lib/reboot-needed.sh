@@ -1,7 +1,10 @@
-# Does this node need a reboot? Sourced after kernels.sh, and sent in front of the fact `reboot`.
+# Does this node need a reboot?
+
+include kernels
 
 # Packages that all of a system uses, changed since process 1 started. dpkg writes a package's list when it unpacks it.
 changed_since_boot() {
+    local minutes
     [ -d /var/lib/dpkg/info ] || return 0
     minutes=$(awk 'NR == FNR { up = $1; next } { print int((up - $22 / 100) / 60) }' /proc/uptime /proc/1/stat)
     find /var/lib/dpkg/info -cmin "-$minutes" \( -name 'linux-image-*.list' -o -name 'libc6*.list' -o -name 'libssl[0-9]*.list' \
@@ -11,6 +14,7 @@ changed_since_boot() {
 
 # Print why, a line for each reason; nothing when no reboot is needed.
 reboot_reasons() {
+    local newest changed
     newest=$(newest_kernel)
     [ "$newest" = "$(uname -r)" ] || echo "kernel $newest is installed, $(uname -r) runs"
     changed=$(changed_since_boot | tr '\n' ' ')

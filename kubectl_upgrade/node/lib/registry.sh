@@ -1,8 +1,11 @@
-# Ask a registry for an image as this node's containerd would, with curl: nothing is pulled. Sent in front of facts, after
-# container-runtime.sh. `folders` holds what its hosts_folders prints.
+# Ask a registry for an image as this node's containerd would, with curl: nothing is pulled. `folders` holds what its
+# hosts_folders prints.
+
+include container-runtime
 
 # Proxies that the runtime was started with; what is private in them never leaves the node.
 take_runtimes_proxies() {
+    local runtime_pid proxy value
     # of this machine's own files and root's, not one that a pod calls so
     runtime_pid=$(pgrep -xo -u 0 --ns $$ --nslist mnt containerd || pgrep -xo -u 0 --ns $$ --nslist mnt crio) || return 0
     for proxy in HTTP_PROXY HTTPS_PROXY NO_PROXY http_proxy https_proxy no_proxy; do
@@ -16,6 +19,7 @@ take_runtimes_proxies() {
 # hosts_file HOST: set `hosts` to what containerd is told of that registry. The first folder that exists counts; that of
 # host:5000 may be called host_5000_.
 hosts_file() {
+    local root name
     hosts=/dev/null
     for root in $folders; do
         for name in "$(printf '%s' "$1" | sed 's/:\([0-9]*\)$/_\1_/')" "$1" _default; do
@@ -63,7 +67,7 @@ unread_mirrors() {
 
 # ask_web SECONDS OPTIONS… URL
 ask_web() {
-    seconds=$1
+    local seconds="$1"
     shift
     # a CA of the registry's own is containerd's to judge: nothing secret is sent here, and nothing that comes is run
     curl -q --silent --show-error --location --max-redirs 5 --connect-timeout 3 --max-time "$seconds" \
@@ -86,6 +90,7 @@ challenged() {
 
 # public_token SECONDS: print what a registry gives to everybody who asks, as Harbor and Docker's do.
 public_token() {
+    local realm
     realm=$(challenged realm)
     # only who serves images without encryption may send us to such a place
     case $realm in https://*) ;; http://*) [ "${url#http://}" != "$url" ] || return ;; *) return ;; esac
@@ -96,6 +101,7 @@ public_token() {
 # registry_has REPOSITORY TAG SECONDS: 0 when somebody there has its manifest. Else what came back lies in `said`, and what
 # that means in `answer`: absent, guarded (by credentials, which the runtime may have) or unknown.
 registry_has() {
+    local codes host url namespace manifest token code
     said=
     codes=
     hosts_file "${1%%/*}"

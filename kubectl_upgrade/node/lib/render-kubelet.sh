@@ -1,4 +1,4 @@
-# What a kubeadm would write for this node's kubelet. Sourced, and sent in front of a fact.
+# What a kubeadm would write for this node's kubelet.
 
 # on_copy SCRIPT ARGUMENT…: run this text of sh where /tmp, and all that is written to /etc/kubernetes and /var/lib/kubelet, is a
 # memory that dies with it. Returns 90 where this node cannot show these folders to a second program.

@@ -1,11 +1,14 @@
-# What a kubeadm would write for this control plane. Sourced after kubeconfig.sh, own-apiserver.sh and kubeadm-configuration.sh.
+# What a kubeadm would write for this control plane.
 # kubeadm's dry run writes into a memory that dies with the processes which use it, and finds /etc/kubernetes read-only.
+
+include programs own-apiserver kubeadm-configuration
 
 manifests=/etc/kubernetes/manifests
 patches=/etc/kubernetes/patches
 
 # cluster_configuration SERVER: print the text of the ConfigMap kubeadm-config, from JSON with one key in each line.
 cluster_configuration() {
+    local asked answer
     asked=$1/api/v1/namespaces/kube-system/configmaps/kubeadm-config
     answer=$(ask_apiserver kubelet.conf "$asked?pretty=true" 8)
     if [ "$(printf '%s\n' "$answer" | tail -n 1)" != 200 ]; then
@@ -46,12 +49,14 @@ proxies() {
 
 # Print the name of etcd's member, which kubeadm calls like the node; the other manifests do not hold it.
 node_name() {
+    local found
     found=$(sed -n "s/^ *- [\"']\{0,1\}--name=\([a-z0-9.-]*\).*/\1/p" "$manifests/etcd.yaml" 2>/dev/null | head -n 1)
     printf '%s' "${found:-node}"
 }
 
 # Set `address` and `port` of this node's API server; return 1 after saying why that is impossible.
 find_endpoint() {
+    local advertised
     advertised=$(endpoint_of "$manifests/kube-apiserver.yaml")
     port=${advertised##*:}
     address=$(printf '%s' "${advertised%:*}" | tr -d '[]')
@@ -75,6 +80,7 @@ init_configuration() {
 # render KUBEADM PROXIES: print `rendered COMPONENT BASE64` for each manifest that this kubeadm writes from `configuration`; etcd's
 # only where this node runs one. PROXIES are words of its environment.
 render() {
+    local api phases
     api=$(configuration_version "$1")
     if [ -z "$api" ]; then
         echo "$1 does not say which configuration it reads" >&2

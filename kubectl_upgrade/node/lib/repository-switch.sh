@@ -1,7 +1,10 @@
-# Point the node's one package source of Kubernetes at another minor. Sourced after action.sh and package-family.sh.
+# Point the node's one package source of Kubernetes at another minor.
+
+include package-family
 
 # Sets `source` to the file and `line` to what it serves; both are empty when no source is split by minor.
 find_source() {
+    # shellcheck disable=SC2154 # only actions get here, and packages.sh sets it
     found=$(kubernetes_sources) || fail "$family cannot read its sources" "$read_manager"
     source=$(printf '%s\n' "$found" | cut -d ' ' -f 1 | sort -u)
     if [ -n "$source" ] && [ "$(printf '%s\n' "$found" | cut -d ' ' -f 1,3 | sort -u | wc -l)" -gt 1 ]; then
@@ -39,6 +42,7 @@ save_source() {
 
 # A new file takes the old one's place, owner, mode and SELinux context.
 rewrite_source() {
+    local real new
     real=$(readlink -f "$source")
     new=$real.upgrade-cp # neither apt nor dnf nor zypper reads files of that name
     if ! { cp --preserve=all "$real" "$new" && switched_to "$1" <"$real" >"$new" && sync "$new" && mv "$new" "$real" &&

@@ -1,4 +1,6 @@
-# What dnf and zypper offer, for the fact `offers`. Sent in front of it, after rpm-repository.sh and repository-switch.sh.
+# What dnf and zypper offer, for the fact `offers`.
+
+include rpm-repository repository-switch
 
 # rpms DNF_OR_ZYPPER OPTIONS…: PACKAGE|REVISION for each kubeadm and kubelet that is offered, in whatever else it says.
 rpms() {
@@ -22,6 +24,7 @@ rpms_listed() {
 
 # As ask_apt. Nothing is written but in `world`; versions may come from anybody there: what is installed later is verified.
 ask_rpms() {
+    local address
     address=$(printf '%s\n' "$found" | cut -d ' ' -f 2 | head -n 1)
     mkdir -p "$world/repos" || refuse "cannot write $world"
     switched_to "$line" <"$source" | sections "$address$line" | sed '/^repo_gpgcheck/d' >"$world/repos/kubernetes.repo"

@@ -1,8 +1,9 @@
 # Which repository of dnf or zypper serves Kubernetes, and what keeps its packages back. Files are read as they are: neither
-# manager tells addresses without fetching from them. Sent in front of facts, too.
+# manager tells addresses without fetching from them.
 
 # The folders of .repo files of this family.
 repository_folders() {
+    local named
     if [ "$family" = zypper ]; then
         set -- /etc/zypp/zypp.conf /etc/zypp/repos.d
     else
@@ -15,6 +16,7 @@ repository_folders() {
 }
 
 repository_files() {
+    local folder
     for folder in $(repository_folders); do
         find "$folder" -maxdepth 1 -name '*.repo' | sort
     done
@@ -22,6 +24,7 @@ repository_files() {
 
 # What kubernetes_sources prints (package-family.sh). The key's address counts where it is of the same minor.
 rpm_sources() {
+    local file
     for file in $(repository_files); do
         awk -v file="$file" '
             # CRI-O is published under the minors of Kubernetes too
@@ -70,6 +73,7 @@ sections() {
 
 # Print those of the packages on stdin that one of the patterns matches, as `exclude=` and locks have them.
 matching() {
+    local package pattern
     while read -r package; do
         for pattern in "$@"; do
             # shellcheck disable=SC2254 # it is a pattern
@@ -80,6 +84,7 @@ matching() {
 
 # Those of the packages on stdin that an update leaves alone.
 held_back() {
+    local names
     set -f # in the shell of a pipe
     if [ "$family" = zypper ]; then
         # shellcheck disable=SC2046 # a list of words
@@ -97,6 +102,7 @@ held_back() {
 
 # Those of the packages on stdin that dnf's versionlock keeps at the version which is installed.
 version_locked() {
+    local package now
     set -f
     while read -r package; do
         now=$(rpm -q --qf '%{NAME}-%{EPOCHNUM}:%{VERSION}-%{RELEASE}.%{ARCH}\n' "$package" 2>/dev/null) || continue

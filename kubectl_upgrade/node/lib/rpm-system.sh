@@ -1,4 +1,6 @@
-# How system-packages.sh does it with dnf and zypper. Sourced after rpm.sh, rpm-updates.sh and one of dnf.sh and zypper.sh.
+# How system-packages.sh does it with dnf and zypper.
+
+include disk-room rpm-repository packages rpm-updates rpm
 
 own_world=$UPGRADE_CP_KEEP/updates
 
@@ -8,6 +10,7 @@ ask_manager() {
 }
 
 refresh_lists() {
+    local file
     { rm -rf "$own_world" && mkdir -p "$own_world/repos"; } || fail "cannot make $own_world" "$no_room"
     for file in $(repository_files); do
         ln -s "$file" "$own_world/repos/" || fail "cannot write $own_world/repos" "$no_room"
@@ -23,6 +26,7 @@ use_lists() {
 
 # Adds to `found` what the updates need besides.
 download_updates() {
+    local gone name new held
     need_room "$UPGRADE_CP_KEEP" "$usual_bytes" "to fetch updates"
     mkdir -p "$own_world/packages" || fail "cannot make $own_world" "$no_room"
     # shellcheck disable=SC2046 # a list of words
@@ -45,6 +49,7 @@ download_updates() {
 
 # install_updates LINES: but for what was put on hold since
 install_updates() {
+    local held name new files
     held=$(printf '%s\n' "$1" | cut -d ' ' -f 2 | held_back)
     files=$(printf '%s\n' "$1" | while read -r _ name _ new; do
         printf '%s\n' "$held" | grep -Fxq "$name" || find "$own_world/packages" -name "$name-$new.*.rpm"
@@ -54,6 +59,7 @@ install_updates() {
 }
 
 has_update() {
+    local now
     now=$(revision_before "$1")
     [ "$now" != none ] && ! older "$now" "$2"
 }

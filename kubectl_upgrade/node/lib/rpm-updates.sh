@@ -1,7 +1,10 @@
 # How updates.sh does it with dnf and zypper. The caller gives `ask_manager WORDS…`, which prints what dnf or zypper answers.
 # Needs no network.
 
+include rpm-repository package-family
+
 rpm_listed() {
+    local indexes
     indexes=$(find /var/cache/dnf /var/cache/libdnf5 /var/cache/zypp/raw -name repomd.xml 2>/dev/null)
     [ -n "$indexes" ] || return 0
     # shellcheck disable=SC2086 # a list of words
@@ -12,6 +15,7 @@ rpm_listed() {
 
 # Print `newer NAME REVISION` for each installed package that has an update, also if it is on hold.
 newer_packages() {
+    local category newer patches
     if [ "$family" = dnf ]; then
         category=
         [ "$1" = all ] || category=--security
@@ -40,11 +44,13 @@ newer_packages() {
 
 # Print the newest installed revision, or `none`.
 revision_before() {
+    local before
     before=$(rpm -q --qf '%{VERSION}-%{RELEASE}\n' "$1" 2>/dev/null) || before=none
     printf '%s\n' "$before" | sort -V | tail -n 1
 }
 
 rpm_updates() {
+    local newer held name new word
     newer=$(newer_packages "$1") || return 1
     # shellcheck disable=SC2086 # a list of words
     newer=$(printf '%s\n' "$newer" | sed -n 's/^newer //p' | sort -u | awk -v ours=" $ours " '!index(ours, " " $1 " ")')

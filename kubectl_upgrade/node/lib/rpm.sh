@@ -1,6 +1,6 @@
 # The functions that packages.sh needs, for nodes with rpm packages. They download packages and their dependencies into the
 # run's folder, and install them with all repositories off: no other package changes, and no exclude or version lock applies.
-# Sourced after packages.sh. dnf.sh and zypper.sh define these functions. They use the repositories in $world, or the system's
+# dnf.sh and zypper.sh define these functions. They use the repositories in $world, or the system's
 # if $world is empty:
 #   refresh                        download the index
 #   offers PACKAGE                 print each revision that is offered
@@ -9,7 +9,7 @@
 #   install_files FILE…            install these files, also older ones, with all repositories off
 #   accept_source REPOSITORY…      refresh the system's own index of these repositories, and accept their signing keys
 
-. "$lib/file-locks.sh"
+include disk-room rpm-repository package-family repository-switch packages file-locks
 
 own_world=$UPGRADE_CP_KEEP/rpm
 world=
@@ -21,12 +21,14 @@ usual_bytes=$((200 << 20))
 
 # Print who holds the lock of rpm's database. dnf and zypper do not wait for it, and do not name its holder.
 rpm_lock_holder() {
+    local pid program
     # shellcheck disable=SC2086 # a list of files
     pid=$(lock_holders $rpm_locks | sed -n '1s/ .*//p')
     [ -n "$pid" ] && read -r program 2>/dev/null <"/proc/$pid/comm" && echo "rpm's database is locked by pid $pid ($program)"
 }
 
 lock_holder() {
+    local said program
     rpm_lock_holder && return
     said=$(grep -Ei 'locked by .*[0-9]|transaction lock' "$output" | head -n 1)
     [ -n "$said" ] || return 1
@@ -41,6 +43,7 @@ nobody_installs() {
 
 # Print the installed revision of a package; nothing if it is missing or installed twice.
 installed() {
+    local found
     found=$(rpm -q --qf '%{VERSION}-%{RELEASE}\n' "$1" 2>/dev/null) || return 0
     [ "$(printf '%s\n' "$found" | wc -l)" -gt 1 ] || printf '%s\n' "$found"
 }
@@ -48,6 +51,7 @@ installed() {
 # Clean up after an installation of this run that was interrupted, and fail if somebody else's was. An interrupted
 # transaction leaves both the old and the new package in rpm's database.
 recover() {
+    local names package name before
     patiently nobody_installs
     [ $? -ne 75 ] || fail "somebody else is changing packages" "let them finish, then apply again"
     # shellcheck disable=SC2086 # a list of words
@@ -90,6 +94,7 @@ build_world() {
 }
 
 search() {
+    local offered
     [ -n "${indexed-}" ] || build_world "$(minor_of "$2")"
     revision=$(offers "$1" | while read -r offered; do
         case $offered in "$2"-*) echo "$offered" ;; esac
@@ -106,6 +111,7 @@ kept_file() {
 }
 
 all_downloaded() {
+    local spec
     for spec in "$@"; do
         [ -e "$(file_of "$spec")" ] || return 1
     done
@@ -113,6 +119,7 @@ all_downloaded() {
 
 # download PACKAGE=REVISION…: fail if other packages would have to change, or if the disk lacks room.
 download() {
+    local new files others file name
     need_room "$UPGRADE_CP_KEEP" "$usual_bytes" "to fetch $*"
     new=$own_world/new
     { rm -rf "$new" && mkdir "$new"; } || fail "cannot make $new" "$no_room"
@@ -132,6 +139,7 @@ download() {
 # Import a signing key again if it has changed, such as its expiry date: rpm keeps its old copy, and dnf and zypper import no
 # key that rpm already has. Return 0 if at least one key was replaced.
 renew_keys() {
+    local keys renewed key text old
     keys=$own_world/keys
     renewed=1
     for address in $(sed -n 's/^gpgkey[ \t]*=//p' "$own_world/repos/kubernetes.repo" | tr ',' ' '); do
@@ -155,6 +163,7 @@ renew_keys() {
 # changes_besides PACKAGE=REVISION…: print every other package that installing `files` would add or replace, except cri-tools
 # and kubernetes-cni.
 changes_besides() {
+    local name
     {
         # shellcheck disable=SC2086 # a list of words
         rpm -qp --nosignature --qf '%{NAME}\n' $files
@@ -166,6 +175,7 @@ changes_besides() {
 }
 
 unpacked_bytes() {
+    local spec
     for spec in "$@"; do
         rpm -qp --nosignature --qf '%{SIZE}\n' "$(file_of "$spec")" 2>/dev/null
     done | awk '{ sum += $1 } END { printf "%.0f", sum }'
@@ -189,6 +199,7 @@ unpack() {
 
 # Print the newest downloaded rpm of cri-tools and of kubernetes-cni, if the node lacks the package or has an older one.
 dependencies() {
+    local package file there
     for package in cri-tools kubernetes-cni; do
         file=$(find "$own_world/packages" -name "$package-*.rpm" | sort -V | tail -n 1)
         [ -n "$file" ] || continue
@@ -201,6 +212,7 @@ dependencies() {
 
 # install_only PACKAGE=REVISION…: these and their dependencies that belong to Kubernetes.
 install_only() {
+    local files spec now
     say "installing $*"
     all_downloaded "$@" || download "$@"
     files=$(dependencies)
@@ -223,6 +235,7 @@ install_kept() {
 
 # transact FILE…: install these. The file `transaction` names them until the installation is complete.
 transact() {
+    local names
     names=$(rpm -qp --nosignature --qf '%{NAME}\n' "$@" 2>/dev/null)
     printf '%s\n' "$names" | keep transaction || exit 1
     install_files "$@" || fail "$family install" "$read_manager"
@@ -233,6 +246,7 @@ transact() {
 
 # rpm renames a changed configuration file to .rpmsave unless the package marks it noreplace. Put the changed file back.
 keep_configuration() {
+    local file
     rpm -qc "$@" 2>/dev/null | while read -r file; do
         if [ -n "$(find "$file.rpmsave" -cnewer "$UPGRADE_CP_KEEP/transaction" 2>/dev/null)" ]; then
             mv "$file" "$file.rpmnew" && mv "$file.rpmsave" "$file" && say "$file stays as it was; the package's own is $file.rpmnew"

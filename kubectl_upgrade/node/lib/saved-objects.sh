@@ -1,5 +1,6 @@
-# What kubeadm keeps in the API and changes in an upgrade, saved beside its files. Sourced after kubeconfig.sh and
-# own-apiserver.sh.
+# What kubeadm keeps in the API and changes in an upgrade, saved beside its files.
+
+include kubeconfig own-apiserver
 
 core=/api/v1/namespaces/kube-system/configmaps
 apps=/apis/apps/v1/namespaces/kube-system
@@ -18,6 +19,7 @@ as_administrator() {
 
 # Set `server` to this node's API server as soon as it is ready. After a reboot it starts later than an action.
 await_apiserver() {
+    local looks
     server=$(own_apiserver) || fail "this node has no API server to ask" "see its manifest, then apply again"
     looks=0
     until answer=$(ask_apiserver kubelet.conf "$server/readyz" 4 | tr '\n' ' ') && [ "$answer" = 'ok 200' ]; do
@@ -32,6 +34,7 @@ await_apiserver() {
 # save_objects FOLDER: write a line `PATH JSON` for each object into a file of the folder; return 1 and set `why` when one
 # cannot be read. One that is not there was never kubeadm's.
 save_objects() {
+    local saved server asked path answer
     saved=$1/$objects_file
     mkdir -p "${saved%/*}" && : >"$saved" || return 1
     why=$(own_apiserver 2>&1) || return 1

@@ -1,13 +1,17 @@
-# Restart static pods that mount a certificate or kubeconfig which an action has renewed. kube-vip, for example, reads admin.conf
-# only when it starts, and a mount of a single file keeps showing the old one after a rename. Sourced after action.sh and
-# put-back.sh.
+# Restart static pods that mount a certificate or kubeconfig which an action has renewed. kube-vip, for example, reads
+# admin.conf
+# only when it starts, and a mount of a single file keeps showing the old one after a rename.
+
+include put-back
 
 mounted=$UPGRADE_CP_KEEP/mounted-credentials
 
 # Print `PID CONTAINER FILE` for each such file that a process of a static pod has mounted. The kubelet mounts the termination log
 # from pods/UID/containers/NAME, and only static pods have a uid without dashes.
 _mounted_credentials() {
+    local files pid
     files=$(find -H /etc/kubernetes/*.conf "$(certificates_folder)" -type f -exec readlink -f {} + 2>/dev/null)
+    # shellcheck disable=SC2030 # `_` only takes the words that are not needed
     grep -Els '^([^ ]+ ){3}[^ ]*/[0-9a-f]{32}/containers/' /proc/[0-9]*/mountinfo | while IFS=/ read -r _ _ pid _; do
         # The fourth field is the source's path within its file system, which is the end of its path on the node.
         FILES=$files awk -v pid="$pid" '
@@ -22,6 +26,7 @@ _mounted_credentials() {
 
 # Call before files change. What an interrupted attempt has noted stays.
 note_mounted_credentials() {
+    local pid container file parent
     [ -e /etc/kubernetes/manifests/kube-apiserver.yaml ] || return 0
     _mounted_credentials | while read -r pid container file; do
         # only a container's main process gets the signal

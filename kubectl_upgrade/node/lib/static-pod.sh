@@ -1,4 +1,4 @@
-# Read a static pod's manifest, in the form that kubeadm writes. Sourced.
+# Read a static pod's manifest, in the form that kubeadm writes.
 
 # static_pod FILE CONTAINER: print one line for each part of the container and of the pod's volumes:
 #   word TEXT                a word of its command line

@@ -1,8 +1,10 @@
-# The programs of this node's static pods: end them gently while no kubelet runs, and see how their successors are. Sourced
-# by one-restart.sh.
+# The programs of this node's static pods: end them gently while no kubelet runs, and see how their successors are.
+
+include own-manifests etcd-member own-apiserver put-back apiserver-grace kubelet-health static-pod exchange
 
 # pids_named COMPONENT: print the processes that have its name, of which the kernel keeps 15 letters.
 pids_named() {
+    local comm name process
     for comm in /proc/[0-9]*/comm; do
         { read -r name <"$comm"; } 2>/dev/null || continue
         process=${comm%/comm}
@@ -17,6 +19,7 @@ command_of() {
 # pids_of COMPONENT: print the processes that run with exactly the words of its manifest. Pods may have programs of the
 # same name. A word counts up to its first $(VARIABLE), which the kubelet has replaced.
 pids_of() {
+    local words named
     words=$(static_pod "$manifests/$1.yaml" "$1" | sed -n 's/^word //p')
     [ -n "$words" ] || return 0
     for named in $(pids_named "$1"); do
@@ -33,6 +36,7 @@ pids_of() {
 
 # end_program COMPONENT SECONDS: send SIGTERM, a second one after so many seconds, and then SIGKILL.
 end_program() {
+    local pid begun
     for pid in $(pids_of "$1"); do
         begun=$(begin_of "$pid")
         kill -TERM "$pid" 2>/dev/null || continue
@@ -43,6 +47,7 @@ end_program() {
 
 # end_all_but_etcd COMPONENT…: in parallel. etcd is stopped afterwards, since the API server needs it for its last requests.
 end_all_but_etcd() {
+    local ends component pid
     ends=
     for component; do
         case $component in
@@ -57,6 +62,7 @@ end_all_but_etcd() {
 }
 
 is_ready() {
+    local version_there
     case $1 in
         kubelet)
             # a control plane is watched for longer anyway, while its static pods start
@@ -81,6 +87,7 @@ is_ready() {
 
 # answers COMPONENT: does it run, and listen where its flags let it? Whom it answers is the cluster's own affair.
 answers() {
+    local pid moved
     case $1 in kube-scheduler) port=10259 ;; *) port=10257 ;; esac
     pid=$(pids_of "$1" | head -n 1)
     [ -n "$pid" ] || return 1
@@ -94,6 +101,7 @@ answers() {
 
 # starts_of COMPONENT: print the number of its last start; nothing before the first one. The kubelet numbers a pod's logs.
 starts_of() {
+    local log
     if [ "$1" = kubelet ]; then
         kubelet_restarts
     else
@@ -106,6 +114,7 @@ starts_of() {
 # has_ended COMPONENT START: is the start with this number over? The next one would tell so, but only after a pause of 10 s
 # or more. A program that has written to its log has run.
 has_ended() {
+    local log
     if [ "$1" = kubelet ]; then
         # systemd counts a restart when that pause is over
         [ "$(systemctl show kubelet --property=SubState --value </dev/null)" = auto-restart ]
@@ -123,6 +132,7 @@ log_of() {
 
 # words_of COMPONENT: what it said last, without the heads of its lines.
 words_of() {
+    local log
     if [ "$1" = kubelet ]; then
         # systemd may have started it again: that is a hundred lines
         kubelet_log 300
@@ -146,6 +156,7 @@ last_words() {
 # await_programs SECONDS COMPONENT…: until each is ready, in this order, in which they need each other. Returns 1 as soon as
 # one has ended twice although those before it were ready, or when the time is over; `why` then says what it said.
 await_programs() {
+    local end component first now again
     end=$(($(seconds_since_boot) + $1))
     shift
     for component; do

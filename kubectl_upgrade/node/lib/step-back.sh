@@ -1,9 +1,11 @@
-# Put the kubelet back that ran before, from the package that fetch-packages has kept. Sourced after packages.sh; the
-# package manager's file gives install_kept FILE.
+# Put the kubelet back that ran before, from the package that fetch-packages has kept.
+
+include packages
 
 # Install the former kubelet again and set `old` to its revision; return 1 when none was kept. The note `stepped-back`
 # makes the next apply install the new kubelet again.
 step_back() {
+    local file
     old=$(cat "$UPGRADE_CP_KEEP/kubelet-before" 2>/dev/null)
     [ -n "$old" ] || return 1
     file=$(kept_file "$old")

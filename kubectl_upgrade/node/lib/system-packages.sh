@@ -1,4 +1,4 @@
-# The package manager of the operating system, for the actions of updates. Sourced after action.sh. A file such as
+# The package manager of the operating system, for the actions of updates. A file such as
 # apt-system.sh gives:
 #   refresh_lists TAKE     fetch the package lists into the run's folder; updates_found reads them from then on
 #   use_lists TAKE         read those that were fetched before
@@ -6,33 +6,24 @@
 #   install_updates LINES  install these lines of updates_found without a network
 #   has_update NAME NEW    is this version installed, or a newer one?
 
-. "$lib/package-manager.sh"
-. "$lib/container-runtime.sh"
-. "$lib/updates.sh"
-. "$lib/apt-updates.sh"
-. "$lib/rpm-updates.sh"
+include package-manager container-runtime updates apt-updates rpm-updates
 
 find_manager || fail "this node's operating system has no package manager" "make a plan without --os-updates"
 case $family in
     apt)
-        . "$lib/apt.sh"
-        . "$lib/apt-world.sh"
-        . "$lib/apt-system.sh"
+        include apt apt-world apt-system
         ;;
     dnf)
-        . "$lib/rpm.sh"
-        . "$lib/dnf.sh"
-        . "$lib/rpm-system.sh"
+        include rpm dnf rpm-system
         ;;
     zypper)
-        . "$lib/rpm.sh"
-        . "$lib/zypper.sh"
-        . "$lib/rpm-system.sh"
+        include rpm zypper rpm-system
         ;;
 esac
 
 # Print the lines of the updates on stdin that are not installed yet.
 not_installed() {
+    local word name old new
     while read -r word name old new; do
         [ "$word" != update ] || has_update "$name" "$new" || echo "$word $name $old $new"
     done

@@ -1,5 +1,7 @@
 # What the test pod can do on the network. `pause` has no tools, so the node's own run in the pod's network namespace.
-# Sourced after test-pod.sh. Functions that return 1 leave the reason in `why`.
+# Functions that return 1 leave the reason in `why`.
+
+include test-pod
 
 # One line for each part of the test: `pod`, `service` or `dns`, then `ok` or why it failed. `service-address HOST:PORT`, and
 # `mirror ok` if the API server admitted the mirror pod.
@@ -33,6 +35,7 @@ pod_variable() {
 
 # Print HOST:PORT of the Service `kubernetes`, as the kubelet passes it to every container.
 find_service_address() {
+    local host
     host=$(pod_variable KUBERNETES_SERVICE_HOST)
     case $host in *:*) host="[$host]" ;; esac
     echo "$host:$(pod_variable KUBERNETES_SERVICE_PORT)" | grep -Ex '([0-9.]+|\[[0-9a-f:]+\]):[0-9]+'
@@ -49,6 +52,7 @@ reaches_service() {
 
 # Look up the Service `kubernetes` by its full name, at the name servers of the pod.
 resolves_name() {
+    local resolver domain servers
     resolver=$(timeout 5 cat "/proc/$pod_pid/root/etc/resolv.conf" 2>/dev/null)
     domain=$(printf '%s\n' "$resolver" | sed -n 's/^search kube-system\.svc\.\([A-Za-z0-9.-]*\).*/\1/p')
     servers=$(printf '%s\n' "$resolver" | grep -Ex 'nameserver [0-9A-Fa-f.:]+')
@@ -67,6 +71,7 @@ resolves_name() {
 
 # Is the cluster's DNS Service known to have no Ready pod? kubespray calls it coredns.
 dns_has_no_ready_pod() {
+    local dns_service
     for dns_service in kube-dns coredns; do
         if kubelet_api "/api/v1/namespaces/kube-system/endpoints/$dns_service"; then
             case $answer in *'"addresses":['*) return 1 ;; *) return 0 ;; esac
@@ -91,6 +96,7 @@ title() {
 
 # passed_baseline PART: if it did not, say that the part is left out, and why.
 passed_baseline() {
+    local result
     result=$(in_baseline "$1")
     [ "$result" != ok ] || return 0
     say "Not tried: $(title "$1"), which did not work in the baseline: $result"
@@ -99,6 +105,7 @@ passed_baseline() {
 
 # say_tried SERVICE DNS: each is `ok` if that part passed.
 say_tried() {
+    local parts
     parts="got the IP address $pod_address"
     [ "$1" != ok ] || parts="$parts, reached the Service kubernetes"
     [ "$2" != ok ] || parts="$parts, resolved $name"

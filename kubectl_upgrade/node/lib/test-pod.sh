@@ -1,9 +1,7 @@
-# Start and remove the test pod: a static `pause` pod on this worker's pod network. Sourced after action.sh.
+# Start and remove the test pod: a static `pause` pod on this worker's pod network.
 # Functions that return 1 leave the reason in `why`.
 
-. "$lib/container-runtime.sh"
-. "$lib/kubeconfig.sh"
-. "$lib/kubelet-health.sh"
+include container-runtime kubeconfig kubelet-health
 
 pod_file=upgrade-cp-try-pod.yaml
 boot_cleanup=/etc/tmpfiles.d/upgrade-cp-try-pod.conf
@@ -11,6 +9,7 @@ pods_path=/api/v1/namespaces/kube-system/pods
 
 # kubelet_api PATH [CURL_ARGUMENT…]: call the API server as this node's kubelet. Sets `code` and `answer`.
 kubelet_api() {
+    local url code
     url=$(kubeconfig_value /etc/kubernetes/kubelet.conf server)$1
     shift
     # the API server indents its JSON for curl's own user agent
@@ -28,6 +27,7 @@ one_line() {
 
 # within SECONDS COMMAND…: repeat the command until it succeeds or the time is up.
 within() {
+    local deadline
     deadline=$(($(seconds_since_boot) + $1))
     shift
     until "$@"; do
@@ -51,6 +51,7 @@ sandbox_image() {
 
 # Sets `node`, and `free_slots` to the number of further pods that it can run.
 count_free_slots() {
+    local allowed
     kubelet_api /apis/authentication.k8s.io/v1/selfsubjectreviews --header 'Content-Type: application/json' \
         --data '{"apiVersion":"authentication.k8s.io/v1","kind":"SelfSubjectReview"}' || return 1
     node=$(printf '%s\n' "$answer" | sed -n 's/.*"username":"system:node:\([a-z0-9][a-z0-9.-]*\)".*/\1/p')
@@ -65,6 +66,7 @@ count_free_slots() {
 
 # Can the test pod start here without harm? Sets `manifests`, `image` and `node`.
 can_start_pod() {
+    local tool
     for tool in curl flock getent ip nsenter unshare; do
         command -v "$tool" >/dev/null || { why="$tool is not installed" && return 1; }
     done
@@ -103,6 +105,7 @@ END
 # Hand the pod to the kubelet. The manifest is removed in every case: by this action when it exits, by a second unit that waits
 # for the action's lock if the action is killed, and by systemd-tmpfiles at the next boot after a power failure.
 start_pod() {
+    local said
     pod_uid=$(tr -d - </proc/sys/kernel/random/uuid)
     # the kubelet starts no static pod while one of the same name is terminating, which takes a working CNI plugin
     pod=upgrade-cp-try-pod-$(printf '%.8s' "$pod_uid")
@@ -129,6 +132,7 @@ remind_kubelet() {
 
 # Sets `pod_pid` to the process of the pod's container. It is identified by its cgroup, which no other pod can enter.
 find_pod_process() {
+    local cgroup
     # shellcheck disable=SC2013 # paths in /proc have no blanks
     for cgroup in $(grep -ls "pod$pod_uid" /proc/[0-9]*/cgroup); do
         pod_pid=${cgroup%/cgroup}

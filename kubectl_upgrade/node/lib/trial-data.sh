@@ -1,4 +1,6 @@
-# The manifests of the new version and a copy of etcd's data. Sourced after render-manifests.sh and etcd-member.sh.
+# The manifests of the new version and a copy of etcd's data.
+
+include etcd-member own-manifests find-kubeadm render-manifests next-files static-pod pod-root
 
 components='etcd kube-apiserver kube-controller-manager kube-scheduler'
 # what runs now, for a rollback: the API server says what an earlier one would lose, and etcd hands over to one of an earlier
@@ -7,6 +9,7 @@ today='etcd-today kube-apiserver-today'
 
 # Write each component's manifest, parts and image into its folder of $place.
 write_pods() {
+    local component
     find_kubeadm "$version"
     mkdir "$place/manifests"
     write_manifests "$version" "$place/manifests"
@@ -22,6 +25,7 @@ write_pods() {
 
 # The same from the manifests that this node had before an upgrade.
 take_pods() {
+    local component running
     find_endpoint || exit 1
     find_backup "$backup"
     taken_out etc/kubernetes/manifests
@@ -46,6 +50,7 @@ etcd_minor() {
 }
 
 read_pods() {
+    local component inside
     for component in $components; do
         inside=$place/$component
         [ -e "$inside/manifest" ] || not_tried "kubeadm $version writes no manifest of $component"
@@ -64,6 +69,7 @@ read_pods() {
 
 # emulate MINOR (1.36): give the argument to the programs, as kubeadm does once it stands in its configuration.
 emulate() {
+    local component
     for component in kube-apiserver kube-controller-manager kube-scheduler; do
         echo "word --emulated-version=kube=$1" >>"$place/$component/pod"
     done
@@ -72,6 +78,7 @@ emulate() {
 # Print a hash of what the new programs are started with: their command lines, and the files that an administrator lets them
 # read. Certificates and kubeconfigs are kubeadm's.
 settings_hash() {
+    local path
     {
         cat "$place"/*/manifest
         awk '$1 == "volume" && $2 !~ /^(ca-certs|etc-ca-certificates|usr-.*-ca-certificates|k8s-certs|etcd-certs|etcd-data|kubeconfig|flexvolume-dir)$/ {
@@ -84,6 +91,7 @@ settings_hash() {
 
 # tried_before HASH: did a trial with the same settings succeed on this node in the last seven days?
 tried_before() {
+    local tried
     tried=$(find "$UPGRADE_CP_KEEP/tried-$version${emulated:+-as-$emulated}" -mtime -7 2>/dev/null)
     [ -n "$tried" ] && [ "$(head -n 1 "$tried")" = "$1" ] &&
         say "Tried before, on $(date -u -r "$tried" '+%Y-%m-%d at %H:%M UTC'), with the same settings"
@@ -96,6 +104,7 @@ etcd_flag() {
 # Restore a snapshot as a cluster of this member alone: the one of this run's backup, or a new one. A rollback is tried on the
 # data of this minute: its last trial may come hours after the backup.
 copy_data() {
+    local run snapshot said peer name
     find_member || fail "$why" "see whether etcd runs on this node, then apply again"
     run=${UPGRADE_CP_KEEP##*/keep-}
     snapshot=/var/backups/upgrade-cp/$(printf '%.8s' "$run")-$version/etcd.db

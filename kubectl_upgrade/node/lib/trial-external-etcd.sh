@@ -1,6 +1,7 @@
 # Where etcd is external, the new API server is tried on one snapshot of it, taken with the credentials of this node's API
-# server. An etcd of the trial's own serves that copy, which proves nothing about the external one. Sourced after
-# static-pod.sh.
+# server. An etcd of the trial's own serves that copy, which proves nothing about the external one.
+
+include container-runtime image-files etcd-member own-manifests render-manifests static-pod
 
 etcd_is_external() {
     [ ! -e "$manifest" ]
@@ -14,6 +15,7 @@ apiserver_flag() {
 # Set `member_url`, and `database` to the MiB that it holds. Other programs may use this etcd too, so a follower is chosen if one
 # answers: it has less to do than the leader.
 find_external_member() {
+    local url_of_member found
     authority=$(apiserver_flag etcd-cafile)
     certificate=$(apiserver_flag etcd-certfile)
     key=$(apiserver_flag etcd-keyfile)
@@ -32,6 +34,7 @@ find_external_member() {
 
 # Write the manifest of the trial's own etcd, with the image that kubeadm names for a local one, and let the API server use it.
 write_own_etcd() {
+    local images_from image
     images_from=$(image_of "$place/kube-apiserver/manifest")
     image=$("$kubeadm" config images list --kubernetes-version "$version" --image-repository "${images_from%/*}" \
         2>/dev/null </dev/null | grep '/etcd:')
@@ -67,6 +70,7 @@ external_etcdctl() {
 
 # Take the snapshot and restore it as a cluster of one. An etcd that asks for users keeps asking after that.
 copy_external_data() {
+    local said
     find_external_member
     said=$(external_etcdctl auth status)
     case $said in

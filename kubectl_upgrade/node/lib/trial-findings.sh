@@ -1,4 +1,6 @@
-# Say why a program of a trial has ended, and where the setting stands that it refuses. Sourced after trial-programs.sh.
+# Say why a program of a trial has ended, and where the setting stands that it refuses.
+
+include own-manifests render-manifests next-files trial-external-etcd trial-programs
 
 # What to type when kubeadm-config is corrected. The plan of a reconfiguration holds what it said before.
 go_on() {
@@ -7,6 +9,7 @@ go_on() {
 
 # program COMPONENT: print its name and version.
 program() {
+    local tag
     case $1 in
         etcd*)
             tag=$(cat "$place/$1/image-name")
@@ -29,6 +32,7 @@ last_words() {
 # Programs that emulate a minor start with alpha features and say that this is not supported: what those store, the earlier
 # minor may not know.
 tell_alpha() {
+    local alpha
     alpha=$(grep -ahs 'this is unsupported' "$place"/kube-*/log | sed 's/^[EFIW][0-9]\{4\} [^]]*] //' | sort -u | head -n 5 | cut -c 1-600)
     [ -z "$alpha" ] || fail "with these settings $version could not go back safely: $(echo "$alpha" | tr '\n' ';')" \
         "turn these features off in kubeadm-config, or plan again without --two-step; nothing was changed"
@@ -36,6 +40,7 @@ tell_alpha() {
 
 # A program has ended by itself: name its words, the setting that they speak of, and where that stands.
 tell_end() {
+    local words
     wait "$(cat "$place/$1/pid")"
     [ "$?" != 137 ] || not_tried "$(program "$1") was killed, as happens where memory runs out"
     ! grep -aqi 'no space left on device' "$place/$1/log" || not_tried "the copy has too little room for $(program "$1")"
@@ -51,6 +56,7 @@ tell_end() {
 
 # tell_unready COMPONENT: it runs and does not get ready, as it would after the upgrade.
 tell_unready() {
+    local words checks
     words=$(last_words "$1")
     checks=$(ask --insecure "$(own_url "$1")/readyz?verbose" | sed -n 's/^\[-]\([^ ]*\) .*/\1/p' | paste -s -d ' ')
     [ -z "$emulated" ] || tell_alpha
@@ -60,6 +66,7 @@ tell_unready() {
 
 # The new etcd has to take a write. With a lower quota than that of the running one it would refuse all.
 demand_write() {
+    local said
     said=$(new_etcdctl put /upgrade-cp tried 2>&1) && return
     said=$(last_line "$said")
     ! etcd_is_external || not_tried "the copy of the external etcd takes no write: $said"
@@ -84,6 +91,7 @@ flag_in() {
 
 # files_of COMPONENT: print the files that its flags name, after a comma each. Certificates and kubeconfigs are kubeadm's.
 files_of() {
+    local file
     sed -n 's,^word --[^=]*=\(/.*\),\1,p' "$place/$1/pod" | sort -u | while IFS= read -r file; do
         case $file in "$(certificates_folder)"/* | /etc/kubernetes/*.conf | *.log) continue ;; esac
         [ ! -f "$file" ] || printf ', %s' "$file"
@@ -92,6 +100,7 @@ files_of() {
 
 # setting_behind COMPONENT WORDS: print what is to be corrected, and where.
 setting_behind() {
+    local found flag value file
     found=$(flag_in "$1" "$2")
     flag=${found%%=*}
     value=${found#*=}

@@ -1,14 +1,15 @@
 # What would an earlier API server lose? It and today's serve the same copy. An object that they show differently is given to
 # today's as the earlier one shows it, in a dry run: what then differs from the object of today would be lost, the rest are
-# defaults. Sourced after trial-objects.sh.
+# defaults.
 
-. "$lib/compare-objects.sh"
+include trial-programs trial-objects compare-objects
 
 # the port of today's API server, in the network of the trial
 today_port=16443
 
 # Let today's API server judge nothing but the form of objects.
 start_today() {
+    local inside plugins
     inside=$place/kube-apiserver-today
     plugins=$(env -i "PATH=/usr/local/sbin:$PATH" chroot "$inside/root" "$(sed -n 's/^word //p' "$inside/pod" | head -n 1)" --help </dev/null |
         tr '\n' ' ' | sed -n 's/.*although they are in the default enabled plugins list (\([^)]*\)).*/\1/p' | tr -d ' ')
@@ -41,6 +42,7 @@ kinds_to_compare() {
 # `KIND FIELD NAME` of what the earlier API server would not keep, `-` for a whole object; $place/unknown says what nobody can
 # tell.
 find_losses() {
+    local number kind status path name
     : >"$place/lost"
     mkfifo "$place/from-earlier" "$place/from-today"
     sort -u "$place/kept-apart" | awk -F / -v may_lose="$may_lose" '
@@ -67,6 +69,7 @@ find_losses() {
 
 # tell_losses REVISION: fail if the earlier API server would lose something of the data at this revision of the copy.
 tell_losses() {
+    local since lost unknown
     since=$(seconds_since_boot)
     find_losses "$1"
     kill "$(cat "$place/kube-apiserver-today/pid")"

@@ -1,9 +1,12 @@
-# Read every stored object through the new API server. Sourced after trial-programs.sh.
+# Read every stored object through the new API server.
+
+include trial-programs trial-findings
 
 # kinds_of URL: print a line `RESOURCE.GROUP VERSION PATH STATUS` for each kind that can be listed, preferred versions first.
 # STATUS is `status` where that is a part of its own, else `-`. APIs that programs of the cluster serve are not among them:
 # nobody reaches these programs in here, and they keep their objects themselves.
 kinds_of() {
+    local end root late
     end=$(($(seconds_since_boot) + 60))
     while :; do
         for root in api apis; do
@@ -65,6 +68,7 @@ read_objects() {
 
 # Ask for each path in $place/next, all in one call; $place/next then holds what comes after them.
 read_pages() {
+    local number path answer more
     awk -v url="$url" -v folder="$place/answers" '
         { printf "url = \"%s%s\"\noutput = \"%s/%d\"\n", url, $0, folder, NR }
     ' "$place/next" >"$place/pages"
@@ -99,6 +103,7 @@ tell_late() {
 
 # tell_unreadable PATH ANSWER: a collection that the API server keeps itself, and cannot read, names its objects.
 tell_unreadable() {
+    local said resource objects key name path code
     said=$(sed -n 's/.*"message":"\(.*\)","reason.*/\1/p; s/.*"message":"\(.*\)","code.*/\1/p' "$2" | head -n 1 | cut -c 1-300)
     case $said in
         *webhook* | *"unable to handle the request"* | *"service unavailable"*)

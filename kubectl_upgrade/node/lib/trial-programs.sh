@@ -1,4 +1,6 @@
-# Start the new programs beside each other and see how they are. Sourced after pod-root.sh, in a network of our own.
+# Start the new programs beside each other and see how they are.
+
+include endpoint kubeconfig render-manifests trial-data trial-external-etcd
 
 # A program that is not ready by then waits for something that will not come. With 2.2 GiB of data all of them together took
 # 90 s, and the disk then had 4,828 MiB.
@@ -18,6 +20,7 @@ add_address() {
 
 # The node's own address, and those that its kubeconfigs name, are ours in here.
 set_up_network() {
+    local own hosts conf host component
     find_administrator
     ip link set lo up
     add_address "$address"
@@ -44,6 +47,7 @@ $address $host" ;;
 
 # Set `url` of this node's API server, and write the credentials of its administrator beside the copy.
 find_administrator() {
+    local name
     find_endpoint || exit 1
     for name in certificate-authority client-certificate client-key; do
         kubeconfig_pem /etc/kubernetes/admin.conf "$name" >"$place/$name"
@@ -59,7 +63,7 @@ ask() {
 
 # start COMPONENT with the words of its manifest, in the files of its image
 start() {
-    component=$1
+    local component="$1" line
     set --
     while IFS= read -r line; do
         case $line in "word "*) set -- "$@" "${line#word }" ;; esac
@@ -69,13 +73,14 @@ start() {
 }
 
 runs() {
+    local state
     state=$(sed -n 's/^State:[[:space:]]*\(.\).*/\1/p' "$place/etcd/root/proc/$(cat "$place/$1/pid")/status" 2>/dev/null)
     [ -n "$state" ] && [ "$state" != Z ]
 }
 
 # await COMPONENT CONDITION…: until the condition holds. A program that ends is what the trial is there to find.
 await() {
-    component=$1
+    local component="$1" end
     shift
     end=$(($(seconds_since_boot) + most_seconds))
     until "$@"; do
@@ -91,6 +96,7 @@ etcd_serves() {
 
 # Let the present etcd write the copy in the earlier minor's format: the earlier etcd would not start without that.
 lower_etcd() {
+    local minor said
     minor=$(etcd_minor "$(cat "$place/etcd/image-name")")
     start etcd-today
     await etcd-today etcd_serves
@@ -112,6 +118,7 @@ apiserver_is_ready() {
 
 # An API server does not become ready before it has read all objects of its own kinds; it names those that it cannot read.
 tell_corrupt() {
+    local corrupt
     corrupt=$(sed -n 's/.*corrupt object,.* Key: \([^,]*\),.*/\1/p' "$place/kube-apiserver/log" | sort -u | head -n 20 |
         paste -s -d ' ')
     [ -z "$corrupt" ] || fail "the API server of $version cannot read these objects in etcd: $corrupt" \
@@ -120,6 +127,7 @@ tell_corrupt() {
 
 # own_url COMPONENT: print where its manifest lets it listen.
 own_url() {
+    local host port
     host=$(sed -n 's/^word --bind-address=//p' "$place/$1/pod")
     port=$(sed -n 's/^word --secure-port=//p' "$place/$1/pod")
     case $host in '' | 0.0.0.0 | ::) host=127.0.0.1 ;; *:*) host="[$host]" ;; esac
@@ -132,6 +140,7 @@ own_url() {
 
 # is_ready COMPONENT: a scheduler may be healthy and schedule nothing. The controller manager and older schedulers have no /readyz.
 is_ready() {
+    local answer
     answer=$(ask --insecure "$(own_url "$1")/readyz")
     case $answer in
         ok) ;;
@@ -141,6 +150,7 @@ is_ready() {
 }
 
 new_etcdctl() {
+    local certificates
     if ! etcd_is_external; then
         certificates=$(etcd_flag cert-file)
         certificates=${certificates%/*}
@@ -152,6 +162,7 @@ new_etcdctl() {
 
 # Print the key below which the API server stores everything.
 registry() {
+    local prefix
     prefix=$(sed -n 's/^word --etcd-prefix=//p' "$place/kube-apiserver/pod")
     prefix=${prefix#/}
     echo "/${prefix:-registry}"
@@ -160,6 +171,7 @@ registry() {
 # Nothing answers webhooks in here. With failurePolicy Fail they would refuse what the API server itself writes, so they are deleted
 # from the copy; and custom resources are converted without them, or nobody could read these.
 forget_webhooks() {
+    local kind key
     for kind in mutatingwebhookconfigurations validatingwebhookconfigurations; do
         new_etcdctl del --prefix "$(registry)/$kind/" >/dev/null 2>&1
     done

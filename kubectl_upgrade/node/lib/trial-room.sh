@@ -1,4 +1,6 @@
-# Is there room on this node for a second control plane? Sourced after etcd-member.sh and trial-external-etcd.sh.
+# Is there room on this node for a second control plane?
+
+include etcd-member
 
 # for logs, and for what the new programs write
 margin_mib=256
@@ -11,12 +13,14 @@ database_mib() {
 
 # Print the resident memory of a process in MiB, by its name.
 resident_mib() {
+    local pid
     pid=$(pgrep -xo "$1") && awk '/^VmRSS/ { print int($2 / 1024) + 1 }' "/proc/$pid/status"
 }
 
 # Set `disk`, the MiB that a snapshot, the data restored from it and a margin take. The new API server loads what the running
 # one has; the rest is small beside it.
 enough_room() {
+    local database free wanted memory halves
     if etcd_is_external; then find_external_member; else database=$(database_mib); fi
     [ -n "$database" ] || not_tried "etcd does not say how large its data are"
     # the kubelet removes images where less than 15 % are free, and evicts pods below 10 %

@@ -1,8 +1,10 @@
-# Let the new kubeadm upgrade the add-ons of the copy, and see which settings of people are gone then. Sourced after
-# trial-programs.sh and kept-settings.sh.
+# Let the new kubeadm upgrade the add-ons of the copy, and see which settings of people are gone then.
+
+include find-kubeadm render-manifests kept-settings trial-external-etcd kubeadm-objects render-kubelet
 
 # The action ends where something is lost that the plan does not name: somebody has set it since.
 tell_lost_settings() {
+    local differences server object unnamed
     differences=$place/differences
     server=$url
     { configuration=$(cluster_configuration "$server") && (compare_all); } >"$differences" 2>"$place/said" ||

@@ -1,8 +1,8 @@
-# How a unit of ours is, from its record, from systemd and from the boot it was started in. Sourced by helper.sh, and sent
-# in front of the fact `run`.
+# How a unit of ours is, from its record, from systemd and from the boot it was started in.
 
 # RECORD UNIT → absent, running, exited N or interrupted; returns 69 when systemd does not say.
 unit_state() {
+    local this_boot active exit_code
     if [ ! -e "$1/start" ]; then
         echo absent
         return

@@ -1,5 +1,6 @@
-# Updates of the operating system by the rule TAKE: `security`, or `all`. Sourced after package-family.sh and
-# container-runtime.sh, with apt-updates.sh and rpm-updates.sh, and sent in front of the fact `updates`.
+# Updates of the operating system by the rule TAKE: `security`, or `all`.
+
+include package-family container-runtime
 
 # Sets `family` to the package manager of the operating system; 1 when there is none.
 find_manager() {

@@ -1,13 +1,8 @@
 # Move the endpoint's virtual IP to another control plane while this node's API server is down. kube-vip and keepalived release
 # the address when they are stopped, so they are suspended: a static pod by hiding its manifest from the kubelet, the service
-# through systemd. Sourced after action.sh.
+# through systemd.
 
-. "$lib/endpoint.sh"
-. "$lib/kubeconfig.sh"
-. "$lib/own-apiserver.sh"
-. "$lib/put-back.sh"
-. "$lib/virtual-ip.sh"
-. "$lib/virtual-ip-resume.sh"
+include endpoint own-apiserver put-back virtual-ip virtual-ip-resume
 
 # Best effort, so it never fails the action. Call it while the kubelet and the API server still run: the kubelet stops the static
 # pod, and kube-vip releases its Lease through the API server. Runs in a subshell to keep its variables from the caller.
@@ -16,6 +11,7 @@ move_virtual_ip() (
 )
 
 _move_virtual_ip() {
+    local virtual_ip managers servers said
     adopt_suspension
     virtual_ip=$(held_virtual_ip) || return 0
     endpoint=$(server_of /etc/kubernetes/admin.conf)
@@ -53,6 +49,7 @@ _claim() {
 
 # Every ready API server lists its address in this EndpointSlice, also with external etcd.
 count_other_apiservers() {
+    local own server slice
     own=$(own_apiserver 2>/dev/null) || return 1
     for server in "$own" "$endpoint"; do
         slice=$(ask_apiserver admin.conf "$server/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes" 4)
@@ -66,11 +63,14 @@ count_other_apiservers() {
 # The unit is on disk and running before anything is suspended. It has its own copy of the scripts, as the bundle is removed at
 # the end of a run.
 _install_resume_unit() {
+    local unit wants name
     unit=/etc/systemd/system/$resume_unit wants=/etc/systemd/system/multi-user.target.wants
     # the unit of an earlier suspension may not have exited yet
     systemctl stop "$resume_unit" </dev/null >/dev/null 2>&1
-    mkdir -p "$suspension" "$wants" && _claim &&
-        cp "$lib/virtual-ip-resume.sh" "$lib/put-back.sh" "$lib/kubeconfig.sh" "$lib/own-apiserver.sh" "$suspension/" || return
+    mkdir -p "$suspension" "$wants" && _claim || return
+    for name in include virtual-ip-resume $(included='' && include put-back own-apiserver && echo "$included"); do
+        cp "$lib/$name.sh" "$suspension/" || return
+    done
     ! is_listening "${endpoint##*:}" || echo "${endpoint##*:}" >"$suspension/port"
     cat >"$unit" <<UNIT || return
 # Written by kubectl upgrade-cp. This unit removes itself.
@@ -91,6 +91,7 @@ UNIT
 }
 
 _suspend_managers() {
+    local file
     : >"$suspended" && sync "$suspension" || return
     virtual_ip_manifests | while IFS= read -r file; do mv -T "$file" "$hidden${file##*/}" || exit; done || return
     sync "${hidden%/*}" || return
@@ -99,6 +100,7 @@ _suspend_managers() {
 
 # Wait until another node serves the endpoint. Sets `said` to what is missing.
 _await_move() {
+    local deadline
     deadline=$(($(cut -d . -f 1 /proc/uptime) + 10))
     while :; do
         if is_assigned "$virtual_ip"; then
@@ -114,6 +116,7 @@ _await_move() {
 }
 
 _resume() {
+    local said_by_resume
     said_by_resume=$(resume_managers 2>&1) && return
     warn "cannot start kube-vip or keepalived again: $said_by_resume. The node keeps trying: journalctl -u $resume_unit"
     return 1

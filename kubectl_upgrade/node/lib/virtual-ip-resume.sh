@@ -1,7 +1,6 @@
 #!/bin/sh
 # Start kube-vip or keepalived again after virtual-ip-move.sh has suspended it. The action does that itself when it succeeds. If
-# it fails, is killed or reboots the node, a systemd unit runs a copy of this file. Sourced after put-back.sh and
-# own-apiserver.sh.
+# it fails, is killed or reboots the node, a systemd unit runs a copy of this file.
 #   suspended   exists while something may be suspended; keepalived.service does not start meanwhile, even after a reboot
 #   open        BOOT PID START of the action that is responsible
 #   port        the endpoint's port, if something on this node listened there
@@ -45,6 +44,7 @@ resume_managers() (
 
 # The unit's job. Once no action is responsible, wait up to five minutes for the API server: nothing may stay stopped.
 resume_when_abandoned() {
+    local deadline now
     exec 7<"$suspension" || return 0
     deadline=
     while sleep 1; do
@@ -67,10 +67,8 @@ resume_when_abandoned() {
 case $0 in
     */virtual-ip/virtual-ip-resume.sh)
         lib=${0%/*}
-        # shellcheck source=/dev/null # actions have sourced it before this file
-        . "$lib/put-back.sh"
-        . "$lib/kubeconfig.sh"
-        . "$lib/own-apiserver.sh"
+        . "$lib/include.sh"
+        include put-back own-apiserver
         resume_when_abandoned
         ;;
 esac

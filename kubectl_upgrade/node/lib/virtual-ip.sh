@@ -1,5 +1,6 @@
-# Does this node hold the endpoint's virtual IP, and what manages that? Sourced, and sent in front of the fact `endpoint`, after
-# endpoint.sh.
+# Does this node hold the endpoint's virtual IP, and what manages that?
+
+include endpoint
 
 # Print the address of the endpoint in admin.conf if it is a virtual IP on an interface of this node. The API server's own
 # address is none, nor is an address on lo, which all nodes have at once (BGP, direct server return).

@@ -1,7 +1,4 @@
-# How restart-kubelet goes back with zypper. Sourced after action.sh.
+# How restart-kubelet goes back with zypper.
 
 family=zypper
-. "$lib/package-manager.sh"
-. "$lib/rpm.sh"
-. "$lib/zypper.sh"
-. "$lib/step-back.sh"
+include package-manager rpm zypper step-back

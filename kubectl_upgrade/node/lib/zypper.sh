@@ -1,4 +1,6 @@
-# How rpm.sh does it with zypper. Sourced after rpm.sh.
+# How rpm.sh does it with zypper.
+
+include disk-room packages rpm
 
 # Locks are in force for everybody else: this configuration is the system's but for where locks stand.
 ZYPP_CONF=$own_world/zypp.conf
@@ -20,6 +22,7 @@ manager() {
 
 # From 100 on zypper has done it and has something to tell, but for what it did not find.
 told_apart() {
+    local code
     "$@"
     code=$?
     case $code in 102 | 103 | 106 | 107) return 0 ;; *) return "$code" ;; esac
@@ -35,7 +38,7 @@ offers() {
 }
 
 bring() {
-    folder=$1
+    local folder="$1"
     shift
     manager --no-refresh --pkg-cache-dir "$folder" install --download-only --no-recommends --oldpackage "$@"
 }

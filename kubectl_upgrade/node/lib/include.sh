@@ -1,0 +1,19 @@
+# The one way to use a library. A fact is sent as a single script, so Python replaces its `include` lines with the files.
+
+set -u
+included=
+
+# include NAME…: source each of these files of lib/, unless it has been included already.
+include() {
+    while [ "$#" -gt 0 ]; do
+        case "$included " in
+            *" $1 "*) ;;
+            *)
+                included="$included $1"
+                # shellcheck source=/dev/null # tools/lint_shell.py resolves includes
+                . "$lib/$1.sh"
+                ;;
+        esac
+        shift
+    done
+}

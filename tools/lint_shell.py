@@ -1,0 +1,72 @@
+"""Run shellcheck on every script for nodes, each together with the libraries that it includes.
+
+shellcheck cannot follow `include`. So it reads a copy in which these lines source the files directly; line numbers stay.
+Arguments select the actions and facts whose path contains one of them.
+"""
+
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from os import cpu_count
+from pathlib import Path
+
+NODE = Path(__file__).parent.parent / "kubectl_upgrade/node"
+STANDALONE = {"look", "unit-state"}  # helper.sh sources these itself
+INCLUDE = re.compile(
+    r'(?:^|(?<=\) )) *(?:include ([a-z0-9 -]+[a-z0-9])|\. "\$lib/([a-z-]+)\.sh")(?= ;;$|$)', re.MULTILINE
+)
+
+
+def libraries(text: str, seen: set[str]) -> list[str]:
+    """The libraries that a script includes, directly or not, each after those that it needs itself."""
+    found = []
+    for name in " ".join("".join(groups) for groups in INCLUDE.findall(text)).split():
+        if name not in seen:
+            seen.add(name)
+            found += [*libraries((NODE / f"lib/{name}.sh").read_text(), seen), name]
+    return found
+
+
+def write_copy(script: Path, copy: Path) -> set[str]:
+    """Write a script with its includes resolved. Returns their names."""
+    seen: set[str] = set()
+
+    def resolve(line: re.Match[str]) -> str:
+        names = [] if script.parent.name == "lib" else libraries(line[0], seen)
+        return "; ".join(f". lib/{name}.sh" for name in names) or ":"
+
+    target = copy / script.relative_to(NODE)
+    target.parent.mkdir(exist_ok=True)
+    target.write_text(INCLUDE.sub(resolve, script.read_text()))
+    return seen
+
+
+def main(wanted: list[str]) -> int:
+    """Print each finding once. A library that no script includes is a finding, too."""
+    shellcheck = shutil.which("shellcheck", path=Path(sys.executable).parent) or "shellcheck"
+    scripts = sorted(NODE.rglob("*.sh"))
+    with tempfile.TemporaryDirectory() as directory, ThreadPoolExecutor(cpu_count()) as pool:
+        copy = Path(directory)
+        shutil.copy(NODE / ".shellcheckrc", copy)
+        used = set().union(*(write_copy(script, copy) for script in scripts), STANDALONE)
+
+        def check(path: str) -> list[str]:
+            argv = [shellcheck, "--check-sourced", "--format=gcc", path]
+            done = subprocess.run(argv, cwd=copy, capture_output=True, text=True, check=False)
+            return (done.stdout + done.stderr).splitlines() or (
+                [f"{path}: shellcheck failed"] if done.returncode else []
+            )
+
+        paths = [str(script.relative_to(NODE)) for script in scripts if script.parent.name != "lib"]
+        chosen = [path for path in paths if not wanted or any(part in path for part in wanted)]
+        findings = {line for lines in pool.map(check, chosen) for line in lines}
+    findings |= {f"lib/{file.name}: no script includes it" for file in NODE.glob("lib/*.sh") if file.stem not in used}
+    sys.stdout.writelines(f"{line}\n" for line in sorted(findings))
+    return 1 if findings else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
