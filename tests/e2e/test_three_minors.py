@@ -55,7 +55,7 @@ def cluster() -> Iterator[Lab]:
 
 def _use_older_dns(lab: Lab) -> None:
     """Run CoreDNS under an older number, as kubeadm 1.35 knows no later ones."""
-    images = everything(lab.cache, (lab.spec.version,), lab.spec.packages, lab.spec.source).images[lab.spec.version]
+    images = everything(lab.cache, (lab.spec.version,), lab.spec).images[lab.spec.version]
     (dns,) = (image for image in images if image.name.endswith("/coredns"))
     registry.push(dns._replace(tag=DNS))
     container = {"name": "coredns", "image": f"registry.k8s.io/{dns.name}:{DNS}"}

@@ -10,7 +10,8 @@ from tests.lab.host import run
 from tests.lab.until import until
 
 MOUNTS = Path("/sys/fs/cgroup")
-NAME = "upgrade-cp-lab"
+# a second lab on this machine needs a name of its own
+NAME = os.environ.get("UPGRADE_CP_LAB_CGROUP", "upgrade-cp-lab")
 KILL_LIMIT = 20
 # a new cpuset accepts no processes before it has CPUs and memory nodes
 INHERITED = ("cpuset.cpus", "cpuset.mems")

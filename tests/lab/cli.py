@@ -10,7 +10,7 @@ import threading
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from tests.lab import host_packages, minors
+from tests.lab import host_packages, minors, rootfs
 from tests.lab.errors import LabError
 from tests.lab.lab import Lab
 from tests.lab.layouts import LAYOUTS
@@ -114,12 +114,12 @@ def _spec(args: argparse.Namespace) -> Spec:
     also = args.also
     if also is None:  # a version to upgrade to
         following = f"v{version.major}.{version.minor + 1}"
-        also = [minors.newest(following)] if following in minors.known() else []
+        also = [release] if (release := minors.real_release(following)) else []
     sizes = (args.control_planes, args.workers, version, tuple(also))
     balanced = args.load_balancer and not args.virtual_ip
     packages = args.packages or LAYOUT_PACKAGES.get(args.layout, "apt")
     more = (args.hardened, packages, args.source, args.virtual_machines)
-    return Spec(*sizes, balanced, *more, virtual_ip=args.virtual_ip, layout=args.layout)
+    return Spec(*sizes, balanced, *more, virtual_ip=args.virtual_ip, layout=args.layout, debian=args.debian)
 
 
 def _parser() -> argparse.ArgumentParser:
@@ -164,7 +164,7 @@ def _add_sizes(parser: argparse.ArgumentParser) -> None:
     virtual = "more workers, with a kernel of their own, cgroup v2 and real reboots; slow"
     parser.add_argument("--virtual-machines", type=int, default=0, help=virtual)
     parser.add_argument("--version", type=Version.parse, default=DEFAULT_VERSION)
-    also = "a version to upgrade to; default: the newest known patch of the next minor"
+    also = "a version to upgrade to; default: a release of the next minor"
     parser.add_argument("--also", type=Version.parse, action="append", help=also)
     parser.add_argument("--no-load-balancer", dest="load_balancer", action="store_false")
     parser.add_argument("--virtual-ip", action="store_true", help="keepalived in place of the load balancer")
@@ -172,5 +172,6 @@ def _add_sizes(parser: argparse.ArgumentParser) -> None:
     source = "build versions of earlier minors from this minor's source, so that Kubernetes is compiled only once"
     parser.add_argument("--source", choices=minors.known(), default="", help=source)
     parser.add_argument("--packages", choices=FAMILIES, help="how nodes install Kubernetes; default: as in the layout")
+    parser.add_argument("--debian", type=int, choices=rootfs.SUITES, default=12, help="the nodes' release of Debian")
     layout = "the installer whose clusters this one resembles"
     parser.add_argument("--layout", choices=LAYOUTS, default="kubeadm", help=layout)

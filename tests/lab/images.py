@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from tests.lab.cache import Cache
+from tests.lab.conda_forge import LOADER
 from tests.lab.errors import LabError
 from tests.lab.host import run
 from tests.lab.minors import Release
@@ -80,7 +81,10 @@ def _image(cache: Cache, name: str, tag: str, content: Content) -> Image:
 
 
 def _program(folder: Path, *names: str) -> Content:
-    return Content(f"/{BIN}/{names[0]}", {f"{BIN}/{name}": folder / name for name in names})
+    files = {f"{BIN}/{name}": folder / name for name in names}
+    if (folder / LOADER.name).exists():
+        files[str(LOADER.relative_to("/"))] = folder / LOADER.name
+    return Content(f"/{BIN}/{names[0]}", files)
 
 
 def _proxy(kubernetes: Path, rootfs: Path) -> Content:

@@ -9,8 +9,9 @@ from dataclasses import dataclass, field
 from tests.lab import hardened
 from tests.lab.errors import LabError
 from tests.lab.spec import API_PORT, POD_SUBNET, SERVICE_SUBNET, Node, Role, Spec
+from tests.lab.versions import Version
 
-API = "kubeadm.k8s.io/v1beta4"
+FIRST_WITH_V1BETA4 = Version(1, 31, 0)
 # Containers share this machine, so its cgroup v1, swap, cores and memory cannot be changed.
 IGNORED = ["SystemVerification", "Swap", "NumCPU", "Mem", "FileContent--proc-sys-net-bridge-bridge-nf-call-iptables"]
 CA_HASH = re.compile(r"sha256:[0-9a-f]{64}")
@@ -44,7 +45,7 @@ NO_OVERRIDES = Overrides()
 def init_config(spec: Spec, known: Secrets, overrides: Overrides = NO_OVERRIDES) -> str:
     """The configuration of `kubeadm init` on the first control plane."""
     init = {
-        "apiVersion": API,
+        "apiVersion": _api(spec),
         "kind": "InitConfiguration",
         "localAPIEndpoint": _endpoint(spec.control_plane_nodes[0]),
         "nodeRegistration": {**_registration(spec, spec.control_plane_nodes[0]), **overrides.registration},
@@ -53,7 +54,7 @@ def init_config(spec: Spec, known: Secrets, overrides: Overrides = NO_OVERRIDES)
         **_patches(spec),
     }
     cluster = {
-        "apiVersion": API,
+        "apiVersion": _api(spec),
         "kind": "ClusterConfiguration",
         "kubernetesVersion": str(spec.version),
         "clusterName": "lab",
@@ -89,7 +90,7 @@ def join_config(spec: Spec, node: Node, known: Secrets, ca_hash: str, overrides:
     token = {"token": known.token, "apiServerEndpoint": spec.endpoint, "caCertHashes": [ca_hash]}
     file = {"kubeConfigPath": hardened.DISCOVERY}
     join: dict[str, object] = {
-        "apiVersion": API,
+        "apiVersion": _api(spec),
         "kind": "JoinConfiguration",
         "discovery": {"file": file} if spec.hardened else {"bootstrapToken": token},
         "nodeRegistration": {**_registration(spec, node), **overrides.registration},
@@ -122,6 +123,10 @@ def ca_hash(output: str) -> str:
     if not found:
         raise LabError(f"kubeadm init printed no CA hash:\n{output[-2000:]}")
     return found.group()
+
+
+def _api(spec: Spec) -> str:
+    return "kubeadm.k8s.io/v1beta4" if spec.version >= FIRST_WITH_V1BETA4 else "kubeadm.k8s.io/v1beta3"
 
 
 def _endpoint(node: Node) -> dict[str, object]:

@@ -143,7 +143,7 @@ class Lab:
     def publish(self, version: Version) -> None:
         """Make another version available to the nodes, as packages and images."""
         with self._alone():
-            parts = everything(self.cache, (version,), self.spec.packages, self.spec.source)
+            parts = everything(self.cache, (version,), self.spec)
             with self.timings.part(f"publish {version}"):
                 self._offer(version, parts)
 
@@ -224,7 +224,7 @@ class Lab:
         return readiness.api_server(server.ask("GET", "/readyz"))
 
     def _parts(self) -> Parts:
-        parts = everything(self.cache, self.spec.versions, self.spec.packages, self.spec.source)
+        parts = everything(self.cache, self.spec.versions, self.spec)
         if self.spec.virtual_ip:
             parts = replace(parts, rootfs=virtual_ip.with_keepalived(self.cache, parts.rootfs))
         if self.spec.virtual_machines:

@@ -1,4 +1,4 @@
-"""Builds the programs of a Kubernetes minor. Their versions are in minors/v1.N/{kubernetes,etcd}/go.mod.
+"""Provides the binaries of a Kubernetes release: conda-forge's, or compiled from minors/v1.N/{kubernetes,etcd}/go.mod.
 
 Not every patch of etcd and CoreDNS is published as a module. So another patch of its minor may be linked with the
 version that kubeadm asks for, and etcdctl and etcdutl are the newest patches, in etcdctl/v3.N. All minors share one
@@ -10,6 +10,7 @@ import re
 from dataclasses import dataclass
 from pathlib import Path
 
+from tests.lab import conda_forge
 from tests.lab.cache import Cache
 from tests.lab.errors import LabError
 from tests.lab.host import run
@@ -31,7 +32,9 @@ LIMIT = 3600
 ETCD = "go.etcd.io/etcd/server/v3"
 ETCD_VERSION = "go.etcd.io/etcd/api/v3/version.Version"
 # minor → the later patch to which members of the previous minor's etcd have to move first, from the folder etcd-before
-ETCD_BEFORE = {"v1.37": "3.6.11"}
+ETCD_BEFORE = {"v1.34": "3.5.32", "v1.37": "3.6.11"}
+# etcd's minor → the module from which downloaded releases get it
+ETCD_MODULES = {"3.5": MINORS / "v1.34/etcd-before", "3.6": MINORS / "v1.37/etcd-before"}
 
 
 @dataclass(frozen=True)
@@ -50,10 +53,18 @@ class Release:
 
 def source_version(minor: str, part: str, module: str) -> str:
     """The version of a module in a minor's folder."""
-    file = MINORS / minor / part / "go.mod"
-    if not file.is_file():
-        raise LabError(f"no folder for {minor}: {file} is missing; a new minor is a new folder")
-    return source_version_in(file, module)
+    return source_version_in(_module(minor, part) / "go.mod", module)
+
+
+def _module(minor: str, part: str) -> Path:
+    directory = MINORS / minor / part
+    if not (directory / "go.mod").is_file():
+        downloads = ", ".join(map(str, conda_forge.RELEASES))
+        raise LabError(
+            f"cannot compile {minor}: {directory / 'go.mod'} is missing; a new minor is a new folder. "
+            f"These releases are downloaded instead: {downloads}"
+        )
+    return directory
 
 
 def source_version_in(file: Path, module: str) -> str:
@@ -67,6 +78,12 @@ def source_version_in(file: Path, module: str) -> str:
 def newest(minor: str) -> Version:
     """The patch version that the minor's folder builds."""
     return Version.parse(source_version(minor, "kubernetes", "k8s.io/kubernetes"))
+
+
+def real_release(minor: str) -> Version | None:
+    """The release of a minor that takes the least time to provide, if the lab has any."""
+    downloaded = next((version for version in conda_forge.RELEASES if version.minor_name == minor), None)
+    return downloaded or (newest(minor) if minor in known() else None)
 
 
 def known() -> tuple[str, ...]:
@@ -89,22 +106,26 @@ def stamps(version: Version) -> str:
 
 
 def build(cache: Cache, version: Version, source: str = "") -> Release:
-    """Build the programs of a version from the source of its minor, or of a later one (`source`).
+    """Download a release, or compile it from the source of its minor, or of a later one (`source`).
 
-    Compiling takes minutes. If only the reported version differs, programs are just linked again.
+    Compiling takes minutes. If only the reported version differs, binaries are just linked again.
     """
     minor = source_of(version, source)
-    kubernetes = tools(cache, f"kubernetes-{version}", MINORS / minor / "kubernetes", stamps(version))
+    downloaded = version in conda_forge.RELEASES and minor == version.minor_name
+    if downloaded:
+        kubernetes = conda_forge.download(cache, version)
+    else:
+        kubernetes = tools(cache, f"kubernetes-{version}", _module(minor, "kubernetes"), stamps(version))
     coredns_version = source_version_in(COREDNS / "go.mod", "github.com/coredns/coredns")
     coredns = tools(cache, f"coredns-{coredns_version}", COREDNS, STRIPPED, COREDNS_PROGRAM)
     wanted = run([kubernetes / "kubeadm", "config", "images", "list", "--kubernetes-version", str(version)])
     images = tuple(wanted.out.split())
-    etcd_line = _line(source_version(minor, "etcd", ETCD))
-    if not any(f"/etcd:{etcd_line}" in image for image in images):
-        raise LabError(f"the minor's folder has etcd {etcd_line}, but kubeadm asks for {' '.join(images)}")
     etcd_version = next(image for image in images if "/etcd:" in image).rpartition(":")[2].partition("-")[0]
-    etcd = _etcd(cache, MINORS / minor / "etcd", etcd_version)
-    pause = _pause_source(MINORS / minor / "kubernetes")
+    etcd_module = ETCD_MODULES[_line(etcd_version)] if downloaded else _module(minor, "etcd")
+    if (found := _line(source_version_in(etcd_module / "go.mod", ETCD))) != _line(etcd_version):
+        raise LabError(f"{etcd_module} has etcd {found}, but kubeadm {version} asks for {etcd_version}")
+    etcd = _etcd(cache, etcd_module, etcd_version)
+    pause = _pause_source(_module(known()[-1] if downloaded else minor, "kubernetes"))
     etcd_before = None if minor == source else _etcd_before(cache, minor)
     return Release(version, kubernetes, etcd, coredns, pause, images, etcd_before)
 

@@ -9,6 +9,7 @@ from tests.lab.cache import Cache
 from tests.lab.images import Image
 from tests.lab.minors import Release
 from tests.lab.packages import FAMILIES
+from tests.lab.spec import Spec
 from tests.lab.versions import Version
 
 
@@ -22,11 +23,11 @@ class Parts:
     packages: dict[Version, Path]
 
 
-def everything(cache: Cache, versions: Iterable[Version], family: str, source: str) -> Parts:
-    """Build what is not in the cache yet. `family` and `source` are the spec's `packages` and `source`."""
-    packages = FAMILIES[family]
-    root = rootfs.build(cache)
-    releases = {version: minors.build(cache, version, source) for version in versions}
+def everything(cache: Cache, versions: Iterable[Version], spec: Spec) -> Parts:
+    """Build what is not in the cache yet."""
+    packages = FAMILIES[spec.packages]
+    root = rootfs.build(cache, spec.debian)
+    releases = {version: minors.build(cache, version, spec.source) for version in versions}
     return Parts(
         rootfs=rootfs.extend(cache, root, packages.ROOT, packages.FINISH),
         releases=releases,

@@ -25,8 +25,8 @@ class Place:
 
     @property
     def registry(self) -> Path:
-        """The registry's images. They are named after their content, so they are kept with the cache."""
-        return self.cache / "registry"
+        """The registry's images. They are named after their content, so `down` keeps them, like the cache."""
+        return self.root / "registry"
 
     @property
     def lock(self) -> Path:

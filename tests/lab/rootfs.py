@@ -7,7 +7,7 @@ from tests.lab.cache import Cache
 from tests.lab.host import run
 
 FILES = Path(__file__).parent / "files"
-SUITE = "bookworm"
+SUITES = {12: "bookworm", 13: "trixie"}
 LIMIT = 1200
 # mount, curl and a Python with apt's module are there for administrators and Ansible. The others are needed by
 # kubelet, kubeadm and ssh.
@@ -28,22 +28,24 @@ rm -rf /var/lib/apt/lists/*
 """
 
 
-def build(cache: Cache) -> Path:
+def build(cache: Cache, debian: int = 12) -> Path:
     """Build the root file system."""
+    suite = SUITES[debian]
     finish = (FILES / "rootfs.sh").read_text()
 
     def make(folder: Path) -> None:
-        run(["debootstrap", "--variant=minbase", f"--include={PACKAGES}", SUITE, folder], limit=LIMIT)
+        run(["debootstrap", "--variant=minbase", f"--include={PACKAGES}", suite, folder], limit=LIMIT)
         run(["chroot", folder, "/bin/sh", "-s"], stdin=finish)
 
-    return cache.folder("rootfs", {"suite": SUITE, "packages": PACKAGES, "finish": finish}, make)
+    return cache.folder("rootfs", {"suite": suite, "packages": PACKAGES, "finish": finish}, make)
 
 
 def extend(cache: Cache, root: Path, packages: tuple[str, ...], finish: str) -> Path:
     """A copy of the root file system with more Debian packages, finished by a script."""
     if not packages:
         return root
-    script = MORE.format(suite=SUITE, packages=" ".join(packages)) + finish
+    suite = (root / "etc/os-release").read_text().partition("VERSION_CODENAME=")[2].split()[0]
+    script = MORE.format(suite=suite, packages=" ".join(packages)) + finish
 
     def make(folder: Path) -> None:
         run(["cp", "--archive", f"{root}/.", folder])

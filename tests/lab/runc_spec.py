@@ -6,7 +6,9 @@ BOOT_ID = "/var/lib/lab/boot-id"
 # All containers share the kernel's boot id, so each start of a node brings its own. Loop devices are created because
 # containers have none.
 LOOPS = "mknod /dev/loop-control c 10 237; for n in $(seq 0 31); do mknod /dev/loop$n b 7 $n; done"
-BOOT = f"{LOOPS}; mount --bind {BOOT_ID} /proc/sys/kernel/random/boot_id && exec /lib/systemd/systemd"
+# systemd 256 and later refuse cgroup v1 without this argument
+SYSTEMD = "/lib/systemd/systemd SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1 systemd.unified_cgroup_hierarchy=0"
+BOOT = f"{LOOPS}; mount --bind {BOOT_ID} /proc/sys/kernel/random/boot_id && exec {SYSTEMD}"
 # All capabilities except CAP_SYS_RESOURCE, which this machine may not have itself.
 CAPABILITIES = [
     "CAP_AUDIT_CONTROL",

@@ -79,6 +79,8 @@ class Spec:
     """keepalived holds the endpoint's address, in place of the load balancer: tests/lab/virtual_ip.py"""
     layout: str = "kubeadm"
     """the installer whose clusters this one resembles: a name in tests/lab/layouts"""
+    debian: int = 12
+    """the nodes' release of Debian"""
 
     def __post_init__(self) -> None:
         """Refuse impossible sizes and combinations."""

@@ -15,6 +15,7 @@ def parse(*words: str) -> Spec:
 
 def test_the_next_minor_is_offered_unless_told_otherwise() -> None:
     assert parse("--version", "v1.34.4").also == (minors.newest("v1.35"),)
+    assert [str(version) for version in parse("--version", "v1.33.4").also] == ["v1.34.3"]
     assert parse("--also", "v1.34.5").also == (Version(1, 34, 5),)
 
 
