@@ -1,7 +1,7 @@
 """Run shellcheck on every script for nodes, each together with the libraries that it includes.
 
-shellcheck cannot follow `include`. So it reads a copy in which these lines source the files directly; line numbers stay.
-Arguments select the actions and facts whose path contains one of them.
+shellcheck cannot follow `include`, so it reads a copy in which these lines source the files directly, with the same
+line numbers. Arguments select the actions and facts whose path contains one of them.
 """
 
 import re
@@ -55,7 +55,7 @@ def main(wanted: list[str]) -> int:
 
         def check(path: str) -> list[str]:
             argv = [shellcheck, "--check-sourced", "--format=gcc", path]
-            done = subprocess.run(argv, cwd=copy, capture_output=True, text=True, check=False)
+            done = subprocess.run(argv, cwd=copy, capture_output=True, text=True, check=False)  # noqa: S603
             return (done.stdout + done.stderr).splitlines() or (
                 [f"{path}: shellcheck failed"] if done.returncode else []
             )
