@@ -42,7 +42,7 @@ class Operator:
         """Start the program, with pipes for stdout and stderr."""
         sys.stdout.write(f"$ kubectl upgrade-cp {' '.join(words)}\n")
         program: tuple[str | Path, ...] = (Path(sys.executable).with_name("kubectl-upgrade_cp"),)
-        if self.traces:
+        if self.traces or "COLLECT_TRACES" in os.environ:
             program = (sys.executable, "-m", "tests.traces.cli")
         traced = {"TRACES": str(self.traces)} if self.traces else {}
         return subprocess.Popen(

@@ -11,23 +11,24 @@ import pytest
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Machine
+from tests.traces.collect import collect
 from tests.traces.replay import FENCE, UNIT, differences, replay
-from tests.traces.trace import FOLDER, Trace, load, save
+from tests.traces.trace import Trace, append, load, load_all
 from tests.traces.tracing import TracingNodes
 from tests.traces.unproved import unproved
 
-RECORDINGS = [(path, trace) for path in sorted(FOLDER.glob("*.jsonl")) for trace in load(path)]
+RECORDINGS = load_all()
 # how much faster or slower than the lab a real machine may be
 _FACTOR, _SHORT = 3.0, 5.0
+# above this load average per core, a duration measures the other processes
+_BUSY = 2.0
 
 
-@pytest.mark.parametrize(
-    "trace", [trace for _, trace in RECORDINGS], ids=[f"{t.node}-{t.action}" for _, t in RECORDINGS]
-)
+@pytest.mark.parametrize("trace", RECORDINGS, ids=lambda trace: f"{trace.node}-{trace.action}")
 async def test_the_simulation_matches_the_recording(trace: Trace) -> None:
     replayed = await replay(trace)
     assert differences(trace, replayed) == []
-    if trace.exit_code == 0 and trace.seconds > _SHORT:
+    if trace.exit_code == 0 and trace.seconds > _SHORT and trace.load <= _BUSY:
         assert trace.seconds / _FACTOR <= replayed.seconds <= trace.seconds * _FACTOR
 
 
@@ -50,7 +51,7 @@ async def _recorded(action: str, args: Sequence[str], node: str) -> Trace:
 
 async def test_a_recording_replays_and_a_changed_one_does_not(tmp_path: Path) -> None:
     trace = await _recorded("apt-install-kubeadm", ("1.35.4", "v1.35"), "w1")
-    save(tmp_path / "t.jsonl", [trace])
+    append(tmp_path / "t.jsonl", trace)
     (read,) = load(tmp_path / "t.jsonl")
     assert read == trace
     assert differences(read, await replay(read)) == []
@@ -60,7 +61,16 @@ async def test_a_recording_replays_and_a_changed_one_does_not(tmp_path: Path) ->
 
 
 def test_what_no_recording_has_shown_is_listed() -> None:
-    listed = unproved(trace for _, trace in RECORDINGS)
+    listed = unproved(RECORDINGS)
     assert "apt-fetch-packages: ends well" in unproved([])
     assert "apt-fetch-packages: ends well" not in listed
     assert "backup-etcd: is interrupted by a reboot" in listed
+
+
+def test_the_quietest_successful_run_of_an_action_is_imported_once(tmp_path: Path) -> None:
+    quiet = next(trace for trace in RECORDINGS if (trace.action, trace.exit_code) == ("backup-etcd", 0))
+    for trace in (replace(quiet, load=9), replace(quiet, exit_code=1), quiet):
+        append(tmp_path / "runs" / "1.jsonl", trace)
+    assert collect(tmp_path / "runs", tmp_path / "kept") == ["backup-etcd"]
+    assert collect(tmp_path / "runs", tmp_path / "kept") == []
+    assert load_all(tmp_path / "kept") == [quiet]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import os
 import shutil
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
@@ -35,6 +35,8 @@ class Trace:
     before: Mapping[str, str]
     """the output of each fact's script"""
     after: Mapping[str, str]
+    load: float = 0
+    """the machine's load average per core when the action ended"""
 
 
 def facts(outputs: Mapping[str, str]) -> HostFacts:
@@ -54,6 +56,13 @@ def keep(recorded: Path, name: str) -> None:
         shutil.copyfile(recorded, FOLDER / f"{name}.jsonl")
 
 
-def save(path: Path, traces: Iterable[Trace]) -> None:
-    """Write one action per line, in the order in which they ended."""
-    path.write_text("".join(json.dumps(asdict(trace), sort_keys=True) + "\n" for trace in traces))
+def load_all(directory: Path = FOLDER) -> list[Trace]:
+    """Load the traces of all files in a directory."""
+    return [trace for path in sorted(directory.glob("*.jsonl")) for trace in load(path)]
+
+
+def append(path: Path, trace: Trace) -> None:
+    """Add one action as a line of JSON."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    with path.open("a") as file:
+        file.write(json.dumps(asdict(trace), sort_keys=True) + "\n")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -22,9 +22,17 @@ class _Begun:
 
 
 class TracingNodes(Nodes):
-    """Passes every call on, and reads the node's facts right before and after each action."""
+    """Passes every call on, and reads the node's facts right before and after each action, or `only` these."""
 
-    def __init__(self, inner: Nodes, cluster: Cluster, clock: Clock, keep: Callable[[Trace], None]) -> None:
+    def __init__(
+        self,
+        inner: Nodes,
+        cluster: Cluster,
+        clock: Clock,
+        keep: Callable[[Trace], None],
+        only: Container[str] | None = None,
+    ) -> None:
+        self._only = only
         self._inner = inner
         self._cluster = cluster
         self._clock = clock
@@ -41,26 +49,26 @@ class TracingNodes(Nodes):
         return await self._inner.raise_fence(machine, fence)
 
     async def start(self, machine: Machine, fence: Fence, unit: str, action: str, args: Sequence[str]) -> None:
-        if unit not in self._begun:
-            at = self._clock.monotonic()
+        if unit not in self._begun and (self._only is None or action in self._only):
             before, cluster = await self._look(machine), await self._version()
-            self._begun[unit] = _Begun(action, tuple(args), at, cluster, before)
+            self._begun[unit] = _Begun(action, tuple(args), self._clock.monotonic(), cluster, before)
         await self._inner.start(machine, fence, unit, action, args)
 
     async def wait(self, machine: Machine, unit: str, seconds: int, offset: int = 0) -> UnitStatus:
         status = await self._inner.wait(machine, unit, seconds, offset)
         begun = self._begun.get(unit)
         if begun is not None and status.state in {"exited", "interrupted"} and begun.before:
-            after = await self._look(machine)
             del self._begun[unit]
+            seconds = round(self._clock.monotonic() - begun.at, 1)
+            after = await self._look(machine)
             self._keep(
                 Trace(
                     node=machine.name,
-                    control_plane="control-plane yes" in begun.before["kubeadm"],
+                    control_plane="control-plane yes" in begun.before.get("kubeadm", ""),
                     action=begun.action,
                     args=begun.args,
                     exit_code=status.exit_code,
-                    seconds=round(self._clock.monotonic() - begun.at, 1),
+                    seconds=seconds,
                     cluster_before=begun.cluster,
                     cluster_after=await self._version(),
                     before=begun.before,

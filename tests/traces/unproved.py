@@ -8,8 +8,8 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterable
 
-from kubectl_upgrade.simulation.actions import known_actions
-from tests.traces.trace import FOLDER, Trace, load
+from kubectl_upgrade.simulation.actions import ACTIONS, known_actions
+from tests.traces.trace import Trace, load_all
 
 ENDS = ("ends well", "fails", "is interrupted by a reboot")
 
@@ -21,6 +21,11 @@ def unproved(traces: Iterable[Trace]) -> list[str]:
     return [f"{action}: {end}" for action, end in sorted(claimed - shown)]
 
 
+def unrecorded(traces: Iterable[Trace]) -> list[str]:
+    """The modelled actions of which no successful run on a real node is recorded."""
+    return sorted(ACTIONS.keys() - {trace.action for trace in traces if trace.exit_code == 0})
+
+
 def _end(trace: Trace) -> str:
     if trace.exit_code is None:
         return ENDS[2]
@@ -28,5 +33,4 @@ def _end(trace: Trace) -> str:
 
 
 if __name__ == "__main__":
-    found = [trace for path in sorted(FOLDER.glob("*.jsonl")) for trace in load(path)]
-    sys.stdout.write("".join(f"{line}\n" for line in unproved(found)))
+    sys.stdout.write("".join(f"{line}\n" for line in unproved(load_all())))
