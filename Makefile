@@ -44,11 +44,13 @@ lint: dev  ## ruff, mypy, import-linter, shellcheck
 	$(BIN)/shellcheck --shell=sh $$(git ls-files '*.sh' ':!kubectl_upgrade/node')
 	$(BIN)/shellcheck .ci/run
 
-lab-cache: dev  ## Build what the real clusters are made of (root, Go; ten minutes from nothing)
+lab-cache: dev  ## Build what the real clusters are made of (root, Go, micromamba; ten minutes from nothing)
 	$(LAB) build --version v1.36.3 --also v1.37.3 --source v1.37
+	$(LAB) build --version v1.33.4 --also v1.34.3
 
-e2e: dev  ## One whole upgrade of a real 3 + 3 cluster and what hangs on it (root)
-	$(BIN)/pytest -m lab tests/e2e
+e2e: dev  ## A disturbed upgrade of a real 3 + 3 cluster, then v1.33 to v1.34 and back (root)
+	$(BIN)/pytest -m lab tests/e2e --ignore tests/e2e/test_releases.py
+	$(BIN)/pytest -m lab tests/e2e/test_releases.py  # the first cluster lives until its pytest exits
 
 e2e-full: dev  ## The rest of the scenarios on real clusters (root, long)
 	LAB_SOURCE= $(BIN)/pytest -m lab tests/e2e/test_upgrade.py  # each version from its own source

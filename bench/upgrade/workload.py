@@ -14,12 +14,13 @@ BUDGETS = "/apis/policy/v1/namespaces/default/poddisruptionbudgets"
 DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
 
 
-def deploy(lab: Lab) -> None:
-    """Create the workload and wait until it is available."""
+def deploy(lab: Lab, *, budget: bool = True) -> None:
+    """Create the workload and wait until it is available. A single worker can only be drained without the budget."""
     first = lab.nodes[0].name
     pause = lab.run(first, "grep -o 'registry.k8s.io/pause:[0-9.]*' /etc/containerd/config.toml").out.strip()
     for path, body in objects(pause, 2 * lab.spec.workers).items():
-        lab.api.must("POST", path, body)
+        if budget or path != BUDGETS:
+            lab.api.must("POST", path, body)
     wait(lab)
 
 

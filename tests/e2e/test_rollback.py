@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import json
 from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
 import yaml
 
+from tests.e2e.cluster_state import state
 from tests.e2e.figures import availability
 from tests.e2e.operator import FROM, TO, WAIVER, Operator, edit
 from tests.lab import faults
@@ -19,13 +19,6 @@ from tests.lab.versions import Version
 
 pytestmark = pytest.mark.full
 
-KUBE_SYSTEM = "/api/v1/namespaces/kube-system"
-APPS = "/apis/apps/v1/namespaces/kube-system"
-ON_NODES = (
-    "sha256sum /etc/kubernetes/manifests/*.yaml /var/lib/kubelet/config.yaml /var/lib/kubelet/kubeadm-flags.env; "
-    "dpkg-query -W kubeadm kubelet kubectl; apt-mark showhold; cat /etc/apt/sources.list.d/kubernetes.list; "
-    "kubelet --version; find / -xdev -name '.upgrade-cp-*'; ls -d /var/lib/upgrade-cp* || true"
-)
 UPGRADED = "upgraded"
 # stage of a rollback → the action that is at work when the client is killed; none where it waits for the cluster
 AT_WORK = {
@@ -117,19 +110,6 @@ def upgrade(lab, tmp_path_factory):
 
 def authority(lab):
     return lab.run("cp1", "cat /etc/kubernetes/pki/ca.crt").out
-
-
-def state(lab):
-    """Manifests, packages, holds and repositories of all nodes, what a run leaves there, and kubeadm's objects in the
-    API.
-    """
-    objects = {
-        name: lab.api.get(f"{KUBE_SYSTEM}/configmaps/{name}")["data"] for name in ("kubeadm-config", "kubelet-config")
-    }
-    objects |= {
-        path: lab.api.get(f"{APPS}/{path}")["spec"] for path in ("daemonsets/kube-proxy", "deployments/coredns")
-    }
-    return json.dumps(objects, sort_keys=True), {node.name: lab.run(node.name, ON_NODES).out for node in lab.nodes}
 
 
 def lasting(plan):

@@ -11,6 +11,7 @@ from kubectl_upgrade.report.figures import times_of
 from tests.e2e.disturbed_upgrade import REPLACE, UpgradeRecord, packages
 from tests.e2e.figures import figure
 from tests.e2e.operator import FROM, TO, WAIVER
+from tests.lab import kubeadm_suite
 from tests.lab.lab import Lab
 from tests.lab.versions import Version
 
@@ -129,6 +130,13 @@ def test_packages_have_the_version_and_keep_their_holds(lab: Lab, record: Upgrad
         assert {after[name] for name in changed} == {f"{TO.removeprefix('v')}-1.1"}
         sources = lab.run(node.name, "cat /etc/apt/sources.list.d/kubernetes.list").out
         assert f"/core:/stable:/{Version.parse(TO).minor_name}/deb/" in sources
+
+
+def test_the_cluster_passes_the_suite_of_kubeadm(lab: Lab, record: UpgradeRecord) -> None:
+    assert record.finished
+    done = kubeadm_suite.run_against(lab.cache, lab.place)
+    assert done.code == 0, done.out[-5000:]
+    assert re.search(r"SUCCESS! -- [1-9]\d Passed \| 0 Failed", done.out)
 
 
 def test_the_api_stayed_available(record: UpgradeRecord) -> None:

@@ -10,7 +10,7 @@ import threading
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from tests.lab import host_packages, minors, rootfs
+from tests.lab import host_packages, kubeadm_suite, minors, rootfs
 from tests.lab.errors import LabError
 from tests.lab.lab import Lab
 from tests.lab.layouts import LAYOUTS
@@ -38,7 +38,10 @@ def _packages(_: argparse.Namespace) -> int:
 
 
 def _build(args: argparse.Namespace) -> int:
-    Lab(_spec(args)).build()
+    lab = Lab(_spec(args))
+    lab.build()
+    if max(lab.spec.versions).minor_name == minors.known()[-1]:
+        kubeadm_suite.build(lab.cache)
     return 0
 
 

@@ -1,0 +1,72 @@
+"""Every hop between the releases that the lab can provide, forwards and back, each with its own binaries."""
+
+from __future__ import annotations
+
+from itertools import pairwise
+
+import pytest
+
+from bench.upgrade import workload
+from tests.e2e.cluster_state import state
+from tests.e2e.disturbed_upgrade import assert_clean
+from tests.e2e.operator import WAIVER, Operator
+from tests.lab import conda_forge, minors
+from tests.lab.lab import Lab
+from tests.lab.spec import Spec
+
+RELEASES = (*conda_forge.RELEASES, *(minors.newest(minor) for minor in minors.known()[1:]))
+# this hop takes etcd from 3.5 to 3.6, and needs no compiled Kubernetes
+IN_CI = "v1.34"
+HOPS = [
+    pytest.param(old, new, id=f"{old}-{new}", marks=pytest.mark.lab if new.minor_name == IN_CI else pytest.mark.full)
+    for old, new in pairwise(RELEASES)
+]
+MARKER = "/api/v1/namespaces/default/configmaps"
+
+
+def versions(lab):
+    """The versions that the API server and the kubelets report, and those of the control plane's images."""
+    nodes = lab.api.get("/api/v1/nodes")["items"]
+    pods = lab.api.get("/api/v1/namespaces/kube-system/pods?labelSelector=tier%3Dcontrol-plane")["items"]
+    images = {pod["spec"]["containers"][0]["image"] for pod in pods if pod["metadata"]["labels"]["component"] != "etcd"}
+    return {
+        lab.api.get("/version")["gitVersion"],
+        *(node["status"]["nodeInfo"]["kubeletVersion"] for node in nodes),
+        *(image.rpartition(":")[2] for image in images),
+    }
+
+
+def etcd_version(lab):
+    return lab.run("cp1", "/proc/$(pgrep -xo etcd)/exe --version").out.split()[2]
+
+
+@pytest.fixture
+def cluster(old, new):
+    lab = Lab(Spec(control_planes=1, workers=1, version=old, also=(new,), load_balancer=False))
+    with lab.hold(f"the hop from {old} to {new}"):
+        lab.up()
+        workload.deploy(lab, budget=False)
+        yield lab
+        lab.down()
+
+
+@pytest.mark.parametrize(("old", "new"), HOPS)
+def test_a_release_is_upgraded_and_rolled_back(cluster, old, new, tmp_path):
+    operator = Operator(cluster, tmp_path / "state")
+    before, etcd_before = state(cluster), etcd_version(cluster)
+
+    upgraded = operator.run("apply", str(operator.plan(tmp_path / "upgrade.yaml", *WAIVER)), "--yes").stderr
+    assert "All workloads are as healthy as before" in upgraded
+    assert versions(cluster) == {str(new)}
+    wanted = cluster.run("cp1", f"kubeadm config images list --kubernetes-version {new}").out
+    assert f"/etcd:{etcd_version(cluster)}-" in wanted
+    cluster.api.must("POST", MARKER, {"metadata": {"name": "since"}, "data": {"written": "after the upgrade"}})
+
+    rollback = tmp_path / "rollback.yaml"
+    rollback.write_text(operator.run("rollback", *WAIVER).stdout)
+    assert "All workloads are as healthy as before" in operator.run("apply", str(rollback), "--yes").stderr
+    assert versions(cluster) == {str(old)}
+    assert etcd_version(cluster) == etcd_before
+    assert state(cluster) == before
+    assert cluster.api.get(f"{MARKER}/since")["data"] == {"written": "after the upgrade"}
+    assert_clean(cluster)
