@@ -32,8 +32,8 @@ def nodes_reachable(facts: Facts, _: CheckContext) -> Iterator[Finding]:
                 Level.BLOCKER,
                 f"does not answer over ssh: {answer.reason}",
                 node=name,
-                fix="make `ssh ADDRESS sudo -n true` work, with its INTERNAL-IP of `kubectl get nodes -o wide`: host "
-                "key known, sudo without a password",
+                fix="make `ssh ADDRESS sudo -n true` work, with its INTERNAL-IP of `kubectl get nodes -o wide`; "
+                "`kubectl upgrade-cp host-keys` lets you confirm unknown host keys",
             )
     for node in facts.control_planes:
         if node.name not in facts.hosts:

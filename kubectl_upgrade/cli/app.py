@@ -36,6 +36,7 @@ COMMANDS = {
     "report": "Print a run's report: HTML, Markdown, JSON.",
     "runs": "List, show or delete records of runs.",
     "config": "Print your settings and their sources.",
+    "host-keys": "Confirm the nodes' unknown ssh host keys.",
     "rbac": "Print the API permissions that it needs.",
     "bundle": "Print an installer for its scripts on nodes.",
     "completion": "Install shell completion for this plugin.",
@@ -80,7 +81,8 @@ for _name, _help in COMMANDS.items():
 
 def command(name: str) -> Any:
     """Import a command and return it with all its flags."""
-    function = getattr(import_module(f"kubectl_upgrade.cli.{_FILES.get(name, name)}"), name)
+    identifier = name.replace("-", "_")
+    function = getattr(import_module(f"kubectl_upgrade.cli.{_FILES.get(name, identifier)}"), identifier)
     single = typer.Typer(add_completion=False, rich_markup_mode=None)
     single.command(name, cls=Command, epilog=getattr(function, "epilog", None))(function)
     return typer.main.get_command(single)

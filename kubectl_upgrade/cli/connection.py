@@ -248,7 +248,7 @@ class Connection(KubectlFlags):
 
         remember(self)
         settings = Settings(config_path())
-        ssh = self._ssh(settings)
+        ssh = self.ssh_options(settings)
         source = self.ssh_bundle.value if self.ssh_bundle else None
         installed = settings.chosen("ssh.bundle", source).value == ScriptSource.INSTALLED.value
         options = self.options(settings.chosen("requestTimeout", self.request_timeout).value)
@@ -272,9 +272,11 @@ class Connection(KubectlFlags):
             probe=KubernetesCluster(probing, credentials),
         )
 
-    def _ssh(self, settings: Settings) -> SshOptions:
+    def ssh_options(self, settings: Settings | None = None) -> SshOptions:
+        """How to reach nodes, from flags, environment variables and the settings file."""
         from kubectl_upgrade.world.ssh_options import SshOptions
 
+        settings = settings or Settings(config_path())
         return SshOptions(
             user=settings.chosen("ssh.user", self.ssh_user).value,
             config=settings.chosen("ssh.config", str(self.ssh_config.absolute()) if self.ssh_config else None).value,

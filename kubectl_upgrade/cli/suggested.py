@@ -15,7 +15,7 @@ from typing import Any
 from kubectl_upgrade.model.text import redacted
 
 _COMMAND = re.compile(
-    r"kubectl upgrade-cp (?P<name>[a-z]+)\b"
+    r"kubectl upgrade-cp (?P<name>[a-z]+(?:-[a-z]+)*)\b"
     r"|kubectl(?= (?:-n|annotate|apply|auth|certificate|delete|describe|drain|get|label|rollout|taint|uncordon) )"
 )
 # they change what is printed, not which cluster answers

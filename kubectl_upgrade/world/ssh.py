@@ -49,7 +49,6 @@ _SESSIONS_PER_NODE = 8
 _HANDSHAKES = 8
 # seconds to wait after each refused handshake, at most; the wait is random, but at least half of it
 _PAUSES = (1, 1, 2, 2, 4, 4, 4, 4, 4, 4)
-_DESTINATION = re.compile(r"[A-Za-z0-9:][A-Za-z0-9.:-]{0,252}")
 _WORD = re.compile(r"[A-Za-z0-9/][A-Za-z0-9._,:=+/-]{0,255}")
 _NOT_ROOT = re.compile(r"(sudo|sudo-rs|doas): ")
 _EXIT_TIMEOUT_SECONDS = 5
@@ -64,7 +63,7 @@ class Ssh:
     """
 
     def __init__(self, options: SshOptions) -> None:
-        self._by_name = options.destination == "name"
+        self._destination = options.destination_of
         self._become = options.become
         program = _program()
         self._folder = socket_folder(options.folder)
@@ -223,15 +222,6 @@ class Ssh:
         with suppress(NodeUnreachableError):  # its address is invalid, so it has no master
             process = self._ssh("-O", "exit", "--", self._destination(machine), _err=ErrorOutput(), _bg=True)
             wait_or_kill(process, _EXIT_TIMEOUT_SECONDS)
-
-    def _destination(self, machine: Machine) -> str:
-        destination = machine.name if self._by_name else machine.address
-        if not _DESTINATION.fullmatch(destination):
-            raise NodeUnreachableError(
-                f"connecting to {machine.name}: {destination!r} is not an address",
-                "see its InternalIP: kubectl get nodes -o wide; or connect by name (--ssh-to name)",
-            )
-        return destination
 
 
 def _program() -> Any:

@@ -9,6 +9,8 @@ from kubectl_upgrade.world.ssh_session import Answer
 SSH_FAILED = 255
 # what our programs on a node exit with when systemd does not answer them, as while the node shuts down
 SYSTEMD_SILENT = 69
+UNKNOWN_HOST_KEY = "its host key is not in known_hosts"
+SHOW_FINGERPRINT = "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub"
 _BROKE_OFF = "the connection broke off"
 # parts of OpenSSH's messages -> what went wrong, what to do; the first match counts
 _CAUSES: tuple[tuple[tuple[str, ...], str, str], ...] = (
@@ -16,18 +18,14 @@ _CAUSES: tuple[tuple[tuple[str, ...], str, str], ...] = (
         ("REMOTE HOST IDENTIFICATION HAS CHANGED",),
         "its host key is not the one in known_hosts",
         (
-            "compare the fingerprint with the node's own, read on its console"
-            " (ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub);"
+            f"compare the fingerprint with the node's own, read on its console ({SHOW_FINGERPRINT});"
             " only if they agree, replace the line of known_hosts that ssh names"
         ),
     ),
     (
         ("host key is known for", "Host key verification failed", "No matching host key fingerprint"),
-        "its host key is not in known_hosts",
-        (
-            "read the fingerprint on its console (ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub),"
-            " connect once by hand and accept that key only"
-        ),
+        UNKNOWN_HOST_KEY,
+        "review and confirm the key: kubectl upgrade-cp host-keys",
     ),
     (
         ("Permission denied", "Too many authentication failures", "no mutual signature"),

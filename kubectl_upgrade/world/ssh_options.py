@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 import os
+import re
 import stat
 import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
 
-from kubectl_upgrade.model.errors import AccessError, UsageError
+from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError, UsageError
+from kubectl_upgrade.world import Machine
 
 # The path of a socket has at most 104 bytes on macOS and 108 on Linux, with the null byte at its end. ssh adds `/%C`
 # (40 hexadecimal digits) and, while it creates the socket, a suffix of 17 bytes.
 _LONGEST_FOLDER = 104 - 1 - 1 - 40 - 17
+_DESTINATION = re.compile(r"[A-Za-z0-9:][A-Za-z0-9.:-]{0,252}")
 _OTHERS_MAY_WRITE = stat.S_IWGRP | stat.S_IWOTH
 
 
@@ -42,11 +45,24 @@ class SshOptions:
                 f"the path {self.folder} is too long for ssh's sockets", f"use one of at most {_LONGEST_FOLDER} bytes"
             )
 
-    def arguments(self, folder: Path) -> list[str]:
-        """Write the configuration file, and return the options that stand before `--` in every call."""
+    def destination_of(self, machine: Machine) -> str:
+        """The name or address that ssh connects to. NodeUnreachableError if it is neither."""
+        destination = machine.name if self.destination == "name" else machine.address
+        if not _DESTINATION.fullmatch(destination):
+            raise NodeUnreachableError(
+                f"connecting to {machine.name}: {destination!r} is not an address",
+                "see its InternalIP: kubectl get nodes -o wide; or connect by name (--ssh-to name)",
+            )
+        return destination
+
+    def arguments(self, folder: Path, *, ask: bool = False) -> list[str]:
+        """Write the configuration file, and return the options that come before `--` in every call.
+
+        With `ask`, ssh asks on the terminal about unknown host keys instead of refusing them.
+        """
         settings = {
             "ControlMaster": "auto",
-            "ControlPath": f"{folder}/%C",
+            "ControlPath": "none" if ask else f"{folder}/%C",
             "ControlPersist": "60",
             "ClearAllForwardings": "yes",
             "PermitLocalCommand": "no",
@@ -54,13 +70,13 @@ class SshOptions:
             "LogLevel": "ERROR",
         }
         file = folder / "config"
-        file.write_text(self._configuration(), errors="surrogateescape")
+        file.write_text(self._configuration(ask=ask), errors="surrogateescape")
         user = [] if self.user is None else ["-l", self.user]
         jump = [] if self.jump is None else ["-J", self.jump]
         options = (part for item in settings.items() for part in ("-o", "=".join(item)))
         return ["-T", "-F", str(file), *user, *jump, *options]
 
-    def _configuration(self) -> str:
+    def _configuration(self, *, ask: bool) -> str:
         """Our settings, then the operator's configuration: ssh uses the first value that it finds.
 
         These settings are in a file because ssh passes only `-F` to the ssh that connects to a jump host.
@@ -77,6 +93,10 @@ class SshOptions:
             "Tunnel": "no",
             "ForwardX11": "no",
         }
+        if ask:
+            # the time that a person needs for a jump host's key would count towards ConnectTimeout
+            settings |= {"BatchMode": "no", "StrictHostKeyChecking": "ask", "ConnectTimeout": "120"}
+            settings["NumberOfPasswordPrompts"] = "0"
         lines = "".join(f"{name} {value}\n" for name, value in settings.items())
         if self.config is None:  # what ssh reads without -F
             return f"{lines}Include ~/.ssh/config\nInclude /etc/ssh/ssh_config\n"
