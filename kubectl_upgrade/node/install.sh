@@ -30,7 +30,6 @@ is_sound() {
 
 # answers present, altered, or goes on
 begin() {
-    local base bundle sha256
     base=$1 bundle=$1/$2 sha256=$3
     mkdir -p "$base" || fail "cannot make $base"
     [ "$(stat -c '%u %a' "$base")" = "0 700" ] || fail "$base must belong to root and be closed to others (0700)"
