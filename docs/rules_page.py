@@ -64,6 +64,10 @@ def _removes(rules: Rules) -> Iterator[str]:
         lines.setdefault((f"Removed flags of {flag.component}", f"{flag.fix} ([source]({flag.source}))"), []).append(
             f"`--{flag.flag}`"
         )
+    for replaced in rules.replaced_flags:
+        what = f"Flags of {replaced.component} that a plan replaces in kubeadm-config"
+        successor = f"the feature gate `{replaced.gate}`" if replaced.gate else f"`--{replaced.by}`"
+        lines.setdefault((what, f"[source]({replaced.source})"), []).append(f"`--{replaced.flag}` with {successor}")
     for gate in rules.removed_gates:
         of = f" of {', '.join(gate.components)}" if gate.components else ""
         lines.setdefault((f"Removed feature gates{of}", f"[source]({gate.source})"), []).append(f"`{gate.gate}`")

@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+import json
+import re
 from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.model.configuration import Rendered, Settings
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, AddOns, Broken, KubeadmConfig
+from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, SECTIONS, AddOns, Broken, KubeadmConfig
 from kubectl_upgrade.model.kubelet_endpoint import endpoint_helps, endpoint_obstacle, one_restart_obstacle
 from kubectl_upgrade.model.names import MANIFESTS_FOLDER
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.rules.replacements import argument_changes, replaced_flags
+from kubectl_upgrade.rules.rule_types import ReplacedFlag
 
 _GROUP = "kubeadm.k8s.io/"
 # version of kubeadm's API → minor of the first kubeadm without it (k/k PR 101129, 114540, 136016)
@@ -110,6 +114,7 @@ def how_to_disable(config: KubeadmConfig, add_on: str) -> str:
 
 
 _PROXY = "kube-proxy"
+_JSON_STRING = re.compile(r'"(\\.|[^"\\])*"')
 _ENCRYPTION = "encryption-provider-config"
 _DECRYPT = "https://kubernetes.io/docs/tasks/administer-cluster/decrypt-data/"
 _RECONFIGURE = "https://kubernetes.io/docs/tasks/administer-cluster/kubeadm/kubeadm-reconfigure/"
@@ -152,7 +157,27 @@ def changed_since_upgrade(facts: Facts, context: CheckContext) -> Iterator[Findi
         elif isinstance(now, Unknown):
             yield _unknown(name, now.reason)
         else:
-            yield from _undone(name, was, now)
+            rules = replaced_flags(context.target, Version(context.target.major, context.target.minor + 1, 0))
+            yield from _undone(name, _with_replacements(was, rules), _with_replacements(now, rules))
+
+
+def _with_replacements(settings: Settings, rules: Sequence[ReplacedFlag]) -> Settings:
+    """The settings as the step replace-flags leaves them: that edit is part of the upgrade."""
+    found = dict(settings)
+    for component, section in SECTIONS.items():
+        prefix = f"{section}.extraArgs."
+        # a repeated argument is not JSON, and is compared as it is
+        arguments = {
+            place.removeprefix(prefix): str(json.loads(value))
+            for place, value in settings.items()
+            if place.startswith(prefix) and _JSON_STRING.fullmatch(value)
+        }
+        for name, value in argument_changes(arguments, [one for one in rules if one.component == component]).items():
+            if value is None:
+                del found[prefix + name]
+            else:
+                found[prefix + name] = json.dumps(value)
+    return found
 
 
 def _by_hand(node: str, rendered: Maybe[Rendered]) -> Iterator[Finding]:

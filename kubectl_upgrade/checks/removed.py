@@ -16,7 +16,8 @@ from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import notes_between, rules_between
-from kubectl_upgrade.rules.rule_types import Note, Rules
+from kubectl_upgrade.rules.replacements import needed_replacements
+from kubectl_upgrade.rules.rule_types import Note, ReplacedFlag, Rules
 
 _GUIDE = "https://kubernetes.io/docs/reference/using-api/deprecation-guide/"
 
@@ -93,7 +94,8 @@ def removed_flags(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
     The kubelet of 1.35 does not start with --pod-infra-container-image. kubeadm removes that flag only from its own
     kubeadm-flags.env (https://github.com/kubernetes/kubernetes/pull/133779), so a kubelet that gets it from
-    /etc/default/kubelet crashes in a loop after the upgrade. Flags in kubeadm-config end up in every new manifest.
+    /etc/default/kubelet crashes in a loop after the upgrade. Flags in kubeadm-config end up in every new manifest;
+    a plan replaces those that have a known successor (`replace-flags`).
     """
     for node, reason in _unread(facts, context):
         message = (
@@ -102,8 +104,13 @@ def removed_flags(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         fix = "fix that, or check the flags on the node yourself and waive this"
         yield Finding(Level.BLOCKER, f"{message} would start with it: {reason}", node.name, fix)
     for place in _places(facts, context):
+        replaced = {rule.flag: rule for rule in place.replaced if rule.component == place.given.component}
         for flag in place.given.flags:
-            yield from islice(_removals(place, flag), 1)
+            if flag in replaced:
+                message = f"{place.given.place}: the plan replaces --{flag} with {replaced[flag].successor}"
+                yield Finding(Level.INFO, message, fix=replaced[flag].source)
+            else:
+                yield from islice(_removals(place, flag), 1)
 
 
 def _removals(place: _Place, flag: str) -> Iterator[Finding]:
@@ -112,7 +119,9 @@ def _removals(place: _Place, flag: str) -> Iterator[Finding]:
         for removed in rules.removed_flags:
             ours = removed.component == place.given.component and removed.matches(flag)
             if ours and removed.cleaned_by not in place.cleaners:
-                yield place.finding(f"flag --{flag}", rules.minor, removed.source, removed.fix)
+                successors = (one for one in rules.replaced_flags if one.name == f"{removed.component}/{flag}")
+                fix = next((f"replace it with {one.successor}" for one in successors), removed.fix)
+                yield place.finding(f"flag --{flag}", rules.minor, removed.source, fix)
 
 
 # they have feature gates of their own
@@ -236,6 +245,8 @@ class _Place:
     """the image tag at which kubeadm-config holds the component"""
     cleaners: frozenset[str] = frozenset()
     """minors whose kubeadm removes old flags from this file"""
+    replaced: tuple[ReplacedFlag, ...] = ()
+    """flags that the plan replaces here"""
 
     def finding(self, what: str, minor: str, source: str, fix: str = "", *, did: str = "removed") -> Finding:
         """`what`: the setting, such as `flag --x`; `did`: what this minor did to it."""
@@ -259,8 +270,9 @@ def _places(facts: Facts, context: CheckContext) -> Iterator[_Place]:
     kept = [*_config_maps(facts)]
     tag = facts.kubeadm_config.etcd_image_tag
     pins = {} if tag == "none" else {"etcd": tag}
+    replaced = needed_replacements(facts.kubeadm_config, facts.goes_on_from, context.target)
     for given in kept:
-        yield _Place(given=given, rules=ever, pinned=pins.get(given.component, ""))
+        yield _Place(given=given, rules=ever, pinned=pins.get(given.component, ""), replaced=replaced)
     for node, everything in _on_nodes(facts):
         patches = [given for given in everything if given.place.startswith(_PATCHES)]
         for given in everything:

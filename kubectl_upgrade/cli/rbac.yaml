@@ -42,7 +42,7 @@ kind: Role
 metadata: {name: upgrade-cp, namespace: kube-system}
 rules:
 - {apiGroups: [""], resources: [configmaps], resourceNames: [kubeadm-config, kubelet-config, kube-proxy, coredns, kube-root-ca.crt], verbs: [get]}
-# only for plans that upgrade in two steps (emulate-version), and plans of earlier releases with pin-etcd
+# only for plans that edit kubeadm-config: replace-flags, emulate-version, and pin-etcd of earlier releases
 - {apiGroups: [""], resources: [configmaps], resourceNames: [kubeadm-config], verbs: [patch]}
 - {apiGroups: [apps], resources: [daemonsets], resourceNames: [kube-proxy], verbs: [get]}
 - {apiGroups: [apps], resources: [deployments], resourceNames: [coredns], verbs: [get]}

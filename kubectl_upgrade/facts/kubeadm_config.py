@@ -1,43 +1,37 @@
-"""Reads ClusterConfiguration from the ConfigMap kube-system/kubeadm-config, and changes single settings in its text."""
+"""Reads ClusterConfiguration from the ConfigMap kube-system/kubeadm-config."""
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Iterator
 from dataclasses import replace
-from functools import lru_cache
 from typing import Any, Literal
 
 import yaml
 
+from kubectl_upgrade.facts.kubeadm_config_edits import NONE, why_not_emulating
 from kubectl_upgrade.model.configuration import ComponentFlags, component_flags, settings
 from kubectl_upgrade.model.endpoint import host_and_port
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.etcd import EtcdPin
 from kubectl_upgrade.model.kubeadm_config import (
     EMULATED_VERSION,
+    SECTIONS,
     Emulation,
     KubeadmConfig,
     emulated_line,
-    emulated_value,
 )
 from kubectl_upgrade.model.names import EMULATION_ANNOTATION, ETCD_TAG_ANNOTATION
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.world import Json
 
 PATH = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config"
-NONE = "none"
 # defaults of ClusterConfiguration, kubeadm.k8s.io/v1beta4
 _IMAGE_REPOSITORY = "registry.k8s.io"
 _CLUSTER_NAME = "kubernetes"
 _VALIDITY = "8760h0m0s"
 _WITHOUT_DISABLED = frozenset({"kubeadm.k8s.io/v1beta2", "kubeadm.k8s.io/v1beta3"})
-_COMPONENTS = {
-    "apiServer": "kube-apiserver",
-    "controllerManager": "kube-controller-manager",
-    "scheduler": "kube-scheduler",
-}
+_COMPONENTS = {section: component for component, section in SECTIONS.items() if component != "etcd"}
 
 
 def kubeadm_config(config_map: Json) -> KubeadmConfig:
@@ -185,138 +179,3 @@ def _text(mapping: dict[str, Any], key: str) -> str:
     if not isinstance(value, str):
         raise TypeError(f"{key} is {value!r}, not text")
     return value
-
-
-# tags that YAML reads as text even without quotes
-_PLAIN_TAG = re.compile(r"[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.-]+)?")
-_TAG_KEY = "imageTag"
-
-
-def with_etcd_tag(text: str, tag: str) -> str:
-    """The text with this tag, or without one for `none`; every other byte stays.
-
-    ValueError when etcd.local is not a block as kubeadm writes it.
-    """
-    changed = _with_tag_line(text, tag)
-    wanted = yaml.load(text, yaml.CSafeLoader)
-    local = {key: value for key, value in wanted["etcd"]["local"].items() if key != _TAG_KEY}
-    if tag != NONE:
-        local[_TAG_KEY] = tag
-    wanted["etcd"] = {**wanted["etcd"], "local": local}
-    # read it again, to prove that only the tag has changed
-    if not local or yaml.load(changed, yaml.CSafeLoader) != wanted:
-        raise ValueError("etcd.local cannot be edited without changing more than its imageTag")
-    return changed
-
-
-def _with_tag_line(text: str, tag: str) -> str:
-    local = _value_at(_value_at(yaml.compose(text, yaml.SafeLoader), "etcd"), "local")
-    if not isinstance(local, yaml.MappingNode) or local.flow_style or not local.value:
-        raise ValueError("etcd.local is not a block of keys, as kubeadm writes it")
-    first, _ = local.value[0]
-    found = next(((key, value) for key, value in local.value if key.value == _TAG_KEY), None)
-    written = tag if _PLAIN_TAG.fullmatch(tag) else json.dumps(tag)
-    if found is None:
-        line = "" if tag == NONE else f"{' ' * first.start_mark.column}{_TAG_KEY}: {written}\n"
-        at = _line_start(first)
-        return text[:at] + line + text[at:]
-    key, value = found
-    if tag != NONE:
-        return text[: value.start_mark.index] + written + text[value.end_mark.index :]
-    after = text.find("\n", value.end_mark.index) + 1 or len(text)
-    return text[: _line_start(key)] + text[after:]
-
-
-def _value_at(node: Any, key: str) -> Any:
-    pairs = node.value if isinstance(node, yaml.MappingNode) else ()
-    return next((value for name, value in pairs if name.value == key), None)
-
-
-def _line_start(key: Any) -> int:
-    return int(key.start_mark.index - key.start_mark.column)
-
-
-_WIDTH = 1 << 20
-
-
-def with_emulation(text: str, line: str) -> str:
-    """The text with the argument for the minor `v1.36` in `extraArgs` of all three components, as kubeadm writes it.
-
-    ValueError when one of them has that argument already, or when `extraArgs` is no list (kubeadm.k8s.io/v1beta4).
-    """
-    document = _document(text)
-    for name in _COMPONENTS:
-        section = _value_or_new(document, name, "{}")
-        arguments = _argument_nodes(section, name)
-        if any(_field_of_node(argument, "name") == EMULATED_VERSION for argument in arguments.value):
-            raise ValueError(f"{name}.extraArgs has {EMULATED_VERSION} already")
-        arguments.value += _composed(f"- name: {EMULATED_VERSION}\n  value: {emulated_value(line)}\n")
-        section.flow_style = arguments.flow_style = False
-    return _written(document)
-
-
-def without_emulation(text: str, line: str) -> str:
-    """The text without the argument that `with_emulation` added; an argument with another value stays."""
-    document = _document(text)
-    for name in _COMPONENTS:
-        section = _value_or_new(document, name, "{}")
-        arguments = _argument_nodes(section, name)
-        ours = {"name": EMULATED_VERSION, "value": emulated_value(line)}
-        arguments.value = [one for one in arguments.value if any(_field_of_node(one, key) != ours[key] for key in ours)]
-        if not arguments.value:
-            section.value = [pair for pair in section.value if pair[1] is not arguments]
-        section.flow_style = not section.value
-    return _written(document)
-
-
-@lru_cache(maxsize=8)
-def why_not_emulating(text: str) -> str:
-    """Why the argument cannot be put there; empty when it can."""
-    try:
-        with_emulation(text, "v1.0")
-    except (ValueError, yaml.YAMLError) as error:
-        return str(error)
-    return ""
-
-
-def _document(text: str) -> Any:
-    return _expect(yaml.compose(text, yaml.SafeLoader), yaml.MappingNode, "ClusterConfiguration is no mapping")
-
-
-def _argument_nodes(section: Any, name: str) -> Any:
-    arguments = _value_or_new(_expect(section, yaml.MappingNode, f"{name} is no mapping"), "extraArgs", "[]")
-    problem = f"{name}.extraArgs is no list of names and values, as kubeadm.k8s.io/v1beta4 has it"
-    return _expect(arguments, yaml.SequenceNode, problem)
-
-
-def _expect(node: Any, kind: type[yaml.Node], problem: str) -> Any:
-    """Return the node; ValueError with this problem if it is of another kind."""
-    if isinstance(node, kind):
-        return node
-    raise ValueError(problem)
-
-
-def _value_or_new(mapping: Any, key: str, default: str) -> Any:
-    """The value of the key; where there is none, `default` is put in, between its neighbours by name."""
-    found = next((value for name, value in mapping.value if name.value == key), None)
-    if found is None:
-        ((name, found),) = _composed(f"{key}: {default}")
-        place = sum(other.value < key for other, _ in mapping.value)
-        mapping.value.insert(place, (name, found))
-    return found
-
-
-def _composed(text: str) -> Any:
-    """The entries of the mapping or list in this YAML text."""
-    composed: Any = yaml.compose(text, yaml.SafeLoader)
-    return composed.value
-
-
-def _field_of_node(argument: Any, key: str) -> str:
-    pairs = argument.value if isinstance(argument, yaml.MappingNode) else ()
-    return next((str(value.value) for name, value in pairs if name.value == key), "")
-
-
-def _written(document: Any) -> str:
-    """The text as kubeadm formats it; values keep their quotes and their order."""
-    return str(yaml.serialize(document, Dumper=yaml.SafeDumper, width=_WIDTH, allow_unicode=True))

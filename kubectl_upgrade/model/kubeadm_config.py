@@ -13,6 +13,13 @@ from kubectl_upgrade.model.etcd import EtcdPin
 from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.model.versions import Version
 
+# component → its section of ClusterConfiguration
+SECTIONS = {
+    "kube-apiserver": "apiServer",
+    "kube-controller-manager": "controllerManager",
+    "kube-scheduler": "scheduler",
+    "etcd": "etcd.local",
+}
 # Argument of kube-apiserver, kube-controller-manager and kube-scheduler: the new programs behave like an earlier minor
 # (https://kep.k8s.io/4330)
 EMULATED_VERSION = "emulated-version"

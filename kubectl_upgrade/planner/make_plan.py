@@ -46,6 +46,7 @@ from kubectl_upgrade.planner.order import Order
 from kubectl_upgrade.planner.pod_test import with_pod_test
 from kubectl_upgrade.planner.renewal import Renewal, RenewalOrder, renewal_of
 from kubectl_upgrade.planner.workers import left_out_of
+from kubectl_upgrade.rules.replacements import needed_replacements
 
 # If one of these checks blocks, the cluster cannot get to the target at all, and the plan has no hops.
 _NO_WAY = frozenset({"known-minor", "upgrade-path", "versions-at-most-target"})
@@ -206,6 +207,7 @@ def _hops(basis: Basis, start: Version, target: Version, managed: ManagedEntries
             two_step=options.two_step and to.line != before.line,
             etcd_tag=etcd_tag if to.line != before.line and isinstance(etcd_tag, str) else "",
             settings=settings_to_keep(facts),
+            replaced_flags=tuple(rule.name for rule in needed_replacements(facts.kubeadm_config, before, to)),
             drains_all=drains_all,
             shrinking=frozenset(shrinking_in_upgrade(basis.planned_facts, to)),
         )

@@ -13,6 +13,7 @@ from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.control_plane import KubeadmPreflight, ReplaceControlPlane, ReplaceEtcd, ReplaceStaticPods
 from kubectl_upgrade.steps.emulation import EmulateVersion, EndEmulation, RewriteManifests, UpgradeAddOns
 from kubectl_upgrade.steps.etcd import PullEtcd
+from kubectl_upgrade.steps.flags import ReplaceFlags
 from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode
 from kubectl_upgrade.steps.kubelet import (
     KubeletViaEndpoint,
@@ -52,6 +53,8 @@ class Order(BaseOrder):
 
     two_step: bool = False
     """let new control planes emulate the previous minor, and pause before they behave as the new one"""
+    replaced_flags: tuple[str, ...] = ()
+    """flags in kubeadm-config that this minor replaces: `etcd/experimental-corrupt-check-time`"""
     etcd_tag: str = ""
     """image tag to which etcd is upgraded before the hop; empty when that is not needed"""
 
@@ -88,6 +91,12 @@ class Order(BaseOrder):
                 steps=planned(PullEtcd(version=self.from_, tag=self.etcd_tag)),
             ),
             Stage(stage="backup", targets=nodes, steps=self._backup()),
+            # after the backup, from which a rollback restores kubeadm-config; before the trial, which reads it
+            Stage(
+                stage="replace-flags",
+                targets="cluster",
+                steps=only_if(self.replaced_flags, ReplaceFlags(flags=self.replaced_flags)),
+            ),
             Stage(stage="trial", targets=nodes, steps=self._trial()),
             # etcd first, if the new minor's etcd needs a later patch to start from
             Stage(

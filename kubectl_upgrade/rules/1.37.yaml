@@ -79,8 +79,42 @@ removedFlags:
   source: https://github.com/etcd-io/etcd/blob/v3.6.8/server/embed/config.go#L830
 - component: etcd
   flag: "experimental-*"
-  fix: "use the name without experimental-, or its entry of --feature-gates"
+  fix: "replace it with its successor if it has one, or remove it"
   source: https://etcd.io/docs/v3.7/upgrades/upgrade_3_7/
+
+replacedFlags:
+- component: etcd
+  flag: experimental-bootstrap-defrag-threshold-megabytes
+  by: bootstrap-defrag-threshold-megabytes
+  source: &renamed https://github.com/etcd-io/etcd/blob/v3.6.8/server/embed/config.go#L150
+- {component: etcd, flag: experimental-compact-hash-check-time, by: compact-hash-check-time, source: *renamed}
+- {component: etcd, flag: experimental-compaction-batch-limit, by: compaction-batch-limit, source: *renamed}
+- {component: etcd, flag: experimental-compaction-sleep-interval, by: compaction-sleep-interval, source: *renamed}
+- {component: etcd, flag: experimental-corrupt-check-time, by: corrupt-check-time, source: *renamed}
+- {component: etcd, flag: experimental-distributed-tracing-address, by: distributed-tracing-address, source: *renamed}
+- {component: etcd, flag: experimental-distributed-tracing-instance-id, by: distributed-tracing-instance-id, source: *renamed}
+- {component: etcd, flag: experimental-distributed-tracing-sampling-rate, by: distributed-tracing-sampling-rate, source: *renamed}
+- {component: etcd, flag: experimental-distributed-tracing-service-name, by: distributed-tracing-service-name, source: *renamed}
+- {component: etcd, flag: experimental-downgrade-check-time, by: downgrade-check-time, source: *renamed}
+- {component: etcd, flag: experimental-enable-distributed-tracing, by: enable-distributed-tracing, source: *renamed}
+- {component: etcd, flag: experimental-memory-mlock, by: memory-mlock, source: *renamed}
+- {component: etcd, flag: experimental-peer-skip-client-san-verification, by: peer-skip-client-san-verification, source: *renamed}
+- {component: etcd, flag: experimental-snapshot-catchup-entries, by: snapshot-catchup-entries, source: *renamed}
+- {component: etcd, flag: experimental-warning-apply-duration, by: warning-apply-duration, source: *renamed}
+- {component: etcd, flag: experimental-warning-unary-request-duration, by: warning-unary-request-duration, source: *renamed}
+- {component: etcd, flag: experimental-watch-progress-notify-interval, by: watch-progress-notify-interval, source: *renamed}
+- component: etcd
+  flag: experimental-initial-corrupt-check
+  by: feature-gates
+  gate: InitialCorruptCheck
+  # cmd/kubeadm/app/phases/etcd/local.go
+  defaultGate: &kubeadm InitialCorruptCheck
+  source: &gated https://github.com/etcd-io/etcd/blob/v3.6.8/server/features/etcd_features.go#L92
+- {component: etcd, flag: experimental-compact-hash-check-enabled, by: feature-gates, gate: CompactHashCheck, defaultGate: *kubeadm, source: *gated}
+- {component: etcd, flag: experimental-enable-lease-checkpoint, by: feature-gates, gate: LeaseCheckpoint, defaultGate: *kubeadm, source: *gated}
+- {component: etcd, flag: experimental-enable-lease-checkpoint-persist, by: feature-gates, gate: LeaseCheckpointPersist, defaultGate: *kubeadm, source: *gated}
+- {component: etcd, flag: experimental-stop-grpc-service-on-defrag, by: feature-gates, gate: StopGRPCServiceOnDefrag, defaultGate: *kubeadm, source: *gated}
+- {component: etcd, flag: experimental-txn-mode-write-with-shared-buffer, by: feature-gates, gate: TxnModeWriteWithSharedBuffer, defaultGate: *kubeadm, source: *gated}
 
 # feature gates that v1.36.5 has and v1.37.1 has not (pkg/features and the modules under staging/)
 removedGates:

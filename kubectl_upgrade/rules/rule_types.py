@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from typing import Annotated, Literal, TypeAlias, TypeVar
 
+from kubectl_upgrade.model.kubeadm_config import SECTIONS
 from kubectl_upgrade.model.types import EtcdTag, OneOf, Pattern, Size
 from kubectl_upgrade.model.versions import Version
 
@@ -19,6 +20,7 @@ Minor = Annotated[str, Pattern(r"1\.[0-9]+", "a minor such as 1.35")]
 # of Kubernetes, etcd or containerd
 Release = Annotated[Version, Pattern(r"[0-9]+\.[0-9]+\.[0-9]+", "a release such as 3.6.11")]
 Name = Annotated[str, Pattern(r"[A-Z][A-Za-z0-9]+", "a name such as SidecarContainers")]
+Flag = Annotated[str, Pattern(r"[a-z0-9-]+", "a flag such as boot-id-file")]
 Words = Annotated[str, Pattern(r"[^\n]{1,300}", "one line of at most 300 characters")]
 Source = Annotated[str, Pattern(r"https://[^ ]+", "an address with https://")]
 
@@ -37,6 +39,32 @@ class RemovedFlag:
 
     def matches(self, flag: str) -> bool:
         return fnmatchcase(flag, self.flag)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ReplacedFlag:
+    """The successor of a removed flag of a control plane component. It takes the same values, and the minor before
+    accepts it too. A plan makes the change in kubeadm-config.
+    """
+
+    component: Annotated[str, OneOf(tuple(SECTIONS))]
+    flag: Flag
+    by: Flag
+    source: Source
+    gate: Name = ""
+    """the entry of `by` that takes the value, if the successor is a feature gate"""
+    default_gate: Name = ""
+    """a gate that kubeadm turns on with the same flag: extraArgs replaces its value, so it must be repeated"""
+
+    @property
+    def name(self) -> str:
+        """Its name in a plan: `etcd/experimental-corrupt-check-time`."""
+        return f"{self.component}/{self.flag}"
+
+    @property
+    def successor(self) -> str:
+        """`--corrupt-check-time`, or `CompactHashCheck in --feature-gates`."""
+        return f"{self.gate} in --{self.by}" if self.gate else f"--{self.by}"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -151,7 +179,7 @@ class Note:
     fix: Words
     source: Source
     component: Component = ""
-    flag: Annotated[str, Pattern(r"[a-z0-9-]+", "a flag such as boot-id-file")] = ""
+    flag: Flag = ""
     """the note concerns only clusters that give the component this flag"""
     systems: Some[Annotated[str, Pattern(r"[a-z0-9._-]+", "an ID of /etc/os-release such as rhel")]] = ()
     """the note concerns only nodes with these operating systems: `rhel`"""
@@ -225,6 +253,7 @@ class Rules:
     created_first: Some[CreatedFirst] = ()
     notes: Some[Note] = ()
     removed_flags: Some[RemovedFlag] = ()
+    replaced_flags: Some[ReplacedFlag] = ()
     removed_gates: Some[RemovedGate] = ()
     locked_gates: Some[LockedGate] = ()
     removed_admission_plugins: Some[RemovedAdmissionPlugin] = ()

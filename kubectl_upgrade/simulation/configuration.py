@@ -5,17 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Literal
 
-from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, emulated_line
+from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, SECTIONS, emulated_line
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.releases import release
 from kubectl_upgrade.world import Json
 
 REGISTRY = "registry.k8s.io"
-_SECTIONS = {
-    "apiServer": "kube-apiserver",
-    "controllerManager": "kube-controller-manager",
-    "scheduler": "kube-scheduler",
-}
 
 
 @dataclass(slots=True, kw_only=True)
@@ -60,9 +55,12 @@ class Configuration:
         return f"{repository}{folder}/coredns:{release(version).coredns if self.dns_tag == 'none' else self.dns_tag}"
 
     def take_arguments(self, found: Json) -> None:
-        """Read the extraArgs of the three components from a ClusterConfiguration."""
-        for section, component in _SECTIONS.items():
-            arguments = (found.get(section) or {}).get("extraArgs") or []
+        """Read the extraArgs of all components from a ClusterConfiguration."""
+        for component, path in SECTIONS.items():
+            section = found
+            for key in path.split("."):
+                section = section.get(key) or {}
+            arguments = section.get("extraArgs") or []
             self.extra_args.pop(component, None)
             if arguments:
                 self.extra_args[component] = {argument["name"]: argument["value"] for argument in arguments}

@@ -7,6 +7,7 @@ from kubectl_upgrade.steps import (  # noqa: F401 - importing a module registers
     drain,
     emulation,
     etcd,
+    flags,
     hooks,
     kubeadm,
     kubelet,

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from kubectl_upgrade.facts.kubeadm_config import PATH, emulation, kubeadm_config, with_emulation, without_emulation
+from kubectl_upgrade.facts.kubeadm_config import PATH, emulation, kubeadm_config
+from kubectl_upgrade.facts.kubeadm_config_edits import with_emulation, without_emulation
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, KubeadmConfig

@@ -8,7 +8,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Annotated
 
-from kubectl_upgrade.facts.kubeadm_config import NONE, PATH, kubeadm_config, with_etcd_tag
+from kubectl_upgrade.facts.kubeadm_config import PATH, kubeadm_config
+from kubectl_upgrade.facts.kubeadm_config_edits import NONE, with_etcd_tag
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.etcd import EtcdPin, etcd_version
 from kubectl_upgrade.model.facts import HostFacts, ManifestFiles

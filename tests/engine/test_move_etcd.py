@@ -11,7 +11,8 @@ import pytest
 
 from kubectl_upgrade.engine.events import Event, StageBegins, StepEnds
 from kubectl_upgrade.engine.run import Limits
-from kubectl_upgrade.facts.kubeadm_config import PATH, with_etcd_tag
+from kubectl_upgrade.facts.kubeadm_config import PATH
+from kubectl_upgrade.facts.kubeadm_config_edits import with_etcd_tag
 from kubectl_upgrade.model.errors import PlanError, PreflightError, StepError, StoppedError
 from kubectl_upgrade.model.names import ETCD_TAG_ANNOTATION, LOCK_PATH
 from kubectl_upgrade.planfile.plan import Plan

@@ -11,7 +11,8 @@ from kubectl_upgrade.engine.planning import plan_rollback
 from kubectl_upgrade.engine.run import Limits
 from kubectl_upgrade.engine.status import status_of
 from kubectl_upgrade.facts.gather import gather
-from kubectl_upgrade.facts.kubeadm_config import PATH, kubeadm_config, with_emulation, without_emulation
+from kubectl_upgrade.facts.kubeadm_config import PATH, kubeadm_config
+from kubectl_upgrade.facts.kubeadm_config_edits import with_emulation, without_emulation
 from kubectl_upgrade.model.errors import PreflightError, StepError, StoppedError, UsageError
 from kubectl_upgrade.model.names import EMULATION_ANNOTATION
 from kubectl_upgrade.model.versions import Version

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from kubectl_upgrade.facts.config_maps import settings_of
-from kubectl_upgrade.facts.kubeadm_config import with_emulation, with_etcd_tag
+from kubectl_upgrade.facts.kubeadm_config_edits import with_emulation, with_etcd_tag
 from kubectl_upgrade.model.names import EMULATION_ANNOTATION, ETCD_TAG_ANNOTATION
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.simulation.objects import COREFILE, config_map

@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 import yaml
 
-from kubectl_upgrade.facts.kubeadm_config import kubeadm_config, why_not_emulating, with_emulation, without_emulation
+from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
+from kubectl_upgrade.facts.kubeadm_config_edits import why_not_emulating, with_emulation, without_emulation
 from kubectl_upgrade.model.kubeadm_config import emulated_line
 
 BY_KUBEADM = """\
@@ -57,9 +58,9 @@ def test_the_users_own_argument_stays():
     ("text", "reason"),
     [
         (BY_KUBEADM, ""),
-        ("apiServer: {extraArgs: {v: '2'}}", "apiServer.extraArgs is no list of names and values"),
-        ("apiServer: yes", "apiServer is no mapping"),
-        ("- a", "ClusterConfiguration is no mapping"),
+        ("apiServer: {extraArgs: {v: '2'}}", "apiServer.extraArgs is not a list of names and values"),
+        ("apiServer: yes", "apiServer is not a mapping"),
+        ("- a", "ClusterConfiguration is not a mapping"),
         ("a: [", "while parsing a flow node"),
     ],
 )

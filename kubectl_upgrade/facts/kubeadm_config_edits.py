@@ -1,0 +1,145 @@
+"""Edits the text of ClusterConfiguration. Comments, quotes and the order of keys are preserved.
+
+Every function raises ValueError if the text is not structured as it expects.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from functools import lru_cache
+from io import StringIO
+from typing import Any
+
+import yaml
+from ruamel.yaml import YAML
+from ruamel.yaml.comments import CommentedMap, CommentedSeq
+from ruamel.yaml.error import YAMLError
+from ruamel.yaml.scalarstring import DoubleQuotedScalarString
+
+from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, SECTIONS, emulated_value
+from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
+
+NONE = "none"
+
+
+def with_etcd_tag(text: str, tag: str) -> str:
+    """Set etcd.local.imageTag, or remove it if the tag is `none`."""
+    document = _load(text)
+    if _section(document, "etcd").get("external"):
+        raise ValueError("etcd is external")
+    local = _section(document, SECTIONS["etcd"])
+    if tag == NONE:
+        local.pop("imageTag", None)
+    else:
+        _set(local, "imageTag", _string(tag))
+    return _dump(document)
+
+
+def extra_args(text: str, component: str) -> dict[str, str]:
+    """Return a component's extraArgs by name. The last value of a repeated name counts."""
+    return {str(one["name"]): str(one.get("value", "")) for one in _arguments(_load(text), component)}
+
+
+def with_extra_args(text: str, component: str, changes: Mapping[str, str | None]) -> str:
+    """Set these extraArgs of a component, and remove those whose value is None."""
+    document = _load(text)
+    kept = [one for one in _arguments(document, component) if one["name"] not in changes]
+    added = [CommentedMap(name=name, value=_string(value)) for name, value in changes.items() if value is not None]
+    section = _section(document, SECTIONS[component])
+    if kept or added:
+        _set(section, "extraArgs", CommentedSeq([*kept, *added]))
+    else:
+        section.pop("extraArgs", None)
+    return _dump(document)
+
+
+def with_emulation(text: str, line: str) -> str:
+    """Make all three components emulate a minor, such as `v1.36`. None of them may have the argument yet."""
+    for component in CONTROL_PLANE_COMPONENTS:
+        if EMULATED_VERSION in extra_args(text, component):
+            raise ValueError(f"{SECTIONS[component]}.extraArgs has {EMULATED_VERSION} already")
+        text = with_extra_args(text, component, {EMULATED_VERSION: emulated_value(line)})
+    return text
+
+
+def without_emulation(text: str, line: str) -> str:
+    """Revert `with_emulation`. An argument with another value stays."""
+    for component in CONTROL_PLANE_COMPONENTS:
+        if extra_args(text, component).get(EMULATED_VERSION) == emulated_value(line):
+            text = with_extra_args(text, component, {EMULATED_VERSION: None})
+    return text
+
+
+@lru_cache(maxsize=8)  # a plan reads the same text several times
+def why_not_emulating(text: str) -> str:
+    """Return why `with_emulation` would fail, or an empty string."""
+    try:
+        document = _load(text)
+        for component in CONTROL_PLANE_COMPONENTS:
+            if any(one["name"] == EMULATED_VERSION for one in _arguments(document, component)):
+                return f"{SECTIONS[component]}.extraArgs has {EMULATED_VERSION} already"
+    except ValueError as error:
+        return str(error)
+    return ""
+
+
+def _round_trip() -> YAML:
+    found = YAML()
+    found.preserve_quotes = True
+    found.width = 1 << 20
+    return found
+
+
+def _load(text: str) -> CommentedMap:
+    try:
+        document = _round_trip().load(text)
+        has_alias = any(isinstance(event, yaml.AliasEvent) for event in yaml.parse(text, yaml.CSafeLoader))
+    except (YAMLError, yaml.YAMLError) as error:
+        raise ValueError(" ".join(str(error).split())) from error
+    if has_alias:
+        raise ValueError("ClusterConfiguration has a YAML alias, so an edit could change several places")
+    return _mapping(document, "ClusterConfiguration")
+
+
+def _dump(document: CommentedMap) -> str:
+    written = StringIO()
+    _round_trip().dump(document, written)
+    return written.getvalue()
+
+
+def _mapping(value: object, name: str) -> CommentedMap:
+    if isinstance(value, CommentedMap):
+        return value
+    raise ValueError(f"{name} is not a mapping")
+
+
+def _section(document: CommentedMap, path: str) -> CommentedMap:
+    """Return the mapping at a path such as `etcd.local`, creating it if it is missing."""
+    found = document
+    for key in path.split("."):
+        if found.get(key) is None:
+            _set(found, key, CommentedMap())
+        found = _mapping(found[key], path)
+    return found
+
+
+def _arguments(document: CommentedMap, component: str) -> list[Any]:
+    found = _section(document, SECTIONS[component]).get("extraArgs") or []
+    if isinstance(found, list) and all(isinstance(one, dict) and "name" in one for one in found):
+        return found
+    raise ValueError(f"{SECTIONS[component]}.extraArgs is not a list of names and values, as in kubeadm.k8s.io/v1beta4")
+
+
+def _set(mapping: CommentedMap, key: str, value: object) -> None:
+    """Set a key. A new one is inserted in alphabetical order, as kubeadm writes them."""
+    if not mapping:
+        mapping.fa.set_block_style()
+    if key in mapping:
+        mapping[key] = value
+    else:
+        mapping.insert(sum(str(other) < key for other in mapping), key, value)
+
+
+def _string(value: str) -> str:
+    """Quote a value that kubeadm would not read as a string. It reads YAML 1.1, in which `on` is a boolean."""
+    return value if yaml.safe_dump(value)[0] not in "'\"" else DoubleQuotedScalarString(value)

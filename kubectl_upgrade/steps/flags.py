@@ -1,0 +1,72 @@
+"""The step that replaces removed flags in kubeadm-config."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from kubectl_upgrade.facts.kubeadm_config import PATH, kubeadm_config
+from kubectl_upgrade.facts.kubeadm_config_edits import extra_args, with_extra_args
+from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.model.types import Pattern, Size
+from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.rules.replacements import argument_changes, replaced_flags
+from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG, PATCH_KUBEADM_CONFIG, change_kubeadm_config
+from kubectl_upgrade.steps.base import Step, StepContext, step
+from kubectl_upgrade.world import Json
+
+ComponentFlag = Annotated[
+    str, Pattern(r"[a-z-]{1,30}/[a-z0-9-]{1,80}", "a component's flag, such as etcd/experimental-corrupt-check-time")
+]
+
+
+@step(
+    "replace removed flags in kubeadm-config",
+    on="cluster",
+    undo="a rollback restores kubeadm-config; `abort` leaves the new flags, which the running version also accepts",
+    rights=(PATCH_KUBEADM_CONFIG,),
+)
+class ReplaceFlags(Step):
+    """Replace flags that the next minor removes with their successors, in the extraArgs of kubeadm's
+    ClusterConfiguration. Their values stay. The successors come from this tool's rules, not from the plan. Each
+    control plane gets the new flags when it is upgraded.
+    """
+
+    flags: Annotated[tuple[ComponentFlag, ...], Size(1, 50)]
+
+    async def done(self, context: StepContext) -> bool:
+        return not self._still_set(await context.cluster.get(PATH))
+
+    async def run(self, context: StepContext) -> None:
+        await change_kubeadm_config(context, self._patch)
+
+    def _still_set(self, config_map: Json) -> set[str]:
+        given = kubeadm_config(config_map).given
+        return {f"{one.component}/{flag}" for one in given for flag in one.flags}.intersection(self.flags)
+
+    def _patch(self, config_map: Json) -> Json | None:
+        wanted = self._still_set(config_map)
+        if not wanted:
+            return None
+        # An earlier minor than the one before the removal may not know the successor.
+        running = kubeadm_config(config_map).kubernetes_version
+        known = replaced_flags(Version(0, 0, 0), Version(running.major, running.minor + 1, 0))
+        rules = [rule for rule in known if rule.name in wanted]
+        unknown = ", ".join(sorted(wanted - {rule.name for rule in rules}))
+        if unknown:
+            raise StepError(
+                f"replacing flags in kubeadm-config: no successor of {unknown} is known for {running.line}",
+                fix="end this run with `kubectl upgrade-cp abort`, then plan again",
+                resumable=False,
+            )
+        text = config_map["data"]["ClusterConfiguration"]
+        try:
+            for component in sorted({rule.component for rule in rules}):
+                own = [rule for rule in rules if rule.component == component]
+                text = with_extra_args(text, component, argument_changes(extra_args(text, component), own))
+        except ValueError as error:
+            by_hand = ", ".join(f"--{rule.flag} with {rule.successor}" for rule in rules)
+            raise StepError(
+                f"replacing flags in kubeadm-config: {error}",
+                fix=f"replace {by_hand} yourself ({EDIT_KUBEADM_CONFIG}), then apply again",
+            ) from error
+        return {"data": {"ClusterConfiguration": text}}
