@@ -1,16 +1,16 @@
 #!/bin/sh
-# Runs actions detached from every connection and remembers how they ended.
+# Runs actions detached from the ssh connection, and records their results.
 #
-# It stands in BASE/bundle-HASH/ beside actions/; what it remembers stands in BASE:
-#   fence                 RUN EPOCH OWNER: who alone may change this node
-#   units/UNIT/start      boot-id ID | started SECONDS | fence RUN EPOCH OWNER | action NAME ARGS, a line each
-#   units/UNIT/output     what the action printed
-#   units/UNIT/exit       its exit code, once it has ended
-#   keep-RUN/             what actions keep for their own undo; what `prepare` has brought waits in keep-000… for the next run
-# Backups are elsewhere and stay: /var/backups/upgrade-cp/RUN8-VERSION/ (actions/backup-etcd.sh).
-# A verb answers with one line `upgrade-cp: ANSWER` on stdout and exit 0; any other exit is a failure, told on stderr.
+# It is installed in BASE/bundle-HASH/, next to actions/. Its state is in BASE:
+#   fence                 RUN EPOCH OWNER: the only client that may change this node
+#   units/UNIT/start      boot-id ID | started SECONDS | fence RUN EPOCH OWNER | action NAME ARGS, one line each
+#   units/UNIT/output     the action's output
+#   units/UNIT/exit       its exit code, once it has exited
+#   keep-RUN/             downloads and undo data of actions; the next run takes over keep-000…, which `prepare` fills
+# Backups outlive a run: /var/backups/upgrade-cp/RUN8-VERSION/ (actions/backup-etcd.sh).
+# A verb answers with one line `upgrade-cp: ANSWER` on stdout and exit 0; any other exit is a failure, explained on stderr.
 set -u
-# the last one is where systems with a read-only /usr have their administrator's programs
+# /opt/bin is for systems with a read-only /usr
 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/bin
 LC_ALL=C
 export PATH LC_ALL
@@ -18,8 +18,8 @@ umask 077
 cd / || exit 70
 
 backups=/var/backups/upgrade-cp
-# the run that prepares nodes ahead of an upgrade: its fence keeps nobody away
-ahead=00000000000000000000000000000000
+# the run ID of `prepare`, whose fence yields to any other
+preparation=00000000000000000000000000000000
 bundle=${0%/*}
 base=${bundle%/*}
 # shellcheck source-path=SCRIPTDIR source=lib/unit-state.sh
@@ -32,7 +32,7 @@ fail() {
     exit "$1"
 }
 
-# --- words: allow-listed, whoever sent them ---
+# --- allow-lists for arguments, whoever sent them ---
 
 is_run() {
     case $1 in *[!0-9a-f]*) return 1 ;; esac
@@ -69,35 +69,35 @@ is_version() {
 
 check_unit() {
     case $1 in
-        upgrade-cp-?*) is_unit "${1#upgrade-cp-}" || fail 64 "no name of a unit: $1" ;;
-        *) fail 64 "no name of a unit: $1" ;;
+        upgrade-cp-?*) is_unit "${1#upgrade-cp-}" || fail 64 "invalid unit name: $1" ;;
+        *) fail 64 "invalid unit name: $1" ;;
     esac
 }
 
 check_fence() {
-    is_run "$1" || fail 64 "no id of a run: $1"
-    is_number "$2" || fail 64 "no epoch: $2"
-    is_owner "$3" || fail 64 "no owner of an epoch: $3"
+    is_run "$1" || fail 64 "invalid run ID: $1"
+    is_number "$2" || fail 64 "invalid epoch: $2"
+    is_owner "$3" || fail 64 "invalid owner: $3"
 }
 
 check_action() {
     local word
-    is_action "$1" || fail 64 "no action of this bundle: $1"
+    is_action "$1" || fail 64 "this bundle has no action $1"
     shift
-    for word; do is_argument "$word" || fail 64 "no argument of an action: $word"; done
+    for word; do is_argument "$word" || fail 64 "invalid argument: $word"; done
 }
 
 # --- records ---
 
-# the lock goes with the process, so nothing is left to clean up after a crash
+# the lock is released when the process exits, so nothing is left to clean up after a crash
 lock() {
     exec 9<"$base" || fail 73 "cannot open $base"
     flock -w 20 9 || fail 75 "$base has been locked for 20 seconds; another call hangs: fuser -v $base"
 }
 
-# record FILE TEXT: write a file that is complete and on disk, or not there at all
+# record FILE TEXT: write the file atomically and durably
 record() {
-    printf '%s\n' "$2" >"$1.tmp" && sync "$1.tmp" && mv "$1.tmp" "$1" && sync "${1%/*}"
+    printf '%s\n' "$2" >"$1.tmp" && sync -d "$1.tmp" && mv "$1.tmp" "$1" && sync -d "${1%/*}"
 }
 
 fence() {
@@ -109,25 +109,25 @@ state_of() {
     unit_state "$base/units/$1" "$1" || fail 69 "systemd does not say whether $1 runs"
 }
 
-# the unit that runs on this node, nothing when none does
+# Print the unit that is running, if any.
 running_unit() {
-    local unit_folder unit_name unit_state
-    for unit_folder in "$base"/units/*/; do
-        # units that have ended are left out: else each step would make the next start slower
-        if [ ! -d "$unit_folder" ] || [ -e "$unit_folder/exit" ]; then continue; fi
-        unit_name=${unit_folder%/}
-        unit_name=${unit_name##*/}
-        unit_state=$(state_of "$unit_name") || exit "$?"
-        [ "$unit_state" != running ] || echo "$unit_name"
+    local directory name state
+    for directory in "$base"/units/*/; do
+        # skip finished units, or each step would slow down the next one
+        if [ ! -d "$directory" ] || [ -e "$directory/exit" ]; then continue; fi
+        name=${directory%/}
+        name=${name##*/}
+        state=$(state_of "$name") || exit "$?"
+        [ "$state" != running ] || echo "$name"
     done
 }
 
-# gives_way HELD RUN EPOCH OWNER: may this run take the node over from the fence that holds it? Only from none, from a
-# preparation's, from its own, or from a lower epoch of the same run.
-gives_way() {
+# may_replace HELD RUN EPOCH OWNER: may this run replace the current fence? Only if there is none, or it is that of
+# `prepare`, its own, or a lower epoch of the same run.
+may_replace() {
     local lower
     case $1 in
-        none | "$ahead "* | "$2 $3 $4") return 0 ;;
+        none | "$preparation "* | "$2 $3 $4") return 0 ;;
         "$2 "*) ;;
         *) return 1 ;;
     esac
@@ -138,13 +138,13 @@ gives_way() {
 
 # --- verbs ---
 
-# RUN EPOCH OWNER → raised | raised unused, where no action is remembered | held RUN EPOCH OWNER
+# RUN EPOCH OWNER → raised | raised unused, if no action is recorded | held RUN EPOCH OWNER
 raise_fence() {
     local held
     check_fence "$1" "$2" "$3"
     lock
     held=$(fence)
-    gives_way "$held" "$1" "$2" "$3" || { answer "held $held"; return; }
+    may_replace "$held" "$1" "$2" "$3" || { answer "held $held"; return; }
     [ "$held" = "$1 $2 $3" ] || record "$base/fence" "$1 $2 $3" || fail 74 "cannot write $base/fence"
     set -- "$base"/units/*/
     if [ -d "$1" ]; then answer raised; else answer raised unused; fi
@@ -170,12 +170,12 @@ start() {
 
 # reserve_exit RECORD: reserve space for the exit code, which has to be written even if the action fills the disk
 reserve_exit() {
-    printf '%-8s\n' running >"$1/exit.reserved" && sync "$1/exit.reserved"
+    printf '%-8s\n' running >"$1/exit.reserved" && sync -d "$1/exit.reserved"
 }
 
-# record_exit RECORD CODE: write the code into that space; it is complete and on disk, or not there at all
+# record_exit RECORD CODE: write the code into that space, atomically and durably
 record_exit() {
-    printf '%-8s\n' "$2" 1<>"$1/exit.reserved" && sync "$1/exit.reserved" && mv "$1/exit.reserved" "$1/exit" && sync "$1"
+    printf '%-8s\n' "$2" 1<>"$1/exit.reserved" && sync -d "$1/exit.reserved" && mv "$1/exit.reserved" "$1/exit" && sync -d "$1"
 }
 
 # UNIT FENCE ACTION ARGS…
@@ -186,7 +186,7 @@ begin() {
 started $(date +%s)
 fence $held
 action $*"
-    if ! { mkdir -p "$base/units/$unit" && sync "$base/units" && reserve_exit "$base/units/$unit" &&
+    if ! { mkdir -p "$base/units/$unit" && sync -d "$base/units" && reserve_exit "$base/units/$unit" &&
         record "$base/units/$unit/start" "$start_record"; }; then
         rm -rf "$base/units/$unit"
         fail 74 "cannot write $base/units/$unit: nothing was started"
@@ -195,7 +195,7 @@ action $*"
     if ! said=$(systemd-run --quiet --collect --property=IgnoreSIGPIPE=no --unit="$unit" \
         /bin/sh "$bundle/helper.sh" run "$unit" "$@" </dev/null 2>&1 9<&-); then
         state=$(state_of "$unit") || exit "$?"
-        if [ "$state" = interrupted ]; then # it never began: no trace, so that it may be tried again
+        if [ "$state" = interrupted ]; then # it never started: remove the record, so that it can be retried
             rm -r "$base/units/$unit"
             answer "refused $(printf '%s' "$said" | tr '\n' ' ')"
             return
@@ -212,22 +212,22 @@ run() {
     shift
     check_action "$@"
     if [ ! -e "$unit_record/start" ] || [ -e "$unit_record/exit" ]; then fail 64 "$unit_record is not to be run"; fi
-    # held for as long as the action runs: whoever waits for it wakes when this process ends, however it ends
+    # held while the action runs, so that `wait` wakes up however this process exits
     exec 8>"$unit_record/lock" >>"$unit_record/output" 2>&1
     flock 8
     run=$(sed -n 's/^fence \([0-9a-f]*\) .*/\1/p' "$unit_record/start")
-    [ -e "$base/keep-$run" ] || [ ! -e "$base/keep-$ahead" ] || mv "$base/keep-$ahead" "$base/keep-$run"
+    [ -e "$base/keep-$run" ] || [ ! -e "$base/keep-$preparation" ] || mv "$base/keep-$preparation" "$base/keep-$run"
     mkdir -p "$base/keep-$run"
     action=$1
     shift
-    # what an action writes is the system's own: the usual modes
+    # actions write system files, which need the usual modes; facts get the same environment (probe.sh)
     (
         umask 022
         exec env -i PATH="$PATH" LC_ALL=C HOME=/root UPGRADE_CP_KEEP="$base/keep-$run" \
             /bin/sh "$bundle/actions/$action.sh" "$@" </dev/null 8>&-
     )
     code=$?
-    # a shutdown ends what runs: it did not fail, and runs again after the reboot
+    # an action that a shutdown killed has not failed: it runs again after the reboot
     [ "$code" -eq 0 ] || [ "$(systemctl is-system-running </dev/null 2>&1)" != stopping ] || exit "$code"
     record_exit "$unit_record" "$code"
     exit "$code"
@@ -243,14 +243,14 @@ uptime_seconds() {
 await() {
     local unit_record deadline state
     check_unit "$1"
-    if ! is_number "$2" || ! is_number "$3" || [ "$2" -gt 30 ]; then fail 64 "no time or offset: $2 $3"; fi
+    if ! is_number "$2" || ! is_number "$3" || [ "$2" -gt 30 ]; then fail 64 "invalid time or offset: $2 $3"; fi
     unit_record=$base/units/$1
     deadline=$(($(uptime_seconds) + $2))
     state=$(state_of "$1") || exit "$?"
     while [ "$state" = running ] && [ "$(uptime_seconds)" -lt "$deadline" ]; do
         flock -s -w "$((deadline - $(uptime_seconds)))" "$unit_record/lock" true
         state=$(state_of "$1") || exit "$?"
-        # the lock is free at once in the moments before the action begins and after it was killed
+        # the lock is free just before the action starts, and after it was killed
         [ "$state" != running ] || sleep 0.1
     done
     answer "$state"
@@ -263,26 +263,25 @@ release() {
     check_fence "$1" "$2" "$3"
     lock
     held=$(fence)
-    gives_way "$held" "$1" "$2" "$3" || { answer "held $held"; return; }
+    may_replace "$held" "$1" "$2" "$3" || { answer "held $held"; return; }
     busy=$(running_unit) || exit "$?"
     [ -z "$busy" ] || { answer "busy $busy"; return; }
     unfinished=$base/keep-$1/exchange/put-back.sh
     [ ! -e "$unfinished" ] || /bin/sh "$unfinished" settle ||
-        fail 74 "an attempt to replace programs of this node was cut off, and the kubelet does not put the old ones back: journalctl -u kubelet"
-    # what a preparation has brought stays for the next run
-    if [ "$1" != "$ahead" ]; then
+        fail 74 "the replacement of this node's components was interrupted, and the kubelet does not restore the old ones: journalctl -u kubelet"
+    # the downloads of `prepare` stay for the next run
+    if [ "$1" != "$preparation" ]; then
         rm -rf "$base/keep-$1" || fail 74 "cannot remove records in $base"
-    elif [ -d "$base/keep-$ahead" ]; then
-        rmdir --ignore-fail-on-non-empty "$base/keep-$ahead"
+    elif [ -d "$base/keep-$preparation" ]; then
+        rmdir --ignore-fail-on-non-empty "$base/keep-$preparation"
     fi
     rm -rf "$base/units" "$base/fence" "$base/fence.tmp" || fail 74 "cannot remove records in $base"
-    sync "$base"
-    # also those of another version of this tool, with which the run began; a bundle that the administrator put there has no
-    # mark and stays
+    sync -d "$base"
+    # includes bundles of other versions of this tool; one that an administrator installed has no mark
     for mark in "$base"/bundle-*.ours; do
         [ ! -e "$mark" ] || rm -rf "${mark%.ours}" "$mark" || fail 74 "cannot remove ${mark%.ours}"
     done
-    rmdir --ignore-fail-on-non-empty "$base"
+    rmdir "$base" 2>/dev/null # unless it has other files, or is a mount point
     answer released
 }
 
@@ -290,8 +289,8 @@ release() {
 fetch() {
     local held file
     check_fence "$1" "$2" "$3"
-    is_version "$4" || fail 64 "no version: $4"
-    case $5 in SHA256SUMS | etcd.db | kubernetes.tar | etcdutl) ;; *) fail 64 "no file of a backup: $5" ;; esac
+    is_version "$4" || fail 64 "invalid version: $4"
+    case $5 in SHA256SUMS | etcd.db | kubernetes.tar | etcdutl) ;; *) fail 64 "not a file of a backup: $5" ;; esac
     held=$(fence)
     [ "$held" = "$1 $2 $3" ] || { answer "held $held"; return; }
     file=$backups/$(printf '%.8s' "$1")-$4/$5
@@ -315,7 +314,7 @@ main() {
         "wait 4") await "$2" "$3" "$4" ;;
         "release 4") release "$2" "$3" "$4" ;;
         "fetch 6") fetch "$2" "$3" "$4" "$5" "$6" ;;
-        *) fail 64 "no verb with these words: $*" ;;
+        *) fail 64 "unknown verb, or wrong number of arguments: $*" ;;
     esac
     exit 0
 }

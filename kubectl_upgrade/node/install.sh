@@ -1,5 +1,6 @@
 #!/bin/sh
-# Piped to a node's shell with `begin BASE NAME SHA256`, a line `file PATH TEXT` per file and `commit` after it.
+# Installs the bundle. It is piped to a node's shell, followed by `begin BASE NAME SHA256`, one `file PATH TEXT` for each file,
+# and `commit`.
 set -u
 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 LC_ALL=C
@@ -19,40 +20,40 @@ fail() {
     exit 74
 }
 
-# FOLDER SHA256: root's alone, plain files, the very bytes
-is_sound() {
-    local strange found
-    strange=$(find "$1" ! -user root -o -perm /022 -o ! -type f ! -type d) || return 1
-    [ -z "$strange" ] || return 1
+# is_intact DIRECTORY SHA256: it has only regular files that only root can change, with exactly this content.
+is_intact() {
+    local unexpected found
+    unexpected=$(find "$1" ! -user root -o -perm /022 -o ! -type f ! -type d) || return 1
+    [ -z "$unexpected" ] || return 1
     found=$(cd "$1" && find . -type f | sort | xargs sha256sum | sha256sum)
     [ "${found%% *}" = "$2" ]
 }
 
-# answers present, altered, or goes on
+# Set `base`, `bundle`, `sha256` and `new`. If the bundle exists, exit with the answer `present` or `altered`.
 begin() {
     base=$1 bundle=$1/$2 sha256=$3
-    mkdir -p "$base" || fail "cannot make $base"
+    mkdir -p "$base" || fail "cannot create $base"
     [ "$(stat -c '%u %a' "$base")" = "0 700" ] || fail "$base must belong to root and be closed to others (0700)"
     exec 9<"$base" || fail "cannot open $base"
     flock -w 20 9 || fail "$base has been locked for 20 seconds; another call hangs: fuser -v $base"
     if [ -e "$bundle" ]; then
-        if is_sound "$bundle" "$sha256"; then finish present; else finish altered; fi
+        if is_intact "$bundle" "$sha256"; then finish present; else finish altered; fi
     fi
-    new=$bundle.new # under the lock it is ours alone
+    new=$bundle.new # the lock keeps others away from it
     rm -rf "$new"
-    mkdir "$new" || fail "cannot make $new"
+    mkdir "$new" || fail "cannot create $new"
 }
 
-# written by the shell itself: a process for each file would take most of an installation's time
+# Uses builtins only: a process for each file would take most of the installation's time.
 file() {
-    case $1 in */*) [ -d "$new/${1%/*}" ] || mkdir -p "$new/${1%/*}" || fail "cannot make a folder in $new" ;; esac
+    case $1 in */*) [ -d "$new/${1%/*}" ] || mkdir -p "$new/${1%/*}" || fail "cannot create a directory in $new" ;; esac
     printf '%s' "$2" >"$new/$1" || fail "cannot write $new/$1"
 }
 
-# [stays] answers installed; the mark says that the bundle goes when the run is over
+# commit [stays]: answer `installed`. Without `stays`, a mark tells helper.sh to remove the bundle when the run ends.
 commit() {
-    is_sound "$new" "$sha256" || fail "$new is not what was sent: is the disk full?"
-    if find "$new" -exec sync {} + && { [ "${1-}" = stays ] || true >"$bundle.ours"; } && mv -T "$new" "$bundle" && sync "$base"; then
+    is_intact "$new" "$sha256" || fail "$new is not what was sent: is the disk full?"
+    if find "$new" -exec sync -d {} + && { [ "${1-}" = stays ] || true >"$bundle.ours"; } && mv -T "$new" "$bundle" && sync -d "$base"; then
         finish installed
     fi
     fail "cannot install $bundle"

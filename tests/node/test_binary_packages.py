@@ -90,7 +90,7 @@ def test_downloads_during_installation_if_nothing_was_fetched(node: Machine) -> 
 def test_a_power_failure_leaves_a_complete_program(node: Machine) -> None:
     """The power fails while the new file may be only half on disk."""
     assert fetch(node).code == 0
-    node.program("sync", "#!/bin/sh\ncase $1 in /opt/*) touch /reached && exec sleep 60 ;; esac\n")
+    node.program("sync", "#!/bin/sh\ncase $2 in /opt/*) touch /reached && exec sleep 60 ;; esac\n")
     first = node.start(f"exec {action_line('binary-install-kubelet', '1.35.4')}")
     wait_for(node.file("/reached").exists)
     node.power_off(first)

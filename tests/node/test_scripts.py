@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import re
 import subprocess
 from pathlib import Path
 
@@ -25,6 +26,12 @@ def test_commands_of_the_recovery_page_are_valid_shell() -> None:
 @pytest.mark.parametrize("script", SCRIPTS, ids=lambda path: str(path.relative_to(NODE)))
 def test_dash_can_parse_the_script(script: Path) -> None:
     subprocess.run(["dash", "-n", script], check=True, timeout=10)
+
+
+def test_no_script_flushes_every_file_system() -> None:
+    """The sync of uutils ignores its files unless it has -d."""
+    bare = re.compile(r"^[^#]*\bsync\b(?! -d)")
+    assert [line for script in SCRIPTS for line in script.read_text().splitlines() if bare.search(line)] == []
 
 
 def test_every_fact_has_a_script_and_a_parser() -> None:

@@ -226,7 +226,7 @@ async def test_a_backup_file_is_streamed(sshd: Sshd, local_node: LocalNode, tmp_
         assert target.stat().st_mode & 0o777 == 0o600
         with pytest.raises(LockedError, match="taken over"):
             await nodes.fetch(sshd.machine, Fence(FENCE.run, 2, FENCE.owner), "v1.35.4", "etcd.db", target)
-        with pytest.raises(AccessError, match="no file of a backup"):
+        with pytest.raises(AccessError, match="not a file of a backup"):
             await nodes.fetch(sshd.machine, FENCE, "v1.35.4", "shadow", target)
     # the node's own ssh master must not keep the pipe open
     async with connected(sshd, local_node) as nodes, asyncio.timeout(20):

@@ -101,8 +101,8 @@ save_files() {
 # may be gone and the registry out of reach.
 put_in_place() {
     if ! { (cd "$new" && cp "$judge" etcdutl && sha256sum etcd.db kubernetes.tar etcdutl >SHA256SUMS &&
-        chmod 600 ./* && chmod 700 etcdutl && sync ./* .) &&
-        rm -rf "$place" && mv -T "$new" "$place" && sync "$backups"; }; then
+        chmod 600 ./* && chmod 700 etcdutl && flush ./* .) &&
+        rm -rf "$place" && mv -T "$new" "$place" && flush "$backups"; }; then
         fail "cannot write $place" "make room on the disk of this node, then apply again"
     fi
 }

@@ -11,7 +11,7 @@ include disk-room binary-place binary kubelet-flags
 keep_installed() {
     find_place kubelet
     [ "$(version_of kubelet "$store/kubelet-before")" != "$old" ] || return 0
-    if ! { cp "$file" "$store/kubelet-before.new" && sync "$store/kubelet-before.new" &&
+    if ! { cp "$file" "$store/kubelet-before.new" && flush "$store/kubelet-before.new" &&
         mv "$store/kubelet-before.new" "$store/kubelet-before"; }; then
         rm -f "$store/kubelet-before.new"
         say "kubelet $old cannot be kept for going back"

@@ -14,8 +14,8 @@ for name; do
         continue
     fi
     # the sums go first: without them, nothing takes what a reboot leaves of it for a backup
-    { rm -f "$backups/$name/SHA256SUMS" && sync "$backups/$name" && rm -rf "${backups:?}/$name"; } ||
+    { rm -f "$backups/$name/SHA256SUMS" && flush "$backups/$name" && rm -rf "${backups:?}/$name"; } ||
         fail "cannot delete $backups/$name" "see whether its disk is read-only on this node, then run the command again"
     say "deleted: $backups/$name"
 done
-[ ! -d "$backups" ] || { sync "$backups" && rmdir --ignore-fail-on-non-empty "$backups"; }
+[ ! -d "$backups" ] || { flush "$backups" && rmdir --ignore-fail-on-non-empty "$backups"; }

@@ -1,8 +1,8 @@
-# How every action speaks, fails and reads its arguments.
+# Output, failure, argument checks and durable files for every action.
 
 umask 022
 export HOME=/root
-: "${UPGRADE_CP_KEEP:?is the folder of this run on this node}"
+: "${UPGRADE_CP_KEEP:?is the directory of this run on this node}"
 . "$lib/include.sh"
 include programs certificates-folder
 (umask 077 && mkdir -p "$UPGRADE_CP_KEEP") || exit 1
@@ -16,7 +16,7 @@ warn() {
     printf 'Attention: %s\n' "$*"
 }
 
-# fail WHAT WHAT_TO_DO: the end of an action that did not succeed.
+# fail WHAT WHAT_TO_DO: end the action with an error.
 fail() {
     printf 'Failed: %s\nWhat to do: %s\n' "$1" "$2"
     exit 1
@@ -34,15 +34,21 @@ number='(0|[1-9][0-9]{0,3})'
 # shellcheck disable=SC2034 # actions use it
 version_pattern="$number\\.$number\\.$number(-[0-9A-Za-z.-]{1,64})?"
 
-# older REVISION THAN: is the first revision lower than the second? Not when one of them is empty.
+# older REVISION THAN: is the first Kubernetes version lower than the second? False if one of them is empty.
 older() {
     [ -n "$1" ] && [ -n "$2" ] && [ "$1" != "$2" ] && [ "$(printf '%s\n%s\n' "$1" "$2" | sort -V | head -n 1)" = "$1" ]
 }
 
-# keep NAME: write stdin to a file of this run's folder. The file is complete and on disk, or not there at all.
+# flush PATH…: write these files and directories to disk. Without -d, the sync of uutils flushes every file system, which etcd
+# would have to wait for.
+flush() {
+    sync -d "$@"
+}
+
+# keep NAME: write stdin to a file in this run's directory, atomically and durably.
 keep() {
-    if ! { cat >"$UPGRADE_CP_KEEP/$1.new" && sync "$UPGRADE_CP_KEEP/$1.new" &&
-        mv "$UPGRADE_CP_KEEP/$1.new" "$UPGRADE_CP_KEEP/$1" && sync "$UPGRADE_CP_KEEP"; }; then
-        fail "cannot write $UPGRADE_CP_KEEP/$1" "make room on the disk of this node, then apply again"
+    if ! { cat >"$UPGRADE_CP_KEEP/$1.new" && flush "$UPGRADE_CP_KEEP/$1.new" &&
+        mv "$UPGRADE_CP_KEEP/$1.new" "$UPGRADE_CP_KEEP/$1" && flush "$UPGRADE_CP_KEEP"; }; then
+        fail "cannot write $UPGRADE_CP_KEEP/$1" "free up disk space on this node, then apply again"
     fi
 }

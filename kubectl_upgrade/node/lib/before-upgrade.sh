@@ -39,6 +39,6 @@ put_back() {
     ! cmp -s "$before/$1" "/$1" || return 1
     new=/etc/kubernetes/.upgrade-cp-new
     case $1 in etc/kubernetes/*) ;; *) new=/$1.upgrade-cp ;; esac
-    { cp --preserve=all "$before/$1" "$new" && sync "$new" && mv "$new" "/$1" && sync "/${1%/*}"; } ||
+    { cp --preserve=all "$before/$1" "$new" && flush "$new" && mv "$new" "/$1" && flush "/${1%/*}"; } ||
         fail "cannot write /$1" "make room on the disk of this node, then apply again"
 }

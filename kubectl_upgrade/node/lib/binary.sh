@@ -36,7 +36,7 @@ fetch() {
     need_room "$store" "${length:-$usual_length}" "to fetch $1 $2"
     say "fetching $from"
     { download "$from" "$new" && has_its_checksum "$new" "$from"; } || return 1
-    { chmod 755 "$new" && sync "$new" && mv "$new" "$store/$1" && sync "$store"; } || fail "cannot write $store/$1" "$no_room"
+    { chmod 755 "$new" && flush "$new" && mv "$new" "$store/$1" && flush "$store"; } || fail "cannot write $store/$1" "$no_room"
     is=$(version_of "$1" "$store/$1")
     [ "$is" != "$2" ] || return 0
     said="$from says that it is ${is:-no $1 at all}, not $2"
@@ -81,7 +81,7 @@ put_in_place() {
     fi
     new=$file.upgrade-cp
     if ! { mkdir -p "${file%/*}" && cp "$3" "$new" && cp --attributes-only --preserve=all "$like" "$new" &&
-        touch "$new" && sync "$new" && mv -T "$new" "$file" && sync "${file%/*}" && lead_there; }; then
+        touch "$new" && flush "$new" && mv -T "$new" "$file" && flush "${file%/*}" && lead_there; }; then
         rm -f "$new"
         fail "cannot replace $path" "read the words above and put the cause right on this node, then apply again"
     fi
@@ -90,5 +90,5 @@ put_in_place() {
 
 lead_there() {
     [ -z "$target" ] ||
-        { ln -sfn "$target" "$path.upgrade-cp" && mv -T "$path.upgrade-cp" "$path" && sync "${path%/*}"; }
+        { ln -sfn "$target" "$path.upgrade-cp" && mv -T "$path.upgrade-cp" "$path" && flush "${path%/*}"; }
 }

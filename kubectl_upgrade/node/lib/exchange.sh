@@ -28,8 +28,8 @@ lay_beside() {
         cp -a "$1${found#.}" "$new" || return
     done
     # one call for all: each of thirty would wait for the disk
-    exchanged | while IFS= read -r path; do coming "$path"; done | tr '\n' '\0' | xargs -r0 sync &&
-        sync "$exchange/files" && sync_folders "$exchange"
+    exchanged | while IFS= read -r path; do coming "$path"; done | tr '\n' '\0' | xargs -r0 sync -d &&
+        flush "$exchange/files" && sync_folders "$exchange"
 }
 
 # Keep the files that are replaced, as they are at this moment.
@@ -45,7 +45,7 @@ keep_former() {
 open_exchange() {
     local boot
     boot=$(cat /proc/sys/kernel/random/boot_id)
-    { keep_former && mkdir -p "${guard%/*}" && cat >"$guard" <<GUARD && sync "$guard" "${guard%/*}" && systemctl daemon-reload; } ||
+    { keep_former && mkdir -p "${guard%/*}" && cat >"$guard" <<GUARD && flush "$guard" "${guard%/*}" && systemctl daemon-reload; } ||
 # of an upgrade that is at work; it removes this file
 [Service]
 ExecStartPre=+/bin/sh -c '[ ! -e $exchange/put-back.sh ] || exec /bin/sh $exchange/put-back.sh'
@@ -62,7 +62,7 @@ exchange_files() {
 
 # The new files stay. Only now may the old ones go.
 close_exchange() {
-    rm -f "$exchange/open" && sync "$exchange"
+    rm -f "$exchange/open" && flush "$exchange"
     forget_exchange "$exchange"
 }
 

@@ -44,7 +44,7 @@ keep_installed() {
         say "fetching kubelet $now, for going back"
         old=$UPGRADE_CP_KEEP/old
         rm -rf "$old" && mkdir "$old" || exit 1
-        (cd "$old" && download_installed "$now") && sync "$old/${file##*/}" && mkdir -p "${file%/*}" &&
+        (cd "$old" && download_installed "$now") && flush "$old/${file##*/}" && mkdir -p "${file%/*}" &&
             mv "$old/${file##*/}" "$file"
         rm -rf "$old"
     fi

@@ -47,7 +47,7 @@ write_flags() {
     local real new
     real=$(readlink -f "$flags_file")
     new=$real.upgrade-cp
-    if ! { cp -p "$real" "$new" && cat >"$new" && sync "$new" && mv "$new" "$real" && sync "${real%/*}"; }; then
+    if ! { cp -p "$real" "$new" && cat >"$new" && flush "$new" && mv "$new" "$real" && flush "${real%/*}"; }; then
         rm -f "$new"
         fail "cannot rewrite $real" "make room on the disk of this node, then apply again"
     fi

@@ -16,7 +16,7 @@ write_server() {
             $0 = substr($0, 1, at - 1) ENVIRON["NEW"] substr($0, at + length(ENVIRON["OLD"]))
         }
         { print }
-    ' "$real" >"$new" && sync "$new" && mv "$new" "$real" && sync "${real%/*}"; }; then
+    ' "$real" >"$new" && flush "$new" && mv "$new" "$real" && flush "${real%/*}"; }; then
         rm -f "$new"
         fail "cannot rewrite $real" "make room on the disk of this node, then apply again"
     fi
@@ -37,7 +37,7 @@ write_back() {
 }
 
 forget() {
-    rm -f "$kept" && sync "$UPGRADE_CP_KEEP"
+    rm -f "$kept" && flush "$UPGRADE_CP_KEEP"
 }
 
 restart_kubelet() {

@@ -1,6 +1,6 @@
-# Facts, for whoever may run nothing but helper.sh as root. Sourced by it, in a bundle that an administrator has installed.
+# Facts for a user whom sudo allows only helper.sh, which sources this file in a bundle that an administrator has installed.
 
-# FACT ARGUMENTS… / FACT … of a bundle that has them → what probe.sh answers
+# look FACT ARGUMENT… [/ FACT ARGUMENT…]…: run these facts as probe.sh does.
 look() {
     local asked word program
     # shellcheck source-path=SCRIPTDIR/.. source=probe.sh
@@ -8,14 +8,14 @@ look() {
     asked=
     for word in "$@" /; do
         if [ "$word" != / ]; then
-            is_argument "$word" || fail 64 "no fact, or no argument of one: $word"
+            is_argument "$word" || fail 64 "invalid fact or argument: $word"
             asked="$asked $word"
             continue
         fi
         # shellcheck disable=SC2086 # a list of plain words
         set -- $asked
-        case ${1-} in '' | *[!a-z0-9-]*) fail 64 "no fact: ${1-}" ;; esac
-        [ -f "$bundle/facts/$1.sh" ] || fail 64 "no fact of this bundle: $1"
+        case ${1-} in '' | *[!a-z0-9-]*) fail 64 "invalid fact: ${1-}" ;; esac
+        [ -f "$bundle/facts/$1.sh" ] || fail 64 "this bundle has no fact $1"
         program=$(cat "$bundle/facts/$1.sh")
         asked=$1
         shift

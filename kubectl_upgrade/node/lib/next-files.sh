@@ -94,7 +94,7 @@ end_next() {
     # The first kubeadm that writes this file takes the runtime's socket off the Node. From then on the node needs the file,
     # whatever becomes of the others. No kubelet reads it.
     socket=/var/lib/kubelet/instance-config.yaml
-    [ -e "$socket" ] || [ ! -e "$next$socket" ] || { cp -a "$next$socket" "$socket" && sync "$socket"; } ||
+    [ -e "$socket" ] || [ ! -e "$next$socket" ] || { cp -a "$next$socket" "$socket" && flush "$socket"; } ||
         fail "cannot write $socket" "make room on the disk of this node, then apply again"
 }
 

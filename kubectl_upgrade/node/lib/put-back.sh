@@ -59,7 +59,7 @@ undo_exchange() {
 # Only these: etcd would have to wait for a sync of everything.
 sync_folders() {
     local path
-    cut -d ' ' -f 2- "$1/files" | sed 's,/[^/]*$,,' | sort -u | while IFS= read -r path; do sync "$path" || exit; done
+    cut -d ' ' -f 2- "$1/files" | sed 's,/[^/]*$,,' | sort -u | while IFS= read -r path; do sync -d "$path" || exit; done
 }
 
 # forget_exchange FOLDER: remove all that is left of it beside the files, and the kubelet's order to put them back.
@@ -85,6 +85,6 @@ case $0 in
             exit 0
         fi
         if [ ! -e "$folder/open" ] || is_at_work "$folder"; then exit 0; fi
-        undo_exchange "$folder" && rm "$folder/open" && sync "$folder" && echo "put back what an interrupted upgrade had replaced"
+        undo_exchange "$folder" && rm "$folder/open" && sync -d "$folder" && echo "put back what an interrupted upgrade had replaced"
         ;;
 esac

@@ -45,8 +45,8 @@ rewrite_source() {
     local real new
     real=$(readlink -f "$source")
     new=$real.upgrade-cp # neither apt nor dnf nor zypper reads files of that name
-    if ! { cp --preserve=all "$real" "$new" && switched_to "$1" <"$real" >"$new" && sync "$new" && mv "$new" "$real" &&
-        sync "${real%/*}"; }; then
+    if ! { cp --preserve=all "$real" "$new" && switched_to "$1" <"$real" >"$new" && flush "$new" && mv "$new" "$real" &&
+        flush "${real%/*}"; }; then
         fail "cannot rewrite $real" "make room on the disk of this node, then apply again"
     fi
 }

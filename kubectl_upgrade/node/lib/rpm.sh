@@ -131,7 +131,7 @@ download() {
         "install or update those on this node by hand, then apply again"
     for file in $files; do
         name=$(rpm -qp --nosignature --qf '%{NAME}=%{VERSION}-%{RELEASE}' "$file" 2>/dev/null)
-        { sync "$file" && mv "$file" "$(file_of "$name")"; } || fail "cannot write $own_world/packages" "$no_room"
+        { flush "$file" && mv "$file" "$(file_of "$name")"; } || fail "cannot write $own_world/packages" "$no_room"
     done
     rm -r "$new"
 }

@@ -120,7 +120,7 @@ start_pod() {
     said=$({
         systemd-run --quiet --collect --unit="$pod" flock "$UPGRADE_CP_KEEP" rm -f "$@" </dev/null 7<&- &&
             mkdir -p "$manifests" "${boot_cleanup%/*}" &&
-            printf 'r! %s\n' "$@" >"$boot_cleanup" && sync "$boot_cleanup" "${boot_cleanup%/*}" &&
+            printf 'r! %s\n' "$@" >"$boot_cleanup" && flush "$boot_cleanup" "${boot_cleanup%/*}" &&
             pod_manifest >"$2" && mv "$2" "$1"
     } 2>&1) || { why="its manifest cannot be written: $(printf '%s' "$said" | one_line)" && return 1; }
 }
@@ -161,7 +161,7 @@ kubelet_error() {
 
 remove_pod() {
     rm -f "$manifests/$pod_file" "$manifests/.$pod_file"
-    sync "$manifests"
+    flush "$manifests"
     rm -f "$boot_cleanup"
     within 10 pod_has_exited
     # the kubelet would keep the mirror pod until it has torn down the pod's network, which a broken CNI plugin prevents

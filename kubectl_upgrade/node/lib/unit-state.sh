@@ -1,13 +1,13 @@
-# How a unit of ours is, from its record, from systemd and from the boot it was started in.
+# The state of an action's unit, from its record, its boot ID and systemd.
 
-# RECORD UNIT → absent, running, exited N or interrupted; returns 69 when systemd does not say.
+# unit_state RECORD UNIT: print absent, running, exited N or interrupted. Returns 69 if systemd does not answer.
 unit_state() {
     local this_boot active exit_code
     if [ ! -e "$1/start" ]; then
         echo absent
         return
     fi
-    # what was started in an earlier boot does not run, whatever bears its name by now
+    # a unit of an earlier boot is not running, even if another one has its name now
     this_boot=
     ! grep -qxF "boot-id $(cat /proc/sys/kernel/random/boot_id)" "$1/start" || this_boot=yes
     if [ ! -e "$1/exit" ] && [ -n "$this_boot" ]; then
@@ -31,11 +31,11 @@ unit_state() {
                 ;;
         esac
     fi
-    # looked at last: it may have ended while systemd was asked
+    # read last, because the unit may have exited while systemd was asked
     exit_code=
     [ ! -e "$1/exit" ] || read -r exit_code _ <"$1/exit" || :
     case $exit_code/$this_boot in
-        # SIGTERM of the shutdown, which the helper has outlived for a moment
+        # 143: the helper outlived the shutdown's SIGTERM long enough to record it
         / | /yes | 143/) echo interrupted ;;
         *) echo "exited $exit_code" ;;
     esac

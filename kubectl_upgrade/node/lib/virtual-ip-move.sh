@@ -81,20 +81,20 @@ ExecStart=/bin/sh $suspension/virtual-ip-resume.sh
 Restart=on-failure
 RestartSec=10
 UNIT
-    ln -sf "$unit" "$wants/" && sync "$suspension"/* "$suspension" "${suspension%/*}" "$unit" "${unit%/*}" "$wants" || return
+    ln -sf "$unit" "$wants/" && flush "$suspension"/* "$suspension" "${suspension%/*}" "$unit" "${unit%/*}" "$wants" || return
     if keepalived_runs; then
         mkdir -p "${keepalived_drop_in%/*}" &&
             printf '[Unit]\nConditionPathExists=!%s\n' "$suspended" >"$keepalived_drop_in" &&
-            sync "$keepalived_drop_in" "${keepalived_drop_in%/*}" || return
+            flush "$keepalived_drop_in" "${keepalived_drop_in%/*}" || return
     fi
     systemctl daemon-reload </dev/null && systemctl start "$resume_unit" </dev/null
 }
 
 _suspend_managers() {
     local file
-    : >"$suspended" && sync "$suspension" || return
+    : >"$suspended" && flush "$suspension" || return
     virtual_ip_manifests | while IFS= read -r file; do mv -T "$file" "$hidden${file##*/}" || exit; done || return
-    sync "${hidden%/*}" || return
+    flush "${hidden%/*}" || return
     [ ! -e "$keepalived_drop_in" ] || systemctl stop keepalived </dev/null
 }
 

@@ -31,7 +31,7 @@ resume_managers() (
         # a manifest that somebody has written meanwhile is newer
         if [ -e "$original" ]; then rm "$file"; else mv -T "$file" "$original"; fi || exit
     done
-    rm -f "$suspended" && sync "${hidden%/*}" "$suspension" || exit
+    rm -f "$suspended" && sync -d "${hidden%/*}" "$suspension" || exit
     if [ -e "$keepalived_drop_in" ]; then
         systemctl start keepalived </dev/null || exit
         rm "$keepalived_drop_in"
