@@ -63,7 +63,7 @@ class Lab:
         self.place = place or Place.default()
         self.place.cache.mkdir(parents=True, exist_ok=True)
         self.timings = Timings(self.place.timings)
-        self.cache = Cache(self.place.cache, self.timings)
+        self.cache = Cache(self.place.cache.resolve(), self.timings)
         self.ssh = Ssh(self.place)
 
     @classmethod
