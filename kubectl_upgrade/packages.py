@@ -50,9 +50,9 @@ DNF = Family("dnf", "sudo dnf install --setopt=disable_excludes=kubernetes 'PACK
 ZYPPER = Family(
     "zypper", "sudo zypper install 'PACKAGE=VERSION' (if it is locked: zypper removelock PACKAGE, then addlock)"
 )
-# nodes whose programs are plain files, such as Flatcar's: a file on the node says where they come from
+# nodes with plain binaries, such as Flatcar's
 BINARY = Family(
-    "binary", "replace `which PACKAGE` by PACKAGE VERSION, from the place that /etc/upgrade-cp/binaries names"
+    "binary", "replace `which PACKAGE` with PACKAGE VERSION from the URL in /etc/upgrade-cp/binaries or --binaries-url"
 )
 
 FAMILIES: Mapping[str, Family] = {family.name: family for family in (APT, DNF, ZYPPER, BINARY)}

@@ -201,7 +201,7 @@ def packages_offered(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         # workers skip most versions on the way, so only the target is checked for them
         for version in (*context.stops, context.target) if node.control_plane else (context.target,):
             if not _installed(host.packages, version):
-                for problem in _problems(host.offers, version):
+                for problem in _problems(host.offers, version, host.packages.family):
                     nodes_by_problem[problem].append(node.name)
     for (level, message, fix), names in nodes_by_problem.items():
         yield finding_on(names, level, message, fix)
@@ -211,13 +211,15 @@ def _installed(packages: Packages, version: Version) -> bool:
     return all(package_version(packages.installed.get(name, "")) == version for name in ("kubeadm", "kubelet"))
 
 
-def _problems(offers: Offers | Unknown, version: Version) -> Iterator[tuple[Level, str, str]]:
+def _problems(offers: Offers | Unknown, version: Version, family: str) -> Iterator[tuple[Level, str, str]]:
     """Yield level, message and fix of a problem; nothing if the repository offers this version."""
     if isinstance(offers, Unknown):
         yield Level.WARN, f"cannot tell whether the repository offers {version}: {offers.reason}", _UNKNOWN_FIX
     elif version.line in offers.refused:
         why = offers.refused[version.line]
         fix = "update the mirror, or import the repository's current signing key on this node"
+        if family == "binary":
+            fix = "update the mirror, or name one with --binaries-url; a node's /etc/upgrade-cp/binaries overrides that"
         yield Level.BLOCKER, f"its repository cannot be used for {version.line}: {why}", fix
     elif version in offers.versions:
         return

@@ -63,6 +63,8 @@ _NAME = r"[A-Za-z0-9_][A-Za-z0-9._-]*"
 _USER = r"[A-Za-z0-9_][A-Za-z0-9._@+\\-]*"
 _HOST = rf"({_NAME}@)?({_NAME}|\[[0-9A-Fa-f:.]+\])(:[0-9]{{1,5}})?"
 _UNITS = {"h": 3600.0, "m": 60.0, "s": 1.0, "ms": 0.001}
+# the same as nodes accept in /etc/upgrade-cp/binaries
+_BINARIES_URL = r"(?=[A-Za-z0-9._~:/%+{}-]+\Z)(https://[^/]+|file://)/.*\{version\}.*"
 _BUNDLES = "brought or installed"
 
 
@@ -130,11 +132,16 @@ SETTINGS = {
         "whether ssh connects to a node's address or name", _matching("address|name", "address or name"), "address"
     ),
     "ssh.connections": Setting("number of ssh clients at once, for all nodes together", _count, "32"),
+    "binariesUrl": Setting(
+        "where nodes download plain binaries, unless they have /etc/upgrade-cp/binaries",
+        _matching(_BINARIES_URL, "an https:// or file:/// URL with {version} in its path, and without credentials"),
+        "https://dl.k8s.io/release/v{version}/bin/linux/{arch}",
+    ),
     "hooks": Setting(
-        "folder with your own scripts around each drain", _path, lambda: str(config_path().with_name("hooks"))
+        "directory with your own scripts around each drain", _path, lambda: str(config_path().with_name("hooks"))
     ),
     "osUpdates": Setting(
-        "updates of the operating system that plans take along",
+        "operating system updates that plans include",
         _matching("security|all|none", "security, all or none"),
         "none",
     ),
@@ -158,11 +165,11 @@ def variable_of(key: str) -> str:
 
 
 def config_path() -> Path:
-    """The settings file: ~/.config/upgrade-cp/config.yaml on Linux, in the system's usual folder elsewhere."""
+    """The settings file: ~/.config/upgrade-cp/config.yaml on Linux, in the system's usual directory elsewhere."""
     from platformdirs import user_config_path
 
     path = user_config_path("upgrade-cp", appauthor=False) / "config.yaml"
-    # a relative XDG_CONFIG_HOME is invalid, and would be another folder in each working directory
+    # a relative XDG_CONFIG_HOME is invalid, and would differ in each working directory
     return path if path.is_absolute() else Path.home() / ".config" / "upgrade-cp" / "config.yaml"
 
 

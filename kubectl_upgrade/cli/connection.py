@@ -233,6 +233,14 @@ class Connection(KubectlFlags):
         str | None, typer.Option("--ssh-connections", metavar="N", help="Number of ssh clients at once.  [default: 32]")
     ] = None
 
+    binaries_url: Annotated[
+        str | None,
+        typer.Option(
+            "--binaries-url",
+            metavar="URL",
+            help="Mirror for nodes with plain binaries, with {version} and {arch} in it.  [default: dl.k8s.io]",
+        ),
+    ] = None
     hooks: HooksFlag = None
 
     def world(self) -> World:
@@ -251,6 +259,7 @@ class Connection(KubectlFlags):
         ssh = self.ssh_options(settings)
         source = self.ssh_bundle.value if self.ssh_bundle else None
         installed = settings.chosen("ssh.bundle", source).value == ScriptSource.INSTALLED.value
+        binaries_url = settings.chosen("binariesUrl", self.binaries_url).value
         options = self.options(settings.chosen("requestTimeout", self.request_timeout).value)
         kubeconfig = read(options)
         if kubeconfig.insecure:
@@ -264,7 +273,7 @@ class Connection(KubectlFlags):
         probing = replace(options, request_timeout_seconds=_PROBE_SECONDS, connections=2, retry=False)
         credentials = Credentials(kubeconfig)
         return World(
-            nodes=SshNodes(Ssh(ssh), Bundle.lasting() if installed else Bundle.ours(), installed=installed),
+            nodes=SshNodes(Ssh(ssh), Bundle.lasting() if installed else Bundle.ours(binaries_url), installed=installed),
             cluster=KubernetesCluster(options, credentials),
             clock=RealClock(),
             state=FolderState(default_root()),

@@ -21,7 +21,7 @@ _COMMAND = re.compile(
 # they change what is printed, not which cluster answers
 _OTHERS = {"level", "namespace", "cache_dir", "disable_compression"}
 # flags of this program that kubectl lacks
-_OURS = re.compile("ssh_.*|proxy_url|hooks")
+_OURS = re.compile("ssh_.*|proxy_url|binaries_url|hooks")
 # name of a parameter → its flag, as it was typed
 _typed: dict[str, str] = {}
 

@@ -13,6 +13,8 @@ from kubectl_upgrade import node
 
 # the allowed arguments of actions and facts; the scripts on the node check them again
 ARGUMENT = re.compile(r"[A-Za-z0-9][A-Za-z0-9._,:=+/-]{0,255}")
+# the line of lib/binary-location.sh that takes the setting binariesUrl
+_NO_BINARIES_URL = "binaries_url_setting=''"
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,15 +22,18 @@ class Bundle:
     """The scripts that are installed on a node, by their path in the bundle (`actions/kubeadm-apply.sh`)."""
 
     files: Mapping[str, bytes]
+    binaries_url: str = ""
+    """where nodes download plain binaries from, unless they name a server themselves"""
 
     @classmethod
-    def ours(cls) -> Bundle:
+    def ours(cls, binaries_url: str = "") -> Bundle:
         """The bundle of this version of the tool. A run installs and removes it."""
-        return cls(node.bundle())
+        files = {path: _configured(text.decode(), binaries_url).encode() for path, text in node.bundle().items()}
+        return cls(files, binaries_url)
 
     @classmethod
     def lasting(cls) -> Bundle:
-        """The bundle that an administrator installs on nodes, where it stays."""
+        """The bundle that an administrator installs on nodes, where it stays. No setting of the operator changes it."""
         return cls(node.lasting_bundle())
 
     @property
@@ -52,19 +57,23 @@ class Bundle:
         return _program("install.sh", [*lines, "commit stays" if stays else "commit"])
 
 
-def probe(facts: Sequence[str]) -> bytes:
+def probe(facts: Sequence[str], binaries_url: str = "") -> bytes:
     """A program that runs these facts on a node, and prints `NAME BASE64` for each.
 
     ValueError for an argument that is not allowed, because arguments become part of the program.
     """
-    return _program("probe.sh", [_fact_line(*fact.split(" ")) for fact in facts])
+    return _program("probe.sh", [_fact_line(binaries_url, *fact.split(" ")) for fact in facts])
 
 
-def _fact_line(name: str, *arguments: str) -> str:
+def _fact_line(binaries_url: str, name: str, *arguments: str) -> str:
     for argument in arguments:
         if not ARGUMENT.fullmatch(argument):
             raise ValueError(f"{argument!r} may not be an argument of the fact {name}")
-    return " ".join(("fact", name, quote(node.fact(name)), *arguments))
+    return " ".join(("fact", name, quote(_configured(node.fact(name), binaries_url)), *arguments))
+
+
+def _configured(script: str, binaries_url: str) -> str:
+    return script.replace(_NO_BINARIES_URL, f"binaries_url_setting={quote(binaries_url)}")
 
 
 def _program(start: str, lines: Sequence[str]) -> bytes:

@@ -43,6 +43,13 @@ def test_values_that_ssh_accepts_are_accepted(key: str, text: str, tmp_path: Pat
     assert Settings(tmp_path / "none").chosen(key, text).value == text
 
 
+def test_binaries_come_from_kubernetes_releases_unless_a_mirror_is_set(tmp_path: Path) -> None:
+    default = Settings(tmp_path / "none").chosen("binariesUrl")
+    assert default.value == "https://dl.k8s.io/release/v{version}/bin/linux/{arch}"
+    for mirror in ("https://mirror.example:8443/k8s/v{version}/{arch}", "file:///srv/{version}"):
+        assert Settings(_file(tmp_path, f"binariesUrl: {mirror}")).chosen("binariesUrl").value == mirror
+
+
 def test_every_setting_is_a_flag() -> None:
     commands = (["status", "--help"], ["plan", "--help"], ["options"])
     shown = "".join(CliRunner().invoke(app, command).stdout for command in commands)
@@ -64,6 +71,10 @@ def test_every_setting_is_a_flag() -> None:
         ("ssh: {jump: 'ops@-oProxyCommand'}", "expected: [USER@]HOST[:PORT]"),
         ("ssh: {config: ssh.conf}", "expected: an absolute path"),
         ("ssh: {connections: 0}", "expected: a number from 1 to 999"),
+        ("binariesUrl: 'http://mirror.example/{version}'", "expected: an https:// or file:/// URL"),
+        ("binariesUrl: 'https://mirror.example/v1.37.3'", "with {version} in its path"),
+        ("binariesUrl: 'https://mirror.example/$(id)/{version}'", "expected: an https:// or file:/// URL"),
+        ("binariesUrl: 'https://ann:secret@mirror.example/{version}'", "without credentials"),
         ("requestTimeout: soon", "expected: seconds, or a time such as 10s or 2m"),
         ("ssh: {user: }", "ssh.user has no value"),
         ("ssh: {user: a, user: b}", "is set a second time"),

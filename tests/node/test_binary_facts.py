@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from base64 import b64decode
 from pathlib import Path
 
 import pytest
@@ -9,6 +10,7 @@ import pytest
 from kubectl_upgrade.model.system import Offers, Packages
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.world.bundle import probe
 from tests.node.binaries import LOCATION, UNIT, install_binaries, publish, served, text
 from tests.node.conftest import Machine
 
@@ -41,8 +43,8 @@ def test_reasons_against_installing_binaries_are_reported(node: Machine) -> None
     found = node.fact("packages")
     assert isinstance(found, Packages)
     location, kubelet = found.trouble.split("; ")
-    assert location.startswith("nothing says where a new kubelet comes from: /etc/upgrade-cp/binaries is missing")
-    assert kubelet.startswith("/opt/bin/kubelet is a script, which starts a kubelet that lies elsewhere: ")
+    assert location.startswith("/etc/upgrade-cp/binaries is missing, and is required with --ssh-bundle installed")
+    assert kubelet.startswith("/opt/bin/kubelet is a wrapper script, not the kubelet binary: ")
 
 
 def test_an_image_of_systemd_sysext_is_recognised(node: Machine) -> None:
@@ -94,7 +96,7 @@ def test_a_server_is_asked_for_patches(node: Machine, tmp_path: Path) -> None:
     assert "certificate" in untrusted.refused["v1.35"]
     assert isinstance(found, Offers)
     assert found.versions == (Version(1, 35, 0), Version(1, 35, 4))
-    assert found.refused == {"v1.36": f"no kubeadm of it lies at {address}/v1.36.*/bin/linux/amd64"}
+    assert found.refused == {"v1.36": f"no kubeadm was found at {address}/v1.36.*/bin/linux/amd64"}
     assert isinstance(broken, Offers)
     assert broken.versions == found.versions, "an incomplete answer adds no versions"
     assert "Empty reply" in broken.refused["v1.34"]
@@ -106,6 +108,15 @@ def test_a_local_folder_is_searched_for_patches(node: Machine) -> None:
     assert isinstance(found, Offers)
     assert found.versions == (Version(1, 35, 4),)
     assert set(found.refused) == {"v1.34", "v1.36"}
+
+
+def test_a_node_without_the_file_is_asked_with_the_operators_setting(node: Machine) -> None:
+    node.file(LOCATION).unlink()
+    node.write("/mirror/1.35.4/amd64/kubeadm", text("1.35.4"))
+    node.write("/probe", probe(["packages", "offers v1.35"], "file:///mirror/{version}/{arch}").decode())
+    packages, offers = (b64decode(line.split()[2]).decode() for line in node.must("sh /probe").splitlines())
+    assert ("family binary" in packages, "trouble" in packages) == (True, False)
+    assert "offered 1.35.4\n" in offers
 
 
 WRAPPED = f"""
@@ -144,7 +155,7 @@ def test_reading_facts_does_not_start_a_stopped_kubelet(node: Machine) -> None:
     assert getattr(node.fact("kubeadm"), "kubelet", "unknown") is None
     packages = node.fact("packages")
     assert isinstance(packages, Packages)
-    assert "/opt/start-kubelet is a script" in packages.trouble
+    assert "/opt/start-kubelet is a wrapper script" in packages.trouble
     done = node.act("restart-kubelet", "v1.35.4", "binary")
     assert (done.code, "no kubelet runs, and /opt/start-kubelet" in done.text) == (1, True)
     assert not node.file("/started").exists()

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from kubectl_upgrade.world.bundle import Bundle
 from tests.node.binaries import LOCATION, REMOVED, UNIT, install_binaries, publish, served, text
 from tests.node.conftest import CLOCK, KEEP, Machine, Result, action_line
 from tests.node.test_apt_install_kubeadm import wait_for
@@ -18,7 +19,7 @@ FULL = """
 cp -a /opt/bin /aside && mount -t tmpfs -o size=16k tmpfs /opt/bin && cp -a /aside/* /opt/bin &&
 head -c 4096 /dev/zero >/opt/bin/more
 """
-FETCHED = "all of 1.35.4 lies on this node now"
+FETCHED = "the binaries of 1.35.4 are on this node"
 
 
 @pytest.fixture(scope="module")
@@ -68,16 +69,16 @@ def test_fetches_new_and_current_programs_and_changes_nothing(node: Machine) -> 
 def test_installs_fetched_programs_without_the_server(node: Machine) -> None:
     assert fetch(node).code == 0
     node.file(LOCATION).unlink()
-    assert "fetching" not in fetch(node).text
+    assert "downloading" not in fetch(node).text
     first, second = install(node)
     assert first.code == 0, first.text
-    assert "/opt/bin/kubeadm is kubeadm 1.35.4 now, it was 1.34.4" in first.text
+    assert "installed kubeadm 1.35.4 as /opt/bin/kubeadm (was 1.34.4)" in first.text
     assert second.code == 0, second.text
     assert {version(node, f"/opt/bin/{name}") for name in ("kubeadm", "kubelet", "kubectl")} == {"v1.35.4"}
     assert node.must("ls /opt/bin").split() == ["kubeadm", "kubectl", "kubelet"]
     again = install(node)
     assert [done.code for done in again] == [0, 0]
-    assert "/opt/bin/kubelet is at 1.35.4 already" in again[1].text
+    assert "kubelet 1.35.4 is already installed" in again[1].text
 
 
 def test_downloads_during_installation_if_nothing_was_fetched(node: Machine) -> None:
@@ -105,7 +106,7 @@ def test_a_node_without_kubeadm_gets_one_beside_its_kubelet(node: Machine) -> No
     node.must("rm /opt/bin/kubeadm && chmod 711 /opt/bin/kubelet")
     assert fetch(node).code == 0
     done = install(node)[0]
-    assert "/opt/bin/kubeadm is kubeadm 1.35.4 now, it was not there" in done.text
+    assert "installed kubeadm 1.35.4 as /opt/bin/kubeadm (was missing)" in done.text
     assert node.must("stat -c %a /opt/bin/kubeadm") == "711\n"
 
 
@@ -124,8 +125,8 @@ def test_kubeadm_and_kubelet_may_be_in_different_folders(node: Machine) -> None:
     node.program("kubelet", text("1.20.0"))
     assert fetch(node).code == 0
     first, second = install(node)
-    assert "/usr/local/sbin/kubeadm is kubeadm 1.35.4 now" in first.text
-    assert "/opt/kubernetes/kubelet is kubelet 1.35.4 now" in second.text
+    assert "installed kubeadm 1.35.4 as /usr/local/sbin/kubeadm" in first.text
+    assert "installed kubelet 1.35.4 as /opt/kubernetes/kubelet" in second.text
     assert version(node, "/usr/local/bin/kubelet") == "v1.20.0"
     assert version(node, "/opt/bin/kubectl") == "v1.34.4", "a kubectl in another folder is not replaced"
 
@@ -156,32 +157,31 @@ def test_a_versioned_folder_without_links_is_refused(node: Machine) -> None:
     done = fetch(node)
     assert done.code == 1
     assert (
-        "Failed: /opt/v1.34.4/kubeadm is named after its version, and /opt/bin/kubeadm is no link that says so"
-        in done.text
+        "Failed: /opt/v1.34.4/kubeadm has its version in its path, but /opt/bin/kubeadm is not a symlink" in done.text
     )
 
 
 @pytest.mark.parametrize(
     ("obstacle", "message"),
     [
-        (f"rm {LOCATION}", "/etc/upgrade-cp/binaries is missing, one line such as https://dl.k8s.io/"),
-        (f"chmod g+w {LOCATION}", "let it and its folder belong to root, and nobody else write there"),
-        ("chown 1 /etc/upgrade-cp", "let it and its folder belong to root, and nobody else write there"),
-        (f"sed -i s/https/http/ {LOCATION}", "does not hold one line, https:// or file:///, with {version} in it"),
-        (f"sed -i 's/{{version}}/1.35.4/' {LOCATION}", "does not hold one line, https://"),
-        (f"echo 'https://a/$(touch /pwned)/{{version}}' >{LOCATION}", "does not hold one line, https://"),
-        (f"cat {LOCATION} {LOCATION} >/twice; cat /twice >{LOCATION}", "does not hold one line, https://"),
+        (f"rm {LOCATION}", "/etc/upgrade-cp/binaries is missing, and is required with --ssh-bundle installed"),
+        (f"chmod g+w {LOCATION}", "must be owned by root and writable only by root"),
+        ("chown 1 /etc/upgrade-cp", "must be owned by root and writable only by root"),
+        (f"sed -i s/https/http/ {LOCATION}", "must contain one https:// or file:/// URL with {version} in it"),
+        (f"sed -i 's/{{version}}/1.35.4/' {LOCATION}", "must contain one https://"),
+        (f"echo 'https://a/$(touch /pwned)/{{version}}' >{LOCATION}", "must contain one https://"),
+        (f"cat {LOCATION} {LOCATION} >/twice; cat /twice >{LOCATION}", "must contain one https://"),
         ("rm /root/.curlrc", "SSL certificate problem"),
         (f"sed -i s,/v,/no/v, {LOCATION}", "The requested URL returned error: 404"),
         (
             "echo '#!/bin/sh' >/opt/bin/kubelet",
-            "/opt/bin/kubelet is a script, which starts a kubelet that lies elsewhere",
+            "/opt/bin/kubelet is a wrapper script, not the kubelet binary",
         ),
-        ("echo 'echo broken' >/opt/bin/kubeadm", "/opt/bin/kubeadm does not say its version"),
+        ("echo 'echo broken' >/opt/bin/kubeadm", "/opt/bin/kubeadm does not report its version"),
         (FULL, "/opt/bin has 0 MiB free, and 1 MiB are needed to install kubeadm"),
         (
             "mount --bind /opt/bin /opt/bin && mount -o remount,bind,ro /opt/bin",
-            "/opt/bin/kubeadm lies on a read-only file",
+            "/opt/bin/kubeadm is on a read-only file",
         ),
     ],
 )
@@ -208,13 +208,13 @@ def test_a_program_of_another_version_or_checksum_is_never_installed(
     folder, _, _ = mirror
     place = folder / "v1.35.9/bin/linux/amd64"
     publish(folder, "1.35.9", "kubeadm", file=text("1.35.8"))
-    assert "says that it is 1.35.8, not 1.35.9" in fetch(node, "1.35.9").text
+    assert "reports version 1.35.8, not 1.35.9" in fetch(node, "1.35.9").text
     (place / "kubeadm").write_text("<html>log in first</html>")
-    assert "kubeadm.sha256 says" in fetch(node, "1.35.9").text
+    assert "does not match the checksum" in fetch(node, "1.35.9").text
     (place / "kubeadm.sha256").write_text("<html>log in first</html>")
-    assert "kubeadm.sha256 says" in fetch(node, "1.35.9").text
+    assert "does not match the checksum" in fetch(node, "1.35.9").text
     (place / "kubeadm.sha256").unlink()
-    assert "no checksum of it can be had" in fetch(node, "1.35.9").text
+    assert "kubeadm.sha512 is available" in fetch(node, "1.35.9").text
     assert node.must(f"find {STORE} -type f -name 'kubeadm'") == ""
     publish(folder, "1.35.9", "kubeadm", "kubelet", kind="sha512")
     done = fetch(node, "1.35.9")
@@ -231,6 +231,39 @@ def test_programs_can_come_from_a_local_folder(node: Machine, mirror: tuple[Path
     node.file(LOCATION).write_text("file:///releases/v{version}/bin/linux/{arch}/\n")
     done = fetch(node)
     assert done.code == 0, done.text
+
+
+def fetch_with(machine: Machine, bundle: Bundle) -> Result:
+    """Run the action from this bundle instead of the repository's files."""
+    for path, content in bundle.files.items():
+        machine.write(f"/bundle/{path}", content.decode())
+    return machine.run(action_line("binary-fetch-packages", "1.35.4", "v1.35").replace("/srv/", "/bundle/"))
+
+
+def test_a_node_without_the_file_uses_the_operators_setting(node: Machine, mirror: tuple[Path, str, Path]) -> None:
+    _, address, _ = mirror
+    node.must("rm -r /etc/upgrade-cp")
+    wrong = fetch_with(node, Bundle.ours(f"{address}/other/{{version}}"))
+    assert (wrong.code, "name another server in --binaries-url" in wrong.text) == (1, True)
+    done = fetch_with(node, Bundle.ours(f"{address}/v{{version}}/bin/linux/{{arch}}"))
+    assert done.code == 0, done.text
+    assert f"downloading {address}/v1.35.4/bin/linux/amd64/kubelet" in done.text
+    assert not node.file("/etc/upgrade-cp").exists()
+
+
+def test_the_nodes_file_overrides_the_operators_setting(node: Machine, mirror: tuple[Path, str, Path]) -> None:
+    _, address, _ = mirror
+    assert fetch_with(node, Bundle.ours("file:///other/{version}")).code == 0
+    node.must(f"rm -r {STORE}; : >{LOCATION}")
+    done = fetch_with(node, Bundle.ours(f"{address}/v{{version}}/bin/linux/{{arch}}"))
+    assert done.code == 1, "an invalid file is not ignored"
+    assert f"name another server in {LOCATION} on this node" in done.text
+
+
+def test_an_installed_bundle_requires_the_nodes_file(node: Machine) -> None:
+    node.file(LOCATION).unlink()
+    done = fetch_with(node, Bundle.lasting())
+    assert (done.code, "is required with --ssh-bundle installed" in done.text) == (1, True)
 
 
 @pytest.fixture

@@ -1,7 +1,7 @@
 #!/bin/sh
-# Replace the kubelet with VERSION (1.35.4). First check that the new kubelet knows every flag that this node starts it
-# with. The old one keeps running until the next restart. Also replace an older kubectl in the folder of the kubelet or of
-# kubeadm; in a rollback, which the second argument `back` marks, replace a newer one.
+# Replace the kubelet with VERSION (1.35.4), after checking that it accepts all of this node's flags. The old kubelet keeps
+# running until the next restart. Also replace an older kubectl in the directory of the kubelet or of kubeadm, or a newer
+# one if the second argument is `back`.
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
@@ -9,18 +9,15 @@ include binary-place binary kubelet-flags
 
 argument VERSION "$1" "$version_pattern"
 
-find_place kubelet
-if [ "$old" = "$1" ]; then
-    say "$path is at $1 already"
+require_replaceable kubelet
+if [ "$(installed_version kubelet)" = "$1" ]; then
+    say "kubelet $1 is already installed"
 else
-    must_fetch kubelet "$1"
-    prove_flags "$1"
-    say "kubelet $1 knows every flag that this node gives it"
-    put_in_place kubelet "$1" "$store/kubelet"
+    require_binary kubelet "$1"
+    flags_known "$downloads/kubelet" || refuse_kubelet "$1"
+    install_binary kubelet "$1" "$downloads/kubelet"
 fi
-if has_other_kubectl "$1" "${2-}"; then
-    if fetch kubectl "$1"; then put_in_place kubectl "$1" "$store/kubectl"; else say "kubectl stays at $old: $said"; fi
-fi
-# restart-kubelet writes this file when it puts the old kubelet back
+! fetch_kubectl "$1" "${2-}" || install_binary kubectl "$1" "$downloads/kubectl"
+# restart-kubelet writes this file when it restores the old kubelet
 rm -f "$UPGRADE_CP_KEEP/stepped-back"
 say "kubelet v$1 is on disk; the old one keeps running until the next restart"

@@ -1,46 +1,51 @@
-# Where this node gets Kubernetes' programs from when they are plain files: a file of its administrator's says so, as
-# apt's sources do.
+# Where this node downloads kubeadm, kubelet and kubectl from, if they are plain binaries.
 
-location_file=/etc/upgrade-cp/binaries
-usual_location='https://dl.k8s.io/release/v{version}/bin/linux/{arch}'
+binaries_file=/etc/upgrade-cp/binaries
+# The client fills in the operator's setting binariesUrl when it sends this script. It stays empty in an installed
+# bundle, because a user with restricted sudo must not choose what runs as root.
+binaries_url_setting=''
 
-# Print the location as it stands there; else why there is none, and 1.
-location() {
-    local found
-    if [ ! -f "$location_file" ]; then
-        echo "nothing says where a new kubelet comes from: $location_file is missing, one line such as $usual_location"
+# Print the URL template: the node's own, or else the operator's. If there is no valid one, print why and return 1.
+binaries_url_template() {
+    local template="$binaries_url_setting"
+    local example='https://dl.k8s.io/release/v{version}/bin/linux/{arch}'
+    if [ -e "$binaries_file" ] || [ -h "$binaries_file" ]; then
+        if [ -n "$(find -L "$binaries_file" "${binaries_file%/*}" -maxdepth 0 '(' ! -user root -o -perm /022 ')')" ]; then
+            echo "$binaries_file and its directory must be owned by root and writable only by root"
+            return 1
+        fi
+        template=$(sed '/^[[:space:]]*\(#.*\)\{0,1\}$/d' "$binaries_file" 2>/dev/null)
+    elif [ -z "$template" ]; then
+        echo "$binaries_file is missing, and is required with --ssh-bundle installed: one line, such as $example"
         return 1
     fi
-    if [ -n "$(find -L "$location_file" "${location_file%/*}" -maxdepth 0 '(' ! -user root -o -perm /022 ')')" ]; then
-        echo "$location_file leads to root: let it and its folder belong to root, and nobody else write there"
-        return 1
-    fi
-    found=$(sed '/^[[:space:]]*\(#.*\)\{0,1\}$/d' "$location_file")
-    case $found in
-        *[!A-Za-z0-9._~:/%+{}-]*) ;; # several lines, too
+    case $template in
+        *[!A-Za-z0-9._~:/%+{}-]*) ;; # also rejects several lines
         https://[!/]*/*"{version}"* | file:///*"{version}"*)
-            printf '%s\n' "${found%/}"
+            printf '%s\n' "${template%/}"
             return
             ;;
     esac
-    echo "$location_file does not hold one line, https:// or file:///, with {version} in it, such as $usual_location"
+    echo "$binaries_file must contain one https:// or file:/// URL with {version} in it, such as $example"
     return 1
 }
 
-# address VERSION: of the folder with that version's programs.
-address() {
-    local machine
-    machine=$(uname -m)
-    case $machine in
-        x86_64) machine=amd64 ;;
-        aarch64) machine=arm64 ;;
+# binaries_url VERSION: print the URL of the directory with that version's binaries.
+binaries_url() {
+    local arch
+    arch=$(uname -m)
+    case $arch in
+        x86_64) arch=amd64 ;;
+        aarch64) arch=arm64 ;;
     esac
-    location | sed "s/{version}/$1/g; s/{arch}/$machine/g"
+    binaries_url_template | sed "s/{version}/$1/g; s/{arch}/$arch/g"
 }
 
-# What curl needs beside an address (a proxy, a private CA, credentials) stands where it looks for that: /root/.curlrc.
-# Whoever cannot wait sets `patience`, seconds for all of it; it returns 124 then.
-ask_location() {
-    HOME=/root timeout "${patience:-0}" curl --silent --show-error --location --globoff --proto =https,file --proto-redir =https \
+# curl_binaries SECONDS ARGUMENT…: run curl with the proxy, CA and credentials in /root/.curlrc. Returns 124 after
+# SECONDS; 0 means no limit.
+curl_binaries() {
+    local seconds="$1"
+    shift
+    HOME=/root timeout "$seconds" curl --silent --show-error --location --globoff --proto =https,file --proto-redir =https \
         --connect-timeout 10 --speed-limit 1000 --speed-time 30 "$@" </dev/null
 }

@@ -1,9 +1,9 @@
-# Where Kubernetes' programs lie on this node when they are plain files.
+# Where kubeadm, kubelet and kubectl are installed on this node, if they are plain binaries.
 
 include programs
 
-# version_of PROGRAM FILE: as the file itself says it, 1.35.4; nothing when it does not.
-version_of() {
+# binary_version NAME FILE: print the version that the file reports (1.35.4), or nothing.
+binary_version() {
     case $1 in
         kubeadm) set -- "$2" version -o short ;;
         kubelet)
@@ -15,34 +15,39 @@ version_of() {
     timeout 30 "$@" 2>/dev/null </dev/null | sed -En 's/^(Kubernetes |Client Version: )?v([0-9][^ ]*)$/\2/p' | head -n 1
 }
 
-# Print by which path a program is started on this node.
-path_of() {
+# binary_path NAME: print the path by which the binary is started. A missing kubeadm belongs next to the kubelet.
+binary_path() {
     case $1 in
         kubelet) kubelet_program ;;
-        # a node that has joined could do without it until now
         *) command -v "$1" || echo "$(dirname "$(kubelet_program)")/$1" ;;
     esac
 }
 
-# find_place PROGRAM: sets `path`, by which it is started, `file`, what that leads to, and `old`, the version there.
-find_place() {
-    path=$(path_of "$1")
+# installed_version NAME: print the version of the installed binary, or nothing.
+installed_version() {
+    binary_version "$1" "$(binary_path "$1")"
+}
+
+# require_replaceable NAME: fail unless the installed binary can be replaced.
+require_replaceable() {
+    local path file version
+    path=$(binary_path "$1")
     file=$(readlink -f "$path")
-    old=
-    [ -w "${file%/*}" ] || fail "$path lies on a read-only file system, where nothing can replace it" \
-        "let this node's image bring the new $1, or let it lie in a folder that can be written, such as /opt/bin"
+    [ -w "${file%/*}" ] || fail "$path is on a read-only file system" \
+        "upgrade $1 through this node's image, or move it to a writable directory such as /opt/bin"
     [ -e "$file" ] || return 0
-    [ "$(head -c 2 "$file")" != '#!' ] || fail "$path is a script, which starts a $1 that lies elsewhere" \
-        "let what starts it name the program itself"
-    old=$(version_of "$1" "$file")
-    [ -n "$old" ] || fail "$path does not say its version: it is no $1, or a broken one" "put a good one there"
+    [ "$(head -c 2 "$file")" != '#!' ] || fail "$path is a wrapper script, not the $1 binary" \
+        "start the binary directly, without the script"
+    version=$(binary_version "$1" "$file")
+    [ -n "$version" ] || fail "$path does not report its version" "replace it with a working $1"
     case $file in
-        *"$old"*) is_named "$path" "$old" || fail "$file is named after its version, and $path is no link that says so" \
-            "let $path be a link to that file, or let it lie where no version is in its path" ;;
+        *"$version"*) links_to_version "$path" "$version" ||
+            fail "$file has its version in its path, but $path is not a symlink that names that version" \
+                "make $path a symlink to that file, or move the file to a path without a version" ;;
     esac
 }
 
-# is_named PATH VERSION: is it a link that says this version? (/opt/bin/kubelet -> kubernetes-v1.34.4/kubelet)
-is_named() {
+# links_to_version PATH VERSION: is it a symlink such as /opt/bin/kubelet -> kubernetes-v1.34.4/kubelet?
+links_to_version() {
     case $(readlink "$1") in *"$2"*) ;; *) return 1 ;; esac
 }

@@ -1,15 +1,13 @@
-# Put the kubelet back that ran before, which binary-fetch-packages has kept.
+# Restore the previous kubelet from the copy that binary-fetch-packages has saved.
 
 include binary-place binary
 
-# Sets `old` to its version; 1 when none is kept that is older. The next apply finds the note and installs the new kubelet
-# again.
+# Set `old` to the restored version. Returns 1 if no older kubelet was saved. The file `stepped-back` makes the next apply
+# install the new kubelet again.
 step_back() {
-    local before
-    before=$(version_of kubelet "$store/kubelet-before")
-    older "$before" "$(version_of kubelet "$(kubelet_program)")" || return 1
-    say "going back to kubelet $before"
+    old=$(binary_version kubelet "$downloads/kubelet-before")
+    older "$old" "$(installed_version kubelet)" || return 1
+    say "going back to kubelet $old"
     echo kubelet | keep stepped-back || exit 1
-    put_in_place kubelet "$before" "$store/kubelet-before"
-    old=$before
+    install_binary kubelet "$old" "$downloads/kubelet-before"
 }

@@ -1,94 +1,92 @@
-# Programs of Kubernetes that are plain files: fetched, verified, put in the place of their predecessors.
+# Download, verify and install plain binaries of kubeadm, kubelet and kubectl.
 
 include disk-room binary-location binary-place
 
-store=$UPGRADE_CP_KEEP/binaries
+downloads=$UPGRADE_CP_KEEP/binaries
 
-# download ADDRESS FILE
-download() {
-    said=$(ask_location --fail --retry 3 --output "$2" "$1" 2>&1) || { said="$1: $said" && return 1; }
-}
-
-# has_its_checksum FILE ADDRESS: the one that lies beside it there, the digest alone or as sha256sum writes it.
-has_its_checksum() {
-    local kind digest
-    for kind in sha256 sha512; do
-        download "$2.$kind" "$1.$kind" || continue
-        digest=$(head -c 1000 "$1.$kind" | tr '[:upper:]' '[:lower:]' | grep -Eo '^[0-9a-f]{64,128}' | head -n 1)
-        rm -f "$1.$kind"
-        printf '%s  %s\n' "$digest" "$1" | "${kind}sum" --check --status 2>/dev/null && return
-        said="$2 is not what $2.$kind says"
+# download_verified URL FILE: download a file and compare it with the checksum next to it on the server, which may be
+# the bare digest or sha256sum's output. On failure, print why and return 1.
+download_verified() {
+    local error algorithm checksum digest
+    error=$(curl_binaries 0 --fail --retry 3 --output "$2" "$1" 2>&1) || { echo "$1: $error" && return 1; }
+    for algorithm in sha256 sha512; do
+        checksum=$2.$algorithm
+        error=$(curl_binaries 0 --fail --retry 3 --output "$checksum" "$1.$algorithm" 2>&1) || continue
+        digest=$(head -c 1000 "$checksum" | tr '[:upper:]' '[:lower:]' | grep -Eo '^[0-9a-f]{64,128}' | head -n 1)
+        rm -f "$checksum"
+        printf '%s  %s\n' "$digest" "$2" | "${algorithm}sum" --check --status 2>/dev/null && return
+        echo "$1 does not match the checksum in $1.$algorithm"
         return 1
     done
-    said="no checksum of it can be had: $said"
+    echo "neither $1.sha256 nor $1.sha512 is available: $error"
     return 1
 }
 
-# fetch PROGRAM VERSION: into the store, whole and verified, unless it is there; `said` tells why it cannot be had.
-fetch() {
-    local from new length is
-    [ "$(version_of "$1" "$store/$1")" != "$2" ] || return 0
-    said=$(location) || return 1
-    from=$(address "$2")/$1
-    new=$store/$1.new
-    { mkdir -p "$store" && rm -f "$store/$1"; } || fail "cannot write $store" "$no_room"
-    length=$(ask_location --fail --head "$from" 2>&1 | tr -d '\r' | sed -n 's/^content-length: *\([0-9]*\)$/\1/Ip' | tail -n 1)
-    need_room "$store" "${length:-$usual_length}" "to fetch $1 $2"
-    say "fetching $from"
-    { download "$from" "$new" && has_its_checksum "$new" "$from"; } || return 1
-    { chmod 755 "$new" && flush "$new" && mv "$new" "$store/$1" && flush "$store"; } || fail "cannot write $store/$1" "$no_room"
-    is=$(version_of "$1" "$store/$1")
-    [ "$is" != "$2" ] || return 0
-    said="$from says that it is ${is:-no $1 at all}, not $2"
-    return 1
+# fetch_binary NAME VERSION: download it to $downloads unless it is there. On failure, set `fetch_error` and return 1.
+fetch_binary() {
+    local file="$downloads/$1" url size version
+    [ "$(binary_version "$1" "$file")" != "$2" ] || return 0
+    fetch_error=$(binaries_url_template) || return 1
+    url=$(binaries_url "$2")/$1
+    { mkdir -p "$downloads" && rm -f "$file"; } || fail "cannot write $downloads" "$no_room"
+    size=$(curl_binaries 0 --fail --head "$url" 2>&1 | tr -d '\r' | sed -n 's/^content-length: *\([0-9]*\)$/\1/Ip' | tail -n 1)
+    # assume 100 MB if the server does not report the size
+    need_room "$downloads" "${size:-100000000}" "to download $1 $2"
+    say "downloading $url"
+    fetch_error=$(download_verified "$url" "$file.new") || return 1
+    { chmod 755 "$file.new" && flush "$file.new" && mv "$file.new" "$file" && flush "$downloads"; } ||
+        fail "cannot write $file" "$no_room"
+    version=$(binary_version "$1" "$file")
+    fetch_error="$url reports version ${version:-none}, not $2"
+    [ "$version" = "$2" ]
 }
 
-# when a server does not say: none of the three has had more
-usual_length=100000000
-
-must_fetch() {
-    fetch "$1" "$2" || fail "$1 $2 cannot be had: $said" \
-        "publish it there (a mirror may lag behind), or correct $location_file on this node, then apply again"
+# require_binary NAME VERSION: like fetch_binary, but a failure ends the action.
+require_binary() {
+    local setting=--binaries-url
+    [ ! -e "$binaries_file" ] && [ -n "$binaries_url_setting" ] || setting="$binaries_file on this node"
+    fetch_binary "$1" "$2" || fail "cannot download $1 $2: $fetch_error" \
+        "publish it there (a mirror may lag behind), or name another server in $setting, then apply again"
 }
 
-# prove_flags VERSION [FILE]: would the kubelet in the store start with what this node gives it? FILE is not judged.
-prove_flags() {
-    flags_known "$store/kubelet" "${2-}" || refuse_kubelet "$1"
+# fetch_kubectl VERSION [back]: download kubectl if the node has an older one, or a newer one in a rollback, in the
+# directory of kubeadm or the kubelet. Returns 1 if kubectl is not to be replaced. A node works without it, so a failed
+# download is only reported.
+fetch_kubectl() {
+    local path version
+    path=$(command -v kubectl) || return 1
+    case ${path%/*} in "$(dirname "$(binary_path kubeadm)")" | "$(dirname "$(binary_path kubelet)")") ;; *) return 1 ;; esac
+    version=$(binary_version kubectl "$path")
+    if [ "${2-}" = back ]; then older "$1" "$version"; else older "$version" "$1"; fi || return 1
+    fetch_binary kubectl "$1" || { say "kubectl stays at $version: $fetch_error" && return 1; }
 }
 
-# has_other_kubectl VERSION [back]: beside kubeadm or the kubelet, an older one, or a newer one in a rollback. One from
-# elsewhere is not ours to replace. Sets `old`.
-has_other_kubectl() {
-    local found
-    found=$(command -v kubectl) || return 1
-    case ${found%/*} in "$(dirname "$(path_of kubeadm)")" | "$(dirname "$(path_of kubelet)")") ;; *) return 1 ;; esac
-    old=$(version_of kubectl "$found")
-    if [ "${2-}" = back ]; then older "$1" "$old"; else older "$old" "$1"; fi
-}
-
-# put_in_place PROGRAM VERSION FILE: a copy of the file takes the place of what is there, with its owner, mode, SELinux context
-# and capabilities. Where a link names the old version, the new one gets a neighbour of that name, and the link leads there:
-# no folder of a version ever holds another one.
-put_in_place() {
-    local like target file new
-    find_place "$1"
-    like=$file
-    [ -e "$like" ] || like=$(readlink -f "$(kubelet_program)")
-    target=
-    if [ -n "$old" ] && is_named "$path" "$old"; then
-        target=$(readlink "$path" | sed "s/$(printf '%s' "$old" | sed 's/\./\\./g')/$2/g")
+# install_binary NAME VERSION SOURCE: atomically replace the installed binary with a copy of SOURCE, keeping its owner,
+# mode, SELinux context and capabilities. If a symlink names the old version, the copy goes to the corresponding path of
+# the new version and the symlink is switched to it.
+install_binary() {
+    local path file previous template target=''
+    require_replaceable "$1"
+    path=$(binary_path "$1")
+    file=$(readlink -f "$path")
+    previous=$(binary_version "$1" "$file")
+    template=$file
+    [ -e "$template" ] || template=$(readlink -f "$(kubelet_program)")
+    if [ -n "$previous" ] && links_to_version "$path" "$previous"; then
+        target=$(readlink "$path" | sed "s/$(printf '%s' "$previous" | sed 's/\./\\./g')/$2/g")
         file=$(cd "${path%/*}" && readlink -m "$target")
     fi
-    new=$file.upgrade-cp
-    if ! { mkdir -p "${file%/*}" && cp "$3" "$new" && cp --attributes-only --preserve=all "$like" "$new" &&
-        touch "$new" && flush "$new" && mv -T "$new" "$file" && flush "${file%/*}" && lead_there; }; then
-        rm -f "$new"
-        fail "cannot replace $path" "read the words above and put the cause right on this node, then apply again"
+    if ! { mkdir -p "${file%/*}" && cp "$3" "$file.upgrade-cp" &&
+        cp --attributes-only --preserve=all "$template" "$file.upgrade-cp" && touch "$file.upgrade-cp" &&
+        flush "$file.upgrade-cp" && mv -T "$file.upgrade-cp" "$file" && flush "${file%/*}" &&
+        { [ -z "$target" ] || switch_symlink "$path" "$target"; }; }; then
+        rm -f "$file.upgrade-cp"
+        fail "cannot replace $path" "fix the error above on this node, then apply again"
     fi
-    say "$path is $1 $2 now, it was ${old:-not there}"
+    say "installed $1 $2 as $path (was ${previous:-missing})"
 }
 
-lead_there() {
-    [ -z "$target" ] ||
-        { ln -sfn "$target" "$path.upgrade-cp" && mv -T "$path.upgrade-cp" "$path" && flush "${path%/*}"; }
+# switch_symlink PATH TARGET: atomically.
+switch_symlink() {
+    ln -sfn "$2" "$1.upgrade-cp" && mv -T "$1.upgrade-cp" "$1" && flush "${1%/*}"
 }

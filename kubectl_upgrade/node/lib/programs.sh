@@ -1,7 +1,7 @@
-# Where the programs of Kubernetes lie on this node. Those that are no packages may be off every usual path.
+# Find the Kubernetes binaries of this node, which may be outside the usual PATH.
 
-# Print the path of the kubelet that systemd would start now. Where its unit starts a script or another program, that is
-# not run, because it might start a kubelet: then print the kubelet that runs, else the first one on the PATH.
+# Print the path of the kubelet that systemd would start now. If the unit starts a wrapper, print the running kubelet,
+# or else the first one on the PATH, or else the wrapper.
 kubelet_program() {
     local unit started running
     unit=$(systemctl show kubelet --property=ExecStart --property=MainPID </dev/null 2>/dev/null)
@@ -19,19 +19,20 @@ kubelet_program() {
     fi
 }
 
-# Print what the kubelet that runs says of itself, `Kubernetes v1.35.4`; 1 when none runs.
+# Print the version of the running kubelet, such as `Kubernetes v1.35.4`. Returns 1 if none is running.
 running_kubelet() {
     local running
     running=/proc/$(systemctl show kubelet --property=MainPID --value </dev/null)/exe
-    # never run another program that the unit may have started
+    # the unit's main process may be a wrapper, which must not be run
     case $(readlink "$running") in */kubelet | */kubelet' (deleted)') ;; *) return 1 ;; esac
     "$running" --version 2>/dev/null </dev/null
 }
 
-# starts_one FILE: is it a script of another name, which kubelet_program prints when no kubelet runs or is on the PATH?
+# starts_one FILE: is it a wrapper script from kubelet_program? Never run one, as it might start a kubelet.
 starts_one() {
     [ "${1##*/}" != kubelet ] && [ "$(head -c 2 "$1" 2>/dev/null)" = '#!' ]
 }
 
-# kubeadm and kubectl may lie beside it; whatever comes earlier on the PATH wins
-beside=$(kubelet_program) && PATH=$PATH:${beside%/*}
+# kubeadm and kubectl may be next to the kubelet; earlier directories of the PATH take precedence
+kubelet_on_disk=$(kubelet_program) && PATH=$PATH:${kubelet_on_disk%/*}
+unset kubelet_on_disk
