@@ -194,7 +194,7 @@ def _held_by(found: FoundRun) -> str:
 
 
 async def _confirmed(plan: Plan) -> bool:
-    from kubectl_upgrade.report.review import size
+    from kubectl_upgrade.report.review import risks, size
 
     name, way = plan.cluster.name, " to ".join(map(str, plan.way))
     does = {
@@ -203,4 +203,6 @@ async def _confirmed(plan: Plan) -> bool:
         "maintenance": f"maintains the nodes of {name}, and Kubernetes stays at {way}",
     }
     tell(f"\nThis {does[plan.purpose]}: {size(plan)}.")
+    for risk in risks(plan):
+        tell(f"warning: {risk}")
     return await ask("Type `yes` to continue: ") == "yes"

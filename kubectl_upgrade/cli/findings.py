@@ -1,15 +1,13 @@
-"""Prints what checks have found: equal findings on several nodes in one line, and the worst where it is seen first."""
+"""Prints the findings of checks. Equal findings share a line, and the worst is placed where it is seen first."""
 
 from __future__ import annotations
 
 import os
 import sys
 from collections.abc import Iterable, Iterator, Sequence
-from shutil import get_terminal_size
-from textwrap import wrap
 from typing import TYPE_CHECKING, TextIO
 
-from kubectl_upgrade.cli.output import for_people
+from kubectl_upgrade.cli.output import for_people, wrapped
 from kubectl_upgrade.model.text import several, some_of
 
 if TYPE_CHECKING:
@@ -26,8 +24,6 @@ MARKS = {
     "pass": ("ok", "32"),
 }
 _INDENT = max(len(mark) for mark, _ in MARKS.values()) + 2
-# narrower, a long word such as a path would stand alone in most lines
-_NARROWEST = 40
 
 
 def print_check_results(check_results: Sequence[CheckResult], stream: TextIO | None = None) -> None:
@@ -40,21 +36,21 @@ def print_check_results(check_results: Sequence[CheckResult], stream: TextIO | N
     )
     passed = sum(one.result == "pass" for one in check_results)
     stream = stream or sys.stderr
-    for line in finding_lines(grouped, several(passed, "check") if passed else "", stream):
+    # a terminal shows the end of the output; a file or a pager shows its beginning
+    for line in finding_lines(grouped, several(passed, "check") if passed else "", stream, worst_last=stream.isatty()):
         print(line, file=stream)
     stream.flush()
 
 
-def finding_lines(found: Iterable[tuple[FindingText, list[str]]], passed: str, stream: TextIO) -> Iterator[str]:
-    """The findings as lines for this stream, and `passed` beside `ok`. A terminal shows the end of a text, so the worst
-    comes last there. In a file or a pager it comes first.
-    """
-    terminal = stream.isatty()
+def finding_lines(
+    found: Iterable[tuple[FindingText, list[str]]], passed: str, stream: TextIO, *, worst_last: bool
+) -> Iterator[str]:
+    """The findings as lines for this stream. `passed`: the text of the row `ok`, if there is to be one."""
     rows: list[tuple[str, str, tuple[str, ...]]] = [("pass", passed, ())] if passed else []
     rows += [(said.result, _text(said, nodes), said.diff) for said, nodes in _joined(found)]
     order = list(MARKS)
-    for result, text, diff in sorted(rows, key=lambda row: order.index(row[0]), reverse=terminal):
-        yield from _row(result, for_people(text), terminal=terminal)
+    for result, text, diff in sorted(rows, key=lambda row: order.index(row[0]), reverse=worst_last):
+        yield from _row(result, for_people(text), stream)
         yield from (f"{' ' * _INDENT}  {for_people(line)}" for line in diff)
 
 
@@ -75,15 +71,9 @@ def _text(said: FindingText, nodes: Sequence[str]) -> str:
     return f"{said.check}: {where}{said.message}" + (f" ({said.fix})" if said.fix else "")
 
 
-def _row(result: str, text: str, *, terminal: bool) -> Iterator[str]:
-    """One line, or several on a terminal that is narrower: words stay whole."""
+def _row(result: str, text: str, stream: TextIO) -> list[str]:
     mark, colour = MARKS[result]
-    first = f"{mark:>{_INDENT - 2}}"
-    if not terminal:
-        yield f"{first}  {text}"
-        return
-    if colour and "NO_COLOR" not in os.environ and os.environ.get("TERM") != "dumb":
-        first = f"\x1b[{colour}m{first}\x1b[0m"
-    width = max(get_terminal_size().columns - _INDENT, _NARROWEST)
-    for number, line in enumerate(wrap(text, width, break_long_words=False, break_on_hyphens=False)):
-        yield f"{' ' * _INDENT}{line}" if number else f"{first}  {line}"
+    first, *others = wrapped(f"{mark:>{_INDENT - 2}}  ", text, stream)
+    if colour and stream.isatty() and "NO_COLOR" not in os.environ and os.environ.get("TERM") != "dumb":
+        first = f"\x1b[{colour}m{first[: _INDENT - 2]}\x1b[0m{first[_INDENT - 2 :]}"
+    return [first, *others]

@@ -7,7 +7,9 @@ import sys
 from collections.abc import Sequence
 from contextlib import suppress
 from enum import Enum
-from typing import Annotated, TypeAlias
+from shutil import get_terminal_size
+from textwrap import wrap
+from typing import Annotated, TextIO, TypeAlias
 
 import typer
 
@@ -15,12 +17,24 @@ from kubectl_upgrade.cli.suggested import completed
 from kubectl_upgrade.model.errors import StoppedError, UpgradeError
 from kubectl_upgrade.model.text import harmless, redacted
 
+# in fewer columns, a long word such as a path would be alone on most lines
+_NARROWEST = 40
+
 
 def for_people(text: str) -> str:
     """A message as it is printed. It may quote nodes, the API and files, so secrets and control characters are removed.
     Commands in it get the flags that they need.
     """
     return harmless(completed(redacted(text)))
+
+
+def wrapped(prefix: str, text: str, stream: TextIO) -> list[str]:
+    """The text after its prefix, with control characters escaped. On a terminal, it is wrapped between words."""
+    if not stream.isatty():
+        return [prefix + harmless(text)]
+    width = max(get_terminal_size().columns - len(prefix), _NARROWEST)
+    first, *others = wrap(harmless(text), width, break_long_words=False, break_on_hyphens=False) or [""]
+    return [prefix + first, *(" " * len(prefix) + line for line in others)]
 
 
 def tell(line: str = "") -> None:

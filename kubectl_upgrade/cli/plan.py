@@ -208,7 +208,7 @@ def write_plan(made: Plan, file: Path | None = None, command: str = "plan") -> s
 def tell_plan(made: Plan) -> None:
     """Print the plan's cluster, versions and digest, and how long it may take."""
     from kubectl_upgrade.planfile.plan import digest
-    from kubectl_upgrade.report.review import size
+    from kubectl_upgrade.report.review import risks, size
 
     if any(entry.result == "blocker" for entry in made.preflight) and not made.hops:
         tell("the plan has no steps, because a check blocks (above)")
@@ -221,6 +221,8 @@ def tell_plan(made: Plan) -> None:
     tell(f"plan for {made.cluster.name}: {way}, digest {digest(made)}")
     if made.hops:
         tell(size(made))
+        for risk in risks(made):
+            tell(f"warning: {risk}")
 
 
 def _version(flag: str, text: str) -> Version:

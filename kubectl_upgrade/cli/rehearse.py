@@ -153,7 +153,7 @@ async def _sample(model: ModelCluster, planned: list[Fault], show: Show) -> None
     tell_plan(plan)
     if sys.stdout.isatty():
         tell("$ kubectl upgrade-cp show p.yaml   # shortened")
-        print(outline(plan), file=sys.stderr)
+        print(outline(plan, write(plan).encode()), file=sys.stderr)
     else:
         sys.stdout.write(write(plan))
         sys.stdout.flush()

@@ -1,4 +1,4 @@
-"""`show`: print a plan for its review: findings, waivers, and what runs on each node."""
+"""`show`: print a plan for review: one screen of summary, then what runs on each node."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ from kubectl_upgrade.cli.config import Settings, config_path
 from kubectl_upgrade.cli.connection import HooksFlag, hooks_folder
 from kubectl_upgrade.cli.findings import finding_lines
 from kubectl_upgrade.cli.hooks import hook_lines, hook_texts
-from kubectl_upgrade.cli.output import as_text
-from kubectl_upgrade.cli.plan_file import PlanFile, load_plan
-from kubectl_upgrade.cli.summary import plan_notes
+from kubectl_upgrade.cli.output import as_text, wrapped
+from kubectl_upgrade.cli.plan_file import PlanFile, name_of, plan_bytes
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.text import harmless, some_of
 
 if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan
-    from kubectl_upgrade.report.review import StageReview
+    from kubectl_upgrade.report.review import Review
+    from kubectl_upgrade.report.stage_details import StageReview
 
 
 class Output(Enum):
@@ -37,36 +37,42 @@ class Output(Enum):
 def show(
     file: PlanFile,
     *,
-    node: Annotated[str, typer.Option("--node", metavar="NODE", help="Show only this node.")] = "",
-    output: Annotated[Output, typer.Option("--output", "-o", help="markdown is for pull requests.")] = Output.TEXT,
+    node: Annotated[str, typer.Option("--node", metavar="NODE", help="List the steps of this node only.")] = "",
+    output: Annotated[
+        Output, typer.Option("--output", "-o", help="Output format. Use markdown for pull requests.")
+    ] = Output.TEXT,
     text: Annotated[
         bool,
-        typer.Option("--text", help="Also print the scripts that run on the nodes, and your hooks."),
+        typer.Option("--text", help="Also print the scripts that run on the nodes, their arguments, and your hooks."),
     ] = False,
     hooks: HooksFlag = None,
 ) -> None:
-    """Print a plan for its review: findings, waivers, and what every step runs on each node.
+    """Print a plan for review. Does not contact the cluster.
 
-    Does not contact the cluster.
+    The first screen has the warnings, a summary, and every difference from the plan that `plan` writes by default. The
+    steps of each node follow.
     """
+    from kubectl_upgrade.planfile.read import load_checked
     from kubectl_upgrade.planfile.targets import node_targets
     from kubectl_upgrade.report.as_json import review_data
-    from kubectl_upgrade.report.as_markdown import review_of
-    from kubectl_upgrade.report.review import stages
+    from kubectl_upgrade.report.as_markdown import review_markdown
+    from kubectl_upgrade.report.review import review
+    from kubectl_upgrade.report.stage_details import stages
 
-    plan = load_plan(file)
+    data = plan_bytes(file)
+    plan = load_checked(data, name_of(file))
     if node and node not in {target.name for target in node_targets(plan)}:
-        raise UsageError(f"the plan has no node {node}", fix="`show` without --node lists all nodes")
-    reviewed = list(stages(plan, node))
+        raise UsageError(f"--node: the plan has no node {node}", fix="`show` without --node lists all nodes")
+    screen, details = review(plan, data), list(stages(plan, node))
     if output is Output.MARKDOWN:
-        typer.echo(review_of(plan, reviewed, file.name), nl=False)
+        typer.echo(review_markdown(screen, details, file.name), nl=False)
     elif output is not Output.TEXT:
-        typer.echo(as_text(review_data(plan, reviewed), output.value), nl=False)
+        typer.echo(as_text(review_data(plan, screen, details), output.value), nl=False)
     else:
-        # one write: a plan for 5,000 workers has many lines
-        typer.echo("\n".join([shown(plan, reviewed), *_hooks(plan, hooks, text=text)]))
+        # a single write, because a plan for 5,000 workers has many lines
+        typer.echo("\n".join([review_text(screen, details, scripts=text), *_hooks(plan, hooks, text=text)]))
     if text:
-        _bundle(reviewed)
+        _bundle(details)
 
 
 def _hooks(plan: Plan, flag: Path | None, *, text: bool) -> Iterator[str]:
@@ -79,52 +85,64 @@ def _hooks(plan: Plan, flag: Path | None, *, text: bool) -> Iterator[str]:
         yield from hook_texts(plan, folder)
 
 
-def shown(plan: Plan, reviewed: list[StageReview]) -> str:
-    """The plan as text. Control characters are escaped, because anybody may have written the plan."""
-    return "\n".join([*_summary(plan, sys.stdout), *(harmless(line) for stage in reviewed for line in _stage(stage))])
+def review_text(screen: Review, details: list[StageReview], *, scripts: bool = False) -> str:
+    """The review for stdout. `scripts`: also name the script of each step, with its arguments."""
+    lines = list(first_screen(screen, sys.stdout))
+    if details:
+        lines += ["", *wrapped("", "Steps ($ marks the equivalent command on the node):", sys.stdout)]
+    return "\n".join([*lines, *(line for stage in details for line in _stage(stage, scripts=scripts))])
 
 
-def outline(plan: Plan) -> str:
-    """The plan in short, for stderr: findings, waivers, and the nodes of each stage without their steps."""
-    from kubectl_upgrade.report.review import stages
+def first_screen(screen: Review, stream: TextIO) -> Iterator[str]:
+    """The review without the steps, as lines for this stream."""
+    from kubectl_upgrade.report.review import DEPARTURES, FINDINGS
 
-    reviewed = [(stage.name, [name for _, names in stage.parts for name in names]) for stage in stages(plan)]
-    width = max((len(name) for name, _ in reviewed), default=0)
-    return "\n".join(
-        [*_summary(plan, sys.stderr), *(harmless(f"  {name:<{width}}  {some_of(on)}") for name, on in reviewed)]
-    )
-
-
-def _summary(plan: Plan, stream: TextIO) -> Iterator[str]:
-    from kubectl_upgrade.planfile.plan import digest
-    from kubectl_upgrade.report.review import findings, size
-
-    way = " -> ".join(map(str, plan.way))
-    if plan.is_maintenance:
-        way = f"maintenance, Kubernetes stays at {way}"
-    yield harmless(f"{plan.cluster.name}: {way}; {size(plan)}")
-    yield f"digest {digest(plan)}"
-    found = findings(plan)
-    yield from finding_lines(found, f"every {'other ' if found else ''}check", stream)
-    for waiver in plan.waivers:
-        errors = f", kubeadm may ignore {', '.join(waiver.kubeadm_errors)}" if waiver.kubeadm_errors else ""
-        yield harmless(f"waived until {waiver.until}: {waiver.check} ({waiver.reason}){errors}")
-    yield from map(harmless, plan_notes(plan))
+    yield from wrapped("", screen.title, stream)
+    yield f"digest {screen.digest}"
+    yield ""
+    for warning in screen.warnings:
+        yield from wrapped("WARNING: ", warning, stream)
+    yield from [""] if screen.warnings else []
+    width = max(map(len, screen.summary))
+    for label, text in screen.summary.items():
+        yield from wrapped(f"{label:<{width}}  ", text, stream)
+    yield f"\n{DEPARTURES}:{'' if screen.departures else ' none'}"
+    for departure in screen.departures:
+        sign, _, text = str(departure).partition(" ")
+        yield from wrapped(f"  {sign} ", text, stream)
+    if screen.findings:
+        yield f"\n{FINDINGS}:"
+        yield from finding_lines(screen.findings, "", stream, worst_last=False)
 
 
-def _stage(stage: StageReview) -> Iterator[str]:
+def _stage(stage: StageReview, *, scripts: bool) -> Iterator[str]:
+    out = sys.stdout
     yield f"\n{stage.name}"
-    yield from (f"  # {line}" for line in stage.about)
-    width = max((len(step.title) for steps, _ in stage.parts for step in steps if step.action), default=0)
+    for line in stage.about:
+        yield from wrapped("  # ", line, out)
     for steps, names in stage.parts:
-        yield f"  {', '.join(names)}"
-        yield from (f"    {step.title:<{width}}  {step.action}".rstrip() for step in steps)
+        yield from wrapped("  ", ", ".join(names), out)
+        for step in steps:
+            yield from wrapped("    - ", f"{step.title} ({step.arguments})" if step.arguments else step.title, out)
+            yield from wrapped("      $ ", step.command, out) if step.command else ()
+            yield from wrapped("      script: ", step.action, out) if step.action and scripts else ()
 
 
-def _bundle(reviewed: list[StageReview]) -> None:
+def outline(plan: Plan, file: bytes) -> str:
+    """A short review for stderr: the first screen, and the nodes of each stage without their steps."""
+    from kubectl_upgrade.report.review import review
+    from kubectl_upgrade.report.stage_details import stages
+
+    nodes = {stage.name: [name for _, names in stage.parts for name in names] for stage in stages(plan)}
+    width = max(map(len, nodes), default=0)
+    rows = (f"  {name:<{width}}  {some_of(on)}" for name, on in nodes.items())
+    return "\n".join([*first_screen(review(plan, file), sys.stderr), "\nStages:", *rows])
+
+
+def _bundle(details: list[StageReview]) -> None:
     from kubectl_upgrade import node
 
-    steps = (step for stage in reviewed for doing, _ in stage.parts for step in doing if step.action)
+    steps = (step for stage in details for doing, _ in stage.parts for step in doing if step.action)
     actions = dict.fromkeys(f"actions/{step.action.split()[0]}.sh" for step in steps)
     shared = [path for path in node.bundle() if not path.startswith("actions/")]
     for path in [*actions, *shared]:

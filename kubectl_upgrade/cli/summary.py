@@ -1,4 +1,4 @@
-"""Prints summaries: kubelets that a plan leaves out, and how a run went."""
+"""Prints the summary of a run."""
 
 from __future__ import annotations
 
@@ -19,18 +19,6 @@ if TYPE_CHECKING:
 _LISTED_NODES = 8
 _COLUMNS = ("total", "prepare", "kubeadm", "drain", "waits", "rest")
 _CELL = 8
-
-
-def plan_notes(plan: Plan) -> Iterator[str]:
-    """What a reviewer should know of the plan beside its findings: hops without a rollback, and kubelets left out."""
-    from kubectl_upgrade.engine.backups import backs_up
-    from kubectl_upgrade.planfile.invariants.resolved_plan import KUBEADM
-
-    for hop in plan.hops:
-        upgrades = any(stage.targets != "cluster" and stage.steps_of(*KUBEADM) for stage in hop.stages)
-        if upgrades and not plan.is_rollback and not any(backs_up(stage) for stage in hop.stages):
-            yield f"the upgrade to {hop.to} makes no backup (it has no step backup-etcd), so it cannot be rolled back"
-    yield from left_behind_lines(plan)
 
 
 def left_behind_lines(plan: Plan) -> Iterator[str]:

@@ -2,20 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
 from kubectl_upgrade.cli.output import Output, OutputFlag, write_data
 from kubectl_upgrade.cli.plan_file import name_of, plan_bytes
-from kubectl_upgrade.cli.summary import plan_notes
 from kubectl_upgrade.model.errors import PlanError
-from kubectl_upgrade.model.text import harmless, some_of
-
-if TYPE_CHECKING:
-    from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.model.text import harmless
 
 
 def validate(
@@ -26,17 +21,18 @@ def validate(
     """Check that plan files are valid and safe, and print their digests. Does not contact the cluster."""
     from kubectl_upgrade.planfile.plan import digest
     from kubectl_upgrade.planfile.schema import validate as judge
+    from kubectl_upgrade.report.review import blocked, risks
 
     wrong: list[PlanError] = []
     found: list[dict[str, object]] = []
     for file in files:
         try:
             plan = judge(plan_bytes(file), name_of(file))
-        except PlanError as error:  # go on with the other files
+        except PlanError as error:  # continue with the other files
             wrong.append(error)
             found.append({"file": name_of(file), "valid": False, "message": error.message})
             continue
-        told = [*blocked_lines(plan), *plan_notes(plan)]
+        told = [f"warning: {warning}" for warning in (*blocked(plan), *risks(plan))]
         about = {"from": str(plan.cluster.from_), "to": str(plan.cluster.to), "digest": digest(plan), "notes": told}
         found.append({"file": name_of(file), "valid": True, **about})
         if output is not Output.TEXT:
@@ -49,16 +45,3 @@ def validate(
         write_data(found, output)
     if wrong:
         raise PlanError("\n".join(error.message for error in wrong), fix=wrong[0].fix)
-
-
-def blocked_lines(plan: Plan) -> Iterator[str]:
-    """Warnings of checks that blocked when the plan was made and are not waived. `apply` runs the checks again."""
-    from kubectl_upgrade.report.review import findings
-
-    waived = {waiver.check for waiver in plan.waivers}
-    for said, nodes in findings(plan):
-        if said.result == "blocker" and said.check not in waived:
-            where = f" on {some_of(nodes)}" if nodes else ""
-            yield harmless(
-                f"warning: {said.check} blocked{where}; `apply` refuses the plan until that is fixed: {said.message}"
-            )

@@ -93,7 +93,12 @@ def _pattern(pattern: Pattern) -> Schema:
 
 
 def descriptions_of(cls: type) -> dict[str, str]:
-    """Map names of fields to their docstrings. Empty when the source code of the class is not available."""
+    """Map names of fields, also inherited ones, to their docstrings. Empty if the source code is not available."""
+    classes = [base for base in reversed(cls.__mro__) if is_dataclass(base)]
+    return {name: text for base in classes for name, text in _own_descriptions(base).items()}
+
+
+def _own_descriptions(cls: type) -> dict[str, str]:
     try:
         source = inspect.getsource(cls)
     except OSError:

@@ -64,21 +64,26 @@ class Plan:
     made_by: Annotated[str, Pattern(r"[0-9]{1,4}\.[0-9]{1,4}")]
     """version of the tool that wrote the plan, as major.minor; later versions can apply the plan, too"""
     cluster: PlanCluster
+    waivers: tuple[Waiver, ...] = ()
+    preflight: tuple[PreflightEntry, ...] = ()
+    """the findings of the checks; every check that is not listed has passed"""
+    availability: Availability | None = None
+    hops: Annotated[tuple[Hop, ...], Size(0, 20)]
     cluster_configuration: ClusterConfiguration
-    """in a plan for a rollback with `replacedObjects`: what restore-objects restores"""
+    """in a rollback plan with `replacedObjects`: the configuration that restore-objects restores"""
     replaced_objects: ReplacedObjects | None = None
-    """in a plan for a rollback: the objects that it replaces, as they were reviewed"""
+    """in a rollback plan: the objects that it replaces, as they were reviewed"""
     reviewed_configuration: ReviewedConfiguration | None = None
-    """in a plan for a reconfiguration: what it rolls out"""
+    """in a reconfiguration plan: the ConfigMaps that it rolls out"""
     control_planes: Annotated[tuple[ControlPlane, ...], Size(1, 99)]
     pools: tuple[Pool, ...] = ()
     machine_deployments: tuple[MachineDeployment, ...] = ()
     """in upgrade order; their nodes are in no pool, because they are replaced instead of upgraded"""
     cluster_topologies: tuple[ClusterTopology, ...] = ()
-    preflight: tuple[PreflightEntry, ...] = ()
-    waivers: tuple[Waiver, ...] = ()
-    availability: Availability | None = None
-    hops: Annotated[tuple[Hop, ...], Size(0, 20)]
+
+    def steps_of(self, *kinds: type[Kind]) -> tuple[Kind, ...]:
+        """Return the steps of these classes in all hops."""
+        return tuple(step for hop in self.hops for step in hop.steps_of(*kinds))
 
     @property
     def is_rollback(self) -> bool:
@@ -103,16 +108,12 @@ class Plan:
     @property
     def renews_certificates(self) -> bool:
         """Does this plan renew certificates without an upgrade?"""
-        stages = [stage for hop in self.hops for stage in hop.stages]
-        return any(
-            stage.steps_of(RenewCertificates)
-            or any(reconfigure.renew_certificates for reconfigure in stage.steps_of(ReconfigureNode))
-            for stage in stages
-        )
+        reconfigures = self.steps_of(ReconfigureNode)
+        return bool(self.steps_of(RenewCertificates)) or any(step.renew_certificates for step in reconfigures)
 
     @property
     def purpose(self) -> Literal["upgrade", "rollback", "maintenance"]:
-        """What people call the run of this plan."""
+        """The kind of change that this plan makes."""
         if self.is_maintenance:
             return "maintenance"
         return "rollback" if self.is_rollback else "upgrade"
@@ -135,22 +136,22 @@ class Plan:
     @property
     def hooks(self) -> dict[str, str]:
         """Name of each hook that this plan runs → hash of its file."""
-        return {hook.NAME: hook.file for hop in self.hops for stage in hop.stages for hook in stage.steps_of(Hook)}
+        return {hook.NAME: hook.file for hook in self.steps_of(Hook)}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PlanCluster:
-    """The cluster that this plan is for, and the versions between which it goes."""
+    """The cluster that this plan is for, and its current and target versions."""
 
     name: Text
     """kubeadm's clusterName"""
+    from_: Version
+    """kubernetesVersion in kubeadm-config when the plan was made"""
+    to: Version
     uid: Uid
     """uid of the namespace kube-system"""
     ca_hash: Sha256
     """hash of the cluster's CA certificate (DER)"""
-    from_: Version
-    """kubernetesVersion in kubeadm-config when the plan was made"""
-    to: Version
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -163,19 +164,19 @@ class PreflightEntry:
     message: Text = ""
     fix: Text = ""
     diff: tuple[Text, ...] = ()
-    """what is there, and what the upgrade would make of it"""
+    """the current value, and the value after the upgrade"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Waiver:
-    """A check whose findings a person accepts until a certain day, and why."""
+    """Accepts the findings of one check, with a reason and an expiry date."""
 
     check: Annotated[str, OneOf((*CHECKS, *RETIRED, DRAIN))]
     kubeadm_errors: tuple[KubeadmError, ...] = ()
     """preflight errors of kubeadm that steps may ignore because of this waiver"""
     reason: Text
     until: Date
-    """last day on which the waiver counts"""
+    """last day on which the waiver is valid"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -187,6 +188,9 @@ class Availability:
     every_seconds: Annotated[int, Range(1, 60)]
 
 
+PROBE = Availability(write="lease/upgrade-cp-probe", every_seconds=1)
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Hop:
     """An upgrade to the next minor, or to another patch. A hop from a version to itself maintains the nodes."""
@@ -195,16 +199,20 @@ class Hop:
     to: Version
     stages: Annotated[tuple[Stage, ...], Size(1, 200)]
 
+    def steps_of(self, *kinds: type[Kind]) -> tuple[Kind, ...]:
+        """Return the steps of these classes in all stages."""
+        return tuple(step for stage in self.stages for step in stage.steps_of(*kinds))
+
     def emulated_after(self, stage: Stage) -> str:
         """The minor that control planes emulate after this stage, if the next stage ends that. Otherwise empty."""
         following = self.stages[self.stages.index(stage) + 1 :]
         if not following or not following[0].steps_of(EndEmulation):
             return ""
-        return next((step.line for stage in self.stages for step in stage.steps_of(EmulateVersion)), "")
+        return next((step.line for step in self.steps_of(EmulateVersion)), "")
 
     @property
     def is_maintenance(self) -> bool:
-        """Does Kubernetes stay at its version? Then kubelets may stay behind it, too."""
+        """Does Kubernetes stay at its version? In that case, kubelets may remain older, too."""
         return self.from_ == self.to
 
     def is_reached(self, kubelet: Version) -> bool:
@@ -219,19 +227,19 @@ class Stage:
     stage: Slug
     targets: Targets
     parallel: bool = False
-    """for steps that disturb nothing: on all control planes one by one, and on workers beside them"""
+    """for non-disruptive steps: workers run them in parallel; control planes still run them one at a time"""
     at_once: Annotated[int, Range(1, 100)] | None = None
     """in a parallel stage: how many workers at a time; 20 by default"""
     max_unavailable: Share | None = None
     """for a pool: how many nodes at the same time; a percentage is rounded down, but is at least 1"""
     prepare_ahead: bool = False
-    """for a pool: while nodes are upgraded, as many others do those first steps that leave them in service"""
+    """for a pool: the next nodes run the first, non-disruptive steps while others are being upgraded"""
     max_failures: Annotated[int, Range(0, 10_000)] = 0
-    """if more targets fail, no further one is begun; those that stay unavailable count against maxUnavailable"""
+    """no more targets start after more failures than this; unavailable ones count against maxUnavailable"""
     drain_limit_seconds: Seconds | None = None
-    """how long the drains of one `apply` may take in all; after that no further node is begun"""
+    """time limit for all drains of one `apply` together; no more nodes start after it"""
     window: Window | None = None
-    """for a pool: when the upgrade of a node may begin"""
+    """for a pool: the hours in which the upgrade of a node may start"""
     after: After | None = None
     steps: Annotated[tuple[PlannedStep, ...], Size(1, 100)]
 
@@ -285,7 +293,7 @@ class PoolTargets:
 
     pool: Slug
     count: Annotated[int, Range(1, 10_000)] | None = None
-    """upgrade only the first nodes, as many as this"""
+    """upgrade only this many nodes, from the start of the pool"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -294,7 +302,7 @@ class After:
 
     soak_seconds: Seconds | None = None
     pause: bool = False
-    """stop here until somebody runs `apply` again"""
+    """pause the run here; the next `apply` continues it"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -357,7 +365,7 @@ class StepId:
 
     @property
     def file(self) -> str:
-        """Name of the file in the run's folder that keeps what the step has printed."""
+        """Name of the file in the run's directory that keeps the step's output."""
         return f"{self}.txt".replace("/", "_")
 
     def __str__(self) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from dataclasses import replace
 from itertools import islice
 
 from kubectl_upgrade import __version__
@@ -11,6 +12,7 @@ from kubectl_upgrade.documents.codec import decoder
 from kubectl_upgrade.documents.problem import Problem, shown
 from kubectl_upgrade.documents.yaml import Document, DocumentError, read_yaml
 from kubectl_upgrade.model.errors import PlanError
+from kubectl_upgrade.planfile.findings import expanded
 from kubectl_upgrade.planfile.invariants import check
 from kubectl_upgrade.planfile.plan import API_VERSION, KIND, Plan
 
@@ -52,13 +54,18 @@ def _decode(document: Document, name: str) -> Plan:
     _need_plan(document, name)
     refuse(_unknown_format(document), document, name)
     problems: list[Problem] = []
-    plan: Plan = decoder(Plan)(document.data, (), problems)
+    data, findings = document.data, None
+    if isinstance(data, dict):
+        data = dict(data)
+        findings = data.pop("preflight", [])
+    plan: Plan = decoder(Plan)(data, (), problems)
+    preflight = expanded(findings, problems) if isinstance(data, dict) else ()
     refuse(problems, document, name)
-    return plan
+    return replace(plan, preflight=preflight)
 
 
 def _need_plan(document: Document, name: str) -> None:
-    """Refuse a file of another kind at once. A list of all fields that a plan does not have would help nobody."""
+    """Refuse a file of another kind with one message, instead of listing all of its unknown fields."""
     data = document.data if isinstance(document.data, dict) else {}
     kind = data.get("kind", KIND)
     if kind != KIND and data.get("apiVersion") != API_VERSION:

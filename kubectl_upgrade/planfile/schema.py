@@ -11,9 +11,9 @@ from jsonschema import Draft202012Validator
 from kubectl_upgrade.documents.codec import fields_of
 from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.documents.schema import Definitions, Schema
-from kubectl_upgrade.planfile.plan import Plan, PlannedStep, StepEntry
+from kubectl_upgrade.planfile.findings import PreflightFinding
+from kubectl_upgrade.planfile.plan import Plan, PlannedStep, PreflightEntry, StepEntry
 from kubectl_upgrade.planfile.read import checked_plan, document_of, refuse
-from kubectl_upgrade.planfile.write import SCHEMA_URL
 from kubectl_upgrade.steps import STEPS
 
 # exists in the repository only
@@ -26,7 +26,6 @@ def schema() -> Schema:
     root = definitions.of(Plan)
     return {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
-        "$id": SCHEMA_URL,
         "title": "Plan of kubectl upgrade-cp",
         **root,
         "$defs": dict(sorted(definitions.known.items())),
@@ -52,7 +51,7 @@ class _PlanDefinitions(Definitions):
 
     def object_of(self, cls: Any) -> Schema:
         if cls is not PlannedStep:
-            return super().object_of(cls)
+            return super().object_of(PreflightFinding if cls is PreflightEntry else cls)
         return {**super().object_of(StepEntry), "allOf": [self._with(name, step) for name, step in STEPS.items()]}
 
     def _with(self, name: str, step: Any) -> Schema:

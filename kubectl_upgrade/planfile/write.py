@@ -1,24 +1,26 @@
-"""Writes plan files: one line for each node and each step, and comments for the reviewer."""
+"""Writes plan files: a summary first, then findings and steps with comments for the reviewer, pinned facts last."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from itertools import chain
 
 from kubectl_upgrade.documents.codec import encode
 from kubectl_upgrade.documents.yaml import write_yaml
 from kubectl_upgrade.model.inventory import ControlPlane, Pool
 from kubectl_upgrade.model.machines import MachineDeployment
 from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.planfile.checksums import checksum_comments
+from kubectl_upgrade.planfile.findings import grouped
 from kubectl_upgrade.planfile.invariants.resolved_plan import KUBEADM
+from kubectl_upgrade.planfile.overview import overview, title
 from kubectl_upgrade.planfile.plan import PARALLEL, Hop, Plan, PoolTargets, Stage
 from kubectl_upgrade.planfile.targets import staying_pools, targets_of_hop
 from kubectl_upgrade.steps.base import Managed, Target, Worker
-from kubectl_upgrade.steps.control_plane import ReplaceControlPlane, ReplaceStaticPods
+from kubectl_upgrade.steps.control_plane import KubeadmPreflight, ReplaceControlPlane, ReplaceStaticPods
 from kubectl_upgrade.steps.drain import DrainNode, MarkNode, UncordonNode, UnmarkNode
 from kubectl_upgrade.steps.emulation import EmulateVersion
 from kubectl_upgrade.steps.etcd import BackupEtcd
-from kubectl_upgrade.steps.kubeadm import KUBELETS_GRACE
+from kubectl_upgrade.steps.kubeadm import KUBELETS_GRACE, KubeadmApply
 from kubectl_upgrade.steps.kubelet import CleanKubeletFlags, KubeletViaEndpoint, KubeletViaOwnApiserver
 from kubectl_upgrade.steps.maintenance import RebootNode
 from kubectl_upgrade.steps.programs import InstallKubelet
@@ -26,33 +28,42 @@ from kubectl_upgrade.steps.released import MoveEtcd
 from kubectl_upgrade.steps.renewal import ReconfigureNode, RenewCertificates
 from kubectl_upgrade.steps.waits import WaitControlPlane
 
-SCHEMA_URL = "https://raw.githubusercontent.com/kubectl-upgrade-cp/kubectl-upgrade-cp/main/schemas/plan.v1.schema.json"
-
-HEADER = f"""\
-# yaml-language-server: $schema={SCHEMA_URL}
-#
-# What `kubectl upgrade-cp apply` will do to this cluster: exactly the steps below, in this order, and nothing else.
-# To review it:
-#   kubectl upgrade-cp validate PLAN   is it sound and safe? prints its digest
-#   kubectl upgrade-cp show PLAN       what each step runs on each node
-# Under preflight stand the checks that found something; every other check passed.
-# To run what was reviewed:
-#   kubectl upgrade-cp apply PLAN --digest sha256:...
-# You may edit it: `apply` refuses an edit that makes it unsafe. If the cluster has changed since, `apply` refuses it as
-# well: plan again. It holds no dates and nothing about the machine where it was made, so git shows real changes only.
-"""
+_USAGE = """\
+# This summary describes the plan as it was generated. `apply` runs exactly the steps under `hops`, in order.
+# You may edit the plan; `apply` refuses edits that make it unsafe.
+#   kubectl upgrade-cp show PLAN                        review it; prints the current summary and the digest
+#   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed"""
+_FINDINGS = "# Findings of the checks. Every check that is not listed here has passed."
+_PINNED = "# The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since."
 
 _NAMED = 5
 _HOUSEKEEPING = (MarkNode, UnmarkNode, UncordonNode, KubeletViaEndpoint, KubeletViaOwnApiserver)
-# the first line of a hop, and of a stage, begins like this
+# how the first line of a hop and of a stage starts
 _HOP, _STAGE = "- ", "  - "
 
 
 def write(plan: Plan) -> str:
     """Return the text of the plan file. The same plan always gives the same text. It is valid in YAML 1.1 and 1.2."""
-    fields = encode(plan, for_review=True)
-    hops = write_yaml({"hops": fields.pop("hops")})
-    return HEADER + "".join(f"{line}\n" for line in chain(write_yaml(fields), _explained(plan, hops)))
+    return "".join(f"{line}\n" for line in (*_summary(plan), *_fields(plan), *checksum_comments(plan)))
+
+
+def _summary(plan: Plan) -> Iterator[str]:
+    rows = overview(plan)
+    width = max(map(len, rows))
+    yield f"# {title(plan)}"
+    yield from (f"#   {label:<{width}}  {text}" for label, text in rows.items())
+    yield "#"
+    yield _USAGE
+
+
+def _fields(plan: Plan) -> Iterator[str]:
+    for key, value in encode(plan, for_review=True).items():
+        if key == "preflight":
+            yield from (_FINDINGS, *write_yaml({key: list(grouped(plan.preflight))}))
+        elif key == "hops":
+            yield from (*_explained(plan, write_yaml({key: value})), _PINNED)
+        else:
+            yield from write_yaml({key: value})
 
 
 def _explained(plan: Plan, lines: Iterable[str]) -> Iterator[str]:
@@ -78,77 +89,83 @@ def hop_comment(hop: Hop, staying: tuple[Pool, ...]) -> str:
         return ""
     pools = " and ".join(f"{pool.name} at {pool.kubelet}" for pool in staying)
     return (
-        f"Only control planes and their kubelets go to {hop.to}. Pools that stay: {pools}. Kubelets may be three "
-        "minors behind the API server, and each hop that a pool skips saves a drain."
+        f"Only control planes and their kubelets are upgraded to {hop.to}. Pools that stay: {pools}. Kubelets may be "
+        "three minors older than the API server, and each hop that a pool skips saves a drain."
     )
 
 
 def stage_comment(stage: Stage, targets: tuple[Target, ...], *, upgrade: bool = True) -> str:
     """Say which nodes the stage upgrades, how many at once, what it does to them, and what follows."""
     lines = [f"{_who(stage, targets)}{_how_many(stage, targets)}: {'; '.join(_what(stage))}."]
-    lines += _reasons(stage, upgrade=upgrade)
+    lines += [*_reasons(stage, upgrade=upgrade), *_workarounds(stage)]
     pools = {target.pool for target in targets if isinstance(target, Worker)}
     left = [pool.programs for pool in pools if pool.programs is not None]
     if left and stage.steps_of(InstallKubelet):
-        lines.append(f"The kubelets are there already: kubeadm, kubectl or the kubelet's package is at {min(left)}.")
+        lines.append(f"The kubelets are upgraded already, but kubeadm, kubectl or a package is still at {min(left)}.")
     lines += _limits(stage)
     after = stage.after
     if after is not None and after.soak_seconds is not None:
-        lines.append(f"Then it is watched for {after.soak_seconds} s before the next stage.")
+        lines.append(f"Then the cluster is monitored for {after.soak_seconds} s before the next stage.")
     if after is not None and after.pause:
-        lines.append("Then the run stops; `apply` again goes on.")
+        lines.append("Then the run pauses. Run `apply` again to continue.")
     return "\n".join(lines)
 
 
 def _reasons(stage: Stage, *, upgrade: bool) -> list[str]:
-    """Explain steps that do not speak for themselves."""
+    """Explain the steps and fields that are not self-explanatory."""
     lines = []
     on_control_planes = bool(stage.steps_of(WaitControlPlane))
     renews = on_control_planes and bool(stage.steps_of(ReconfigureNode, RenewCertificates))
     if renews or stage.steps_of(ReplaceControlPlane, ReplaceStaticPods):
         lines.append(
-            "kubeadm writes the new files into a copy first. While they take the places of the old ones, no API server "
-            "runs on this node for some seconds."
+            "kubeadm writes the new files to a copy first. This node's API server is down for a few seconds while they "
+            "replace the old ones."
         )
         if stage.steps_of(*KUBEADM):
-            lines[-1] += " `kubeadm upgrade` then finds them in place, and does the rest."
+            lines[-1] += " `kubeadm upgrade` then finds them in place and does the rest."
+    if stage.steps_of(KubeadmPreflight) and any(not step.preflight for step in stage.steps_of(KubeadmApply)):
+        lines.append("`preflight: false` skips no check: kubeadm-preflight runs them before the node is changed.")
     if stage.steps_of(KubeletViaEndpoint):
         lines.append(
-            "While kubeadm replaces a node's etcd and API server, its kubelet talks to the cluster's endpoint. "
+            "While kubeadm replaces a node's etcd and API server, its kubelet connects to the cluster's endpoint. "
             "Otherwise the kubelet would wait for the API server that is being replaced, and kubeadm would take three "
             "times as long."
         )
     if stage.steps_of(BackupEtcd) and upgrade:
         lines.append(
-            "As long as these backups exist, `kubectl upgrade-cp rollback` can take this hop back. It keeps what was "
-            "written since."
+            "While these backups exist, `kubectl upgrade-cp rollback` can undo this hop. Data written since is kept."
         )
+    return lines
+
+
+def _workarounds(stage: Stage) -> list[str]:
+    """Explain the steps and fields that work around the behavior of kubeadm, the kubelet or etcd."""
+    lines = []
     kubeadm = stage.steps_of(*KUBEADM)
     if any(step.apiserver_grace_seconds < KUBELETS_GRACE for step in kubeadm):
         lines.append(
-            "An API server that is replaced closes its port and waits for its requests to end. Watches do not end, so "
-            "that it would wait for 30 s, until the kubelet kills it. It is told again to stop apiserverGraceSeconds "
-            "after it has closed its port."
+            "Open watches keep the old API server running for 30 s after it has closed its port. To avoid that wait, "
+            "it gets a second SIGTERM after apiserverGraceSeconds."
         )
     if any(step.nudge_kubelet for step in kubeadm):
         lines.append(
-            "A kubelet notices only after 10 to 15 s that the old static pod is gone, unless the pod's mirror in the "
-            "API changes. nudgeKubelet sets an annotation on this mirror pod."
+            "A kubelet needs 10 to 15 s to notice that the old static pod is gone, unless its mirror pod changes. "
+            "nudgeKubelet annotates the mirror pod for that reason."
         )
     if stage.steps_of(CleanKubeletFlags):
         lines.append(
             "These nodes skip a minor whose kubeadm removes flags from kubeadm-flags.env. Newer kubelets do not start "
-            f"with those flags: {CleanKubeletFlags.NAME} removes them instead."
+            f"with those flags, so {CleanKubeletFlags.NAME} removes them."
         )
     if stage.steps_of(MoveEtcd):
         lines.append(
-            "This hop needs a newer etcd first. The kubeadm that is installed already upgrades each member, by an "
-            "image tag that is in its configuration only until this is done."
+            "This hop needs a newer etcd first. The installed kubeadm upgrades each member, using an image tag that is "
+            "set in its configuration temporarily."
         )
     if stage.steps_of(EmulateVersion):
         lines.append(
-            "Until the stage end-emulation, the new API servers offer only what that minor offers, and store nothing "
-            "that it does not know. During that time the upgrade can be taken back without a loss."
+            "Until the stage end-emulation, the new API servers serve and store only what the emulated minor supports. "
+            "During that time the upgrade can be rolled back without losing data."
         )
     return lines
 
@@ -157,26 +174,20 @@ def _limits(stage: Stage) -> list[str]:
     """Explain the stage's limits whose names do not say enough."""
     lines = []
     if any(step.when == "needed" for step in stage.steps_of(RebootNode)):
-        lines.append(
-            "Only nodes that need it are rebooted: for a new kernel, or if a program that all others use was replaced."
-        )
+        lines.append("A node is rebooted only if it needs it, for example for a new kernel.")
     if stage.max_failures:
         lines.append(
-            f"If more than {stage.max_failures} of them fail, no further one is begun. After any failure the run ends "
-            "with exit 5. A failed node that is still cordoned or not Ready counts against maxUnavailable."
+            f"No more nodes start after more than {stage.max_failures} have failed. After any failure, `apply` exits "
+            "5. A failed node that is still cordoned or not Ready counts against maxUnavailable."
         )
     if any(step.on_timeout == "skip-node" for step in stage.steps_of(DrainNode)):
-        lines.append(
-            "A node that cannot be drained in time is uncordoned and skipped. The run ends with a list of them."
-        )
+        lines.append("A node whose drain times out is uncordoned and skipped. Skipped nodes are listed at the end.")
     if stage.steps_ahead:
-        lines.append(f"The next nodes do the steps up to {stage.steps_ahead[-1].name} meanwhile, and stay in service.")
+        lines.append(f"Meanwhile, the next nodes run the steps up to {stage.steps_ahead[-1].name} and stay in service.")
     if stage.drain_limit_seconds is not None:
-        lines.append(
-            f"When the drains of one `apply` have taken {stage.drain_limit_seconds} s in all, no further one is begun."
-        )
+        lines.append(f"No more nodes start once the drains of one `apply` have taken {stage.drain_limit_seconds} s.")
     if stage.window is not None:
-        lines.append(f"Nodes are begun only in the hours {stage.window}, if they can be expected to be done by then.")
+        lines.append(f"A node starts only if it is expected to finish within the window {stage.window}.")
     return lines
 
 
@@ -208,7 +219,7 @@ def _managed(chosen: str, targets: tuple[Target, ...]) -> str:
 
 def _pace(entry: MachineDeployment) -> str:
     if entry.strategy == "OnDelete":
-        return "OnDelete: replaced when somebody deletes them"
+        return "OnDelete: replaced only when they are deleted"
     return f"maxSurge {entry.max_surge}, maxUnavailable {entry.max_unavailable}"
 
 
@@ -218,11 +229,11 @@ def _how_many(stage: Stage, targets: tuple[Target, ...]) -> str:
     if stage.parallel:
         control_planes = sum(isinstance(target, ControlPlane) for target in targets)
         if control_planes == len(targets):
-            return ", one at a time"
+            return ", one at a time (`parallel` only applies to workers)"
         if control_planes:
             return f", control planes one at a time, workers {stage.at_once or PARALLEL} at a time"
-        return f", {stage.at_once} side by side" if stage.at_once else ", side by side"
-    return f", at most {stage.max_unavailable} at once" if stage.max_unavailable else ", one at a time"
+        return f", {stage.at_once or PARALLEL} at a time"
+    return f", at most {stage.max_unavailable} at a time" if stage.max_unavailable else ", one at a time"
 
 
 def _what(stage: Stage) -> list[str]:

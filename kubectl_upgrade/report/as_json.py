@@ -7,11 +7,12 @@ from collections.abc import Iterable
 from dataclasses import asdict, replace
 
 from kubectl_upgrade.documents.codec import encode
-from kubectl_upgrade.planfile.plan import Plan, digest
+from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import left_behind
 from kubectl_upgrade.report.figures import nodes_done
-from kubectl_upgrade.report.review import StageReview, findings
+from kubectl_upgrade.report.review import Review
 from kubectl_upgrade.report.run_report import RunReport
+from kubectl_upgrade.report.stage_details import StageReview
 from kubectl_upgrade.world import Json
 
 
@@ -35,14 +36,18 @@ def json_of(report: RunReport) -> str:
     return json.dumps({**about, **parts}, indent=2, default=lambda at: at.isoformat())
 
 
-def review_data(plan: Plan, stages: Iterable[StageReview]) -> Json:
+def review_data(plan: Plan, review: Review, stages: Iterable[StageReview]) -> Json:
     """What `show` prints, as data."""
     return {
         "cluster": plan.cluster.name,
         "from": str(plan.cluster.from_),
         "to": str(plan.cluster.to),
-        "digest": digest(plan),
-        "findings": [{**said._asdict(), "nodes": nodes} for said, nodes in findings(plan)],
+        "digest": review.digest,
+        "title": review.title,
+        "warnings": list(review.warnings),
+        "summary": {label.lower(): text for label, text in review.summary.items()},
+        "departures": [{**one._asdict(), "stages": list(one.stages)} for one in review.departures],
+        "findings": [{**said._asdict(), "nodes": nodes} for said, nodes in review.findings],
         "waivers": [encode(waiver) for waiver in plan.waivers],
         "leftBehind": list(left_behind(plan)),
         "stages": [

@@ -7,8 +7,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from shlex import quote
 
 from kubectl_upgrade.model.text import duration, harmless, some_of
-from kubectl_upgrade.planfile.plan import Plan, digest
-from kubectl_upgrade.planfile.targets import left_behind
 from kubectl_upgrade.report.figures import (
     REHEARSAL,
     api_availability,
@@ -21,26 +19,28 @@ from kubectl_upgrade.report.figures import (
     record_lines,
 )
 from kubectl_upgrade.report.operating_system import NODE_COLUMNS, PACKAGE_COLUMNS, node_rows, packages
-from kubectl_upgrade.report.review import StageReview, findings, size
+from kubectl_upgrade.report.review import DEPARTURES, FINDINGS, Review
 from kubectl_upgrade.report.run_report import RunReport
+from kubectl_upgrade.report.stage_details import StageReview
 
 # characters with a meaning in CommonMark or GitHub's Markdown; both show numeric references as plain text
-_SPECIAL = re.compile(r"[\\`*_{}\[\]<>()#|~&!$]")
+_SPECIAL = re.compile(r"[\\`*_{}\[\]<>#|~&!$]")
 # a word joiner after it keeps `@name` and `org/repo#1` from being a mention
 _MENTIONS = re.compile(r"([@#])(?=\w)")
 
 
 def plain(text: str) -> str:
     """Escape a text for a paragraph or a table's cell."""
-    escaped = _SPECIAL.sub(lambda found: f"&#{ord(found[0])};", _MENTIONS.sub("\\1\u2060", harmless(text)))
+    visible = _MENTIONS.sub("\\1\u2060", harmless(text).replace(" -> ", " → "))
+    escaped = _SPECIAL.sub(lambda found: f"&#{ord(found[0])};", visible)
     return " ".join(escaped.split())
 
 
-def block(text: str) -> str:
+def block(text: str, language: str = "text") -> str:
     """Put a text into a code block that it cannot close."""
     longest = max((len(ticks) for ticks in re.findall(r"`+", text)), default=0)
     fence = "`" * max(3, longest + 1)
-    return f"{fence}text\n{harmless(text)}\n{fence}"
+    return f"{fence}{language}\n{harmless(text)}\n{fence}"
 
 
 def table(names: Sequence[str], rows: Iterable[Sequence[str]]) -> Iterator[str]:
@@ -91,42 +91,38 @@ def _lines(report: RunReport) -> Iterator[str]:
     yield from table(("node", "result", "at work"), rows)
 
 
-def review_of(plan: Plan, stages: Iterable[StageReview], file: str) -> str:
-    """The review of a plan for a pull request. The steps are folded."""
-    return "\n".join(_review(plan, stages, file)) + "\n"
-
-
-def _review(plan: Plan, stages: Iterable[StageReview], file: str) -> Iterator[str]:
-    way = " → ".join(map(str, plan.way))
-    yield f"### {plan.purpose.capitalize()} of {plain(plan.cluster.name)}: {way}\n"
-    yield f"{size(plan)}.\n"
-    found = findings(plan)
-    if found:
-        rows = ((said.result, said.check, some_of(nodes), f"{said.message} {said.fix}") for said, nodes in found)
-        yield from table(("found", "check", "on", "what, and what to do"), rows)
-        yield from ("\n" + block("\n".join(said.diff)) for said, _ in found if said.diff)
-    yield f"\nEvery {'other ' if found else ''}check passed when the plan was made; `apply` runs them all again.\n"
-    for waiver in plan.waivers:
-        errors = f"; kubeadm may ignore {', '.join(waiver.kubeadm_errors)}" if waiver.kubeadm_errors else ""
-        yield f"- **waived until {waiver.until}**: {waiver.check}, {plain(waiver.reason)}{errors}"
-    behind = left_behind(plan)
-    if behind:
-        yield f"- **kubelets that are not upgraded**: {plain(some_of(behind, 10))}"
-    yield ""
-    for stage in stages:
-        yield from _folded(stage)
-    # the author of the plan may have chosen the file's name
+def review_markdown(review: Review, stages: Iterable[StageReview], file: str) -> str:
+    """The review of a plan as a pull request comment. The steps are collapsed."""
+    # the plan's author may have chosen the file's name
     word = quote(harmless(file.replace("`", "").replace("\n", " ")))
-    yield f"To run exactly this: `kubectl upgrade-cp apply {word} --digest {digest(plan)}`"
+    apply = f"To run exactly this plan: `kubectl upgrade-cp apply {word} --digest {review.digest}`"
+    return "\n".join([*_first_screen(review), *(line for stage in stages for line in _collapsed(stage)), apply]) + "\n"
 
 
-def _folded(stage: StageReview) -> Iterator[str]:
+def _first_screen(review: Review) -> Iterator[str]:
+    yield f"### {plain(review.title)}\n"
+    if review.warnings:
+        yield "\n".join(["> [!WARNING]", *(f"> - {plain(warning)}" for warning in review.warnings)]) + "\n"
+    yield from table(("Summary", ""), review.summary.items())
+    yield f"\n**{DEPARTURES}:**{'' if review.departures else ' none'}\n"
+    if review.departures:
+        yield block("\n".join(map(str, review.departures)), "diff") + "\n"
+    if review.findings:
+        yield f"**{FINDINGS}:**\n"
+        rows = ((said.result, said.check, some_of(nodes), said.message, said.fix) for said, nodes in review.findings)
+        yield from table(("result", "check", "nodes", "finding", "what to do"), rows)
+        yield from ("\n" + block("\n".join(said.diff)) for said, _ in review.findings if said.diff)
+        yield ""
+
+
+def _collapsed(stage: StageReview) -> Iterator[str]:
     first, *more = stage.about or ("as above",)
     yield f"<details><summary><b>{stage.name}</b>: {plain(first)}</summary>\n"
     yield from (f"{plain(line)}\n" for line in more)
     for steps, names in stage.parts:
         yield f"**{plain(some_of(names, 20))}**\n"
-        yield from table(("step", "runs on the node"), steps)
+        rows = ((step.title, step.arguments, step.command) for step in steps)
+        yield from table(("step", "arguments", "equivalent command"), rows)
         yield ""
     yield "</details>\n"
 

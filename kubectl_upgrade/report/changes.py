@@ -1,4 +1,4 @@
-"""Lists the differences between two plans."""
+"""Lists the differences between two plans. It compares their data, so it needs no knowledge of any step or field."""
 
 from __future__ import annotations
 
@@ -8,49 +8,145 @@ from typing import Any, NamedTuple
 
 from kubectl_upgrade.documents.codec import encode, fields_of
 from kubectl_upgrade.model.text import some_of
-from kubectl_upgrade.planfile.plan import Plan, PlannedStep
+from kubectl_upgrade.planfile.plan import Plan, Stage
 from kubectl_upgrade.planfile.targets import targets_of_hop
 from kubectl_upgrade.world import Json
 
-# the first of these keys that an entry of a list has is its name
+# an entry of a list is identified by the first of these keys that it has
 _NAMES = ("name", "stage", "as", "do", "check")
-_ITS_VERSION = "the hop's version"
+_HOPS_VERSION = "the hop's version"
+# a longer list is described by the items that were added and removed
+_SHORT_LIST = 10
+
+
+class Change(NamedTuple):
+    """One difference. `was` is None for something that was added, and `now` for something that was removed."""
+
+    path: str
+    """`steps[drain-node].timeoutSeconds`; empty for a whole stage"""
+    was: Any
+    now: Any
+    stage: str = ""
+    """`v1.37/workers`; empty for a difference outside of stages"""
+
+    @property
+    def values(self) -> str:
+        """`900 -> 5`."""
+        if self.was is None or self.now is None:
+            return f"added: {in_words(self.now)}" if self.was is None else f"removed: {in_words(self.was)}"
+        if isinstance(self.was, list) and isinstance(self.now, list) and len(self.was + self.now) > 2 * _SHORT_LIST:
+            return _list_change([*map(in_words, self.was)], [*map(in_words, self.now)])
+        return f"{in_words(self.was)} -> {in_words(self.now)}"
 
 
 def changes(was: Plan, now: Plan) -> Iterator[str]:
     """One line for each difference; none only if both plans do the same."""
-    before, after = encode(was), encode(now)
-    hops = _hops(was, before.pop("hops")), _hops(now, after.pop("hops"))
-    yield from _between(before, after, "")
-    yield from _between(*hops, "")
-    yield from _moved(_places(was), _places(now))
-    yield from _stages(_reviewed(was), _reviewed(now))
+    yield from (f"{change.path}: {change.values}" for change in field_changes(was, now))
+    before, after = _stages(was), _stages(now)
+    yield from _moved(_places(before), _places(after))
+    for change in stage_changes(was, now):
+        targets = some_of((after.get(change.stage) or before[change.stage]).targets)
+        yield ": ".join(filter(None, (f"{change.stage} ({targets})", change.path, change.values)))
 
 
-def _hops(plan: Plan, encoded: list[Json]) -> Json:
-    """Versions and stage names of each hop, by its minor, so that another patch is a single difference."""
-    hops: Json = {}
-    for name, hop in zip(_hop_names(plan), encoded, strict=True):
-        hops[f"hop {name}"] = {"from": hop["from"], "to": hop["to"]}
-        hops[f"stages of {name}"] = [{"stage": stage["stage"]} for stage in hop["stages"]]
-    return hops
+def field_changes(was: Plan, now: Plan) -> Iterator[Change]:
+    """Differences outside of stages: in pinned facts, findings, waivers, and the hops with their order of stages."""
+    yield from _between(encode(replace(was, hops=())), encode(replace(now, hops=())), "")
+    yield from _between(_hops(was), _hops(now), "")
+    yield from _reordered([*_stages(was)], [*_stages(now)], "stages")
+
+
+def stage_changes(was: Plan, now: Plan) -> Iterator[Change]:
+    """Stages that were added or removed, and differences within the others."""
+    before, after = _stages(was), _stages(now)
+    for name in {**before, **after}:
+        if name in before and name in after:
+            found = _between(before[name].complete, after[name].complete, "")
+            yield from (change._replace(stage=name) for change in found)
+        elif name in before:
+            yield Change("", before[name].written, None, name)
+        else:
+            yield Change("", None, after[name].written, name)
+
+
+def in_words(value: Any) -> str:
+    """Plain data as one line of text. Nothing is cut off."""
+    if isinstance(value, dict) and "do" in value:
+        given = {key: part for key, part in value.items() if key not in {"do", "with"} and part != value["do"]}
+        arguments = in_words(value.get("with", {}) | given)
+        return f"{value['do']} ({arguments})" if arguments else str(value["do"])
+    if isinstance(value, dict):
+        return ", ".join(f"{key}: {_nested(part)}" for key, part in value.items() if part not in ({}, [], None))
+    if isinstance(value, list):
+        return ", ".join(map(_nested, value)) or "none"
+    return str(value).lower() if isinstance(value, bool) else str(value)
+
+
+def _nested(value: Any) -> str:
+    if isinstance(value, dict) and "do" not in value:
+        return f"{{{in_words(value)}}}"
+    return f"[{in_words(value)}]" if isinstance(value, list) else in_words(value)
+
+
+def _list_change(was: list[str], now: list[str]) -> str:
+    before, after = set(was), set(now)
+    parts = {"removed": [item for item in was if item not in after], "added": [it for it in now if it not in before]}
+    told = [f"{how} {', '.join(items)}" for how, items in parts.items() if items]
+    return "; ".join(told) or f"new order: {', '.join(now)}"
+
+
+def _hops(plan: Plan) -> Json:
+    """The versions of each hop, by its minor, so that another patch version is a single difference."""
+    named = zip(_hop_names(plan), plan.hops, strict=True)
+    return {f"hop {name}": {"from": str(hop.from_), "to": str(hop.to)} for name, hop in named}
 
 
 def _hop_names(plan: Plan) -> list[str]:
-    """The minor of each hop, with a number if a plan goes to two patches of one minor."""
+    """The minor of each hop, with a number if a plan goes to two patch versions of one minor."""
     names: list[str] = []
     for line in (hop.to.line for hop in plan.hops):
         names.append(line if line not in names else f"{line} again {len(names)}")
     return names
 
 
-def _places(plan: Plan) -> dict[str, list[str]]:
-    """Name of a target → its stages."""
-    found: dict[str, list[str]] = {}
+class _StageData(NamedTuple):
+    written: Json
+    """as in the file, without its name"""
+    complete: Json
+    """with all defaults, too"""
+    targets: list[str]
+
+
+def _stages(plan: Plan) -> dict[str, _StageData]:
+    found = {}
     for name, hop in zip(_hop_names(plan), plan.hops, strict=True):
         for stage, targets in zip(hop.stages, targets_of_hop(plan, hop), strict=True):
-            for target in targets:
-                found.setdefault(target.name, []).append(f"{name}/{stage.stage}")
+            written = {key: value for key, value in encode(stage, for_review=True).items() if key != "stage"}
+            names = [target.name for target in targets]
+            found[f"{name}/{stage.stage}"] = _StageData(written, _complete(stage, str(hop.to)), names)
+    return found
+
+
+def _complete(stage: Stage, version: str) -> Json:
+    steps = []
+    for planned in stage.steps:
+        arguments = _all_fields(planned.step).items()
+        own = {key: _HOPS_VERSION if value == version else value for key, value in arguments}
+        steps.append({"as": planned.name, "do": planned.step.NAME, **own})
+    return _all_fields(stage) | {"steps": steps}
+
+
+def _all_fields(value: object) -> Json:
+    kind: Any = type(value)  # a class is hashable, whatever its instances are
+    return {field.key: encode(getattr(value, field.name)) for field in fields_of(kind)}
+
+
+def _places(stages: Mapping[str, _StageData]) -> dict[str, list[str]]:
+    """Name of a target → its stages."""
+    found: dict[str, list[str]] = {}
+    for name, stage in stages.items():
+        for target in stage.targets:
+            found.setdefault(target, []).append(name)
     return found
 
 
@@ -68,63 +164,28 @@ def _moved(before: Mapping[str, list[str]], after: Mapping[str, list[str]]) -> I
         yield f"{some_of(names, 10)}: {', '.join(words)}"
 
 
-class _Reviewed(NamedTuple):
-    """A stage with all arguments of its steps, also those that the file leaves out."""
-
-    fields: Json
-    targets: list[str]
-
-
-def _reviewed(plan: Plan) -> dict[str, _Reviewed]:
-    found = {}
-    for name, hop in zip(_hop_names(plan), plan.hops, strict=True):
-        for stage, targets in zip(hop.stages, targets_of_hop(plan, hop), strict=True):
-            fields = encode(replace(stage, steps=()))
-            fields["steps"] = [_step(planned, str(hop.to)) for planned in stage.steps]
-            found[f"{name}/{stage.stage}"] = _Reviewed(fields, [target.name for target in targets])
-    return found
-
-
-def _step(planned: PlannedStep, version: str) -> Json:
-    step = planned.step
-    kind: Any = type(step)  # a class is hashable, whatever its instances are
-    arguments = {field.key: encode(getattr(step, field.name)) for field in fields_of(kind)}
-    own = {key: _ITS_VERSION if value == version else value for key, value in arguments.items()}
-    return {"as": planned.name, "do": step.NAME, **own}
-
-
-def _stages(before: Mapping[str, _Reviewed], after: Mapping[str, _Reviewed]) -> Iterator[str]:
-    """Changes in the stages that both plans have. `_hops` shows new and removed ones."""
-    for name, was in before.items():
-        now = after.get(name)
-        if now is not None:
-            yield from (f"{name} ({some_of(now.targets)}): {line}" for line in _between(was.fields, now.fields, ""))
-
-
-def _between(was: Any, now: Any, path: str) -> Iterator[str]:
+def _between(was: Any, now: Any, path: str) -> Iterator[Change]:
     if was == now:
         return
     if isinstance(was, dict) and isinstance(now, dict):
         for key in {**was, **now}:
-            yield from _entry(was.get(key), now.get(key), f"{path}.{key}".lstrip("."))
+            yield from _between(was.get(key), now.get(key), f"{path}.{key}".lstrip("."))
     elif isinstance(was, list) and isinstance(now, list) and (named := _named(was, now)):
         before, after = named
         for key in {**before, **after}:
-            yield from _entry(before.get(key), after.get(key), f"{path}[{key}]")
-        common = [key for key in before if key in after]
-        if common != (order := [key for key in after if key in before]):
-            yield f"{path}: new order: {some_of(order, 10)}"
+            yield from _between(before.get(key), after.get(key), f"{path}[{key}]")
+        yield from _reordered([*before], [*after], path)
     else:
-        yield f"{path}: {_text(was)} -> {_text(now)}"
+        yield Change(path, was, now)
 
 
-def _entry(was: Any, now: Any, path: str) -> Iterator[str]:
-    if was is None:
-        yield f"{path}: added: {_text(now)}"
-    elif now is None:
-        yield f"{path}: removed: {_text(was)}"
-    else:
-        yield from _between(was, now, path)
+def _reordered(before: list[str], after: list[str], path: str) -> Iterator[Change]:
+    """Compare the order of the names that both lists have, and report the part that differs."""
+    common = set(before) & set(after)
+    was, now = ([name for name in names if name in common] for names in (before, after))
+    moved = [index for index, (one, other) in enumerate(zip(was, now, strict=True)) if one != other]
+    if moved:
+        yield Change(f"order of {path}", was[moved[0] : moved[-1] + 1], now[moved[0] : moved[-1] + 1])
 
 
 def _named(was: list[Any], now: list[Any]) -> tuple[dict[str, Any], dict[str, Any]] | None:
@@ -144,17 +205,6 @@ def _named(was: list[Any], now: list[Any]) -> tuple[dict[str, Any], dict[str, An
 
 
 def _name(entry: Json) -> str:
-    """The name of an entry. A finding's name includes its node: a check may have findings on several."""
+    """The name of an entry. A finding's name includes its node, because a check may have findings on several."""
     name = next((str(entry[key]) for key in _NAMES if key in entry), "")
     return f"{name} on {entry['node']}" if "check" in entry and entry.get("node") else name
-
-
-def _text(value: Any) -> str:
-    """A value in a few words."""
-    if isinstance(value, dict):
-        return ", ".join(f"{key} {_text(part)}" for key, part in value.items() if part not in ({}, [], None))
-    if isinstance(value, list):
-        return some_of([_text(part) for part in value], 10) or "none"
-    if isinstance(value, bool):
-        return "yes" if value else "no"
-    return "nothing" if value is None else str(value)

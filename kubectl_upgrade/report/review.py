@@ -1,23 +1,30 @@
-"""Prepares a plan for its review: the findings, and what runs on each node."""
+"""The first screen of a plan's review. Text, Markdown and JSON all render the same `Review`."""
 
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from kubectl_upgrade.model.text import duration, several
-from kubectl_upgrade.planfile.plan import Plan, PoolTargets
-from kubectl_upgrade.planfile.targets import stages_of
-from kubectl_upgrade.planfile.write import stage_comment
+from kubectl_upgrade.model.text import duration, several, some_of
+from kubectl_upgrade.planfile.checksums import edited_parts
+from kubectl_upgrade.planfile.overview import node_counts, overview, title, without_backup
+from kubectl_upgrade.planfile.plan import DRAIN, Plan, PoolTargets, digest
+from kubectl_upgrade.planfile.targets import left_behind, stages_of
+from kubectl_upgrade.report.departures import Departure, departures
 from kubectl_upgrade.report.progress import Forecast
-from kubectl_upgrade.steps.base import Step, Target, WholeCluster
-from kubectl_upgrade.steps.hooks import Hook
+from kubectl_upgrade.steps.drain import DrainNode
+from kubectl_upgrade.steps.kubeadm import KeepSettings
+from kubectl_upgrade.steps.programs import TryControlPlane
+
+DEPARTURES = "Differences from the default plan"
+FINDINGS = "Findings of the checks"
 
 
 class FindingText(NamedTuple):
-    """A finding without its node, to group equal ones."""
+    """A finding without its node, so that equal findings can be grouped."""
 
     result: str
     check: str
@@ -26,10 +33,90 @@ class FindingText(NamedTuple):
     diff: tuple[str, ...]
 
 
-def with_their_nodes(found: Iterable[tuple[FindingText, str | None]]) -> list[tuple[FindingText, list[str]]]:
-    """Each finding once, with its nodes; with none if it is about the whole cluster.
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Review:
+    """What a reviewer has to know before approving a plan, most important first."""
 
-    Texts that differ only in the name of their node are equal: with several nodes, it is replaced by `NODE`.
+    title: str
+    warnings: tuple[str, ...]
+    summary: dict[str, str]
+    """label → text"""
+    departures: tuple[Departure, ...]
+    findings: list[tuple[FindingText, list[str]]]
+    digest: str
+
+
+def review(plan: Plan, file: bytes = b"") -> Review:
+    """Review a valid plan. `file`: the bytes that it was read from."""
+    found = findings(plan)
+    rows = overview(plan)
+    summary = {
+        "Nodes": rows.pop("Nodes"),
+        **({"Duration": estimate(plan)} if plan.hops else {}),
+        **rows,
+        "Checks": _check_counts(found),
+        "Edited": _edits(edited_parts(plan, file)),
+    }
+    return Review(
+        title=title(plan),
+        warnings=(*blocked(plan), *risks(plan)),
+        summary=summary,
+        departures=departures(plan),
+        findings=found,
+        digest=digest(plan),
+    )
+
+
+def blocked(plan: Plan) -> Iterator[str]:
+    """Blockers that the plan records and does not waive. Their messages are among the findings."""
+    waived = {waiver.check for waiver in plan.waivers}
+    checks = dict.fromkeys(one.check for one in plan.preflight if one.result == "blocker" and one.check not in waived)
+    return (f"The check {check} blocks this plan: apply refuses it until that is fixed." for check in checks)
+
+
+def risks(plan: Plan) -> Iterator[str]:
+    """What the plan destroys, interrupts or leaves unfinished."""
+    for hop in without_backup(plan):
+        yield f"The upgrade to {hop.to} cannot be rolled back: it does not back up every control plane first."
+    if behind := left_behind(plan):
+        yield f"These nodes do not reach {plan.cluster.to}: {some_of(behind, 10)}."
+    if any(drain.unmanaged_pods == "delete" for drain in plan.steps_of(DrainNode)):
+        yield "Drains delete pods that have no controller. Nothing recreates them."
+    if any(waiver.check == DRAIN for waiver in plan.waivers):
+        yield "Kubelets may change their minor version on nodes that were not drained."
+    yield from dict.fromkeys(_whole_pools(plan))
+    if kinds := dict.fromkeys(kind for step in plan.steps_of(TryControlPlane) for kind in step.may_lose):
+        yield f"Objects of these kinds may be lost: {', '.join(kinds)}."
+    if settings := dict.fromkeys(name for step in plan.steps_of(KeepSettings) for name in step.lost):
+        yield f"kubeadm removes or overwrites these settings: {', '.join(settings)}."
+
+
+def _whole_pools(plan: Plan) -> Iterator[str]:
+    sizes = {pool.name: len(pool.nodes) for pool in plan.pools}
+    for _, stage, targets in stages_of(plan):
+        if stage.works_on_pool and isinstance(stage.targets, PoolTargets):
+            size = sizes[stage.targets.pool]
+            if 1 < size <= min(len(targets), stage.most_unavailable(size)):
+                yield f"All {size} nodes of the pool {stage.targets.pool} may be unavailable at the same time."
+
+
+def _check_counts(found: list[tuple[FindingText, list[str]]]) -> str:
+    names = {"blocker": "blocker", "warn": "warning", "unknown": "unknown result", "waived": "waived finding"}
+    counts = Counter(said.result for said, _ in found)
+    told = [several(counts[result], name) for result, name in (names | {"info": "note"}).items() if counts[result]]
+    return f"{', '.join(told) or 'all passed'}; apply runs all checks again"
+
+
+def _edits(parts: list[str] | None) -> str:
+    if parts is None:
+        return "unknown: the file has no checksums"
+    return f"yes: {some_of(parts, 20)}" if parts else "no, according to the checksums in the file"
+
+
+def with_their_nodes(found: Iterable[tuple[FindingText, str | None]]) -> list[tuple[FindingText, list[str]]]:
+    """Each finding once, with its nodes. A finding about the whole cluster has none.
+
+    Texts that differ only in the name of their node count as equal. That name is then replaced by `NODE`.
     """
     once: dict[FindingText, dict[str, FindingText]] = {}
     for said, node in found:
@@ -44,7 +131,7 @@ def with_their_nodes(found: Iterable[tuple[FindingText, str | None]]) -> list[tu
 
 
 def _of_any(text: str, node: str) -> str:
-    return re.sub(rf"(?<![\w.-]){re.escape(node)}(?![\w-]|\.\w)", "NODE", text)
+    return re.sub(rf"(?<![\w.-]){re.escape(node)}(?![\w-]|\.\w)", "NODE", text) if node in text else text
 
 
 def findings(plan: Plan) -> list[tuple[FindingText, list[str]]]:
@@ -55,69 +142,16 @@ def findings(plan: Plan) -> list[tuple[FindingText, list[str]]]:
     )
 
 
-class StepAction(NamedTuple):
-    """A step's title, and the action and arguments that it runs on the node; empty if it only uses the API."""
-
-    title: str
-    action: str
-
-
-@dataclass(frozen=True, slots=True)
-class StageReview:
-    """A stage. Targets with the same steps are grouped."""
-
-    name: str
-    """`v1.35.4/workers`"""
-    about: tuple[str, ...]
-    """which targets, how many at once, and why"""
-    parts: tuple[tuple[tuple[StepAction, ...], list[str]], ...]
-
-
-def stages(plan: Plan, node: str = "") -> Iterator[StageReview]:
-    """The stages in order. With `node`, only what is done on that node.
-
-    An explanation that several stages share is only given for the first.
-    """
-    told: set[str] = set()
-    for hop, stage, targets in stages_of(plan):
-        steps = [planned.step for planned in stage.steps]
-        parts: dict[tuple[StepAction, ...], list[str]] = {}
-        for target in targets:
-            if node in {"", target.name}:
-                doing = tuple(StepAction(_title(step), _action(plan, step, target)) for step in steps)
-                parts.setdefault(doing, []).append(target.name)
-        if parts or not node:
-            about = [
-                line
-                for line in stage_comment(stage, targets, upgrade=plan.purpose == "upgrade").splitlines()
-                if line not in told
-            ]
-            told.update(about)
-            yield StageReview(f"{hop.to}/{stage.stage}", tuple(about), tuple(parts.items()))
-
-
-def _title(step: Step) -> str:
-    """What the step does. Of a hook also the beginning of its hash: another script is another change."""
-    return f"{step.TITLE} ({step.file[:19]})" if isinstance(step, Hook) else step.TITLE
-
-
-def _action(plan: Plan, step: Step, target: Target) -> str:
-    if isinstance(target, WholeCluster):
-        return ""
-    action = step.action(target, plan.cluster_configuration)
-    return " ".join((action.name, *action.args)) if action is not None else ""
+def estimate(plan: Plan) -> str:
+    """A rough duration, based on small nodes that drain quickly."""
+    forecast, stages = Forecast(plan), list(stages_of(plan))
+    seconds = sum(forecast.stage(stage, targets) for _, stage, targets in stages)
+    each = [forecast.target(stage, targets[0]) for _, stage, targets in stages if stage.works_on_pool and targets]
+    per_worker = f" ({duration(max(each))} per worker)" if each else ""
+    slow = "; slow drains add to that" if plan.steps_of(DrainNode) else ""
+    return f"estimated {duration(60 * max(1, round(seconds / 60)))}{per_worker}{slow}"
 
 
 def size(plan: Plan) -> str:
-    """The number of nodes, and a rough duration for small nodes with short drains: of all, and of each worker."""
-    workers = sum(len(pool.nodes) for pool in plan.pools)
-    forecast, stages = Forecast(plan), list(stages_of(plan))
-    seconds = sum(forecast.stage(stage, targets) for _, stage, targets in stages)
-    each = [
-        forecast.target(stage, targets[0]) for _, stage, targets in stages if isinstance(stage.targets, PoolTargets)
-    ]
-    parts = [several(len(plan.control_planes), "control plane"), several(workers, "worker")]
-    parts += [several(len(plan.managed), "rollout") + " by controllers"] if plan.managed else []
-    about = duration(60 * max(1, round(seconds / 60)))
-    of_them = f", {duration(max(each))} a worker" if each else ""
-    return f"{', '.join(parts)}; about {about}{of_them}, if drains are short"
+    """The number of nodes and the estimated duration, in one line."""
+    return f"{node_counts(plan)}; {estimate(plan)}"

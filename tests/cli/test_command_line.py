@@ -269,11 +269,11 @@ def test_apply_asks_only_on_a_terminal(rehearsed: tuple[Path, str]) -> None:
 def test_kubelets_that_no_stage_upgrades_are_reported(rehearsed: tuple[Path, str], tmp_path: Path) -> None:
     text = rehearsed[0].read_text()
     partial = tmp_path / "partial.yaml"
-    partial.write_text(text[: text.index("  # Pool workers")])
-    message = "kubelets that this plan does not upgrade: w1, w2, w3"
+    partial.write_text(text[: text.index("  # Pool workers")] + text[text.index("clusterConfiguration:") :])
+    message = "These nodes do not reach v1.37.3: w1, w2, w3"
     assert message in _run("validate", str(partial)).stdout
     assert message in _run("show", str(partial)).stdout
-    assert message in _run("rehearse", "--pace", "0", str(partial)).stdout
+    assert "does not upgrade: w1, w2, w3" in _run("rehearse", "--pace", "0", str(partial)).stdout
     assert message not in _run("validate", str(rehearsed[0])).stdout
 
 

@@ -102,10 +102,7 @@ def test_a_blocked_plan_is_valid_with_a_warning(tmp_path):
     found = "- {check: cgroup-v1, result: blocker, node: cp1, message: the node is on cgroup v1}"
     file.write_text(PLAN.read_text().replace("preflight:\n", f"preflight:\n{found}\n", 1))
     out, _ = _run("validate", str(file))
-    assert (
-        "warning: cgroup-v1 blocked on cp1; `apply` refuses the plan until that is fixed: the node is on cgroup v1"
-        in out
-    )
+    assert "warning: The check cgroup-v1 blocks this plan: apply refuses it until that is fixed." in out
     assert "warning" not in _run("validate", str(PLAN))[0]
 
 

@@ -2,27 +2,15 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from kubectl_upgrade.cli.faults import parsed
 from kubectl_upgrade.cli.flags import whole_seconds
-from kubectl_upgrade.cli.summary import plan_notes
-from kubectl_upgrade.planfile.read import load_unchecked
 from tests.cli.program import run_program
 
 PLAN = Path("plans/three-control-planes.yaml")
-
-
-def test_a_plan_without_a_backup_says_that_it_cannot_be_rolled_back() -> None:
-    plan = load_unchecked(PLAN.read_bytes(), "p.yaml")
-    assert list(plan_notes(plan)) == []
-    (hop,) = plan.hops
-    bare = replace(hop, stages=tuple(stage for stage in hop.stages if stage.stage != "backup"))
-    (note,) = plan_notes(replace(plan, hops=(bare,)))
-    assert "cannot be rolled back" in note
 
 
 def test_a_killed_kubeadm_is_kubeadm_and_a_step_may_stand_for_its_action() -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import subprocess
 import sys
+from contextlib import redirect_stdout
 from pathlib import Path
 
 import pytest
@@ -13,14 +14,18 @@ from typer.testing import CliRunner, Result
 
 from kubectl_upgrade.cli.app import app
 from kubectl_upgrade.cli.diff import drifted
+from kubectl_upgrade.cli.show import review_text
 from kubectl_upgrade.engine.run import Limits
 from kubectl_upgrade.model.errors import StoppedError
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.report.changes import changes
+from kubectl_upgrade.report.review import review
+from kubectl_upgrade.report.stage_details import stages
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world.journal import JournalFile
+from tests.cli.test_findings import Terminal
 from tests.engine.conftest import Operator
 from tests.report.conftest import simulate_run
 
@@ -38,29 +43,39 @@ def _run(*words: object, code: int = 0) -> Result:
 def test_show_prints_every_step_and_its_action() -> None:
     out = _run("show", "--text", PLAN).stdout
     assert digest(load_checked(PLAN.read_bytes(), "")) in out
-    replaced = "    replace the control plane and its kubelet in one restart  replace-control-plane v1.37.3 none apt"
-    applied = f"    {'kubeadm upgrade apply':<56}  kubeadm-apply v1.37.3 none none preflight=done"
-    assert "\n  cp1\n    label the node as in process\n    install kubeadm " in out
-    assert replaced in out
-    assert applied in out
+    assert "      $ sudo apt-get install --allow-change-held-packages 'kubeadm=1.37.3-*'\n" in out
+    assert "      $ sudo kubeadm upgrade apply v1.37.3 --yes\n      script: kubeadm-apply v1.37.3 none none " in out
+    assert "(timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop)\n" in out
     assert "===== actions/apt-install-kubelet.sh =====\n#!/bin/sh" in out
     # an explanation shared by several stages is printed once
-    assert out.count("  # kubeadm writes the new files into a copy first") == 1
+    assert out.count("  # kubeadm writes the new files to a copy first") == 1
 
 
 def test_show_prints_the_steps_of_one_node() -> None:
     out = _run("show", "--node", "w2", PLAN).stdout
-    assert "\n  w2\n    label the node as in process\n    install kubeadm " in out
-    assert "prepare-kubelet v1.37.3 none apt none\n    cordon and drain\n    replace the kubelet " in out
-    assert "kubeadm-apply" not in out
+    assert "\n  w2\n    - " in out
+    assert "      $ sudo kubeadm upgrade node\n" in out
+    assert "kubeadm upgrade apply" not in out
+    assert "none apt none" not in out
     assert "no node w99" in str(_run("show", "--node", "w99", PLAN, code=1).exception)
+
+
+def test_show_wraps_every_line_between_words_on_a_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
+    monkeypatch.setenv("NO_COLOR", "1")
+    plan = load_checked((ROOT / "plans" / "canary-and-window.yaml").read_bytes(), "p")
+    piped = review_text(review(plan), list(stages(plan)))
+    with redirect_stdout(Terminal()):
+        wrapped = review_text(review(plan), list(stages(plan)))
+    assert wrapped.split() == piped.split()
+    assert max(map(len, wrapped.splitlines())) <= 80 < max(map(len, piped.splitlines()))
 
 
 def test_show_prints_markdown_for_a_pull_request() -> None:
     plan = ROOT / "plans" / "with-a-waiver.yaml"
     out = _run("show", "-o", "markdown", plan).stdout
     (waiver,) = load_checked(plan.read_bytes(), "").waivers
-    assert f"- **waived until {waiver.until}**: {waiver.check}" in out
+    assert f"| Waivers | {waiver.check} until {waiver.until} ({waiver.reason})" in out
     assert f"--digest {digest(load_checked(plan.read_bytes(), ''))}`" in out
     assert out.count("<details>") == out.count("</details>") > 5
     # the longest comment that GitHub accepts

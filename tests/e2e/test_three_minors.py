@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+import yaml
 
 from tests.e2e.disturbed_upgrade import REPLACE, holder, kill_in_restart
 from tests.e2e.figures import availability
@@ -98,7 +99,7 @@ def test_one_plan_upgrades_over_three_minors(cluster: Lab, tmp_path: Path) -> No
     named = [word for version in VIA for word in ("--via", version)]
     plan = operator.plan(tmp_path / "p.yaml", *named, *WAIVER, to=TO)
     # findings of the checks may have changed within a minute
-    assert plan.read_text().partition("\nhops:")[2] == chosen.stdout.partition("\nhops:")[2] != ""
+    assert yaml.safe_load(plan.read_text())["hops"] == yaml.safe_load(chosen.stdout)["hops"] != []
     assert plan.read_text().count("do: clean-kubelet-flags") == 1
 
     with cluster.probe() as probe:

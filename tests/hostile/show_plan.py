@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from kubectl_upgrade.cli.show import shown
+from kubectl_upgrade.cli.show import review_text
 from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.planfile.read import load_checked
-from kubectl_upgrade.report.review import stages
+from kubectl_upgrade.report.review import review
+from kubectl_upgrade.report.stage_details import stages
 
 NAME = "p.yaml"
 
@@ -21,4 +22,4 @@ def show_plan(data: bytes) -> str:
         if not refusal.message.replace("\n", "").isprintable():
             raise AssertionError(f"the refusal contains control characters: {refusal.message!r}") from refusal
         return ""
-    return shown(plan, list(stages(plan)))
+    return review_text(review(plan, data), list(stages(plan)))

@@ -8,8 +8,9 @@ from pathlib import Path
 from markdown_it import MarkdownIt
 
 from kubectl_upgrade.planfile.read import load_checked
-from kubectl_upgrade.report.as_markdown import block, plain, review_of
+from kubectl_upgrade.report.as_markdown import block, plain, review_markdown
 from kubectl_upgrade.report.elements import document, tag
+from kubectl_upgrade.report.review import review
 from tests.hostile.payloads import payloads
 from tests.report.test_formats import Seen
 
@@ -33,9 +34,9 @@ def test_payloads_add_no_markup_to_markdown() -> None:
 
 
 def test_the_suggested_command_quotes_the_file_name() -> None:
-    plan = load_checked(PLAN.read_bytes(), "p.yaml")
+    screen = review(load_checked(PLAN.read_bytes(), "p.yaml"))
     for text in PAYLOADS:
-        *_, last = review_of(plan, (), text).splitlines()
+        *_, last = review_markdown(screen, (), text).splitlines()
         command = last.partition("`")[2].removesuffix("`")
         assert "`" not in command, text
         assert len(shlex.split(command)) == 6, text

@@ -192,7 +192,7 @@ def _apply_edit(text: str, edit: Edit) -> str:
 def _stage(text: str, name: str) -> str:
     """The lines of this stage in the first hop."""
     start = text.index(f"  - stage: {name}\n")
-    end = re.compile(r"^(  #|- from|\Z)", re.MULTILINE).search(text, start)
+    end = re.compile(r"^(  #|#|- from|\Z)", re.MULTILINE).search(text, start)
     assert end
     return text[start : end.start()]
 

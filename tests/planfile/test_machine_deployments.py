@@ -19,7 +19,8 @@ from kubectl_upgrade.planfile.targets import left_behind, targets_of
 from tests.sample_facts import sample_facts
 
 TEXT = (Path(__file__).parents[2] / "plans" / "machine-deployments.yaml").read_text()
-STAGE = TEXT[TEXT.index("  # MachineDeployments kube-system") :]
+STAGE = TEXT[TEXT.index("  # MachineDeployments kube-system") : TEXT.index("# The cluster when the plan was made")]
+ENTRIES = TEXT[TEXT.index("\nmachineDeployments:\n") :]
 SETTLED = Rollout(observed=True, wanted=2, replicas=2, updated=2, ready=2, available=2)
 
 
@@ -52,7 +53,7 @@ def test_rollouts_come_after_every_control_plane_and_once() -> None:
         TEXT.replace(STAGE, "").replace("  # cp1:", first, 1)
     )
     again = STAGE.replace("stage: machine-deployments", "stage: again")
-    assert "upgrade-machine-deployment a second time in this hop" in refused(TEXT + again)
+    assert "upgrade-machine-deployment a second time in this hop" in refused(TEXT.replace(STAGE, STAGE + again))
 
 
 @pytest.mark.parametrize(
@@ -74,9 +75,10 @@ def test_rollouts_come_after_every_control_plane_and_once() -> None:
     ],
 )
 def test_invalid_entries_are_refused(old: str, new: str, message: str) -> None:
-    head, tail = TEXT.split("machineDeployments:\n", 1)
-    assert old in tail
-    assert message in refused(f"{head}machineDeployments:\n{tail.replace(old, new, 1)}")
+    # edit the list of MachineDeployments, or else their stage
+    part = ENTRIES if old in ENTRIES else STAGE
+    assert old in part
+    assert message in refused(TEXT.replace(part, part.replace(old, new, 1)))
 
 
 def test_deployments_whose_kubelets_would_be_too_old_are_refused() -> None:

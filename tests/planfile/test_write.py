@@ -5,7 +5,11 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 
-from kubectl_upgrade.planfile.plan import After, Plan, Stage
+import pytest
+
+from kubectl_upgrade.model.errors import PlanError
+from kubectl_upgrade.planfile.findings import equal_ones_together
+from kubectl_upgrade.planfile.plan import After, Plan, PreflightEntry, Stage
 from kubectl_upgrade.planfile.read import load_checked, load_unchecked
 from kubectl_upgrade.planfile.write import write
 
@@ -14,15 +18,38 @@ def _with_stage(plan: Plan, stage: Stage) -> Plan:
     return replace(plan, hops=(replace(plan.hops[0], stages=(stage,)),))
 
 
-def test_editors_find_the_schema(single: str) -> None:
-    assert re.match(r"# yaml-language-server: \$schema=https://\S+/schemas/plan\.v1\.schema\.json\n#\n", single)
+def test_a_summary_comes_first(three: str) -> None:
+    summary = write(load_checked(three.encode(), "p")).partition("\n#\n")[0].splitlines()
+    assert summary[0].endswith(": v1.34.4 -> v1.35.4")
+    assert [line.split()[1] for line in summary[1:]] == ["Nodes", "etcd", "API", "Drains", "Rollback", "Waivers"]
 
 
-def test_keys_are_in_reading_order(three: str) -> None:
-    assert re.findall(r"^([A-Za-z]+):", three, re.MULTILINE) == [
-        *("apiVersion", "kind", "madeBy", "cluster", "clusterConfiguration"),
-        *("controlPlanes", "pools", "preflight", "waivers", "hops"),
+def test_steps_come_before_pinned_facts(three: str) -> None:
+    assert re.findall(r"^([A-Za-z]+):", write(load_checked(three.encode(), "p")), re.MULTILINE) == [
+        *("apiVersion", "kind", "madeBy", "cluster", "waivers", "preflight", "hops"),
+        *("clusterConfiguration", "controlPlanes", "pools"),
     ]
+
+
+def test_equal_findings_are_written_once_and_keep_the_digest(three: str) -> None:
+    found = [
+        PreflightEntry(check="swap", result="warn", node=node, message=message)
+        for node in ("w1", "w2")
+        for message in ("swap is on", "zram is on")
+    ]
+    plan = replace(load_checked(three.encode(), "p"), preflight=equal_ones_together(found))
+    text = write(plan)
+    assert "- {check: swap, result: warn, nodes: [w1, w2], message: swap is on}\n" in text
+    assert load_checked(text.encode(), "p") == plan
+    with pytest.raises(PlanError, match=r"preflight\[0\].nodes: node and nodes are both set"):
+        load_checked(text.replace("nodes: [w1, w2]", "node: w3, nodes: [w1, w2]").encode(), "p")
+
+
+def test_findings_cannot_expand_without_limit(three: str) -> None:
+    nodes = ", ".join(f"n{number}" for number in range(10_000))
+    finding = f"- {{check: swap, result: warn, nodes: [{nodes}], message: {'x' * 1000}, fix: {'y' * 1000}}}\n"
+    with pytest.raises(PlanError, match="the findings of all nodes exceed"):
+        load_checked(three.replace("preflight:\n", f"preflight:\n{finding}").encode(), "p")
 
 
 def test_each_step_and_node_has_its_own_line(three: str) -> None:
@@ -58,12 +85,12 @@ def test_defaults_are_omitted_except_time_limits(three: str) -> None:
 
 
 def test_each_stage_is_explained(three: str) -> None:
-    lines = three.splitlines()
+    lines = write(load_checked(three.encode(), "p")).splitlines()
     stages = [index for index, line in enumerate(lines) if line.startswith("  - stage:")]
     assert len(stages) == 6
     assert all(lines[index - 1].startswith("  # ") for index in stages)
     assert "  # cp2, cp3, one at a time: install kubeadm; kubeadm upgrade node." in lines
-    assert "  # Then the run stops; `apply` again goes on." in lines
+    assert "  # Then the run pauses. Run `apply` again to continue." in lines
 
 
 def test_comments_explain_other_targets(three: str) -> None:
@@ -76,10 +103,10 @@ def test_comments_explain_other_targets(three: str) -> None:
     assert "  # MachineDeployments:" in write(_with_stage(plan, replace(stage, targets="machineDeployments")))
     many = tuple(f"n{number}" for number in range(7))
     assert "  # n0, n1, n2, n3, n4 and 2 more:" in write(_with_stage(plan, replace(stage, targets=many)))
-    assert "  # Then it is watched for 5 s before the next stage." in write(_with_stage(plan, stage))
+    assert "  # Then the cluster is monitored for 5 s before the next stage." in write(_with_stage(plan, stage))
 
 
 def test_a_blocked_plan_can_be_written_and_read(three: str) -> None:
     plan = replace(load_checked(three.encode(), "p"), hops=())
-    assert write(plan).endswith("hops: []\n")
+    assert "\nhops: []\n" in write(plan)
     assert load_unchecked(write(plan).encode(), "p") == plan

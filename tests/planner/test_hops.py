@@ -195,7 +195,7 @@ def test_what_a_stopped_run_has_left_behind_a_kubelet_follows(installed: dict[st
     (stage,) = (stage for stage in hop.stages if stage.steps_of(InstallKubelet))
     assert [worker.name for worker in targets_of(plan, hop, stage)] == ["w2"]
     assert not stage.steps_of(DrainNode)
-    assert "The kubelets are there already" in write(plan)
+    assert "The kubelets are upgraded already" in write(plan)
     assert check(plan) == []
     assert _plan(facts, "v1.36.3").hops == ()
 

@@ -78,7 +78,7 @@ def test_a_report_names_cluster_people_and_times(interrupted_run):
         assert "cgroup-v1 until 2999-01-01: Q1; kubeadm might ignore SystemVerification" in text
         assert f"stay on cp1, cp2, cp3: /var/backups/upgrade-cp/{interrupted_run.run[:8]}-v1.35.4" in text
         assert "calico/node:v3.30.2" in text
-        assert "storage (CSI)" in text.replace("&#40;", "(").replace("&#41;", ")")
+        assert "storage (CSI)" in text
     data = json.loads(json_of(report))
     assert data["waivers"][0]["reason"] == "Q1"
     assert data["neighbours"]["network"] == ["calico/node:v3.30.2 (DaemonSet kube-system/calico-node)"]
@@ -91,7 +91,7 @@ def test_a_report_names_cluster_people_and_times(interrupted_run):
         ("w1.example.org", "w1.example.org"),
         ("a | b", "a &#124; b"),
         ("<img src=x>", "&#60;img src=x&#62;"),
-        ("[x](http://y)", "&#91;x&#93;&#40;http://y&#41;"),
+        ("[x](http://y)", "&#91;x&#93;(http://y)"),
         ("ask @all", "ask @\u2060all"),
         ("two\nlines", "two lines"),
         ("\x1b[1m`x`", "&#92;u001b&#91;1m&#96;x&#96;"),

@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=https://raw.githubusercontent.com/kubectl-upgrade-cp/kubectl-upgrade-cp/main/schemas/plan.v1.schema.json
+# A plan for tests, in the layout of earlier versions: pinned facts come before the steps.
 #
 # What `kubectl upgrade-cp apply` will do to this cluster: exactly the steps below, in this order, and nothing else.
 # To review it:

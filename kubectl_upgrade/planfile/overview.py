@@ -1,0 +1,165 @@
+"""What a plan does, in a few rows. They open both the plan file and its review."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+
+from kubectl_upgrade.model.endpoint import host_and_port
+from kubectl_upgrade.model.etcd import etcd_version
+from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.model.text import duration, several, some_of
+from kubectl_upgrade.planfile.plan import Hop, Plan
+from kubectl_upgrade.planfile.targets import stages_of, targets_of_hop
+from kubectl_upgrade.rules import images_with
+from kubectl_upgrade.steps.drain import DrainNode
+from kubectl_upgrade.steps.etcd import BackupEtcd
+from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
+from kubectl_upgrade.steps.renewal import ReconfigureNode
+
+
+def title(plan: Plan) -> str:
+    """`Upgrade of prod: v1.36.3 -> v1.37.3`."""
+    way = " -> ".join(map(str, dict.fromkeys((*plan.way, plan.cluster.to))))
+    versions = f"Kubernetes stays at {way}" if plan.is_maintenance else way
+    return f"{plan.purpose.capitalize()} of {plan.cluster.name}: {versions}"
+
+
+def overview(plan: Plan) -> dict[str, str]:
+    """Label → text. Rows that do not apply to this plan are left out."""
+    if not plan.hops:
+        return {"Nodes": node_counts(plan), "Steps": "none", "Waivers": _waivers(plan)}
+    rows = {
+        "Nodes": _nodes(plan),
+        "etcd": _etcd(plan),
+        "Maintenance": "; ".join(_maintenance(plan)),
+        "API": _api(plan),
+        "Drains": _drains(plan),
+        "Rollback": _rollback(plan),
+        "Waivers": _waivers(plan),
+    }
+    return {label: text for label, text in rows.items() if text}
+
+
+def node_counts(plan: Plan) -> str:
+    """`3 control planes, 12 workers`."""
+    parts = [several(len(plan.control_planes), "control plane")]
+    parts.append(several(sum(len(pool.nodes) for pool in plan.pools), "worker"))
+    parts += [several(len(plan.managed), "rollout") + " by Machine controllers"] if plan.managed else []
+    return ", ".join(parts)
+
+
+def without_backup(plan: Plan) -> list[Hop]:
+    """Hops of an upgrade that change an API server before every control plane has been backed up."""
+    return [hop for hop in plan.hops if plan.purpose == "upgrade" and not _is_backed_up(plan, hop)]
+
+
+def _is_backed_up(plan: Plan, hop: Hop) -> bool:
+    missing = {node.name for node in plan.control_planes}
+    for stage, targets in zip(hop.stages, targets_of_hop(plan, hop), strict=True):
+        for planned in stage.steps:
+            if isinstance(planned.step, BackupEtcd):
+                missing -= {target.name for target in targets}
+            elif "apiserver" in planned.step.CHANGES:
+                return not missing
+    return not missing
+
+
+def _nodes(plan: Plan) -> str:
+    sizes = {node.name: len(pool.nodes) for pool in plan.pools for node in pool.nodes}
+    at_once = [
+        min(len(targets), stage.most_unavailable(sizes[targets[0].name]))
+        for _, stage, targets in stages_of(plan)
+        if stage.works_on_pool and targets
+    ]
+    return node_counts(plan) + (f"; at most {several(max(at_once), 'worker')} at a time" if at_once else "")
+
+
+def _etcd(plan: Plan) -> str:
+    if plan.cluster_configuration.etcd == "external":
+        return "external; its version does not change"
+    running = sorted({node.versions.etcd for node in plan.control_planes})
+    now = " and ".join(running)
+    if plan.is_rollback:
+        return f"{now} -> the version in the backups"
+    images, pinned = images_with(plan.cluster.to), plan.cluster_configuration.etcd_image_tag
+    target = etcd_version(pinned if pinned != "none" else images.etcd if images else "")
+    if not plan.is_maintenance and target is None:
+        return f"{now} -> the version that kubeadm {plan.cluster.to} installs"
+    # kubeadm never installs an older etcd
+    if plan.is_maintenance or target is None or all((etcd_version(one) or target) >= target for one in running):
+        return now
+    return f"{now} -> {target.bare}"
+
+
+def _maintenance(plan: Plan) -> Iterator[str]:
+    for take in dict.fromkeys(step.take for step in plan.steps_of(InstallUpdates)):
+        yield f"installs {take} updates of the operating system, which cannot be undone"
+    for when in dict.fromkeys(step.when for step in plan.steps_of(RebootNode)):
+        yield "reboots the nodes that need it" if when == "needed" else "reboots every node"
+    if plan.steps_of(ReconfigureNode):
+        yield "rolls out the current kubeadm-config and kubelet-config"
+    if plan.renews_certificates:
+        yield "renews the certificates that kubeadm manages"
+
+
+def _api(plan: Plan) -> str:
+    restarts = Counter(
+        target.name
+        for _, stage, targets in stages_of(plan)
+        if any("etcd" in planned.step.CHANGES or "manifests" in planned.step.CHANGES for planned in stage.steps)
+        or stage.steps_of(RebootNode)
+        for target in targets
+        if isinstance(target, ControlPlane)
+    )
+    if not restarts:
+        return "stays available: no control plane restarts"
+    endpoint = plan.cluster_configuration.control_plane_endpoint
+    host, _ = host_and_port(endpoint) or ("", 0)
+    for node in plan.control_planes:
+        if len(plan.control_planes) == 1 or host in {node.address, node.name}:
+            which = "the only control plane" if len(plan.control_planes) == 1 else "the cluster's endpoint"
+            return f"unavailable while {node.name}, {which}, restarts (in {several(restarts[node.name], 'stage')})"
+    if endpoint == "none":
+        return "control planes restart one at a time; without a controlPlaneEndpoint, their clients see each restart"
+    return f"stays available if {endpoint} fails over: control planes restart one at a time"
+
+
+def _drains(plan: Plan) -> str:
+    drains = plan.steps_of(DrainNode)
+    if not drains:
+        return "none"
+    drained = {target.name for _, stage, targets in stages_of(plan) if stage.steps_of(DrainNode) for target in targets}
+    timeouts = " or ".join(map(duration, sorted({drain.timeout_seconds for drain in drains})))
+    skips = ", then a worker is skipped" if any(drain.on_timeout == "skip-node" for drain in drains) else ""
+    deletes_data = any(drain.empty_dir == "delete" for drain in drains)
+    deletes_pods = any(drain.unmanaged_pods == "delete" for drain in drains)
+    return (
+        f"{several(len(drained), 'node')}, timeout {timeouts}{skips}; "
+        f"{'emptyDir data is deleted' if deletes_data else 'emptyDir volumes stop the run'}; "
+        f"pods without a controller {'are deleted' if deletes_pods else 'stop the run'}"
+    )
+
+
+def _rollback(plan: Plan) -> str:
+    if plan.is_rollback:
+        backups = list(dict.fromkeys(node.backup for node in plan.control_planes))
+        return f"restores the backup {some_of(backups)}; data written since the upgrade is kept"
+    if plan.is_maintenance:
+        return "not applicable: the Kubernetes version does not change"
+    last = plan.hops[-1]
+    if last in without_backup(plan):
+        return "not possible: no complete backup is taken first"
+    if len(plan.hops) == 1 and any(node.versions.apiserver >= last.to for node in plan.control_planes):
+        return "possible only with the backups of the run that started this upgrade"
+    only = " only" if len(plan.hops) > 1 else ""
+    return f"possible to {last.from_}{only}, from backups on the control planes"
+
+
+def _waivers(plan: Plan) -> str:
+    told = (
+        f"{waiver.check} until {waiver.until} ({waiver.reason})"
+        + (f", kubeadm may ignore {', '.join(waiver.kubeadm_errors)}" if waiver.kubeadm_errors else "")
+        for waiver in plan.waivers
+    )
+    return "; ".join(told) or "none"

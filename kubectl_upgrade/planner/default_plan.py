@@ -1,0 +1,180 @@
+"""Computes the plan that `plan` or `rollback` would write by default for the cluster that a given plan pins.
+
+A review compares a plan with this one. The planner's own orders build it, so the comparison covers every stage, step
+and field. Only the plan's purpose is read from its steps: the versions, the kind of maintenance, and the way control
+planes are restarted. Steps that `plan` adds for one particular cluster, such as keep-settings, count as differences.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import fields, replace
+from typing import Any, NamedTuple
+
+from kubectl_upgrade.model.etcd import etcd_version
+from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PoolTargets
+from kubectl_upgrade.planner.base_order import BaseOrder
+from kubectl_upgrade.planner.hops import hops_of
+from kubectl_upgrade.planner.inventory import ManagedEntries
+from kubectl_upgrade.planner.maintenance import MaintenanceOrder, drains_every_node, with_maintenance
+from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions
+from kubectl_upgrade.planner.order import Order
+from kubectl_upgrade.planner.pod_test import with_pod_test
+from kubectl_upgrade.planner.renewal import Renewal, RenewalOrder
+from kubectl_upgrade.planner.rollback import RollbackOrder
+from kubectl_upgrade.rules import images_with, rules_between
+from kubectl_upgrade.steps.control_plane import ReplaceControlPlane, ReplaceStaticPods, RestoreControlPlane
+from kubectl_upgrade.steps.emulation import EmulateVersion, UpgradeAddOns
+from kubectl_upgrade.steps.etcd import AllowEtcdDowngrade
+from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
+from kubectl_upgrade.steps.programs import PullImages
+from kubectl_upgrade.steps.renewal import ReconfigureNode
+
+_DEFAULTS = Options()
+
+
+class DefaultPlan(NamedTuple):
+    """The plan to compare with."""
+
+    plan: Plan
+    variants: tuple[str, ...]
+    """non-default choices that reshape whole stages: it adopts them, so that edits within those stages stand out"""
+
+
+def default_plan(plan: Plan) -> DefaultPlan:
+    """Plan again from the facts that this plan pins, with default options."""
+    if not plan.hops:
+        return DefaultPlan(plan, ())
+    maintenance = _maintenance(plan)
+    if plan.is_rollback:
+        hops = _rollback_hops(plan)
+    elif plan.is_maintenance:
+        hops = _maintenance_hops(plan, drains_all=maintenance is not None)
+    else:
+        hops = _upgrade_hops(plan, drains_all=maintenance is not None)
+    if maintenance is not None:
+        members = len(plan.control_planes) if plan.cluster_configuration.etcd == "stacked" else 0
+        hops = tuple(with_maintenance(hops, maintenance, _node_count(plan), members))
+    made = replace(plan, availability=PROBE, hops=with_pod_test(hops, _node_count(plan)))
+    return DefaultPlan(made, tuple(_variants(plan)))
+
+
+def _variants(plan: Plan) -> Iterator[str]:
+    for hop in plan.hops:
+        if not _restarts_once(hop):
+            yield f"{hop.to}: control plane components restart one at a time, separately from their kubelet"
+        if hop.steps_of(EmulateVersion):
+            yield f"{hop.to}: control planes emulate {hop.from_.line} first (--two-step)"
+    if canaries := _canaries(plan):
+        yield f"each pool starts with canary nodes (--canary {canaries})"
+
+
+def _inputs(plan: Plan, hop: Hop, *, drains_all: bool = False) -> dict[str, Any]:
+    """The arguments that every kind of order takes."""
+    order = BaseOrder(
+        from_=hop.from_,
+        to=hop.to,
+        stacked_etcd=plan.cluster_configuration.etcd == "stacked",
+        members=len(plan.control_planes),
+        ignored={},
+        max_unavailable=_DEFAULTS.max_unavailable,
+        drain_seconds=_DEFAULTS.drain_seconds,
+        unmanaged_pods="stop",
+        pool_options=PoolOptions(canary=_canaries(plan)),
+        one_restart=_restarts_once(hop),
+        kubelet_via_endpoint=len(plan.control_planes) > 1,
+        trial=_DEFAULTS.trial,
+        nodes=_node_count(plan),
+        drains_all=drains_all,
+    )
+    return {field.name: getattr(order, field.name) for field in fields(order)}
+
+
+def _upgrade_hops(plan: Plan, *, drains_all: bool) -> tuple[Hop, ...]:
+    by_target = {hop.to: hop for hop in plan.hops}
+    etcd = [node.versions.etcd for node in plan.control_planes]
+    managed = ManagedEntries(plan.machine_deployments, plan.cluster_topologies)
+
+    def planned(*, last_drains_all: bool) -> tuple[Hop, ...]:
+        def order(before: Version, to: Version) -> Order:
+            return Order(
+                **_inputs(plan, by_target[to], drains_all=last_drains_all and to == plan.cluster.to),
+                two_step=bool(by_target[to].steps_of(EmulateVersion)),
+                etcd_tag=_etcd_tag(etcd, before, to),
+            )
+
+        return hops_of(tuple(by_target), plan.cluster.from_, plan.control_planes, plan.pools, order, managed)
+
+    hops = planned(last_drains_all=False)
+    if drains_all and not drains_every_node(hops, plan.control_planes, plan.pools):
+        return planned(last_drains_all=True)
+    return hops
+
+
+def _rollback_hops(plan: Plan) -> tuple[Hop, ...]:
+    hop, names = plan.hops[0], [node.name for node in plan.control_planes]
+    # the plan does not pin the etcd version in the backups: assume the one that kubeadm installs
+    images = images_with(hop.to)
+    etcd_before = images.etcd if images else ""
+    for step in hop.steps_of(AllowEtcdDowngrade):
+        etcd_before = etcd_before if etcd_before.startswith(f"{step.line}.") else f"{step.line}.0"
+    order = RollbackOrder(
+        **_inputs(plan, hop),
+        etcd_before=etcd_before,
+        etcd_between=_etcd_tag([etcd_before], hop.to, hop.from_) if len(names) > 1 else "",
+        objects_on=names[0],
+        may_lose=(),
+        last=frozenset(),
+    )
+    pools = tuple(pool for pool in plan.pools if pool.kubelet > hop.to or pool.kubelet_on_disk or pool.programs)
+    return (replace(hop, stages=order.rollback_stages(plan.control_planes, pools)),)
+
+
+def _maintenance_hops(plan: Plan, *, drains_all: bool) -> tuple[Hop, ...]:
+    hop = plan.hops[0]
+    order = _inputs(plan, hop, drains_all=drains_all)
+    reconfigures = hop.steps_of(ReconfigureNode)
+    renewal = Renewal(
+        certificates=plan.renews_certificates,
+        settings=bool(reconfigures),
+        manifests={node.name: node.new_manifests for node in plan.control_planes if node.new_manifests},
+        names=reconfigures[0].names if reconfigures else (),
+        add_ons=bool(hop.steps_of(UpgradeAddOns)),
+        images=bool(hop.steps_of(PullImages)),
+    )
+    if renewal:
+        stages = RenewalOrder(**order, renewal=renewal).renewal_stages(plan.control_planes, plan.pools)
+    else:
+        stages = MaintenanceOrder(**order).maintenance_stages(plan.control_planes, plan.pools)
+    return (replace(hop, stages=stages),)
+
+
+def _maintenance(plan: Plan) -> Maintenance | None:
+    updates, reboots = plan.steps_of(InstallUpdates), plan.steps_of(RebootNode)
+    if not updates and not reboots:
+        return None
+    return Maintenance(updates=updates[0].take if updates else None, reboot=reboots[0].when if reboots else "never")
+
+
+def _etcd_tag(members: list[str], older: Version, newer: Version) -> str:
+    """The etcd patch that these members need between two Kubernetes minors; empty if they are new enough."""
+    versions = [version for member in members if (version := etcd_version(member))]
+    for rule in (rules.etcd for rules in rules_between(older, newer) if rules.etcd and rules.etcd.tags):
+        if any(version.line == rule.minimum.line and version < rule.minimum for version in versions):
+            return rule.tags[0]
+    return ""
+
+
+def _restarts_once(hop: Hop) -> bool:
+    return hop.is_maintenance or bool(hop.steps_of(ReplaceControlPlane, ReplaceStaticPods, RestoreControlPlane))
+
+
+def _canaries(plan: Plan) -> int:
+    chosen = (stage.targets for hop in plan.hops for stage in hop.stages)
+    return max((targets.count or 0 for targets in chosen if isinstance(targets, PoolTargets)), default=0)
+
+
+def _node_count(plan: Plan) -> int:
+    workers = sum(len(pool.nodes) for pool in plan.pools)
+    return len(plan.control_planes) + workers + sum(entry.replicas for entry in plan.machine_deployments)

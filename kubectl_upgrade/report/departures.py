@@ -1,0 +1,49 @@
+"""Lists where a plan departs from the one that `plan` would write by default, whether by a flag or by an edit."""
+
+from __future__ import annotations
+
+from typing import Literal, NamedTuple
+
+from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.planner.default_plan import default_plan
+from kubectl_upgrade.report.changes import Change, field_changes, in_words, stage_changes
+from kubectl_upgrade.steps import STEPS
+
+_SIGNS = {"added": "+", "removed": "-", "changed": "~"}
+
+
+class Departure(NamedTuple):
+    """One difference from the default plan, with all stages that have it."""
+
+    change: Literal["added", "removed", "changed"]
+    what: str
+    stages: tuple[str, ...] = ()
+
+    def __str__(self) -> str:
+        where = f" [in {', '.join(self.stages)}]" if self.stages else ""
+        return f"{_SIGNS[self.change]} {self.what}{where}"
+
+
+def departures(plan: Plan) -> tuple[Departure, ...]:
+    """Every difference, removals first. Empty for a plan that was made with default options and not edited."""
+    default, variants = default_plan(plan)
+    found: dict[Departure, list[str]] = {Departure("changed", variant): [] for variant in variants}
+    for change in (*field_changes(default, plan), *stage_changes(default, plan)):
+        stage = change.stage if len(plan.hops) > 1 else change.stage.partition("/")[2]
+        stages = found.setdefault(_departure(change, stage), [])
+        stages += [stage] if stage and change.path else []
+    order = ("removed", "changed", "added")
+    merged = (departure._replace(stages=tuple(stages)) for departure, stages in found.items())
+    return tuple(sorted(merged, key=lambda departure: order.index(departure.change)))
+
+
+def _departure(change: Change, stage: str) -> Departure:
+    name = change.path.replace("steps[", "step ").replace("].", " ").removesuffix("]") or f"stage {stage}"
+    is_step = change.path.startswith("steps[") and change.path.endswith("]")
+    if change.now is None:
+        steps = [change.was] if is_step else [] if change.path else change.was["steps"]
+        titles = "; ".join(STEPS[step["do"]].TITLE for step in steps)
+        return Departure("removed", f"{name}: {titles or in_words(change.was)}")
+    if change.was is None:
+        return Departure("added", f"step {in_words(change.now)}" if is_step else f"{name}: {in_words(change.now)}")
+    return Departure("changed", f"{name}: {change.values}")

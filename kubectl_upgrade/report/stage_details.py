@@ -1,0 +1,67 @@
+"""The details of a plan's review: what each stage runs on each node."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from kubectl_upgrade.documents.codec import encode
+from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.planfile.targets import stages_of
+from kubectl_upgrade.planfile.write import stage_comment
+from kubectl_upgrade.report.changes import in_words
+from kubectl_upgrade.steps.base import Step, Target, WholeCluster
+
+
+class StepDetail(NamedTuple):
+    """One step on one target."""
+
+    step: str
+    title: str
+    arguments: str
+    """the step's `with`, by name: `version: v1.37.3, timeoutSeconds: 300`"""
+    command: str
+    """the equivalent kubeadm or package manager command; empty if there is none"""
+    action: str
+    """the script that runs on the node, with its arguments; empty if the step only uses the API"""
+
+
+@dataclass(frozen=True, slots=True)
+class StageReview:
+    """A stage. Targets that run the same steps are grouped."""
+
+    name: str
+    """`v1.35.4/workers`"""
+    about: tuple[str, ...]
+    """which targets, how many at a time, and why"""
+    parts: tuple[tuple[tuple[StepDetail, ...], list[str]], ...]
+
+
+def stages(plan: Plan, node: str = "") -> Iterator[StageReview]:
+    """The stages in order. With `node`, only what runs on that node.
+
+    An explanation that several stages share is only given for the first.
+    """
+    told: set[str] = set()
+    for hop, stage, targets in stages_of(plan):
+        steps = [planned.step for planned in stage.steps]
+        heads = [(step.NAME, step.TITLE, in_words(encode(step, for_review=True))) for step in steps]
+        parts: dict[tuple[StepDetail, ...], list[str]] = {}
+        for target in targets:
+            if node in {"", target.name}:
+                runs = (_runs(plan, step, target) for step in steps)
+                details = tuple(StepDetail(*head, *run) for head, run in zip(heads, runs, strict=True))
+                parts.setdefault(details, []).append(target.name)
+        if parts or not node:
+            comment = stage_comment(stage, targets, upgrade=plan.purpose == "upgrade")
+            about = [line for line in comment.splitlines() if line not in told]
+            told.update(about)
+            yield StageReview(f"{hop.to}/{stage.stage}", tuple(about), tuple(parts.items()))
+
+
+def _runs(plan: Plan, step: Step, target: Target) -> tuple[str, str]:
+    """The step's equivalent command and its action."""
+    if isinstance(target, WholeCluster) or (action := step.action(target, plan.cluster_configuration)) is None:
+        return "", ""
+    return step.by_hand(target), " ".join((action.name, *action.args))
