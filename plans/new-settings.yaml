@@ -1,18 +1,76 @@
-# yaml-language-server: $schema=https://raw.githubusercontent.com/kubectl-upgrade-cp/kubectl-upgrade-cp/main/schemas/plan.v1.schema.json
+# Maintenance of sample: Kubernetes stays at v1.36.3
+#   Nodes        3 control planes, 2 workers; at most 1 worker at a time
+#   etcd         3.6.8
+#   Maintenance  rolls out the current kubeadm-config and kubelet-config
+#   API          stays available if 192.0.2.1:6443 fails over: control planes restart one at a time
+#   Drains       none
+#   Rollback     not applicable: the Kubernetes version does not change
+#   Waivers      none
 #
-# What `kubectl upgrade-cp apply` will do to this cluster: exactly the steps below, in this order, and nothing else.
-# To review it:
-#   kubectl upgrade-cp validate PLAN   is it sound and safe? prints its digest
-#   kubectl upgrade-cp show PLAN       what each step runs on each node
-# Under preflight stand the checks that found something; every other check passed.
-# To run what was reviewed:
-#   kubectl upgrade-cp apply PLAN --digest sha256:...
-# You may edit it: `apply` refuses an edit that makes it unsafe. If the cluster has changed since, `apply` refuses it as
-# well: plan again. It holds no dates and nothing about the machine where it was made, so git shows real changes only.
+# This summary describes the plan as it was generated. `apply` runs exactly the steps under `hops`, in order.
+# You may edit the plan; `apply` refuses edits that make it unsafe.
+#   kubectl upgrade-cp show PLAN                        review it; prints the current summary and the digest
+#   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
 apiVersion: upgrade-cp/v1
 kind: UpgradePlan
 madeBy: "0.1"
-cluster: {name: sample, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f, from: v1.36.3, to: v1.36.3}
+cluster: {name: sample, from: v1.36.3, to: v1.36.3, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f}
+# Findings of the checks. Every check that is not listed here has passed.
+preflight:
+- check: reconfiguration
+  result: info
+  message: "cp1, cp2, cp3: kube-apiserver.yaml gets what kubeadm-config says by now"
+  diff:
+  - "+ --event-ttl: 2h"
+- check: reconfiguration
+  result: info
+  message: "cp1, cp2, cp3, w1, w2: config.yaml of the kubelet gets what kubelet-config says by now"
+  diff:
+  - "+ maxPods: 200"
+hops:
+- from: v1.36.3
+  to: v1.36.3
+  stages:
+  # All 5 nodes, control planes one at a time, workers 2 at a time: ask the new kubelet whether it would start; record what a test pod can do on a worker.
+  - stage: prepare
+    targets: all
+    parallel: true
+    atOnce: 2
+    steps:
+    - {do: try-kubelet, with: {version: v1.36.3}}
+    - {do: take-pod-baseline}
+  # cp1, cp2, cp3, one at a time: back up etcd and /etc/kubernetes.
+  - stage: backup
+    targets: [cp1, cp2, cp3]
+    steps:
+    - {do: backup-etcd, with: {version: v1.36.3}}
+  # cp1, cp2, cp3, one at a time: try the new control plane on a copy of the data.
+  - stage: trial
+    targets: [cp1, cp2, cp3]
+    steps:
+    - {do: try-control-plane, with: {version: v1.36.3, addOns: false}}
+  # cp1, cp2, cp3, one at a time: put new settings in place, in one restart.
+  # kubeadm writes the new files to a copy first. This node's API server is down for a few seconds while they replace the old ones.
+  - stage: control-planes
+    targets: [cp1, cp2, cp3]
+    steps:
+    - {do: mark-node}
+    - {do: reconfigure-node}
+    - {do: wait-node, with: {timeoutSeconds: 300}}
+    - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
+    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: unmark-node}
+  # Pool workers, 2 nodes, at most 10% at a time: put new settings in place, in one restart; test the node with a pod.
+  - stage: workers
+    targets: {pool: workers}
+    maxUnavailable: 10%
+    steps:
+    - {do: mark-node}
+    - {do: reconfigure-node}
+    - {do: wait-node, with: {timeoutSeconds: 300}}
+    - {do: try-pod, with: {timeoutSeconds: 180}}
+    - {do: unmark-node}
+# The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
 clusterConfiguration: {controlPlaneEndpoint: 192.0.2.1:6443, imageRepository: registry.k8s.io, etcd: stacked, etcdImageTag: none}
 reviewedConfiguration: {kubeadmConfig: sha256:023d86bb069b6cec53abd3210b782050ecbd45c217ec888ac91fb08b844133d7, kubeletConfig: sha256:012ce242189985b064412a70fd4df7f7181f8f6bca820ab1c5800a86c5356c79}
 controlPlanes:
@@ -68,57 +126,7 @@ pools:
   nodes:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
-preflight:
-- check: reconfiguration
-  result: info
-  message: "cp1, cp2, cp3: kube-apiserver.yaml gets what kubeadm-config says by now"
-  diff:
-  - "+ --event-ttl: 2h"
-- check: reconfiguration
-  result: info
-  message: "cp1, cp2, cp3, w1, w2: config.yaml of the kubelet gets what kubelet-config says by now"
-  diff:
-  - "+ maxPods: 200"
-hops:
-- from: v1.36.3
-  to: v1.36.3
-  stages:
-  # All 5 nodes, control planes one at a time, workers 2 at a time: ask the new kubelet whether it would start; record what a test pod can do on a worker.
-  - stage: prepare
-    targets: all
-    parallel: true
-    atOnce: 2
-    steps:
-    - {do: try-kubelet, with: {version: v1.36.3}}
-    - {do: take-pod-baseline}
-  # cp1, cp2, cp3, one at a time: back up etcd and /etc/kubernetes.
-  - stage: backup
-    targets: [cp1, cp2, cp3]
-    steps:
-    - {do: backup-etcd, with: {version: v1.36.3}}
-  # cp1, cp2, cp3, one at a time: try the new control plane on a copy of the data.
-  - stage: trial
-    targets: [cp1, cp2, cp3]
-    steps:
-    - {do: try-control-plane, with: {version: v1.36.3, addOns: false}}
-  # cp1, cp2, cp3, one at a time: put new settings in place, in one restart.
-  # kubeadm writes the new files into a copy first. While they take the places of the old ones, no API server runs on this node for some seconds.
-  - stage: control-planes
-    targets: [cp1, cp2, cp3]
-    steps:
-    - {do: mark-node}
-    - {do: reconfigure-node}
-    - {do: wait-node, with: {timeoutSeconds: 300}}
-    - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
-    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
-    - {do: unmark-node}
-  # Pool workers, 2 nodes, at most 10% at once: put new settings in place, in one restart; test the node with a pod.
-  - stage: workers
-    targets: {pool: workers}
-    maxUnavailable: 10%
-    steps:
-    - {do: mark-node}
-    - {do: reconfigure-node}
-    - {do: wait-node, with: {timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180}}
-    - {do: unmark-node}
+# Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
+# cluster=02262c9c clusterConfiguration=9cf5ef50 controlPlanes=d7c4a1c8 madeBy=5a4747fc pools=e8241fa5
+# preflight=bffbfe51 reviewedConfiguration=97eb0f7b v1.36.3/prepare=aeee5967 v1.36.3/backup=16ff9e66
+# v1.36.3/trial=113d980d v1.36.3/control-planes=740e6636 v1.36.3/workers=0e77c3da

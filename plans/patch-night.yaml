@@ -1,18 +1,70 @@
-# yaml-language-server: $schema=https://raw.githubusercontent.com/kubectl-upgrade-cp/kubectl-upgrade-cp/main/schemas/plan.v1.schema.json
+# Maintenance of sample: Kubernetes stays at v1.36.3
+#   Nodes        3 control planes, 3 workers; at most 1 worker at a time
+#   etcd         3.6.8
+#   Maintenance  installs security updates of the operating system, which cannot be undone; reboots the nodes that need it
+#   API          stays available if 192.0.2.1:6443 fails over: control planes restart one at a time
+#   Drains       6 nodes, timeout 15 min; emptyDir data is deleted; pods without a controller stop the run
+#   Rollback     not applicable: the Kubernetes version does not change
+#   Waivers      none
 #
-# What `kubectl upgrade-cp apply` will do to this cluster: exactly the steps below, in this order, and nothing else.
-# To review it:
-#   kubectl upgrade-cp validate PLAN   is it sound and safe? prints its digest
-#   kubectl upgrade-cp show PLAN       what each step runs on each node
-# Under preflight stand the checks that found something; every other check passed.
-# To run what was reviewed:
-#   kubectl upgrade-cp apply PLAN --digest sha256:...
-# You may edit it: `apply` refuses an edit that makes it unsafe. If the cluster has changed since, `apply` refuses it as
-# well: plan again. It holds no dates and nothing about the machine where it was made, so git shows real changes only.
+# This summary describes the plan as it was generated. `apply` runs exactly the steps under `hops`, in order.
+# You may edit the plan; `apply` refuses edits that make it unsafe.
+#   kubectl upgrade-cp show PLAN                        review it; prints the current summary and the digest
+#   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
 apiVersion: upgrade-cp/v1
 kind: UpgradePlan
 madeBy: "0.1"
-cluster: {name: sample, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f, from: v1.36.3, to: v1.36.3}
+cluster: {name: sample, from: v1.36.3, to: v1.36.3, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f}
+# Findings of the checks. Every check that is not listed here has passed.
+preflight:
+- {check: os-updates, result: info, message: "on every node: 3 security updates, among them libssl3 3.0.18-1~deb12u1, linux-image-amd64 6.1.158-1"}
+availability: {write: lease/upgrade-cp-probe, everySeconds: 1}
+hops:
+- from: v1.36.3
+  to: v1.36.3
+  stages:
+  # All 6 nodes, control planes one at a time, workers 2 at a time: fetch updates of the operating system; record what a test pod can do on a worker.
+  - stage: prepare-updates
+    targets: all
+    parallel: true
+    atOnce: 2
+    steps:
+    - {do: fetch-updates, with: {take: security}}
+    - {do: take-pod-baseline}
+  # cp1, cp2, cp3, one at a time: back up etcd and /etc/kubernetes.
+  - stage: backup
+    targets: [cp1, cp2, cp3]
+    steps:
+    - {do: backup-etcd, with: {version: v1.36.3}}
+  # cp1, cp2, cp3, one at a time: cordon and drain; install the fetched updates; reboot.
+  # A node is rebooted only if it needs it, for example for a new kernel.
+  - stage: control-planes
+    targets: [cp1, cp2, cp3]
+    steps:
+    - {do: mark-node}
+    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
+    - {do: install-updates, with: {take: security}}
+    - {do: reboot-node, with: {when: needed, timeoutSeconds: 900}}
+    - {do: wait-machine, with: {timeoutSeconds: 300}}
+    - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
+    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: uncordon-node}
+    - {do: unmark-node}
+  # Pool workers, 3 nodes, at most 10% at a time: cordon and drain; install the fetched updates; reboot; test the node with a pod.
+  # A node is rebooted only if it needs it, for example for a new kernel.
+  - stage: workers
+    targets: {pool: workers}
+    maxUnavailable: 10%
+    steps:
+    - {do: mark-node}
+    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
+    - {do: install-updates, with: {take: security}}
+    - {do: reboot-node, with: {when: needed, timeoutSeconds: 900}}
+    - {do: wait-machine, with: {timeoutSeconds: 300}}
+    - {do: try-pod, with: {timeoutSeconds: 180}}
+    - {do: uncordon-node}
+    - {do: unmark-node}
+# The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
 clusterConfiguration: {controlPlaneEndpoint: 192.0.2.1:6443, imageRepository: registry.k8s.io, etcd: stacked, etcdImageTag: none}
 controlPlanes:
 - name: cp1
@@ -65,51 +117,7 @@ pools:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
-preflight:
-- {check: os-updates, result: info, message: "on every node: 3 security updates, among them libssl3 3.0.18-1~deb12u1, linux-image-amd64 6.1.158-1"}
-availability: {write: lease/upgrade-cp-probe, everySeconds: 1}
-hops:
-- from: v1.36.3
-  to: v1.36.3
-  stages:
-  # All 6 nodes, control planes one at a time, workers 2 at a time: fetch updates of the operating system; record what a test pod can do on a worker.
-  - stage: prepare-updates
-    targets: all
-    parallel: true
-    atOnce: 2
-    steps:
-    - {do: fetch-updates, with: {take: security}}
-    - {do: take-pod-baseline}
-  # cp1, cp2, cp3, one at a time: back up etcd and /etc/kubernetes.
-  - stage: backup
-    targets: [cp1, cp2, cp3]
-    steps:
-    - {do: backup-etcd, with: {version: v1.36.3}}
-  # cp1, cp2, cp3, one at a time: cordon and drain; install the fetched updates; reboot.
-  # Only nodes that need it are rebooted: for a new kernel, or if a program that all others use was replaced.
-  - stage: control-planes
-    targets: [cp1, cp2, cp3]
-    steps:
-    - {do: mark-node}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
-    - {do: install-updates, with: {take: security}}
-    - {do: reboot-node, with: {when: needed, timeoutSeconds: 900}}
-    - {do: wait-machine, with: {timeoutSeconds: 300}}
-    - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
-    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
-    - {do: uncordon-node}
-    - {do: unmark-node}
-  # Pool workers, 3 nodes, at most 10% at once: cordon and drain; install the fetched updates; reboot; test the node with a pod.
-  # Only nodes that need it are rebooted: for a new kernel, or if a program that all others use was replaced.
-  - stage: workers
-    targets: {pool: workers}
-    maxUnavailable: 10%
-    steps:
-    - {do: mark-node}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
-    - {do: install-updates, with: {take: security}}
-    - {do: reboot-node, with: {when: needed, timeoutSeconds: 900}}
-    - {do: wait-machine, with: {timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180}}
-    - {do: uncordon-node}
-    - {do: unmark-node}
+# Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
+# availability=ab3bf047 cluster=02262c9c clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
+# pools=62f0a99a preflight=3aa713fc v1.36.3/prepare-updates=e5d4c0a2 v1.36.3/backup=16ff9e66
+# v1.36.3/control-planes=5f87d50a v1.36.3/workers=a6850858

@@ -1,18 +1,121 @@
-# yaml-language-server: $schema=https://raw.githubusercontent.com/kubectl-upgrade-cp/kubectl-upgrade-cp/main/schemas/plan.v1.schema.json
+# Rollback of sample: v1.37.3 -> v1.36.3
+#   Nodes     3 control planes, 3 workers; at most 1 worker at a time
+#   etcd      3.7.0 -> the version in the backups
+#   API       stays available if 192.0.2.1:6443 fails over: control planes restart one at a time
+#   Drains    6 nodes, timeout 15 min; emptyDir data is deleted; pods without a controller stop the run
+#   Rollback  restores the backup f93dad6d-v1.37.3; data written since the upgrade is kept
+#   Waivers   none
 #
-# What `kubectl upgrade-cp apply` will do to this cluster: exactly the steps below, in this order, and nothing else.
-# To review it:
-#   kubectl upgrade-cp validate PLAN   is it sound and safe? prints its digest
-#   kubectl upgrade-cp show PLAN       what each step runs on each node
-# Under preflight stand the checks that found something; every other check passed.
-# To run what was reviewed:
-#   kubectl upgrade-cp apply PLAN --digest sha256:...
-# You may edit it: `apply` refuses an edit that makes it unsafe. If the cluster has changed since, `apply` refuses it as
-# well: plan again. It holds no dates and nothing about the machine where it was made, so git shows real changes only.
+# This summary describes the plan as it was generated. `apply` runs exactly the steps under `hops`, in order.
+# You may edit the plan; `apply` refuses edits that make it unsafe.
+#   kubectl upgrade-cp show PLAN                        review it; prints the current summary and the digest
+#   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
 apiVersion: upgrade-cp/v1
 kind: UpgradePlan
 madeBy: "0.1"
-cluster: {name: sample, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f, from: v1.37.3, to: v1.36.3}
+cluster: {name: sample, from: v1.37.3, to: v1.36.3, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f}
+# Findings of the checks. Every check that is not listed here has passed.
+preflight:
+- {check: package-holds, result: info, message: "on hold on every node: kubeadm, kubectl, kubelet; installed all the same, and held again afterwards"}
+availability: {write: lease/upgrade-cp-probe, everySeconds: 1}
+hops:
+- from: v1.37.3
+  to: v1.36.3
+  stages:
+  # All 6 nodes, control planes one at a time, workers 2 at a time: fetch packages; pull images; record what a test pod can do on a worker.
+  - stage: prepare
+    targets: all
+    parallel: true
+    atOnce: 2
+    steps:
+    - {do: fetch-packages, with: {version: v1.36.3, back: true}}
+    - {do: pull-images, with: {version: v1.36.3}}
+    - {do: take-pod-baseline}
+  # cp1, cp2, cp3, one at a time (`parallel` only applies to workers): pull etcd's image.
+  - stage: prepare-etcd
+    targets: [cp1, cp2, cp3]
+    parallel: true
+    steps:
+    - {do: pull-etcd, with: {version: v1.36.3, tag: 3.6.11-0}}
+  # cp1, cp2, cp3, one at a time: back up etcd and /etc/kubernetes.
+  - stage: backup
+    targets: [cp1, cp2, cp3]
+    steps:
+    - {do: backup-etcd, with: {version: v1.36.3}}
+  # cp1, cp2, cp3, one at a time: try the new control plane on a copy of the data.
+  - stage: trial
+    targets: [cp1, cp2, cp3]
+    steps:
+    - {do: try-control-plane, with: {version: v1.36.3}}
+  # cp1: put kubeadm's configuration and add-ons back.
+  - stage: configuration
+    targets: [cp1]
+    steps:
+    - {do: mark-node}
+    - {do: restore-objects}
+    - {do: unmark-node}
+  # The cluster: wait for CoreDNS and kube-proxy.
+  - stage: restored-add-ons
+    targets: cluster
+    steps:
+    - {do: wait-add-ons, with: {version: v1.36.3, timeoutSeconds: 690}}
+  # Pool workers, 3 nodes, at most 10% at a time: install kubeadm; prepare the new kubelet and its settings; cordon and drain; replace the kubelet; test the node with a pod; install kubelet and kubectl.
+  # Meanwhile, the next nodes run the steps up to prepare-kubelet and stay in service.
+  - stage: workers
+    targets: {pool: workers}
+    maxUnavailable: 10%
+    prepareAhead: true
+    steps:
+    - {do: mark-node}
+    - {do: install-kubeadm, with: {version: v1.36.3, back: true}}
+    - {do: prepare-kubelet, with: {version: v1.36.3}}
+    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
+    - {do: replace-kubelet, with: {version: v1.36.3}}
+    - {do: wait-node, with: {version: v1.36.3, timeoutSeconds: 300}}
+    - {do: try-pod, with: {timeoutSeconds: 180}}
+    - {do: uncordon-node}
+    - {do: install-kubelet, with: {version: v1.36.3, back: true}}
+    - {do: unmark-node}
+  # cp1: try the new control plane on a copy of the data.
+  - stage: last-trial
+    targets: [cp1]
+    steps:
+    - {do: try-control-plane, with: {version: v1.36.3}}
+  # cp1: let etcd be rolled back to its earlier minor.
+  - stage: etcd-downgrade
+    targets: [cp1]
+    steps:
+    - {do: allow-etcd-downgrade, with: {line: "3.6"}}
+  # cp3, cp2, cp1, one at a time: cordon and drain; put the control plane and its kubelet back in one restart; install kubeadm.
+  - stage: control-planes
+    targets: [cp3, cp2, cp1]
+    steps:
+    - {do: mark-node}
+    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
+    - {do: restore-control-plane, with: {version: v1.36.3, etcdTag: 3.6.11-0}}
+    - {do: wait-node, with: {version: v1.36.3, timeoutSeconds: 300}}
+    - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
+    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: uncordon-node}
+    - {do: install-kubeadm, with: {version: v1.36.3, back: true}}
+    - {do: unmark-node}
+  # cp3, cp2, cp1, one at a time: put the control plane and its kubelet back in one restart.
+  - stage: etcd-members
+    targets: [cp3, cp2, cp1]
+    steps:
+    - {do: mark-node}
+    - {do: restore-control-plane, with: {version: v1.36.3}}
+    - {do: wait-node, with: {version: v1.36.3, timeoutSeconds: 300}}
+    - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
+    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: unmark-node}
+  # The cluster: wait for CoreDNS and kube-proxy; wait until nodes may read kubelet-config.
+  - stage: add-ons
+    targets: cluster
+    steps:
+    - {do: wait-add-ons, with: {version: v1.36.3, timeoutSeconds: 690}}
+    - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
+# The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
 clusterConfiguration: {controlPlaneEndpoint: 192.0.2.1:6443, imageRepository: registry.k8s.io, etcd: stacked, etcdImageTag: none}
 replacedObjects:
   kubeadmConfig: sha256:20019c21bcedbb9169083a3dbfb620d9ade9f0c1dbbb0cb02e02c7194effdbf1
@@ -73,103 +176,9 @@ pools:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
-preflight:
-- {check: package-holds, result: info, message: "on hold on every node: kubeadm, kubectl, kubelet; installed all the same, and held again afterwards"}
-availability: {write: lease/upgrade-cp-probe, everySeconds: 1}
-hops:
-- from: v1.37.3
-  to: v1.36.3
-  stages:
-  # All 6 nodes, control planes one at a time, workers 2 at a time: fetch packages; pull images; record what a test pod can do on a worker.
-  - stage: prepare
-    targets: all
-    parallel: true
-    atOnce: 2
-    steps:
-    - {do: fetch-packages, with: {version: v1.36.3, back: true}}
-    - {do: pull-images, with: {version: v1.36.3}}
-    - {do: take-pod-baseline}
-  # cp1, cp2, cp3, one at a time: pull etcd's image.
-  - stage: prepare-etcd
-    targets: [cp1, cp2, cp3]
-    parallel: true
-    steps:
-    - {do: pull-etcd, with: {version: v1.36.3, tag: 3.6.11-0}}
-  # cp1, cp2, cp3, one at a time: back up etcd and /etc/kubernetes.
-  - stage: backup
-    targets: [cp1, cp2, cp3]
-    steps:
-    - {do: backup-etcd, with: {version: v1.36.3}}
-  # cp1, cp2, cp3, one at a time: try the new control plane on a copy of the data.
-  - stage: trial
-    targets: [cp1, cp2, cp3]
-    steps:
-    - {do: try-control-plane, with: {version: v1.36.3}}
-  # cp1: put kubeadm's configuration and add-ons back.
-  - stage: configuration
-    targets: [cp1]
-    steps:
-    - {do: mark-node}
-    - {do: restore-objects}
-    - {do: unmark-node}
-  # The cluster: wait for CoreDNS and kube-proxy.
-  - stage: restored-add-ons
-    targets: cluster
-    steps:
-    - {do: wait-add-ons, with: {version: v1.36.3, timeoutSeconds: 690}}
-  # Pool workers, 3 nodes, at most 10% at once: install kubeadm; prepare the new kubelet and its settings; cordon and drain; replace the kubelet; test the node with a pod; install kubelet and kubectl.
-  # The next nodes do the steps up to prepare-kubelet meanwhile, and stay in service.
-  - stage: workers
-    targets: {pool: workers}
-    maxUnavailable: 10%
-    prepareAhead: true
-    steps:
-    - {do: mark-node}
-    - {do: install-kubeadm, with: {version: v1.36.3, back: true}}
-    - {do: prepare-kubelet, with: {version: v1.36.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
-    - {do: replace-kubelet, with: {version: v1.36.3}}
-    - {do: wait-node, with: {version: v1.36.3, timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180}}
-    - {do: uncordon-node}
-    - {do: install-kubelet, with: {version: v1.36.3, back: true}}
-    - {do: unmark-node}
-  # cp1: try the new control plane on a copy of the data.
-  - stage: last-trial
-    targets: [cp1]
-    steps:
-    - {do: try-control-plane, with: {version: v1.36.3}}
-  # cp1: let etcd be rolled back to its earlier minor.
-  - stage: etcd-downgrade
-    targets: [cp1]
-    steps:
-    - {do: allow-etcd-downgrade, with: {line: "3.6"}}
-  # cp3, cp2, cp1, one at a time: cordon and drain; put the control plane and its kubelet back in one restart; install kubeadm.
-  - stage: control-planes
-    targets: [cp3, cp2, cp1]
-    steps:
-    - {do: mark-node}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
-    - {do: restore-control-plane, with: {version: v1.36.3, etcdTag: 3.6.11-0}}
-    - {do: wait-node, with: {version: v1.36.3, timeoutSeconds: 300}}
-    - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
-    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
-    - {do: uncordon-node}
-    - {do: install-kubeadm, with: {version: v1.36.3, back: true}}
-    - {do: unmark-node}
-  # cp3, cp2, cp1, one at a time: put the control plane and its kubelet back in one restart.
-  - stage: etcd-members
-    targets: [cp3, cp2, cp1]
-    steps:
-    - {do: mark-node}
-    - {do: restore-control-plane, with: {version: v1.36.3}}
-    - {do: wait-node, with: {version: v1.36.3, timeoutSeconds: 300}}
-    - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
-    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
-    - {do: unmark-node}
-  # The cluster: wait for CoreDNS and kube-proxy; wait until nodes may read kubelet-config.
-  - stage: add-ons
-    targets: cluster
-    steps:
-    - {do: wait-add-ons, with: {version: v1.36.3, timeoutSeconds: 690}}
-    - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
+# Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
+# availability=ab3bf047 cluster=e61e7641 clusterConfiguration=9cf5ef50 controlPlanes=f8052ca9 madeBy=5a4747fc
+# pools=e2bbee70 preflight=497d37d7 replacedObjects=36f8a750 v1.36.3/prepare=44cddf7d v1.36.3/prepare-etcd=074aa39a
+# v1.36.3/backup=16ff9e66 v1.36.3/trial=6e0a70c1 v1.36.3/configuration=fd7e8023 v1.36.3/restored-add-ons=ffbf9c8a
+# v1.36.3/workers=230804b2 v1.36.3/last-trial=49b366ac v1.36.3/etcd-downgrade=e84c85e6 v1.36.3/control-planes=1c0418ff
+# v1.36.3/etcd-members=f02d8b0c v1.36.3/add-ons=52e648d2

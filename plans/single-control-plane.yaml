@@ -1,40 +1,20 @@
-# yaml-language-server: $schema=https://raw.githubusercontent.com/kubectl-upgrade-cp/kubectl-upgrade-cp/main/schemas/plan.v1.schema.json
+# Upgrade of sample: v1.36.3 -> v1.36.8
+#   Nodes     1 control plane, 1 worker; at most 1 worker at a time
+#   etcd      3.6.8
+#   API       unavailable while cp1, the only control plane, restarts (in 1 stage)
+#   Drains    none
+#   Rollback  possible to v1.36.3, from backups on the control planes
+#   Waivers   none
 #
-# What `kubectl upgrade-cp apply` will do to this cluster: exactly the steps below, in this order, and nothing else.
-# To review it:
-#   kubectl upgrade-cp validate PLAN   is it sound and safe? prints its digest
-#   kubectl upgrade-cp show PLAN       what each step runs on each node
-# Under preflight stand the checks that found something; every other check passed.
-# To run what was reviewed:
-#   kubectl upgrade-cp apply PLAN --digest sha256:...
-# You may edit it: `apply` refuses an edit that makes it unsafe. If the cluster has changed since, `apply` refuses it as
-# well: plan again. It holds no dates and nothing about the machine where it was made, so git shows real changes only.
+# This summary describes the plan as it was generated. `apply` runs exactly the steps under `hops`, in order.
+# You may edit the plan; `apply` refuses edits that make it unsafe.
+#   kubectl upgrade-cp show PLAN                        review it; prints the current summary and the digest
+#   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
 apiVersion: upgrade-cp/v1
 kind: UpgradePlan
 madeBy: "0.1"
-cluster: {name: sample, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f, from: v1.36.3, to: v1.36.8}
-clusterConfiguration: {controlPlaneEndpoint: 192.0.2.1:6443, imageRepository: registry.k8s.io, etcd: stacked, etcdImageTag: none}
-controlPlanes:
-- name: cp1
-  uid: 1f75e07d-19b9-4bf8-890b-d5f4ed69b25b
-  address: 192.0.2.11
-  hostKey: SHA256:PSKGJESMhZO3klLQ8atcO3iZ+sjYukWs3iiHZd2ZQbM
-  versions: {kubelet: v1.36.3, kubeProxy: v1.36.3, apiserver: v1.36.3, controllerManager: v1.36.3, scheduler: v1.36.3, etcd: 3.6.8}
-  etcdMember: d1569e5d538abc37
-  packages: apt
-  repository: v1.36
-  held: [kubeadm, kubectl, kubelet]
-  manifests:
-    etcd: sha256:c9daca179ef9db76196ee14b50a18169a8eb2a7b56e653a9da93a06a7ccdcfc2
-    kubeApiserver: sha256:52b6c7fef9a4444df95288fc5a5fc5e379d18867a8ee0f0d9a06353c73e08526
-    kubeControllerManager: sha256:d2a2144d7eea0eed0564a42cfd3935df3853720597555d15ac0ffc1c25e0e3e6
-    kubeScheduler: sha256:441ca1410d707a92fbc87abec95b93be7ead0c4eaad97899566bac9cd9e4848c
-pools:
-- name: workers
-  kubelet: v1.36.3
-  packages: apt
-  nodes:
-  - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
+cluster: {name: sample, from: v1.36.3, to: v1.36.8, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f}
+# Findings of the checks. Every check that is not listed here has passed.
 preflight:
 - {check: package-holds, result: info, message: "on hold on every node: kubeadm, kubectl, kubelet; installed all the same, and held again afterwards"}
 - {check: quorum, result: warn, message: "a single control plane: the API is away while its etcd and API server are replaced"}
@@ -58,7 +38,7 @@ hops:
     - {do: pull-images, with: {version: v1.36.8}}
     - {do: take-pod-baseline}
   # cp1: back up etcd and /etc/kubernetes.
-  # As long as these backups exist, `kubectl upgrade-cp rollback` can take this hop back. It keeps what was written since.
+  # While these backups exist, `kubectl upgrade-cp rollback` can undo this hop. Data written since is kept.
   - stage: backup
     targets: [cp1]
     steps:
@@ -69,7 +49,8 @@ hops:
     steps:
     - {do: try-control-plane, with: {version: v1.36.8}}
   # cp1: install kubeadm; ask kubeadm whether the cluster can be upgraded; replace the control plane and its kubelet in one restart; kubeadm upgrade apply.
-  # kubeadm writes the new files into a copy first. While they take the places of the old ones, no API server runs on this node for some seconds. `kubeadm upgrade` then finds them in place, and does the rest.
+  # kubeadm writes the new files to a copy first. This node's API server is down for a few seconds while they replace the old ones. `kubeadm upgrade` then finds them in place and does the rest.
+  # `preflight: false` skips no check: kubeadm-preflight runs them before the node is changed.
   - stage: first-control-plane
     targets: [cp1]
     steps:
@@ -101,3 +82,30 @@ hops:
     - {do: try-pod, with: {timeoutSeconds: 180}}
     - {do: install-kubelet, with: {version: v1.36.8}}
     - {do: unmark-node}
+# The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
+clusterConfiguration: {controlPlaneEndpoint: 192.0.2.1:6443, imageRepository: registry.k8s.io, etcd: stacked, etcdImageTag: none}
+controlPlanes:
+- name: cp1
+  uid: 1f75e07d-19b9-4bf8-890b-d5f4ed69b25b
+  address: 192.0.2.11
+  hostKey: SHA256:PSKGJESMhZO3klLQ8atcO3iZ+sjYukWs3iiHZd2ZQbM
+  versions: {kubelet: v1.36.3, kubeProxy: v1.36.3, apiserver: v1.36.3, controllerManager: v1.36.3, scheduler: v1.36.3, etcd: 3.6.8}
+  etcdMember: d1569e5d538abc37
+  packages: apt
+  repository: v1.36
+  held: [kubeadm, kubectl, kubelet]
+  manifests:
+    etcd: sha256:c9daca179ef9db76196ee14b50a18169a8eb2a7b56e653a9da93a06a7ccdcfc2
+    kubeApiserver: sha256:52b6c7fef9a4444df95288fc5a5fc5e379d18867a8ee0f0d9a06353c73e08526
+    kubeControllerManager: sha256:d2a2144d7eea0eed0564a42cfd3935df3853720597555d15ac0ffc1c25e0e3e6
+    kubeScheduler: sha256:441ca1410d707a92fbc87abec95b93be7ead0c4eaad97899566bac9cd9e4848c
+pools:
+- name: workers
+  kubelet: v1.36.3
+  packages: apt
+  nodes:
+  - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
+# Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
+# availability=ab3bf047 cluster=7a54376f clusterConfiguration=9cf5ef50 controlPlanes=0037d15a madeBy=5a4747fc
+# pools=2c56401e preflight=0b9342af v1.36.8/prepare=8a971954 v1.36.8/backup=7308a5c1 v1.36.8/trial=060fc8e8
+# v1.36.8/first-control-plane=706bb055 v1.36.8/add-ons=5584ab06 v1.36.8/workers=f3a87fbd

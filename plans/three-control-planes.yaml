@@ -1,18 +1,124 @@
-# yaml-language-server: $schema=https://raw.githubusercontent.com/kubectl-upgrade-cp/kubectl-upgrade-cp/main/schemas/plan.v1.schema.json
+# Upgrade of sample: v1.36.3 -> v1.37.3
+#   Nodes     3 control planes, 3 workers; at most 1 worker at a time
+#   etcd      3.6.8 -> 3.7.0
+#   API       stays available if 192.0.2.1:6443 fails over: control planes restart one at a time
+#   Drains    6 nodes, timeout 15 min; emptyDir data is deleted; pods without a controller stop the run
+#   Rollback  possible to v1.36.3, from backups on the control planes
+#   Waivers   none
 #
-# What `kubectl upgrade-cp apply` will do to this cluster: exactly the steps below, in this order, and nothing else.
-# To review it:
-#   kubectl upgrade-cp validate PLAN   is it sound and safe? prints its digest
-#   kubectl upgrade-cp show PLAN       what each step runs on each node
-# Under preflight stand the checks that found something; every other check passed.
-# To run what was reviewed:
-#   kubectl upgrade-cp apply PLAN --digest sha256:...
-# You may edit it: `apply` refuses an edit that makes it unsafe. If the cluster has changed since, `apply` refuses it as
-# well: plan again. It holds no dates and nothing about the machine where it was made, so git shows real changes only.
+# This summary describes the plan as it was generated. `apply` runs exactly the steps under `hops`, in order.
+# You may edit the plan; `apply` refuses edits that make it unsafe.
+#   kubectl upgrade-cp show PLAN                        review it; prints the current summary and the digest
+#   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
 apiVersion: upgrade-cp/v1
 kind: UpgradePlan
 madeBy: "0.1"
-cluster: {name: sample, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f, from: v1.36.3, to: v1.37.3}
+cluster: {name: sample, from: v1.36.3, to: v1.37.3, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f}
+# Findings of the checks. Every check that is not listed here has passed.
+preflight:
+- {check: package-holds, result: info, message: "on hold on every node: kubeadm, kubectl, kubelet; installed all the same, and held again afterwards"}
+- check: etcd-minimum
+  result: warn
+  nodes: [cp1, cp2, cp3]
+  message: "etcd is at 3.6.8, below 3.6.11, which v1.37 needs first: older patches of etcd 3.6 may not work beside a member at 3.7 while members are replaced one by one"
+  fix: "the plan brings every member to 3.6.11-0, one at a time, before that; https://etcd.io/docs/v3.7/upgrades/upgrade_3_7/"
+availability: {write: lease/upgrade-cp-probe, everySeconds: 1}
+hops:
+- from: v1.36.3
+  to: v1.37.3
+  stages:
+  # All 6 nodes, control planes one at a time, workers 2 at a time: fetch packages; ask the new kubelet whether it would start; pull images; record what a test pod can do on a worker.
+  - stage: prepare
+    targets: all
+    parallel: true
+    atOnce: 2
+    steps:
+    - {do: fetch-packages, with: {version: v1.37.3}}
+    - {do: try-kubelet, with: {version: v1.37.3}}
+    - {do: pull-images, with: {version: v1.37.3}}
+    - {do: take-pod-baseline}
+  # cp1, cp2, cp3, one at a time (`parallel` only applies to workers): pull etcd's image.
+  - stage: prepare-etcd
+    targets: [cp1, cp2, cp3]
+    parallel: true
+    steps:
+    - {do: pull-etcd, with: {version: v1.36.3, tag: 3.6.11-0}}
+  # cp1, cp2, cp3, one at a time: back up etcd and /etc/kubernetes.
+  # While these backups exist, `kubectl upgrade-cp rollback` can undo this hop. Data written since is kept.
+  - stage: backup
+    targets: [cp1, cp2, cp3]
+    steps:
+    - {do: backup-etcd, with: {version: v1.37.3}}
+  # cp1, cp2, cp3, one at a time: try the new control plane on a copy of the data.
+  - stage: trial
+    targets: [cp1, cp2, cp3]
+    steps:
+    - {do: try-control-plane, with: {version: v1.37.3}}
+  # cp1, cp2, cp3, one at a time: replace etcd by a later patch.
+  - stage: etcd-members
+    targets: [cp1, cp2, cp3]
+    steps:
+    - {do: mark-node}
+    - {do: replace-etcd, with: {tag: 3.6.11-0}}
+    - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
+    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: unmark-node}
+  # cp1: install kubeadm; ask kubeadm whether the cluster can be upgraded; cordon and drain; replace the control plane and its kubelet in one restart; kubeadm upgrade apply.
+  # kubeadm writes the new files to a copy first. This node's API server is down for a few seconds while they replace the old ones. `kubeadm upgrade` then finds them in place and does the rest.
+  # `preflight: false` skips no check: kubeadm-preflight runs them before the node is changed.
+  - stage: first-control-plane
+    targets: [cp1]
+    steps:
+    - {do: mark-node}
+    - {do: install-kubeadm, with: {version: v1.37.3}}
+    - {do: kubeadm-preflight, with: {version: v1.37.3}}
+    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
+    - {do: replace-control-plane, with: {version: v1.37.3}}
+    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
+    - {do: wait-control-plane, with: {version: v1.37.3, timeoutSeconds: 600}}
+    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: uncordon-node}
+    - {do: kubeadm-apply, with: {version: v1.37.3, preflight: false}}
+    - {do: unmark-node}
+  # cp2, cp3, one at a time: install kubeadm; cordon and drain; replace the control plane and its kubelet in one restart; kubeadm upgrade node.
+  # kubeadm writes the new files to a copy first. This node's API server is down for a few seconds while they replace the old ones. `kubeadm upgrade` then finds them in place and does the rest.
+  - stage: other-control-planes
+    targets: [cp2, cp3]
+    steps:
+    - {do: mark-node}
+    - {do: install-kubeadm, with: {version: v1.37.3}}
+    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
+    - {do: replace-control-plane, with: {version: v1.37.3}}
+    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
+    - {do: wait-control-plane, with: {version: v1.37.3, timeoutSeconds: 600}}
+    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: uncordon-node}
+    - {do: kubeadm-node, with: {version: v1.37.3}}
+    - {do: unmark-node}
+  # The cluster: wait for CoreDNS and kube-proxy; wait until nodes may read kubelet-config.
+  - stage: add-ons
+    targets: cluster
+    steps:
+    - {do: wait-add-ons, with: {version: v1.37.3, timeoutSeconds: 690}}
+    - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
+  # Pool workers, 3 nodes, at most 10% at a time: install kubeadm; prepare the new kubelet and its settings; cordon and drain; replace the kubelet; test the node with a pod; install kubelet and kubectl.
+  # Meanwhile, the next nodes run the steps up to prepare-kubelet and stay in service.
+  - stage: workers
+    targets: {pool: workers}
+    maxUnavailable: 10%
+    prepareAhead: true
+    steps:
+    - {do: mark-node}
+    - {do: install-kubeadm, with: {version: v1.37.3}}
+    - {do: prepare-kubelet, with: {version: v1.37.3}}
+    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
+    - {do: replace-kubelet, with: {version: v1.37.3}}
+    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
+    - {do: try-pod, with: {timeoutSeconds: 180}}
+    - {do: uncordon-node}
+    - {do: install-kubelet, with: {version: v1.37.3}}
+    - {do: unmark-node}
+# The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
 clusterConfiguration: {controlPlaneEndpoint: 192.0.2.1:6443, imageRepository: registry.k8s.io, etcd: stacked, etcdImageTag: none}
 controlPlanes:
 - name: cp1
@@ -65,115 +171,8 @@ pools:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
-preflight:
-- {check: package-holds, result: info, message: "on hold on every node: kubeadm, kubectl, kubelet; installed all the same, and held again afterwards"}
-- check: etcd-minimum
-  result: warn
-  node: cp1
-  message: "etcd is at 3.6.8, below 3.6.11, which v1.37 needs first: older patches of etcd 3.6 may not work beside a member at 3.7 while members are replaced one by one"
-  fix: "the plan brings every member to 3.6.11-0, one at a time, before that; https://etcd.io/docs/v3.7/upgrades/upgrade_3_7/"
-- check: etcd-minimum
-  result: warn
-  node: cp2
-  message: "etcd is at 3.6.8, below 3.6.11, which v1.37 needs first: older patches of etcd 3.6 may not work beside a member at 3.7 while members are replaced one by one"
-  fix: "the plan brings every member to 3.6.11-0, one at a time, before that; https://etcd.io/docs/v3.7/upgrades/upgrade_3_7/"
-- check: etcd-minimum
-  result: warn
-  node: cp3
-  message: "etcd is at 3.6.8, below 3.6.11, which v1.37 needs first: older patches of etcd 3.6 may not work beside a member at 3.7 while members are replaced one by one"
-  fix: "the plan brings every member to 3.6.11-0, one at a time, before that; https://etcd.io/docs/v3.7/upgrades/upgrade_3_7/"
-availability: {write: lease/upgrade-cp-probe, everySeconds: 1}
-hops:
-- from: v1.36.3
-  to: v1.37.3
-  stages:
-  # All 6 nodes, control planes one at a time, workers 2 at a time: fetch packages; ask the new kubelet whether it would start; pull images; record what a test pod can do on a worker.
-  - stage: prepare
-    targets: all
-    parallel: true
-    atOnce: 2
-    steps:
-    - {do: fetch-packages, with: {version: v1.37.3}}
-    - {do: try-kubelet, with: {version: v1.37.3}}
-    - {do: pull-images, with: {version: v1.37.3}}
-    - {do: take-pod-baseline}
-  # cp1, cp2, cp3, one at a time: pull etcd's image.
-  - stage: prepare-etcd
-    targets: [cp1, cp2, cp3]
-    parallel: true
-    steps:
-    - {do: pull-etcd, with: {version: v1.36.3, tag: 3.6.11-0}}
-  # cp1, cp2, cp3, one at a time: back up etcd and /etc/kubernetes.
-  # As long as these backups exist, `kubectl upgrade-cp rollback` can take this hop back. It keeps what was written since.
-  - stage: backup
-    targets: [cp1, cp2, cp3]
-    steps:
-    - {do: backup-etcd, with: {version: v1.37.3}}
-  # cp1, cp2, cp3, one at a time: try the new control plane on a copy of the data.
-  - stage: trial
-    targets: [cp1, cp2, cp3]
-    steps:
-    - {do: try-control-plane, with: {version: v1.37.3}}
-  # cp1, cp2, cp3, one at a time: replace etcd by a later patch.
-  - stage: etcd-members
-    targets: [cp1, cp2, cp3]
-    steps:
-    - {do: mark-node}
-    - {do: replace-etcd, with: {tag: 3.6.11-0}}
-    - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
-    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
-    - {do: unmark-node}
-  # cp1: install kubeadm; ask kubeadm whether the cluster can be upgraded; cordon and drain; replace the control plane and its kubelet in one restart; kubeadm upgrade apply.
-  # kubeadm writes the new files into a copy first. While they take the places of the old ones, no API server runs on this node for some seconds. `kubeadm upgrade` then finds them in place, and does the rest.
-  - stage: first-control-plane
-    targets: [cp1]
-    steps:
-    - {do: mark-node}
-    - {do: install-kubeadm, with: {version: v1.37.3}}
-    - {do: kubeadm-preflight, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
-    - {do: replace-control-plane, with: {version: v1.37.3}}
-    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
-    - {do: wait-control-plane, with: {version: v1.37.3, timeoutSeconds: 600}}
-    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
-    - {do: uncordon-node}
-    - {do: kubeadm-apply, with: {version: v1.37.3, preflight: false}}
-    - {do: unmark-node}
-  # cp2, cp3, one at a time: install kubeadm; cordon and drain; replace the control plane and its kubelet in one restart; kubeadm upgrade node.
-  # kubeadm writes the new files into a copy first. While they take the places of the old ones, no API server runs on this node for some seconds. `kubeadm upgrade` then finds them in place, and does the rest.
-  - stage: other-control-planes
-    targets: [cp2, cp3]
-    steps:
-    - {do: mark-node}
-    - {do: install-kubeadm, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
-    - {do: replace-control-plane, with: {version: v1.37.3}}
-    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
-    - {do: wait-control-plane, with: {version: v1.37.3, timeoutSeconds: 600}}
-    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
-    - {do: uncordon-node}
-    - {do: kubeadm-node, with: {version: v1.37.3}}
-    - {do: unmark-node}
-  # The cluster: wait for CoreDNS and kube-proxy; wait until nodes may read kubelet-config.
-  - stage: add-ons
-    targets: cluster
-    steps:
-    - {do: wait-add-ons, with: {version: v1.37.3, timeoutSeconds: 690}}
-    - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
-  # Pool workers, 3 nodes, at most 10% at once: install kubeadm; prepare the new kubelet and its settings; cordon and drain; replace the kubelet; test the node with a pod; install kubelet and kubectl.
-  # The next nodes do the steps up to prepare-kubelet meanwhile, and stay in service.
-  - stage: workers
-    targets: {pool: workers}
-    maxUnavailable: 10%
-    prepareAhead: true
-    steps:
-    - {do: mark-node}
-    - {do: install-kubeadm, with: {version: v1.37.3}}
-    - {do: prepare-kubelet, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
-    - {do: replace-kubelet, with: {version: v1.37.3}}
-    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180}}
-    - {do: uncordon-node}
-    - {do: install-kubelet, with: {version: v1.37.3}}
-    - {do: unmark-node}
+# Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
+# availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
+# pools=62f0a99a preflight=5c20f619 v1.37.3/prepare=1d83d346 v1.37.3/prepare-etcd=074aa39a v1.37.3/backup=f2dc35f0
+# v1.37.3/trial=2c3eb8d3 v1.37.3/etcd-members=83b41218 v1.37.3/first-control-plane=03b57c69
+# v1.37.3/other-control-planes=55471432 v1.37.3/add-ons=e41b30b4 v1.37.3/workers=5f828121
