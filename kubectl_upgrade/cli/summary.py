@@ -36,8 +36,12 @@ def tell_summary(plan: Plan, history: History) -> None:
     _tell_run(plan, history, run, f"{plan.cluster.name} is at {plan.cluster.to}")
     if not plan.is_maintenance:
         tell("\nNot upgraded; check that each supports this version:")
-        for line in _not_touched(plan, history.neighbours):
+        for line in _not_touched(history.neighbours):
             tell(f"  {line}")
+        tell(
+            f"\nIf an installer manages this cluster, set {plan.cluster.to.bare} in its configuration before it runs again"
+        )
+        tell("(for example, kube_version of kubespray or versions.kubernetes of KubeOne).")
     tell("\nNext:")
     tell(f"  kubectl get nodes   # all Ready at {plan.cluster.to}?")
     tell(f"  kubectl upgrade-cp report {run} -o html > {run}.html   # for the record")
@@ -92,7 +96,7 @@ def _tell_run(plan: Plan, history: History, run: str, where: str) -> None:
         tell(line)
 
 
-def _not_touched(plan: Plan, neighbours: Neighbours | None) -> Iterator[str]:
+def _not_touched(neighbours: Neighbours | None) -> Iterator[str]:
     from kubectl_upgrade.report.figures import NOT_UPGRADED, other_add_ons
 
     if neighbours is None:
@@ -100,9 +104,6 @@ def _not_touched(plan: Plan, neighbours: Neighbours | None) -> Iterator[str]:
         return
     for kind, found in other_add_ons(neighbours):
         yield f"{kind:<18}" + f"\n{'':20}".join(found)
-    if neighbours.kubeone:
-        version = plan.cluster.to.bare
-        yield f"KubeOne's manifest: set versions.kubernetes to {version} in it before the next `kubeone apply`"
 
 
 def time_lines(times: dict[str, NodeTimes], width: int) -> Iterator[str]:

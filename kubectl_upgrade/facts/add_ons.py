@@ -195,7 +195,7 @@ class Neighbours:
     serving_certificates: tuple[str, ...] = ()
     """when the first kubelet serving certificate that nothing renews expires"""
     kubeone: bool = False
-    """KubeOne has deployed something here, so its own manifest must get the new version too"""
+    """KubeOne has deployed something here; only the JSON report shows it"""
 
     @classmethod
     def of(cls, entry: Json) -> Neighbours:
