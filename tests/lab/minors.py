@@ -19,6 +19,9 @@ from tests.lab.versions import Version
 MINORS = Path(__file__).parent / "minors"
 ETCDCTL = Path(__file__).parent / "etcdctl"
 COREDNS = Path(__file__).parent / "coredns"
+CRICTL = Path(__file__).parent / "crictl"
+# the package of kubeadm depends on cri-tools before this version
+FIRST_WITHOUT_CRICTL = Version(1, 32, 0)
 COREDNS_PROGRAM = Path(__file__).parent / "files/coredns.go"
 # without DWARF, which nobody reads here, and with fewer garbage collections, a build takes 15 % less CPU time
 FLAGS = ("-mod=readonly", "-trimpath", "-gcflags=all=-dwarf=false")
@@ -49,6 +52,8 @@ class Release:
     images: tuple[str, ...]
     etcd_before: Path | None = None
     """a later patch of the previous minor's etcd, to which members have to move first"""
+    crictl: Path | None = None
+    """the binary, if the nodes of this release have it"""
 
 
 def source_version(minor: str, part: str, module: str) -> str:
@@ -127,7 +132,8 @@ def build(cache: Cache, version: Version, source: str = "") -> Release:
     etcd = _etcd(cache, etcd_module, etcd_version)
     pause = _pause_source(_module(known()[-1] if downloaded else minor, "kubernetes"))
     etcd_before = None if minor == source else _etcd_before(cache, minor)
-    return Release(version, kubernetes, etcd, coredns, pause, images, etcd_before)
+    crictl = tools(cache, "crictl", CRICTL, STRIPPED) / "crictl" if version < FIRST_WITHOUT_CRICTL else None
+    return Release(version, kubernetes, etcd, coredns, pause, images, etcd_before, crictl)
 
 
 def source_of(version: Version, source: str) -> str:

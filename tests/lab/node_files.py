@@ -42,6 +42,8 @@ def write(layout: Layout, node: Node, root: Path, pause: str) -> None:
     for name, content in layout.files().items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_bytes(content)
+    if layout.release.crictl:
+        shutil.copy(layout.release.crictl, root / "usr/bin")
     host_key = keys.host_key(place, node.name)
     shutil.copy(host_key, root / "etc/ssh/ssh_host_ed25519_key")
     shutil.copy(host_key.with_suffix(".pub"), root / "etc/ssh/ssh_host_ed25519_key.pub")
