@@ -91,7 +91,7 @@ def test_a_broken_cni_stops_the_run_while_the_workload_still_serves(tmp_path: Pa
         assert "no further node is started: what served before the run has not recovered" in stopped
         assert "Deployment default/shop has 1 of 4 replicas Ready" in stopped
         assert 'failed to find plugin "bridge"' in stopped
-        assert "Deployment default/canary is being redeployed" in stopped
+        assert "default/canary" not in stopped.partition("error: ")[2]
         assert ready(lab, "shop") == 1
 
         lab.run("w1", f"mv {BRIDGE}.off {BRIDGE}")
