@@ -1,4 +1,4 @@
-"""Private copies of this Debian machine, with a repository of made-up packages, on which apt actions run."""
+"""Private copies of this Debian machine, or of a system in systems.py, with a repository of made-up packages."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ import pytest
 from kubectl_upgrade import node
 from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.world import FactOutput
+from tests.node.systems import SYSTEM
 
 NODE = Path(__file__).parents[2] / "kubectl_upgrade" / "node"
 KEEP = "/var/lib/upgrade-cp/keep-0123"
@@ -237,19 +238,35 @@ class Overlays:
 
     pid: int
     repository: Path
+    system: str
+    """the layers of the operating system, uppermost first"""
 
     @contextmanager
     def boot(self, name: str, below: str = "/") -> Iterator[Machine]:
+        """`below`: the machine's layers, uppermost first. The last one is `/`, which stands for the system."""
+        below = below.removesuffix("/") + self.system
         enter = ["nsenter", f"--target={self.pid}", "--mount"]
         start = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "/bin/sh", "-c", START, "sh", below, name]
         with sleeping(*enter, *start, NODE, self.repository) as pid:
             yield Machine(int(Path(f"/proc/{pid}/task/{pid}/children").read_text()), name)
 
 
+@contextmanager
+def system_overlays(repository: Path) -> Iterator[Overlays]:
+    """Set up the system under test."""
+    with sleeping("unshare", "--mount", "/bin/sh", "-c", MEMORY) as pid:
+        overlays = Overlays(pid, repository, str(SYSTEM.root()))
+        if SYSTEM.setup:
+            with overlays.boot("system") as machine:
+                machine.must(f"set -e; {SYSTEM.setup.strip()}")
+            overlays = Overlays(pid, repository, f"/mnt/system/up:{overlays.system}")
+        yield overlays
+
+
 @pytest.fixture(scope="session")
 def overlays(repository: Path) -> Iterator[Overlays]:
-    with sleeping("unshare", "--mount", "/bin/sh", "-c", MEMORY) as pid:
-        yield Overlays(pid, repository)
+    with system_overlays(repository) as overlays:
+        yield overlays
 
 
 @pytest.fixture(scope="session")

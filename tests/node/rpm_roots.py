@@ -10,11 +10,14 @@ import tempfile
 from pathlib import Path
 
 from tests.lab.place import Place
+from tests.node import systems
 from tests.node.conftest import KUBERNETES
 
 KEY = "t@example.invalid"
 # dnf-plugins-core breaks zypper, so each has its own copy
-MANAGERS = {"dnf": ("dnf", "dnf-plugins-core"), "zypper": ("zypper",)}
+_ON_THIS_MACHINE = {"dnf": ("dnf", "dnf-plugins-core"), "zypper": ("zypper",)}
+# family -> packages to install; Debian sid's root file system already has dnf 5
+MANAGERS = {"": _ON_THIS_MACHINE, "sid": {"dnf": ()}}.get(systems.SYSTEM.suite, {})
 TOOLS = ("rpm", "createrepo-c", "gnupg", "cpio")
 # as pkgs.k8s.io numbers its packages
 REVISION = "150500.1.1"
@@ -52,6 +55,7 @@ echo %{v} >%{buildroot}/etc/sysconfig/%{n}
 # Debian's rpm keeps its database in $HOME, and no package provides a shell
 SYSTEM = """\
 set -e
+[ ! -e /usr/bin/dnf5 ] || ln -sf dnf5 /usr/bin/dnf
 mkdir -p /etc/rpm /etc/dnf/plugins /etc/yum.repos.d /etc/zypp/repos.d /repo
 printf '%s\\n' '%_dbpath /var/lib/rpm' '%_unitdir /usr/lib/systemd/system' >/etc/rpm/macros
 printf '%s\\n' '%_gpg_name KEY' '%__gpg /usr/bin/gpg' >/root/.rpmmacros
@@ -90,8 +94,9 @@ gpgkey=file:///repo/core:/stable:/v1.34/rpm/repodata/repomd.xml.key
 exclude=kubelet kubeadm kubectl cri-tools kubernetes-cni
 """
 REPO_FILES = {"dnf": "/etc/yum.repos.d/kubernetes.repo", "zypper": "/etc/zypp/repos.d/kubernetes.repo"}
+DNF = "dnf --setopt=disable_excludes=kubernetes"
 INSTALL = {
-    "dnf": "dnf -qy --disableexcludes=kubernetes install kubeadm kubelet kubectl && dnf -q versionlock add kubelet",
+    "dnf": f"{DNF} -qy install kubeadm kubelet kubectl && {DNF} -q versionlock add kubelet",
     "zypper": "zypper -n --gpg-auto-import-keys install kubeadm kubelet kubectl && zypper addlock kubeadm kubelet",
 }
 ENVIRONMENT = {
@@ -102,7 +107,7 @@ ENVIRONMENT = {
     "RUNLEVEL": "1",
 }
 ENTER = """\
-mount -t overlay overlay -o "lowerdir=/,upperdir=$1/$2,workdir=$1/work-$2" "$1/root" &&
+mount -t overlay overlay -o "lowerdir=$4,upperdir=$1/$2,workdir=$1/work-$2" "$1/root" &&
 mount -t proc proc "$1/root/proc" && mount --bind /dev "$1/root/dev" && mkdir -p "$1/root/repo" &&
 mount --bind "$1/repo" "$1/root/repo" && exec chroot "$1/root" /bin/sh -c "$3"
 """
@@ -110,7 +115,8 @@ mount --bind "$1/repo" "$1/root/repo" && exec chroot "$1/root" /bin/sh -c "$3"
 
 def roots() -> Path:
     """The folder with repo/ and a layer over this machine for each package manager. It is built once and cached."""
-    recipe = repr((MANAGERS, TOOLS, RPMS, SPEC, SYSTEM, REPOSITORIES, REPO_FILE, INSTALL, KUBERNETES))
+    base = systems.SYSTEM.root()
+    recipe = repr((base, MANAGERS, TOOLS, RPMS, SPEC, SYSTEM, REPOSITORIES, REPO_FILE, INSTALL, KUBERNETES))
     cache = Place.default().cache
     cache.mkdir(parents=True, exist_ok=True)
     kept = cache / f"rpm-roots-{hashlib.sha256(recipe.encode()).hexdigest()[:16]}"
@@ -130,7 +136,10 @@ def _make(folder: Path) -> None:
     for name in ("root", "repo", *MANAGERS, *(f"work-{family}" for family in MANAGERS)):
         (folder / name).mkdir()
     for family, packages in MANAGERS.items():
-        _run(folder, family, f"apt-get -qq update && apt-get -qq install --no-install-recommends {_words(packages)}")
+        if packages:
+            _run(
+                folder, family, f"apt-get -qq update && apt-get -qq install --no-install-recommends {_words(packages)}"
+            )
         _run(folder, family, SYSTEM)
         if not any((folder / "repo").iterdir()):
             _write_sources(folder / family / "root")
@@ -152,19 +161,14 @@ def _write_sources(home: Path) -> None:
 
 
 def _run(folder: Path, family: str, script: str) -> None:
+    base = systems.SYSTEM.root()
     done = subprocess.run(
-        ["unshare", "--mount", "/bin/sh", "-c", ENTER, "sh", folder, family, script],
+        ["unshare", "--mount", "--pid", "--fork", "/bin/sh", "-c", ENTER, "sh", folder, family, script, base],
         check=False,
         stdin=subprocess.DEVNULL,
         capture_output=True,
         text=True,
         timeout=900,
-        env={
-            "PATH": "/usr/sbin:/usr/bin:/sbin:/bin",
-            "HOME": "/root",
-            "LC_ALL": "C",
-            "DEBIAN_FRONTEND": "noninteractive",
-        }
-        | {"RUNLEVEL": "1"},
+        env=ENVIRONMENT,
     )
     assert done.returncode == 0, f"{family}: {script}\n{done.stdout[-3000:]}{done.stderr[-3000:]}"

@@ -1,0 +1,44 @@
+"""Runs the node tests on other operating systems: `python -m tests.node.matrix [--quick | SYSTEM…]`. Needs root."""
+
+from __future__ import annotations
+
+import argparse
+import os
+import subprocess
+import sys
+
+from tests.node.systems import SYSTEMS, VARIABLE
+
+_WITHOUT_RPM = ("tests/node", "--ignore-glob=*/test_rpm_packages.py", "--ignore-glob=*/test_rpm_updates.py")
+# system -> arguments of pytest
+FULL = {
+    "debian-13": _WITHOUT_RPM,
+    "bash-gawk": ("tests/node",),
+    "uutils": _WITHOUT_RPM,
+    "dnf5": ("tests/node/test_rpm_packages.py", "tests/node/test_rpm_updates.py"),
+}
+# needs no other root file system; these files run many awk programs and few slow binaries
+_QUICK_FILES = ("facts", "system", "rpm_sources", "apt_sources", "static_pod", "put_back", "repository_key")
+QUICK = {"bash-gawk": tuple(f"tests/node/test_{name}.py" for name in _QUICK_FILES)}
+
+
+def main() -> int:
+    """Run all parts, even after one has failed, and list their results."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--quick", action="store_true", help="only the part that CI runs")
+    parser.add_argument("systems", nargs="*", metavar="SYSTEM", help=f"default: all of {', '.join(FULL)}")
+    arguments = parser.parse_args()
+    parts = QUICK if arguments.quick else FULL
+    if unknown := set(arguments.systems) - set(parts):
+        parser.error(f"unknown system: {', '.join(sorted(unknown))}")
+    codes = {}
+    for name in arguments.systems or parts:
+        SYSTEMS[name].root()
+        pytest = [sys.executable, "-m", "pytest", "-n", "auto", "--dist", "worksteal", "-m", "root", *parts[name]]
+        codes[name] = subprocess.run(pytest, env={**os.environ, VARIABLE: name}, check=False).returncode
+    sys.stdout.writelines(f"{name}: {'FAILED' if code else 'passed'}\n" for name, code in codes.items())
+    return int(any(codes.values()))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
