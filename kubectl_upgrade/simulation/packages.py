@@ -18,7 +18,7 @@ async def fetch_packages(action: Action, version: str, line: str, *rollback: str
     node, wanted = action.node, Version.parse(version)
     async with action.phase("fetch"):
         if wanted in node.fetched:
-            action.say(f"all of {version} was fetched before")
+            action.say(f"the packages of {version} are already downloaded")
             return
         await action.takes(4, 12)
         _require_offered(action, wanted, line)
@@ -28,7 +28,7 @@ async def fetch_packages(action: Action, version: str, line: str, *rollback: str
         node.fetched.add(wanted)
         if node.packages["kubelet"] != wanted:
             node.kept_kubelet = node.packages["kubelet"]
-        action.say(f"all of {version} lies on this node now")
+        action.say(f"the packages of {version} are downloaded")
 
 
 def _refuse_downgrade(node: Node, version: str, rollback: tuple[str, ...]) -> None:

@@ -17,6 +17,7 @@ from kubectl_upgrade.steps import (  # noqa: F401 - importing a module registers
     programs,
     released,
     renewal,
+    repository_key,
     rollback,
     waits,
 )

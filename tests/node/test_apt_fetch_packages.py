@@ -61,7 +61,7 @@ def test_fetches_new_and_current_packages_and_changes_nothing(node: Machine) -> 
     assert archives(node) == {"kubeadm_1.35.4-1.2", "kubelet_1.35.4-1.1", "kubectl_1.35.4-1.1", "kubelet_1.34.4-1.1"}
     assert node.must(f"{KEEP}/kubeadm version -o short") == "v1.35.4\n"
     assert len(kept_kubelets(node)) == 1
-    assert done.text.splitlines()[-1] == "all of 1.35.4 lies on this node now"
+    assert done.text.splitlines()[-1] == "the packages of 1.35.4 are downloaded"
 
 
 def test_a_second_run_needs_no_repository(node: Machine) -> None:
@@ -69,7 +69,7 @@ def test_a_second_run_needs_no_repository(node: Machine) -> None:
     node.must("umount /repo")
     again = fetch(node)
     assert again.code == 0
-    assert again.text == "all of 1.35.4 was fetched before\n"
+    assert again.text == "the packages of 1.35.4 are already downloaded\n"
 
 
 def test_a_lost_package_is_fetched_again(node: Machine) -> None:
@@ -198,7 +198,7 @@ def test_a_full_disk_is_found_before_the_download(node: Machine, size: str, vers
     assert done.code == 1
     assert f"Failed: {KEEP} has " in done.text
     assert message in done.text
-    assert "What to do: make room on the disk of this node" in done.text
+    assert "What to do: free up disk space on this node" in done.text
     assert archives(node) == set()
 
 
@@ -221,7 +221,7 @@ def test_a_current_kubelet_without_a_repository_cannot_be_kept(node: Machine) ->
     node.must("sed -i '/^Package: kubelet$/,/^$/s/^Version: .*/Version: 1.34.0-1.1/' /var/lib/dpkg/status")
     done = fetch(node)
     assert done.code == 0, done.text
-    assert "kubelet 1.34.0-1.1 cannot be kept for going back: no repository of this node offers it" in done.text
+    assert "kubelet 1.34.0-1.1 cannot be restored if the new one fails: no repository" in done.text
 
 
 def test_a_removed_kubelet_flag_is_found_before_any_change(node: Machine) -> None:

@@ -170,7 +170,7 @@ def test_stops_at_a_package_that_was_broken_before(machine: Machine) -> None:
     machine.must("rm /slow")
     done = install(machine)
     assert done.code == 1
-    assert "dpkg on this node was left in the middle of something before this run" in done.text
+    assert "dpkg was interrupted on this node before this run" in done.text
     assert machine.version("kubectl").startswith("half-configured")
     assert "v1.34/deb" in machine.file(LIST).read_text()
 

@@ -9,8 +9,8 @@ from tests.node.conftest import KEEP, Machine
 
 SWITCH = (
     f"export UPGRADE_CP_KEEP={KEEP}; "
-    "family=apt; lib=/srv/lib; . $lib/action.sh; . $lib/package-manager.sh; . $lib/apt.sh; "
-    'switch_repository "$LINE"; printf "source is %s\\n" "$source"'
+    "lib=/srv/lib; . $lib/action.sh; include apt repository-switch; "
+    'switch_repository "$LINE"; printf "source is %s\\n" "$source_file"'
 )
 OFFICIAL = (
     "deb [signed-by=/etc/apt/keyrings/v1.34/kubernetes.gpg arch=amd64] https://pkgs.k8s.io/core:/stable:/v1.34/deb/ /\n"

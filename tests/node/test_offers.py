@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import re
+from base64 import b64decode
 
 import pytest
 
 from kubectl_upgrade.model.system import Offers
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.world.bundle import probe
 from tests.node.conftest import Machine
 
 SOURCE = "/etc/apt/sources.list.d/kubernetes"
@@ -140,4 +142,15 @@ def test_a_source_that_cannot_be_asked_is_unknown(machine: Machine, script: str,
 def test_invalid_arguments_are_refused(machine: Machine, line: str) -> None:
     found = asked(machine, f"'{line}'")
     assert isinstance(found, Unknown)
-    assert found.reason.startswith("this is no minor")
+    assert found.reason.startswith("not a minor")
+
+
+def test_a_proxy_that_only_logins_have_is_not_used_and_is_named(machine: Machine) -> None:
+    """Actions do not get it either, so a check that passed with it would be wrong."""
+    machine.write("/etc/environment", 'http_proxy="http://127.0.0.1:2"\n', 0o644)
+    machine.must(f"sed -i s#file:/repo#http://127.0.0.1:1# {SOURCE}.list")
+    machine.file("/probe").write_bytes(probe(["offers v1.35"]))
+    answer = b64decode(machine.must("set -a; . /etc/environment; sh </probe").split()[-1]).decode()
+    assert "127.0.0.1:1 " in answer
+    assert "127.0.0.1:2" not in answer
+    assert "the proxy in /etc/environment applies only to logins: set it in /etc/apt/apt.conf.d" in answer

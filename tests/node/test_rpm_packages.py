@@ -11,8 +11,8 @@ from kubectl_upgrade import node as facts_of_nodes
 from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.model.system import Offers, Packages, System
 from kubectl_upgrade.world import FactOutput
-from tests.node.conftest import CLOCK, KEEP, MEMORY, Machine, Overlays, Result, action_line, sleeping
-from tests.node.rpm_roots import MANAGERS, REPO_FILES, REVISION, roots
+from tests.node.conftest import CLOCK, KEEP, Machine, Overlays, Result, action_line, system_overlays
+from tests.node.rpm_roots import DNF, MANAGERS, REPO_FILES, REVISION, roots
 from tests.node.test_apt_fetch_packages import UNIT
 from tests.node.test_apt_install_kubeadm import wait_for
 from tests.node.test_apt_install_kubelet import EXTRA, FILES, SYSTEMCTL
@@ -57,17 +57,18 @@ class Node(Machine):
 
     @property
     def holds(self) -> str:
-        return self.file(HOLDS[self.family]).read_text()
+        dnf5 = self.file("/etc/dnf/versionlock.toml")
+        return (dnf5 if dnf5.exists() else self.file(HOLDS[self.family])).read_text()
 
 
 @pytest.fixture(scope="session")
 def rpm_overlays() -> Iterator[Overlays]:
-    with sleeping("unshare", "--mount", "/bin/sh", "-c", MEMORY) as pid:
-        kept = roots()
+    kept = roots()
+    with system_overlays(kept / "repo") as overlays:
         # an overlay's layers may not be nested
         copy = ["cp", "--archive", *(str(kept / family) for family in MANAGERS), "/mnt"]
-        subprocess.run(["nsenter", f"--target={pid}", "--mount", *copy], check=True, timeout=60)
-        yield Overlays(pid, kept / "repo")
+        subprocess.run(["nsenter", f"--target={overlays.pid}", "--mount", *copy], check=True, timeout=60)
+        yield overlays
 
 
 @pytest.fixture(params=MANAGERS)
@@ -148,7 +149,7 @@ def test_installs_the_newest_revision_of_the_version_in_spite_of_holds(node: Nod
 
 def test_users_are_not_asked_for_the_key_of_the_switched_repository(node: Node) -> None:
     assert node.install("kubeadm").code == 0
-    ask = {"dnf": "dnf --disableexcludes=all repoquery kubelet", "zypper": "zypper -n search -s --match-exact kubelet"}
+    ask = {"dnf": f"{DNF} repoquery kubelet", "zypper": "zypper -n search -s --match-exact kubelet"}
     assert "1.35.4" in node.must(ask[node.family])
 
 
@@ -158,7 +159,7 @@ def test_installs_fetched_packages_without_a_repository(node: Node) -> None:
     assert done.code == 0, done.text
     assert node.must(SYSTEM) == before
     assert node.must(f"{KEEP}/kubeadm version -o short") == "v1.35.4\n"
-    assert node.fetch().text == "all of 1.35.4 was fetched before\n"
+    assert node.fetch().text == "the packages of 1.35.4 are already downloaded\n"
     node.must("umount /repo")
     for package in ("kubeadm", "kubelet"):
         done = node.install(package)
@@ -264,7 +265,7 @@ def test_stops_at_a_half_installed_package_of_others(node: Node) -> None:
     node.must("rm /slow")
     done = node.install("kubeadm")
     assert done.code == 1
-    assert "an installation of kubectl broke off on this node before this run" in done.text
+    assert "an installation of kubectl was interrupted on this node before this run" in done.text
     system = observed(node, "system")
     assert isinstance(system, System)
     assert system.broken == ("kubectl installed-twice",)
@@ -308,14 +309,16 @@ def test_the_current_kubelet_is_kept_when_the_source_serves_the_next_minor(node:
     assert node.file(f"{KEEP}/kubelet-before").read_text() == f"{OLD}\n"
 
 
-def test_an_unsigned_package_is_not_installed(node: Node) -> None:
-    """Zypper accepts it if the signed index lists it."""
+def test_an_unsigned_package_is_neither_run_nor_installed(node: Node) -> None:
+    """The index is unsigned too: zypper accepts an unsigned package that a signed index lists."""
     folder = "/signed-not/core:/stable:/v1.35/rpm"
     node.must(f"mkdir -p {folder} && cp -r /repo/core:/stable:/v1.35/rpm/* {folder} && rpm --delsign {folder}/*/*.rpm")
     node.must(f"createrepo_c -q {folder} && rm -f {folder}/repodata/*.asc")
     node.must(f"sed -i 's#=file:///repo/#=file:///signed-not/#; /^repo_gpgcheck/d' {REPO_FILES[node.family]}")
-    done = node.install("kubeadm")
-    assert done.code == 1
+    for done in (node.fetch(), node.install("kubeadm")):
+        assert done.code == 1, done.text
+        assert "sign" in done.text.replace("signed-not", "")
+    assert not node.file(f"{KEEP}/kubeadm").exists()
     assert node.revisions("kubeadm") == [OLD]
 
 
@@ -328,8 +331,8 @@ def test_a_key_with_a_later_expiry_is_imported_again(node: Node) -> None:
         "$(gpg --list-keys --with-colons | sed -n 's/^fpr:*\\([0-9A-F]*\\):/\\1/p') 5y; gpg --export --armor >/new/key;"
         f"mkdir -p {KEEP}/rpm/repos; echo gpgkey=file:///new/key >{KEEP}/rpm/repos/kubernetes.repo"
     )
-    sourced = ". $lib/action.sh; . $lib/package-manager.sh; . $lib/rpm.sh; . $lib/dnf.sh"
-    renew = f"UPGRADE_CP_KEEP={KEEP} lib=/srv/lib family=dnf; {sourced}; renew_keys"
+    sourced = ". $lib/action.sh; include dnf"
+    renew = f"UPGRADE_CP_KEEP={KEEP} lib=/srv/lib; {sourced}; reimport_keys"
     before = node.must("rpm -q --qf '%{DESCRIPTION}' gpg-pubkey")
     assert node.run(renew).code == 0
     assert node.must("rpm -q gpg-pubkey") == key

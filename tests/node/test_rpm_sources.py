@@ -7,9 +7,9 @@ import pytest
 from tests.node.conftest import KEEP, Machine
 
 SWITCH = (
-    f"export UPGRADE_CP_KEEP={KEEP}; family=dnf; lib=/srv/lib; "
-    "for part in action package-manager rpm dnf; do . $lib/$part.sh; done; source_switched() { :; }; "
-    'switch_repository "$LINE"; printf "source is %s\\n" "$source"'
+    f"export UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; "
+    ". $lib/action.sh; include dnf repository-switch; after_switch() { :; }; "
+    'switch_repository "$LINE"; printf "source is %s\\n" "$source_file"'
 )
 FOLDER = "/etc/yum.repos.d"
 OFFICIAL = """\

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubectl_upgrade.model.system import Update, Updates
+from kubectl_upgrade.model.system import Reboot, Update, Updates
 from tests.node import test_rpm_packages
 from tests.node.conftest import KEEP, action_line
 from tests.node.test_apt_install_kubeadm import wait_for
@@ -106,7 +106,7 @@ def test_security_updates_are_fetched_and_then_installed_without_a_repository(sy
     assert sorted(system.revisions("kernel-default")) == ["5.1-1", "5.2-1"], "the former kernel can still be booted"
     assert system.revisions("tool") == ["1.0-1"]
     assert system.revisions("kubelet") == [test_rpm_packages.OLD]
-    assert system.act("install-updates", "security").text == "all of 3 updates are installed\n"
+    assert system.act("install-updates", "security").text == "all 3 updates are installed\n"
 
 
 def test_another_minor_of_the_container_runtime_is_refused_unless_it_is_on_hold(system: Node) -> None:
@@ -137,3 +137,51 @@ def test_a_cut_off_installation_is_finished(system: Node, flag: str) -> None:
     assert done.code == 0, done.text
     assert system.revisions("websrv") == system.revisions("helper") == ["1.3-1"]
     assert sorted(system.revisions("kernel-default")) == ["5.1-1", "5.2-1"], "the former kernel can still be booted"
+
+
+def publish(node: Node, name: str, *builds: str, gpgcheck: bool = False) -> None:
+    """Serve these builds (`[EPOCH:]VERSION-RELEASE`) of a package, unsigned; the last one is a security update."""
+    for build in builds:
+        epoch, _, rest = build.rpartition(":")
+        version, release = rest.split("-")
+        node.write("/os/spec", SPEC.replace("Release: 1", f"Release: {release}" + f"\nEpoch: {epoch}" * bool(epoch)))
+        node.must(
+            f"rpmbuild --quiet -bb -D '_topdir /os/b' -D '_rpmdir /os/repo' -D 'n {name}' -D 'v {version}' /os/spec"
+        )
+    advisory = ADVISORY.format(name=name, version=version, category="security")
+    advisory = advisory.replace('release="1" epoch="0"', f'release="{release}" epoch="{epoch or 0}"')
+    node.write("/os/updateinfo.xml", f"<updates>{advisory}</updates>")
+    node.must("createrepo_c --quiet /os/repo && modifyrepo_c /os/updateinfo.xml /os/repo/repodata")
+    source = f"[os]\nname=os\nbaseurl=file:///os/repo\nenabled=1\ngpgcheck={int(gpgcheck)}\n"
+    node.write(REPO_FILES[node.family].replace("kubernetes", "os"), source)
+    node.must(f"rpm -i /os/repo/*/{name}-{builds[0].rpartition(':')[2]}.*.rpm")
+
+
+@pytest.mark.parametrize(
+    ("name", "old", "new"),
+    [("kernel-default", "4.18.0-553.el8_10", "4.18.0-553.5.1.el8_10"), ("tool", "2.0-1", "1:1.5-1")],
+    ids=["a kernel of RHEL 8.10", "a higher epoch"],
+)
+def test_an_update_that_only_rpm_sorts_as_newer_is_installed(node: Node, name: str, old: str, new: str) -> None:
+    publish(node, name, old, new)
+    fetched = fetch(node)
+    done = node.act("install-updates", "security")
+    assert new.rpartition(":")[2] in node.revisions(name), fetched.text + done.text
+    assert lines_of(fetched, "update ") == [f"update {name} {old} {new}"]
+    assert done.text.splitlines()[-1] == "all 1 updates are installed"
+
+
+def test_an_unsigned_update_is_refused_where_the_repository_demands_signatures(node: Node) -> None:
+    publish(node, "tool", "1.0-1", "1.1-1", gpgcheck=True)
+    done = fetch(node)
+    assert done.code == 1, done.text
+    assert node.act("install-updates", "security").code == 1
+    assert node.revisions("tool") == ["1.0-1"]
+
+
+def test_a_node_that_runs_the_newest_kernel_of_rhel_8_needs_no_reboot(node: Node) -> None:
+    node.program("uname", "#!/bin/sh\necho 4.18.0-553.5.1.el8_10.x86_64\n")
+    node.must("mkdir -p /boot && cd /boot && touch vmlinuz-4.18.0-553.el8_10.x86_64 vmlinuz-$(uname -r)")
+    found = node.fact("reboot")
+    assert isinstance(found, Reboot)
+    assert not [reason for reason in found.reasons if reason.startswith("kernel")]

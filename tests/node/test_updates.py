@@ -98,7 +98,7 @@ def test_security_updates_are_fetched_and_then_installed_without_a_repository(no
     ]
     assert "kernel-6.2" in node.must("apt-mark showauto")
     assert node.held() == {"kubeadm", "kubelet"}
-    assert node.act("install-updates", "security").text == "all of 3 updates are installed\n"
+    assert node.act("install-updates", "security").text == "all 3 updates are installed\n"
 
 
 def test_updates_are_found_whatever_apt_shows_a_person(node: Machine) -> None:

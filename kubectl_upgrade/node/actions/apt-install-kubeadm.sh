@@ -1,10 +1,9 @@
 #!/bin/sh
-# Install kubeadm VERSION (1.35.4) with apt, from the repository of its minor LINE (v1.35). The last argument may be
-# `back`: an upgrade is taken back, and the package may become older.
+# Switch the repository to the minor LINE (v1.35), and install kubeadm VERSION (1.35.4) with apt. The last argument `back`
+# allows a downgrade.
 
-family=apt
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-include package-manager apt-world install-packages
+include apt-sandbox install-packages
 
 install_kubeadm "$@"

@@ -1,11 +1,9 @@
 #!/bin/sh
-# Install kubelet VERSION (1.35.4) with dnf, and kubectl where it is installed. First check that the new kubelet knows
-# every flag that this node starts it with. The old kubelet runs on until it is restarted. The last argument may be
-# `back`: an upgrade is taken back, and a package may become older.
+# Install kubelet and kubectl VERSION (1.35.4) with dnf, if the new kubelet knows all of this node's flags. The old kubelet keeps
+# running until it is restarted. The last argument `back` allows a downgrade.
 
-family=dnf
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-include package-manager dnf kubelet-flags install-packages
+include dnf install-packages
 
 install_kubelet "$@"

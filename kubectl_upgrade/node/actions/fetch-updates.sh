@@ -1,7 +1,6 @@
 #!/bin/sh
-# Download updates of the operating system for install-updates: TAKE is `security` or `all`. Nothing is installed. Print
-# `update NAME OLD NEW` for each package, where OLD is `none` for a new one, and `held NAME OLD NEW` for what a hold keeps
-# back. Refuse updates that remove a package, change Kubernetes or bring another minor of the container runtime.
+# Download updates of the operating system for install-updates; TAKE is `security` or `all`. Nothing is installed. Prints the
+# lines of list_updates. Refuses updates that remove a package, change Kubernetes, or change the container runtime's minor.
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
@@ -9,12 +8,13 @@ include system-packages kernels
 
 refuse_harmful() {
     local refused
-    refused=$(printf '%s\n' "$found" | refusals)
-    [ -z "$refused" ] || fail "updates that need a person: $(printf '%s' "$refused" | tr '\n' ';')" \
-        "do them by hand on this node, or put these packages on hold, then apply again"
+    refused=$(printf '%s\n' "$updates" | refusals)
+    [ -z "$refused" ] || fail "updates that cannot be installed unattended: $(printf '%s' "$refused" | tr '\n' ';')" \
+        "install them by hand on this node, or put these packages on hold, then apply again"
 }
 
-argument TAKE "$1" 'security|all'
+argument TAKE "${1-}" 'security|all'
+include_system_manager
 recover
 record=$UPGRADE_CP_KEEP/updates-$1
 if [ -e "$record" ]; then
@@ -22,18 +22,18 @@ if [ -e "$record" ]; then
     cat "$record"
     exit 0
 fi
-# another rule's
+# the record for another TAKE
 rm -f "$UPGRADE_CP_KEEP"/updates-*
 need_room "$UPGRADE_CP_KEEP" $((64 << 20)) "to fetch package lists"
 refresh_lists "$1"
-found=$(updates_found "$1") || fail "$family does not say what it would update" "$read_manager"
+updates=$(list_updates "$1") || fail "$family does not say what it would update" "$manager_advice"
 refuse_harmful
-if printf '%s\n' "$found" | grep -q '^update '; then
-    ! printf '%s\n' "$found" | grep -Eq '^update (linux-image-[^ ]*|kernel|kernel-core|kernel-default) ' ||
+if printf '%s\n' "$updates" | grep -q '^update '; then
+    ! printf '%s\n' "$updates" | grep -Eq '^update (linux-image-[^ ]*|kernel|kernel-core|kernel-default) ' ||
         need_room /boot "$(kernel_bytes)" "for a new kernel"
     download_updates
     refuse_harmful
 fi
-printf '%s\n' "$found" | sed '/^$/d' | keep "${record##*/}"
+printf '%s\n' "$updates" | sed '/^$/d' | keep "${record##*/}" || exit 1
 cat "$record"
-say "$(grep -c '^update ' "$record") updates lie on this node now"
+say "$(grep -c '^update ' "$record") updates are downloaded"

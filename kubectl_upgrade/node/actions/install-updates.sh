@@ -1,24 +1,33 @@
 #!/bin/sh
-# Install the updates of the operating system that fetch-updates has brought for TAKE, and nothing else. Needs no network.
+# Install the updates of the operating system that fetch-updates has downloaded for TAKE, and nothing else. Needs no network.
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
 include system-packages etcd-quorum
 
+# Print the recorded updates that are not installed yet.
+pending_updates() {
+    local word name old new
+    while read -r word name old new; do
+        [ "$word" != update ] || has_update "$name" "$new" || echo "$word $name $old $new"
+    done <"$record"
+}
+
 all_installed() {
-    say "all of $(grep -c '^update ' "$record") updates are installed"
+    say "all $(grep -c '^update ' "$record") updates are installed"
     exit 0
 }
 
-argument TAKE "$1" 'security|all'
+argument TAKE "${1-}" 'security|all'
+include_system_manager
 record=$UPGRADE_CP_KEEP/updates-$1
 [ -e "$record" ] || fail "no updates were fetched for this run" "make a new plan: fetch-updates comes before this step"
 recover
-left=$(not_installed <"$record")
+left=$(pending_updates)
 [ -n "$left" ] || all_installed
 use_lists "$1"
-found=$(updates_found "$1") || fail "$family does not say what it would update" "$read_manager"
-others=$(printf '%s\n' "$found" | awk -v list="$record" '
+updates=$(list_updates "$1") || fail "$family does not say what it would update" "$manager_advice"
+others=$(printf '%s\n' "$updates" | awk -v list="$record" '
     BEGIN { while ((getline line <list) > 0) { split(line, part, " "); fetched[part[2], part[4]] } }
     NF && $1 != "held" && !(($2, $4) in fetched) { printf "%s ", $2 }')
 [ -z "$others" ] || fail "this would also change packages that were not fetched: $others" \
@@ -27,6 +36,6 @@ others=$(printf '%s\n' "$found" | awk -v list="$record" '
 quorum_holds || refuse_for_quorum "install updates"
 say "installing $(printf '%s\n' "$left" | wc -l) updates"
 install_updates "$left"
-left=$(not_installed <"$record" | cut -d ' ' -f 2 | tr '\n' ' ')
+left=$(pending_updates | cut -d ' ' -f 2 | tr '\n' ' ')
 [ -n "$left" ] || all_installed
-say "all updates are installed but for these, which somebody has put on hold since they were fetched: $left"
+say "all updates are installed except these, which were put on hold since they were fetched: $left"

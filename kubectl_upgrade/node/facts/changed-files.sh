@@ -1,10 +1,9 @@
 #!/bin/sh
-# Files that belong to the packages kubeadm and kubelet and were changed on this node, by the package manager's own comparison.
-# Configuration files are left out: new packages keep them.
+# Files of the packages kubeadm and kubelet that were modified on this node, according to the package manager. Configuration
+# files are skipped, because an upgrade keeps them.
 
 include package-family
 
-family=
 find_family || family=none
 case $family in
     apt) found=$(timeout 20 dpkg --verify kubeadm kubelet 2>&1 </dev/null) ;;
@@ -15,7 +14,7 @@ esac
 # both write `..5......   /usr/bin/kubelet`, with a letter before the path for configuration and documents
 printf '%s\n' "$found" | awk '$1 ~ /^..5/ && $2 ~ "^/" { print $2 }' | while read -r file; do
     case $file in
-        # systemd prefers a file of the same name in /etc, which belongs to nobody else
+        # systemd prefers a file of the same name in /etc, which no package overwrites
         */systemd/system/*) [ ! -e "/etc/systemd/system/${file#*/systemd/system/}" ] || continue ;;
     esac
     echo "changed $file"

@@ -1,10 +1,10 @@
 #!/bin/sh
-# What the newest of our units on this node printed last: its name, then its last 20 lines.
+# The name of this tool's newest unit on the node, and the last 20 lines of its output.
 
-place=/var/lib/upgrade-cp/units
+units=/var/lib/upgrade-cp/units
 newest=
 since=-1
-for record in "$place"/*/; do
+for record in "$units"/*/; do
     record=${record%/}
     started=$(sed -n 's/^started //p' "$record/start" 2>/dev/null)
     if [ "${started:-0}" -ge "$since" ] && [ -e "$record/start" ]; then

@@ -1,15 +1,14 @@
 #!/bin/sh
-# Versions of kubeadm and kubelet that this node's repositories offer, up to the minor LINE (v1.35): what its package lists
-# know, without any network, and what the repository serves now of LINE and of the minors on the way there from this node's
-# own. Those indexes are read in a world of their own, which believes the keys that the system's apt believes.
+# Versions of kubeadm and kubelet that this node's repository offers: those in its package lists, and those that the repository
+# serves now for each minor up to the argument (v1.35). With apt, also the repository's signing key. If that key can be
+# refreshed, the indexes are verified with the refreshed copy, as they will be in the upgrade.
 
-include apt-repository package-family repository-switch rpm-offers binary-facts
+include scratch package-family apt-key rpm-offers binary-facts
 
 answer_seconds=8
+key_seconds=4
 # a fact is killed after 30 s, and could not clean up then
 last_second=15
-# nothing is written but in that world
-caches='-o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache='
 
 refuse() {
     echo "$1" >&2
@@ -20,8 +19,8 @@ uptime_seconds() {
     cut -d . -f 1 /proc/uptime
 }
 
-# Print the oldest minor of the programs on this node: in the middle of an upgrade it has two.
-own_minor() {
+# Print the lower minor of kubeadm and kubelet, which differ in the middle of an upgrade.
+installed_minor() {
     if [ "$family" = apt ]; then
         dpkg-query -W -f '${db:Status-Status} ${Version}\n' kubeadm kubelet
     else
@@ -29,121 +28,78 @@ own_minor() {
     fi 2>/dev/null | sed -n 's/^installed 1\.\([0-9]*\)\..*/\1/p' | sort -n | head -n 1
 }
 
-# listed OPTIONS OF APT…: what the lists say that are on this node, or in that world.
-listed() {
-    if [ "$family" = apt ]; then
-        # shellcheck disable=SC2086 # a list of words
-        apt-cache $caches "$@" madison kubeadm kubelet </dev/null | sed 's/ //g'
-    else
-        rpms_listed
-    fi | both_there
-}
-
-# From PACKAGE|VERSION|… `offered VERSION` for each that both packages are there of, else `partly VERSION PACKAGE`.
-both_there() {
+# Read `PACKAGE|REVISION` lines. Print `offered REVISION` for each version that has both packages, and `partly REVISION PACKAGE`
+# for the others.
+print_offers() {
     awk -F '|' '
-        { bare = $2; sub(/-[^-]*$/, "", bare); there[$1, bare]; bares[$2] = bare; package[$2] = $1 }
+        NF { version = $2; sub(/-[^-]*$/, "", version); has[$1, version]; versions[$2] = version; package[$2] = $1 }
         END {
-            for (version in bares) {
-                both = ("kubeadm", bares[version]) in there && ("kubelet", bares[version]) in there
-                print both ? "offered " version : "partly " version " " package[version]
+            for (revision in versions) {
+                both = (("kubeadm", versions[revision]) in has) && (("kubelet", versions[revision]) in has)
+                print (both ? "offered " revision : "partly " revision " " package[revision])
             }
         }
     ' | sort
 }
 
-# Print settings that take out the commands which apt's configuration starts with an update: a question must not run
-# them.
-without_hooks() {
-    local hook
-    for hook in Pre-Invoke Post-Invoke Post-Invoke-Success Post-Invoke-Stats; do
-        echo "#clear APT::Update::$hook;"
-    done
+# print_listed APT_OPTION…: the same for the node's own package lists.
+print_listed() {
+    if [ "$family" = apt ]; then apt_listed "$@"; else rpms_listed; fi | print_offers
 }
 
-# source_of LINE: the node's source file as it would serve that minor, without what else stands in it; sets `copy`.
-source_of() {
-    local address
-    copy=$world/switched-${source##*/}
-    switched_to "$1" <"$source" >"$copy" || return 1
-    address=$(printf '%s\n' "$found" | cut -d ' ' -f 2 | head -n 1)
-    case $copy in
-        *.sources) ADDRESS=$address$1 awk -v RS= -v ORS='\n\n' 'index($0, ENVIRON["ADDRESS"])' ;;
-        *) grep -F "$address$1" ;;
-    esac <"$copy" >"$world/${source##*/}" || return 1
-    copy=$world/${source##*/}
+# Only logins get /etc/environment, so the package manager may work for an operator and not for this tool.
+proxy_hint() {
+    local file=/etc/apt/apt.conf.d
+    grep -Eiqs '^[^#]*https?_proxy=' /etc/environment || return 0
+    case $family in dnf) file=/etc/dnf/dnf.conf ;; zypper) file=/etc/sysconfig/proxy ;; esac
+    echo " (the proxy in /etc/environment applies only to logins: set it in $file)"
 }
 
-# Sets `offers` to what the index of `line` names; when there is nothing, `said` says why. 124 in want of time.
-ask_apt() {
-    source_of "$line" || return 0
-    rm -rf "$world/lists"
-    mkdir -p "$world/lists/partial" || refuse "cannot write $world"
-    set -- -c "$world/apt.conf" -o "Dir::Etc::sourcelist=$copy" -o Dir::Etc::sourceparts=- \
-        -o "Dir::State::lists=$world/lists" -o APT::Sandbox::User=root -o Acquire::Languages=none
-    # shellcheck disable=SC2086 # a list of words
-    said=$(timeout -k 1 "$answer_seconds" apt-get -q $caches "$@" -o APT::Update::Error-Mode=any -o Acquire::Retries=0 \
-        -o "Acquire::http::Timeout=$answer_seconds" -o "Acquire::https::Timeout=$answer_seconds" \
-        update 2>&1 </dev/null)
-    [ "$?" -ne 124 ] || return 124
-    offers=$(listed "$@")
-    said=$(printf '%s\n' "$said" | sed -n 's/^[EW]: //p' | head -n 1 | cut -c 1-300)
-}
-
-# ask LINE: `served LINE` and what its index names, else `refused LINE WHY`, or `silent LINE WHY` in want of time, and 1.
+# ask v1.N: print `served MINOR` and its versions. Otherwise print `refused MINOR WHY`, or `silent MINOR WHY` after a timeout,
+# and return 1.
 ask() {
-    local line="$1" offers said
-    if [ $(($(uptime_seconds) - begun)) -gt "$last_second" ]; then
-        echo "silent $line the repository answers too slowly"
+    local packages='' error="$source_file cannot be switched to it"
+    if [ $(($(uptime_seconds) - started)) -gt "$last_second" ]; then
+        echo "silent $1 the repository answers too slowly"
         return 1
     fi
-    offers=
-    said="$source cannot be made to serve it"
-    if [ "$family" = apt ]; then ask_apt; else ask_rpms; fi
+    if [ "$family" = apt ]; then ask_apt "$1" "$answer_seconds"; else ask_rpms "$1" "$answer_seconds"; fi
     if [ "$?" -eq 124 ]; then
-        echo "silent $line no answer within $answer_seconds s"
+        echo "silent $1 no answer within $answer_seconds s$(proxy_hint)"
+        return 1
+    elif [ -z "$packages" ]; then
+        echo "refused $1 ${error:-its index names no kubeadm}$(proxy_hint)"
         return 1
     fi
-    if [ -z "$offers" ]; then
-        echo "refused $line ${said:-its index names no kubeadm}"
-        return 1
-    fi
-    printf '%s\n' "served $line" "$offers"
+    echo "served $1"
+    printf '%s\n' "$packages" | print_offers
 }
 
-wanted=$(expr "${1:-}" : 'v1\.\([0-9]\{1,3\}\)$') || refuse "this is no minor: ${1:-}"
-begun=$(uptime_seconds)
-family=
+wanted=$(expr "${1:-}" : 'v1\.\([0-9]\{1,3\}\)$') || refuse "not a minor: ${1:-}"
+started=$(uptime_seconds)
 if ! find_family; then
     plain_family >/dev/null || refuse "neither kubeadm nor kubelet is a package on this node, nor a plain file"
     plain_offers "$wanted"
     exit 0
 fi
-own=$(own_minor)
-[ -n "$own" ] || refuse "neither kubeadm nor kubelet is a package of Kubernetes' own on this node"
-found=$(kubernetes_sources) || refuse "$family cannot read its sources"
-source=$(printf '%s\n' "$found" | cut -d ' ' -f 1 | sort -u)
-if [ "$(printf '%s\n' "$found" | cut -d ' ' -f 1,3 | sort -u | wc -l)" -gt 1 ]; then
-    refuse "several $family sources serve Kubernetes, keep one of them: $(printf '%s' "$source" | tr '\n' ' ')"
-fi
-if [ -z "$source" ]; then # one repository for all minors
-    listed
+current=$(installed_minor)
+[ -n "$current" ] || refuse "neither kubeadm nor kubelet is a package of Kubernetes' own on this node"
+find_source || refuse "$source_error"
+if [ -z "$source_file" ]; then # one repository for all minors
+    print_listed
     exit 0
 fi
-served=${found##* v1.}
-# gone at the latest when the node goes down
-world=$(mktemp -d /run/upgrade-cp-offers.XXXXXX) || refuse "cannot write to /run"
-trap 'rm -rf "$world"' EXIT
-trap 'exit 129' HUP
-trap 'exit 130' INT
-trap 'exit 143' TERM
-without_hooks >"$world/apt.conf"
+make_scratch offers
+if [ "$family" = apt ] && compare_keys "$1" "$key_seconds"; then
+    printf '%s\n' "keyring $keyring" "key-line $key_minor" "trusted-keys $(base64 -w 0 "$scratch/trusted")" \
+        "published-keys $(base64 -w 0 "$scratch/published")"
+fi
 lists_needed=yes
-minor=$((own < wanted ? own + 1 : wanted))
+minor=$((current < wanted ? current + 1 : wanted))
 while [ "$minor" -le "$wanted" ]; do
-    if ask "v1.$minor" && [ "$minor" -eq "$served" ]; then
+    if ask "v1.$minor" && [ "v1.$minor" = "$source_minor" ]; then
         lists_needed=no
     fi
     minor=$((minor + 1))
 done
-[ "$lists_needed" = no ] || listed -o "Dir::Etc::sourcelist=$source" -o Dir::Etc::sourceparts=-
+[ "$lists_needed" = no ] || print_listed -o "Dir::Etc::sourcelist=$source_file" -o Dir::Etc::sourceparts=-

@@ -1,14 +1,13 @@
 #!/bin/sh
-# Packages of Kubernetes on this node, and where they come from.
+# The Kubernetes packages on this node, and their repository.
 
-include apt-repository rpm-repository package-family programs binary-facts
+include package-family programs binary-facts
 
-family=
 if ! find_family; then
     plain_packages
     exit 0
 fi
-# whatever is installed, this one would go on
+# installing a package would not replace this kubelet
 started=$(readlink -f "$(kubelet_program)")
 case $started in
     '' | /usr/bin/*) ;;
@@ -17,29 +16,16 @@ case $started in
         exit 1
         ;;
 esac
-sources=$(kubernetes_sources) || exit 1
-sources=$(printf '%s\n' "$sources" | cut -d ' ' -f 1,3 | sort -u)
-if [ "$(printf '%s\n' "$sources" | wc -l)" -gt 1 ]; then
-    echo "several $family sources serve Kubernetes, keep one of them: $(printf '%s' "$sources" | tr '\n' ' ')" >&2
-    exit 1
-fi
-line=${sources##* }
+find_source || { echo "$source_error" >&2 && exit 1; }
 echo "family $family"
-echo "repository ${line:-none}"
-if [ "$family" != apt ]; then
-    # shellcheck disable=SC2086,SC2154 # a list of words, which package-family.sh sets
-    printf '%s\n' $ours | held_back | sed 's/^/held /'
-    # shellcheck disable=SC2086 # a list of words
-    rpm -q --qf 'installed %{NAME} %{VERSION}-%{RELEASE}\n' $ours | grep '^installed '
-    exit 0
-fi
-# dpkg-query fails for names it never heard of, and prints the others
+echo "repository ${source_minor:-none}"
 # shellcheck disable=SC2086 # a list of words
-dpkg-query -W -f '${db:Status-Want} ${db:Status-Status} ${Package} ${Version}\n' $ours 2>/dev/null | while read -r want status package version; do
-    if [ "$want" = hold ]; then
-        echo "held $package"
-    fi
-    if [ "$status" = installed ]; then
-        echo "installed $package $version"
-    fi
-done
+set -- $kubernetes_packages
+if [ "$family" = apt ]; then
+    # dpkg-query fails for unknown names, and prints the others
+    dpkg-query -W -f '${db:Status-Want} ${Package}\n${db:Status-Status} ${Package} ${Version}\n' "$@" 2>/dev/null |
+        sed -n 's/^hold /held /p; /^installed /p'
+else
+    printf '%s\n' "$@" | held_back | sed 's/^/held /'
+    rpm -q --qf 'installed %{NAME} %{VERSION}-%{RELEASE}\n' "$@" | sed -n '/^installed /p'
+fi

@@ -1,18 +1,18 @@
 #!/bin/sh
-# What this tool left on this node: the fence, the records of its units, the manifests as its kubeadm left them, and the
-# packages that it has put back.
+# This tool's state on the node: the fence, the records of its units, the manifests that it has written, and the packages that it
+# has restored.
 
 include unit-state
 
-place=/var/lib/upgrade-cp
-if [ -e $place/fence ]; then
-    held=$(head -n 1 $place/fence) || exit 1
+base=/var/lib/upgrade-cp
+if [ -e $base/fence ]; then
+    held=$(head -n 1 $base/fence) || exit 1
     echo "fence $held"
-    kept=$place/keep-${held%% *}
+    kept=$base/keep-${held%% *}
     [ ! -e "$kept/manifests" ] || sed 's/^/manifest /' "$kept/manifests" || exit 1
     [ ! -e "$kept/stepped-back" ] || sed 's/^/stepped-back /' "$kept/stepped-back" || exit 1
 fi
-for record in "$place"/units/*/; do
+for record in "$base"/units/*/; do
     record=${record%/}
     [ -e "$record/start" ] || continue
     unit=${record##*/}

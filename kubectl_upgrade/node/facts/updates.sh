@@ -1,14 +1,14 @@
 #!/bin/sh
-# Which updates of the operating system this node would get by the rule TAKE (`security` or `all`), as the package lists say
-# that are on the node: asking every repository would take minutes.
+# Which updates of the operating system this node would get; the argument is `security` or `all`. Only the node's package lists
+# are read, because asking every repository would take minutes.
 
-include apt-repository updates apt-updates rpm-updates
+include scratch updates
 
-# nothing is written but in /run; with a cache there, only the first call takes seconds
-aptly() {
+# with a cache, only the first call takes seconds
+run_apt() {
     local program="$1"
     shift
-    "$program" -o "Dir::Cache::pkgcache=$rules/pkgcache.bin" -o Dir::Cache::srcpkgcache= "$@" </dev/null
+    "$program" -o "Dir::Cache::pkgcache=$scratch/pkgcache.bin" -o Dir::Cache::srcpkgcache= -o APT::Solver=internal "$@" </dev/null
 }
 
 ask_manager() {
@@ -23,20 +23,15 @@ case ${1-} in
     security | all) ;;
     *) echo "no rule for updates: ${1-}" >&2 && exit 1 ;;
 esac
-family=
 if ! find_manager; then
     echo "manager none"
     exit 0
 fi
-rules=$(mktemp -d /run/upgrade-cp-updates.XXXXXX) || exit 1
-trap 'rm -rf "$rules"' EXIT
-trap 'exit 129' HUP
-trap 'exit 130' INT
-trap 'exit 143' TERM
+make_scratch updates
 echo "manager $family"
-listed=$(updates_listed "$1")
-[ -n "$listed" ] || exit 0 # there are no lists
-printf '%s\n' "$listed"
-found=$(updates_found "$1") || { printf '%s\n' "$found" >&2 && exit 1; }
-[ -z "$found" ] || printf '%s\n' "$found" | sed '/^removes /d'
-printf '%s\n' "$found" | refusals | sed 's/^/refused /'
+state=$(lists_state "$1")
+[ -z "$state" ] || printf '%s\n' "$state"
+case $state in *listed*) ;; *) exit 0 ;; esac
+updates=$(list_updates "$1") || { printf '%s\n' "$updates" >&2 && exit 1; }
+[ -z "$updates" ] || printf '%s\n' "$updates" | sed '/^removes /d'
+printf '%s\n' "$updates" | refusals | sed 's/^/refused /'

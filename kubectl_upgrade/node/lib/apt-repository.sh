@@ -1,25 +1,22 @@
-# Which source of apt serves Kubernetes. apt itself is asked what it would fetch, so that both formats of source files,
-# comments and disabled entries count as they do for apt. Needs no lock and no network.
+# Which apt source serves Kubernetes. apt is asked what it would download, so that both file formats, comments and disabled
+# entries mean what they mean to apt. Needs no lock and no network.
 
-# What kubernetes_sources prints (package-family.sh).
-apt_sources() {
-    local addresses file served
-    addresses=
-    for file in /etc/apt/sources.list /etc/apt/sources.list.d/*.list /etc/apt/sources.list.d/*.sources; do
-        grep -qs '/v1\.' "$file" || continue
-        served=$(served_by "$file") || return 1
-        addresses="$addresses
-$served"
-    done
-    printf '%s\n' "$addresses" | sed '/^$/d' | sort -u
+# apt_uris FILE: print what `apt-get update` would download for this source file.
+apt_uris() {
+    apt-get update --print-uris -o "Dir::Etc::sourcelist=$1" -o Dir::Etc::sourceparts=- </dev/null
 }
 
-# served_by FILE: the same for one file, wherever it lies.
-served_by() {
-    local fetched served
-    fetched=$(apt-get update --print-uris -o "Dir::Etc::sourcelist=$1" -o Dir::Etc::sourceparts=- </dev/null) ||
-        return 1
-    # CRI-O is published under the minors of Kubernetes too
-    printf '%s\n' "$fetched" | sed -n "/cri-o/d; s#^'\([^']*/\)\(v1\.[0-9][0-9]*\)/.*#\1 \2#p" |
-        while read -r served; do printf '%s %s\n' "$1" "$served"; done
+# urls_in FILE: print `FILE URL MINOR` for each URL with a minor. CRI-O's repositories have Kubernetes' minors too.
+urls_in() {
+    local uris url
+    uris=$(apt_uris "$1") || return 1
+    printf '%s\n' "$uris" | sed -n "/cri-o/d; s#^'\([^']*/\)\(v1\.[0-9][0-9]*\)/.*#\1 \2#p" | sort -u |
+        while read -r url; do printf '%s %s\n' "$1" "$url"; done
+}
+
+apt_sources() {
+    local file
+    for file in /etc/apt/sources.list /etc/apt/sources.list.d/*.list /etc/apt/sources.list.d/*.sources; do
+        ! grep -qs '/v1\.' "$file" || urls_in "$file" || return 1
+    done
 }

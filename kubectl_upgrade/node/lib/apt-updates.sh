@@ -1,68 +1,60 @@
-# How updates.sh does it with apt. The caller gives `aptly PROGRAM WORDS…`, which runs apt-get or apt-cache, and the folder
-# `rules`. Needs no network.
+# The functions of updates.sh for apt. The caller defines `run_apt` (see apt.sh) and the directory `scratch`. Needs no network.
 
 include package-family
 
-# No holds are broken, and nothing is removed.
-upgrade_words='--no-install-recommends --no-install-suggests --no-auto-remove --with-new-pkgs upgrade'
+# This respects holds and removes nothing.
+upgrade_arguments='--no-install-recommends --no-install-suggests --no-auto-remove --with-new-pkgs upgrade'
 
-# pins PACKAGES RELEASE PRIORITY…
-pins() {
-    local packages="$1" release
+# print_pins PACKAGES RELEASE PRIORITY [RELEASE PRIORITY]…
+print_pins() {
+    local packages="$1"
     shift
-    printf '%s\n' "$@" | while read -r release && read -r priority; do
-        printf 'Package: %s\nPin: release %s\nPin-Priority: %s\n\n' "$packages" "$release" "$priority"
+    while [ "$#" -gt 0 ]; do
+        printf 'Package: %s\nPin: release %s\nPin-Priority: %s\n\n' "$packages" "$1" "$2"
+        shift 2
     done
 }
 
-# The node's own files of preferences that apt reads.
-preference_files() {
+# print_preferences TAKE: apt reads these before the node's preferences.d, and the first matching record wins.
+print_preferences() {
     local file
-    for file in /etc/apt/preferences /etc/apt/preferences.d/*; do
-        case ${file##*/} in *.pref) ;; *.*) continue ;; esac
-        [ ! -f "$file" ] || echo "$file"
-    done
-}
-
-# What apt reads before the node's own files of preferences.d. The first record that fits a version or a source counts.
-preferences() {
-    pins "$ours" a=now 100 '*' 50
+    print_pins "$kubernetes_packages" a=now 100 '*' 50
     if [ "$1" = security ]; then
-        # what the node never wants
-        # shellcheck disable=SC2046 # a list of words
-        awk -v RS= -v ORS='\n\n' '/(^|\n)Pin-Priority: *-/' $(preference_files) /dev/null
-        pins '*' 'a=/-security$/' 500 a=now 100 '*' 50
+        # the node's negative pins still come first
+        for file in /etc/apt/preferences /etc/apt/preferences.d/*; do
+            case ${file##*/} in *.pref) ;; *.*) continue ;; esac
+            [ ! -f "$file" ] || awk -v RS= -v ORS='\n\n' '/(^|\n)Pin-Priority: *-/' "$file"
+        done
+        print_pins '*' 'a=/-security$/' 500 a=now 100 '*' 50
     fi
     [ ! -e /etc/apt/preferences ] || cat /etc/apt/preferences
 }
 
-# Sets `rule`: options for apt-get and apt-cache.
-make_rule() {
-    preferences "$1" >"$rules/preferences" || return 1
-    rule="-o Dir::Etc::preferences=$rules/preferences"
+# select_updates TAKE: set `selection` to the options with which apt takes only these updates.
+select_updates() {
+    print_preferences "$1" >"$scratch/preferences" || return 1
+    selection="-o Dir::Etc::preferences=$scratch/preferences"
     case $1 in
-        # it would win over all of these
-        security) rule="$rule -o APT::Default-Release=" ;;
-        # each machine would get another set
-        all) rule="$rule -o APT::Get::Never-Include-Phased-Updates=true" ;;
+        # a default release would override the pins
+        security) selection="$selection -o APT::Default-Release=" ;;
+        # with phased updates, nodes would get different packages
+        all) selection="$selection -o APT::Get::Never-Include-Phased-Updates=true" ;;
     esac
 }
 
-apt_listed() {
+apt_lists_state() {
     ls /var/lib/apt/lists/*Release >/dev/null 2>&1 || return 0
     echo "listed $(($(date +%s) - $(stat -c %Y /var/lib/apt/lists/partial)))"
     [ "$1" = all ] || grep -qs '^Suite: .*-security$' /var/lib/apt/lists/*Release || echo "errata no"
 }
 
-# what the node's apt.conf may set otherwise
-plain_output='-o APT::Output-Version=0 -o APT::Get::Show-Upgraded=true'
-
-# would_change WORDS…: print what apt-get would do, without its locks. A simulation takes four times as long.
-would_change() {
-    local said
+# planned_changes ARGUMENT…: print what apt-get would do, without taking its locks. A simulation takes four times as long.
+planned_changes() {
+    local plan
     # shellcheck disable=SC2086 # a list of words
-    said=$(aptly apt-get $plain_output --verbose-versions --print-uris --assume-yes -o Debug::NoLocking=true $rule "$@") || return 1
-    printf '%s\n' "$said" | awk '
+    plan=$(run_apt apt-get -o APT::Output-Version=0 -o APT::Get::Show-Upgraded=true --verbose-versions --print-uris \
+        --assume-yes -o Debug::NoLocking=true $selection "$@") || return 1
+    printf '%s\n' "$plan" | awk '
         /^[^ ]/ {
             word = ""
             if (/kept back:$/) word = "held"
@@ -78,21 +70,19 @@ would_change() {
     '
 }
 
+# shellcheck disable=SC2086 # lists of words
 apt_updates() {
-    local changes kept
-    make_rule "$1" || return 1
-    # shellcheck disable=SC2086 # a list of words
-    changes=$(would_change $upgrade_words) || return 1
-    kept=$(printf '%s\n' "$changes" | sed -n 's/^held \([^ ]*\) .*/\1/p')
-    # shellcheck disable=SC2086 # a list of words
-    [ -z "$kept" ] || kept=$(dpkg-query -W -f '${db:Status-Want}\n' $kept | sort -u)
-    case $kept in
-        # those that need a package on hold stay as well
+    local changes kept_back
+    select_updates "$1" && changes=$(planned_changes $upgrade_arguments) || return 1
+    kept_back=$(printf '%s\n' "$changes" | sed -n 's/^held \([^ ]*\) .*/\1/p')
+    [ -z "$kept_back" ] || kept_back=$(dpkg-query -W -f '${db:Status-Want}\n' $kept_back | sort -u)
+    case $kept_back in
+        # packages that depend on a held one are kept back too
         *hold*) printf '%s\n' "$changes" ;;
         *) printf '%s\n' "$changes" | sed '/^held /d' ;;
     esac
-    case $kept in
+    case $kept_back in
         '' | hold) ;;
-        *) would_change --no-install-recommends --no-auto-remove dist-upgrade | sed -n '/^removes /p' ;;
+        *) planned_changes --no-install-recommends --no-auto-remove dist-upgrade | sed -n '/^removes /p' ;;
     esac
 }

@@ -1,10 +1,10 @@
-# Is there room for what an action is about to write?
+# Checking free space before an action writes.
 
-no_room="make room on the disk of this node, then apply again"
+no_room="free up disk space on this node, then apply again"
 
-# need_room FOLDER BYTES WHAT_FOR
+# need_room DIRECTORY BYTES PURPOSE
 need_room() {
     local free
-    free=$(($(df -Pk "$1" | awk 'NR == 2 { print $4 }') * 1024))
+    free=$(($(df -Pk "$1" | awk 'NR == 2 { kib = $4 } END { printf "%.0f", kib }') * 1024))
     [ "$free" -ge "$2" ] || fail "$1 has $((free >> 20)) MiB free, and $((($2 >> 20) + 1)) MiB are needed $3" "$no_room"
 }

@@ -1,69 +1,82 @@
-# How rpm.sh does it with dnf 4 and 5.
+# The functions of rpm.sh for dnf 4 and 5.
 
-include rpm-repository package-family packages rpm
+include rpm replace-file
 
-# dnf 5 has no such plugin: its excludes and version locks go off together
-case $(readlink -f "$(command -v dnf)") in
-    *dnf5) no_versionlock= ;;
-    *) no_versionlock=--disableplugin=versionlock ;;
-esac
+family=dnf
 
-manager() {
-    [ -z "$world" ] || set -- "--setopt=reposdir=$world/repos" "--setopt=cachedir=$world/cache" "$@"
+is_dnf5() {
+    case $(readlink -f "$(command -v dnf)") in *dnf5) ;; *) return 1 ;; esac
+}
+
+run_manager() {
+    # in dnf 5, disabling excludes also disables version locks
+    is_dnf5 || set -- --disableplugin=versionlock "$@"
+    [ -z "$sandbox" ] || set -- "--setopt=reposdir=$sandbox/repos" "--setopt=cachedir=$sandbox/cache" "$@"
     # shellcheck disable=SC2086 # words, or none
-    patiently $limit dnf --assumeyes --setopt=exit_on_lock=1 --setopt=install_weak_deps=0 \
-        '--setopt=disable_excludes=all,*' $no_versionlock "$@"
+    retry_while_locked $time_limit dnf --assumeyes --setopt=exit_on_lock=1 --setopt=install_weak_deps=0 \
+        '--setopt=disable_excludes=all,*' "$@"
 }
 
-refresh() {
-    manager --refresh makecache
+refresh_index() {
+    run_manager --refresh makecache
 }
 
-offers() {
-    manager --quiet repoquery --queryformat 'offered %{version}-%{release}\n' "$1" >/dev/null || return 1
-    sed -n 's/^offered //p' "$output"
+offered_revisions() {
+    run_manager --quiet repoquery --queryformat 'offered %{version}-%{release}\n' "$1" >/dev/null || return 1
+    sed -n 's/^offered //p' "$manager_output"
 }
 
-bring() {
-    local folder="$1" verb these spec needed
+# download_verified DIRECTORY VERB PACKAGE…: signatures must be checked here, because local files are installed without a check.
+# dnf 5 skips it with --downloadonly. A test transaction checks each package as its repository asks, and runs no scriptlets.
+download_verified() {
+    local directory="$1" mode=--downloadonly
     shift
-    # what becomes older has a verb of its own
-    for verb in install downgrade; do
-        these=
-        for spec; do
-            needed=install
-            ! is_newer "${spec%%=*}" "${spec#*=}" || needed=downgrade
-            [ "$needed" != "$verb" ] || these="$these ${spec%%=*}-${spec#*=}"
-        done
-        # shellcheck disable=SC2086 # a list of words
-        [ -z "$these" ] || manager "$verb" --downloadonly "--setopt=destdir=$folder" $these || return
+    ! is_dnf5 || mode=--setopt=tsflags=test
+    run_manager "$@" "$mode" --setopt=keepcache=1 "--setopt=destdir=$directory"
+}
+
+# shellcheck disable=SC2086 # lists of words
+download_to() {
+    local directory="$1" spec upgrades='' downgrades=''
+    shift
+    for spec; do
+        if has_at_least "${spec%%=*}" "${spec#*=}"; then
+            downgrades="$downgrades ${spec%%=*}-${spec#*=}"
+        else
+            upgrades="$upgrades ${spec%%=*}-${spec#*=}"
+        fi
     done
+    [ -z "$upgrades" ] || download_verified "$directory" install $upgrades || return
+    [ -z "$downgrades" ] || download_verified "$directory" downgrade $downgrades
 }
 
-bring_installed() {
-    manager reinstall --downloadonly "--setopt=destdir=$1" "${2%%=*}-${2#*=}"
+redownload_to() {
+    download_verified "$1" reinstall "${2%%=*}-${2#*=}"
 }
 
-install_files() {
-    manager '--disablerepo=*' install "$@"
+install_offline() {
+    run_manager '--disablerepo=*' install "$@"
 }
 
-accept_source() {
-    world=
-    manager '--disablerepo=*' "--enablerepo=$(echo "$*" | tr ' ' ,)" makecache
+accept_keys() {
+    run_manager '--disablerepo=*' "--enablerepo=$(echo "$*" | tr ' ' ,)" makecache
 }
 
-# Excludes stay in force; a version lock keeps the version that was installed when it was made.
-loosened_holds() {
+# Excludes stay in effect, but a version lock still names the previous version.
+fragile_holds() {
     # shellcheck disable=SC2086 # a list of words
-    printf '%s\n' $ours | version_locked
+    printf '%s\n' $kubernetes_packages | version_locked
 }
 
 hold_again() {
-    local package now
-    for package in "$@"; do
-        now=$(rpm -q --qf '%{EPOCHNUM}:%{VERSION}-%{RELEASE}' "$package") || continue
-        sed -i "s/^$package-[0-9]*:.*/$package-$now.*/" /etc/dnf/plugins/versionlock.list || return 1
-        say "the version lock of $package names $now now"
+    local package current
+    for package; do
+        current=$(rpm -q --qf '%{EVR}' "$package") || continue
+        if is_dnf5; then
+            replace_file "$dnf5_locks" edit_dnf5_lock "$package" "s/\".*\"/\"$current\"/"
+        else
+            replace_file "$dnf4_locks" sed "s/^$package-[0-9]*:.*/$package-$(rpm -q --qf '%{EPOCHNUM}' "$package"):${current#*:}.*/"
+        fi
+        say "the version lock of $package names $current now"
     done
 }

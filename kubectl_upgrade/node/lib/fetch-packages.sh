@@ -1,65 +1,56 @@
-# Fetches kubeadm, kubelet and kubectl for a later installation, with any package manager; nothing of the node changes. The
-# package manager's file gives, besides what packages.sh names:
-#   build_world LINE               an index of that minor in the run's folder; `search` reads it from then on
-#   download PACKAGE=REVISION…     into the run's folder, if nothing else would have to change with them
-#   unpacked_bytes PACKAGE=REVISION…   print what they take on disk
-#   kept_file REVISION             print where this kubelet's package lies in the run's folder when it is kept
-#   download_installed REVISION    the package of the kubelet that is installed, into the folder one is in
+# Downloading kubeadm, kubelet and kubectl for a later installation, without changing the node. Besides the functions that
+# packages.sh lists, the package manager's library defines:
+#   create_sandbox v1.N               download that minor's index to the run's directory; `search` reads it from then on
+#   download PACKAGE=REVISION…        to the run's directory; fail if other packages would have to change
+#   unpacked_bytes PACKAGE=REVISION…  print their installed size
+#   kubelet_file REVISION             print the path of this kubelet's package in the run's directory
+#   download_installed REVISION       download the installed kubelet's package to the current directory
 
-include disk-room packages
+include package-flags
 
-# want PACKAGE VERSION: add it to `wanted`, at its newest revision.
-want() {
-    search "$1" "$2"
-    # FILE ADDRESS v1.N, from find_source
-    address=$(printf '%s\n' "$found" | cut -d ' ' -f 2 -s | head -n 1)
-    [ -n "$revision" ] || fail "no repository of this node offers $1 $2${address:+: $address $minor}" \
-        "publish it in the repository (a mirror may lag behind), then apply again"
-    wanted="$wanted $1=$revision"
-}
-
-choose() {
+# choose_packages VERSION v1.N: set `wanted` to PACKAGE=REVISION of each package to download.
+choose_packages() {
     local package
     wanted=
     for package in kubeadm kubelet; do
-        case $(installed "$package") in
-            "$1"-*) say "$package is at $1 already" ;;
-            *) want "$package" "$1" ;;
+        case $(installed_revision "$package") in
+            "$1"-*) say "$package is at $1 already" && continue ;;
         esac
+        search "$package" "$1"
+        [ -n "$revision" ] || not_offered "$package $1${source_url:+: $source_url $2}"
+        wanted="$wanted $package=$revision"
     done
-    # a kubectl from elsewhere is not ours to replace
-    if moves "$(installed kubectl)" "$1"; then
+    if kubectl_follows "$1"; then
         search kubectl "$1"
         [ -z "$revision" ] || wanted="$wanted kubectl=$revision"
     fi
 }
 
-# So that the kubelet that runs now can run again. Not having it stops nobody.
-keep_installed() {
-    local now file old
-    now=$(installed kubelet)
-    case $now in '' | "$1"-*) return ;; esac
-    file=$(kept_file "$now")
+# keep_current_kubelet VERSION: download the installed kubelet's package, so that it can be restored. A failure is not fatal.
+keep_current_kubelet() {
+    local current file directory="$UPGRADE_CP_KEEP/old"
+    current=$(installed_revision kubelet)
+    case $current in '' | "$1"-*) return ;; esac
+    file=$(kubelet_file "$current")
     if [ ! -e "$file" ]; then
-        say "fetching kubelet $now, for going back"
-        old=$UPGRADE_CP_KEEP/old
-        rm -rf "$old" && mkdir "$old" || exit 1
-        (cd "$old" && download_installed "$now") && flush "$old/${file##*/}" && mkdir -p "${file%/*}" &&
-            mv "$old/${file##*/}" "$file"
-        rm -rf "$old"
+        say "fetching kubelet $current, so that it can be restored"
+        rm -rf "$directory" && mkdir "$directory" || exit 1
+        (cd "$directory" && download_installed "$current") && flush "$directory/${file##*/}" && mkdir -p "${file%/*}" &&
+            mv "$directory/${file##*/}" "$file"
+        rm -rf "$directory"
     fi
     if [ -e "$file" ]; then
-        echo "$now" | keep kubelet-before
+        echo "$current" | keep kubelet-before
     else
-        say "kubelet $now cannot be kept for going back: no repository of this node offers it any more"
+        say "kubelet $current cannot be restored if the new one fails: no repository of this node offers it any more"
     fi
 }
 
-# Unpack kubeadm, and check that the new kubelet knows this node's flags. Those in kubeadm's own file are left out,
-# because kubeadm cleans that file first.
-prove() {
+# unpack_and_test PACKAGE=REVISION…: unpack kubeadm for later steps, and test the kubelet's flags. Those in kubeadm's own file
+# are skipped, because kubeadm cleans that file first.
+unpack_and_test() {
     local spec
-    for spec in $wanted; do
+    for spec; do
         case $spec in
             kubeadm=*)
                 unpack kubeadm "${spec#*=}"
@@ -71,35 +62,32 @@ prove() {
 }
 
 # fetch_packages VERSION LINE [back]
+# shellcheck disable=SC2086 # `wanted` is a list of words
 fetch_packages() {
-    local minor
-    argument VERSION "$1" "$version_pattern"
-    argument LINE "$2" "v1\\.$number"
-    direction "${3-}"
+    local wanted
+    argument VERSION "${1-}" "$version_pattern"
+    argument LINE "${2-}" "v1\\.$number"
+    set_direction "${3-}"
     recover
     if all_fetched "$1"; then
-        say "all of $1 was fetched before"
+        say "the packages of $1 are already downloaded"
         return
     fi
     rm -f "$UPGRADE_CP_KEEP/fetched-version" "$UPGRADE_CP_KEEP/fetched"
-    # indexes are small; without room for them a package manager's words are hard to understand
+    # without space for the index, a package manager's errors are hard to understand
     need_room "$UPGRADE_CP_KEEP" $((16 << 20)) "to fetch anything"
-    minor=$2
-    replace_unused_kubeadm "$1"
-    replace_unused_kubelet "$1"
-    build_world "$minor"
-    choose "$1"
+    allow_replacing_unused_kubeadm "$1"
+    allow_replacing_unused_kubelet "$1"
+    create_sandbox "$2"
+    choose_packages "$1" "$2"
     if [ -n "$wanted" ]; then
         say "fetching$wanted"
-        # shellcheck disable=SC2086 # a list of words
         download $wanted
-        prove
-        # with what lies unpacked in the run's folder by now
-        # shellcheck disable=SC2086 # a list of words
+        unpack_and_test $wanted
         need_room /usr "$(unpacked_bytes $wanted)" "to install$wanted"
     fi
-    keep_installed "$1"
-    printf '%s\n' "$wanted" | tr ' ' '\n' | sed '/^$/d' | keep fetched
-    echo "$1" | keep fetched-version
-    say "all of $1 lies on this node now"
+    keep_current_kubelet "$1"
+    printf '%s\n' $wanted | sed '/^$/d' | keep fetched || exit 1
+    echo "$1" | keep fetched-version || exit 1
+    say "the packages of $1 are downloaded"
 }

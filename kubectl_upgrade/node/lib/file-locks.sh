@@ -7,13 +7,13 @@ rpm_locks='/var/lib/rpm/.rpm.lock /usr/lib/sysimage/rpm/.rpm.lock'
 # awk reads /proc/locks by the page. The shell would read it by the byte, and miss lines while other locks come and go.
 # The holder's open files say which file a lock is on: inode numbers repeat across file systems.
 lock_holders() {
-    local folders locked pid descriptor
-    folders=$(awk '$2 == "POSIX" && $4 == "WRITE" && !seen[$5]++ { print "/proc/" $5 "/fd" }' /proc/locks 2>/dev/null)
-    [ -n "$folders" ] || return 0
+    local directories locked pid descriptor
+    directories=$(awk '$2 == "POSIX" && $4 == "WRITE" && !seen[$5]++ { print "/proc/" $5 "/fd" }' /proc/locks 2>/dev/null)
+    [ -n "$directories" ] || return 0
     for locked; do
         [ -e "$locked" ] || continue
-        # shellcheck disable=SC2086 # a list of folders
-        find $folders -lname "$locked" 2>/dev/null | while IFS=/ read -r _ _ pid _ descriptor; do
+        # shellcheck disable=SC2086 # a list of directories
+        find $directories -lname "$locked" 2>/dev/null | while IFS=/ read -r _ _ pid _ descriptor; do
             ! grep -qs '^lock:.*POSIX.*WRITE' "/proc/$pid/fdinfo/$descriptor" || echo "$pid $locked"
         done
     done

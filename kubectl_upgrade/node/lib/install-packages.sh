@@ -1,59 +1,64 @@
-# Installs kubeadm or the kubelet, with any package manager.
+# Installing kubeadm or the kubelet with any package manager.
 
-include repository-switch packages
+include package-flags repository-switch
+
+# verify_installation BINARY EXPECTED ARGUMENT…: fail unless the binary prints that version. The packages also contain the
+# kubelet's unit files, which systemd has to read again.
+verify_installation() {
+    local binary="$1" expected="$2" found
+    shift 2
+    found=$("$binary" "$@" 2>&1)
+    [ "$found" = "$expected" ] || fail "$binary on this node says $found, not $expected" \
+        "find out which $binary comes first on the PATH ($(command -v "$binary")), then apply again"
+    [ "$(systemctl show kubelet --property=NeedDaemonReload --value 2>/dev/null)" != yes ] || systemctl daemon-reload
+}
 
 # install_kubeadm VERSION LINE [back]
 install_kubeadm() {
-    local now said
-    argument VERSION "$1" "$version_pattern"
-    argument LINE "$2" "v1\\.$number"
-    direction "${3-}"
+    argument VERSION "${1-}" "$version_pattern"
+    argument LINE "${2-}" "v1\\.$number"
+    set_direction "${3-}"
     record_holds
     recover
     switch_repository "$2"
-    now=$(installed kubeadm)
-    case $now in
-        "$1"-*) say "kubeadm $now is installed already" ;;
+    revision=$(installed_revision kubeadm)
+    case $revision in
+        "$1"-*) say "kubeadm $revision is installed already" ;;
         *)
-            replace_unused_kubeadm "$1"
+            allow_replacing_unused_kubeadm "$1"
             must_find kubeadm "$1"
             install_only "kubeadm=$revision"
             ;;
     esac
-    said=$(kubeadm version -o short 2>&1)
-    [ "$said" = "v$1" ] || fail "kubeadm on this node says $said, not v$1" \
-        "find out which kubeadm comes first on the PATH ($(command -v kubeadm)), then apply again"
+    verify_installation kubeadm "v$1" version -o short
     say "kubeadm is v$1"
 }
 
-# install_kubelet VERSION [back]: and kubectl where one is installed that the same upgrade has to move.
+# install_kubelet VERSION [back]: also kubectl, if it is a package.
 install_kubelet() {
-    local wanted now said
-    argument VERSION "$1" "$version_pattern"
-    direction "${2-}"
+    local wanted=''
+    argument VERSION "${1-}" "$version_pattern"
+    set_direction "${2-}"
     record_holds
     recover
-    wanted=
-    now=$(installed kubelet)
-    case $now in
-        "$1"-*) say "kubelet $now is installed already" ;;
+    revision=$(installed_revision kubelet)
+    case $revision in
+        "$1"-*) say "kubelet $revision is installed already" ;;
         *)
-            replace_unused_kubelet "$1"
+            allow_replacing_unused_kubelet "$1"
             must_find kubelet "$1"
             prove_flags "$revision"
             say "kubelet $revision knows every flag that this node gives it"
             wanted=kubelet=$revision
             ;;
     esac
-    if moves "$(installed kubectl)" "$1"; then
+    if kubectl_follows "$1"; then
         find_revision kubectl "$1"
         [ -z "$revision" ] || wanted="$wanted kubectl=$revision"
     fi
-    # shellcheck disable=SC2086 # one, the other or both
+    # shellcheck disable=SC2086 # a list of words
     [ -z "$wanted" ] || install_only $wanted
-    said=$(kubelet --version 2>&1)
-    [ "$said" = "Kubernetes v$1" ] || fail "kubelet on this node says $said, not Kubernetes v$1" \
-        "find out which kubelet comes first on the PATH ($(command -v kubelet)), then apply again"
+    verify_installation kubelet "Kubernetes v$1" --version
     rm -f "$UPGRADE_CP_KEEP/stepped-back" "$UPGRADE_CP_KEEP/kubelet-$1-"*
     say "kubelet v$1 is on disk; the old one keeps running until the next restart"
 }

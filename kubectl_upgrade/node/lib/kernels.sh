@@ -1,6 +1,8 @@
 # The kernels of this node.
 
-# Print the newest installed kernel of the flavour that runs, as `uname -r` would.
+include rpm-versions
+
+# Print the newest installed kernel of the running flavour, in the format of `uname -r`.
 newest_kernel() {
     local flavour file
     flavour=$(uname -r | sed 's/.*[0-9][-.+]//')
@@ -8,12 +10,12 @@ newest_kernel() {
         [ ! -e "$file" ] || echo "$file"
     done | sed 's#/vmlinuz$##; s#.*/##; s/^vmlinuz-//' | {
         uname -r
-        # the same machine may have amd64 and cloud-amd64
+        # a machine may have both amd64 and cloud-amd64
         sed -n "h; s/.*[0-9][-.+]//; /^$flavour\$/ { g; p; }"
-    } | sort -V | tail -n 1
+    } | if command -v rpm >/dev/null; then rpm_newest; else sort -V | tail -n 1; fi
 }
 
-# Print the bytes that one more kernel takes in /boot, by the size of the running one.
+# Print the bytes that one more kernel needs in /boot, estimated from the running one.
 kernel_bytes() {
     local kernel
     kernel=$(uname -r)

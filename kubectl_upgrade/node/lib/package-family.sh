@@ -1,17 +1,18 @@
-# Which package manager kubeadm and kubelet belong to on this node, and which of its sources serve Kubernetes.
+# Which package manager owns kubeadm and kubelet on this node, and which of its sources serves Kubernetes.
+# shellcheck disable=SC2034 # not every script uses every variable
 
-# the packages of Kubernetes
-# shellcheck disable=SC2034 # for the files that use this library
-ours='kubeadm kubelet kubectl cri-tools kubernetes-cni'
+include apt-repository rpm-repository
 
-# Sets `family` to apt, dnf or zypper; 1 when neither of the two is a package.
+kubernetes_packages='kubeadm kubelet kubectl cri-tools kubernetes-cni'
+
+# Set `family` to apt, dnf or zypper. Returns 1 if neither kubeadm nor kubelet is a package.
 find_family() {
     if dpkg-query -W -f '${db:Status-Status}\n' kubeadm kubelet 2>/dev/null | grep -qx installed; then
         family=apt
     elif ! rpm -q --qf '%{NAME}\n' kubeadm kubelet 2>/dev/null | grep -Eqx 'kubeadm|kubelet'; then
         return 1
     elif command -v zypper >/dev/null && { [ ! -d /etc/yum.repos.d ] || ! command -v dnf >/dev/null; }; then
-        family=zypper # where SUSE has a dnf as well, it has no repositories
+        family=zypper # SUSE may have dnf too, but without repositories
     elif command -v dnf >/dev/null; then
         family=dnf
     else
@@ -19,10 +20,47 @@ find_family() {
     fi
 }
 
-# One line for each address in use that is split by minor: FILE, the address up to the minor, v1.N.
-kubernetes_sources() {
-    case $family in
-        apt) apt_sources ;;
-        *) rpm_sources ;;
+# Find the package source whose URL contains a Kubernetes minor. Sets these, which are empty if there is none:
+#   source_file    the file that defines it
+#   source_url     its URL up to the minor
+#   source_minor   v1.N
+#   source_urls    `FILE URL MINOR` for each URL in use, such as those of mirrors and of the key
+# Returns 1 and sets `source_error` if the sources cannot be read, or if there are several.
+find_source() {
+    local sources
+    source_error="$family cannot read its sources"
+    source_urls=$(if [ "$family" = apt ]; then apt_sources; else rpm_sources; fi) || return 1
+    sources=$(printf '%s\n' "$source_urls" | cut -d ' ' -f 1,3 | sort -u)
+    source_error="several $family sources serve Kubernetes, keep one of them: $(printf '%s' "$sources" | tr '\n' ' ')"
+    [ "$(printf '%s\n' "$sources" | wc -l)" -eq 1 ] || return 1
+    read -r source_file source_url source_minor <<END
+$source_urls
+END
+}
+
+# with_minor v1.N: copy a source file from stdin to stdout, with this minor in the URLs that find_source found.
+with_minor() {
+    URLS=$source_urls awk -v minor="$1" '
+        BEGIN {
+            count = split(ENVIRON["URLS"], line, "\n")
+            for (i = 1; i <= count; i++) { split(line[i], part, " "); before[i] = part[2]; old[i] = part[2] part[3] }
+        }
+        !/^[ \t]*#/ {
+            for (i = 1; i <= count; i++) {
+                at = index($0, old[i])
+                rest = substr($0, at + length(old[i]))
+                if (at && rest ~ /^([\/ \t]|$)/) $0 = substr($0, 1, at - 1) before[i] minor rest
+            }
+        }
+        { print }
+    '
+}
+
+# kubernetes_entries v1.N: like with_minor, but without the file's other sources.
+kubernetes_entries() {
+    with_minor "$1" | case $source_file in
+        *.repo) sections_with "$source_url$1" ;;
+        *.sources) URL=$source_url$1 awk -v RS= -v ORS='\n\n' 'index($0, ENVIRON["URL"])' ;;
+        *) grep -F "$source_url$1" ;;
     esac
 }

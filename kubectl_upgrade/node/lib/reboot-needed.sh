@@ -2,7 +2,7 @@
 
 include kernels
 
-# Packages that all of a system uses, changed since process 1 started. dpkg writes a package's list when it unpacks it.
+# Print the core packages that were updated since process 1 started. dpkg writes a package's list when it unpacks it.
 changed_since_boot() {
     local minutes
     [ -d /var/lib/dpkg/info ] || return 0
@@ -12,7 +12,7 @@ changed_since_boot() {
         sed 's#.*/##; s/\.list$//; s/:.*//' | sort -u
 }
 
-# Print why, a line for each reason; nothing when no reboot is needed.
+# Print one line for each reason to reboot.
 reboot_reasons() {
     local newest changed
     newest=$(newest_kernel)
@@ -20,7 +20,7 @@ reboot_reasons() {
     changed=$(changed_since_boot | tr '\n' ' ')
     [ -z "$changed" ] || echo "changed since the last boot: ${changed% }"
     [ ! -e /run/reboot-required ] || echo "/run/reboot-required is there"
-    # without its plugin dnf fails, too
+    # the exit code says nothing: dnf also fails without its plugin
     ! command -v dnf >/dev/null || ! dnf --cacheonly needs-restarting --reboothint 2>/dev/null </dev/null |
         grep -q 'Reboot is required' || echo "dnf needs-restarting says so"
     if command -v zypper >/dev/null; then

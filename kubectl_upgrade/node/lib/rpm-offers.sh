@@ -1,9 +1,10 @@
-# What dnf and zypper offer, for the fact `offers`.
+# What dnf and zypper offer, for the fact `offers`. Call find_source first.
 
-include rpm-repository repository-switch
+include package-family
 
-# rpms DNF_OR_ZYPPER OPTIONS…: PACKAGE|REVISION for each kubeadm and kubelet that is offered, in whatever else it says.
-rpms() {
+# query_rpms COMMAND…: the command is dnf or zypper with options. Among its output is `PACKAGE|REVISION` for each kubeadm and
+# kubelet.
+query_rpms() {
     if [ "$family" = dnf ]; then
         "$@" --quiet '--setopt=disable_excludes=all,*' repoquery --queryformat '%{name}|%{version}-%{release}\n' kubeadm kubelet
     else
@@ -12,34 +13,29 @@ rpms() {
     fi
 }
 
-only_rpms() {
-    grep -E '^(kubeadm|kubelet)[|]' | sort -u
-}
-
-# What the caches say that are on this node.
+# Print `PACKAGE|REVISION` from the package manager's cache.
 rpms_listed() {
     if [ "$family" = dnf ]; then set -- dnf --cacheonly; else set -- zypper; fi
-    rpms "$@" 2>/dev/null </dev/null | only_rpms
+    query_rpms "$@" 2>/dev/null </dev/null | grep -E '^(kubeadm|kubelet)[|]'
 }
 
-# As ask_apt. Nothing is written but in `world`; versions may come from anybody there: what is installed later is verified.
+# ask_rpms v1.N SECONDS: like ask_apt. The index is not verified here; packages are, when they are downloaded.
 ask_rpms() {
-    local address
-    address=$(printf '%s\n' "$found" | cut -d ' ' -f 2 | head -n 1)
-    mkdir -p "$world/repos" || refuse "cannot write $world"
-    switched_to "$line" <"$source" | sections "$address$line" | sed '/^repo_gpgcheck/d' >"$world/repos/kubernetes.repo"
-    [ -s "$world/repos/kubernetes.repo" ] || return 0
+    mkdir -p "$scratch/repos" || return 1
+    kubernetes_entries "$1" <"$source_file" | sed '/^repo_gpgcheck/d' >"$scratch/repos/kubernetes.repo"
+    [ -s "$scratch/repos/kubernetes.repo" ] || return 1
     export ZYPP_READONLY_HACK=1 ZYPP_LOGFILE=/dev/null
-    set -- timeout -k 1 "$answer_seconds"
+    set -- timeout -k 1 "$2"
     if [ "$family" = dnf ]; then
-        set -- "$@" dnf --assumeyes --refresh --setopt=retries=1 "--setopt=reposdir=$world/repos" \
-            "--setopt=cachedir=$world/cache" "--setopt=logdir=$world"
-        said=$(rpms "$@" 2>&1 </dev/null)
+        set -- "$@" dnf --assumeyes --refresh --setopt=retries=1 "--setopt=reposdir=$scratch/repos" \
+            "--setopt=cachedir=$scratch/cache" "--setopt=logdir=$scratch"
+        error=$(query_rpms "$@" 2>&1 </dev/null)
     else
-        set -- "$@" zypper --reposd-dir "$world/repos" --cache-dir "$world/cache"
-        said=$("$@" --non-interactive --quiet --no-gpg-checks refresh --force 2>&1 </dev/null) && said=$(rpms "$@" 2>&1 </dev/null)
+        set -- "$@" zypper --reposd-dir "$scratch/repos" --cache-dir "$scratch/cache"
+        error=$("$@" --non-interactive --quiet --no-gpg-checks refresh --force 2>&1 </dev/null) &&
+            error=$(query_rpms "$@" 2>&1 </dev/null)
     fi
     [ "$?" -ne 124 ] || return 124
-    offers=$(printf '%s\n' "$said" | only_rpms | both_there)
-    said=$(printf '%s\n' "$said" | grep -Ev '^(kubeadm|kubelet)[|]|^$' | tail -n 1 | cut -c 1-300)
+    packages=$(printf '%s\n' "$error" | grep -E '^(kubeadm|kubelet)[|]')
+    error=$(printf '%s\n' "$error" | grep -Ev '^(kubeadm|kubelet)[|]|^$' | tail -n 1 | cut -c 1-300)
 }

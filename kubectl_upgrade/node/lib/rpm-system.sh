@@ -1,65 +1,59 @@
-# How system-packages.sh does it with dnf and zypper.
+# The functions of system-packages.sh for dnf and zypper.
 
-include disk-room rpm-repository packages rpm-updates rpm
+include rpm rpm-updates
 
-own_world=$UPGRADE_CP_KEEP/updates
+run_sandbox=$UPGRADE_CP_KEEP/updates
 
 ask_manager() {
-    manager "$@" >/dev/null || return 1
-    cat "$output"
+    run_manager "$@" >/dev/null && cat "$manager_output"
 }
 
 refresh_lists() {
     local file
-    { rm -rf "$own_world" && mkdir -p "$own_world/repos"; } || fail "cannot make $own_world" "$no_room"
+    { rm -rf "$run_sandbox" && mkdir -p "$run_sandbox/repos" "$run_sandbox/packages"; } || fail "cannot create $run_sandbox" "$no_room"
     for file in $(repository_files); do
-        ln -s "$file" "$own_world/repos/" || fail "cannot write $own_world/repos" "$no_room"
+        ln -s "$file" "$run_sandbox/repos/" || fail "cannot write $run_sandbox/repos" "$no_room"
     done
     use_lists
     say "fetching the package index"
-    refresh || fail "no package index" "make the repositories reachable from this node, then apply again"
+    refresh_index || fail "no package index" "make the repositories reachable from this node, then apply again"
 }
 
 use_lists() {
-    world=$own_world
+    sandbox=$run_sandbox
 }
 
-# Adds to `found` what the updates need besides.
 download_updates() {
-    local gone name new held
-    need_room "$UPGRADE_CP_KEEP" "$usual_bytes" "to fetch updates"
-    mkdir -p "$own_world/packages" || fail "cannot make $own_world" "$no_room"
+    local name new held
+    need_room "$UPGRADE_CP_KEEP" "$estimated_bytes" "to fetch updates"
     # shellcheck disable=SC2046 # a list of words
-    bring "$own_world/packages" $(printf '%s\n' "$found" | awk '$1 == "update" { print $2 "=" $4 }') ||
-        fail "download of updates" "$read_manager"
-    # dnf and zypper remove nothing unless a new package takes its place
-    gone=$(sed -n 's/^ *replacing  *\([^ ]*\)\..*/removes \1/p; /going to be REMOVED:$/{n; s/^ */removes /p;}' "$output")
-    found=$({
-        printf '%s\n' "$found" "$gone"
-        find "$own_world/packages" -name '*.rpm' -exec rpm -qp --nosignature --qf '%{NAME} %{VERSION}-%{RELEASE}\n' '{}' + 2>/dev/null |
+    download_to "$run_sandbox/packages" $(printf '%s\n' "$updates" | awk '$1 == "update" { print $2 "=" $4 }') ||
+        fail "download of updates" "$manager_advice"
+    updates=$({
+        printf '%s\n' "$updates"
+        # dnf and zypper remove a package only if a new one obsoletes it
+        sed -n 's/^ *replacing  *\([^ ]*\)\..*/removes \1/p; /going to be REMOVED:$/{n; s/^ */removes /p;}' "$manager_output"
+        find "$run_sandbox/packages" -name '*.rpm' -exec rpm -qp --nosignature --qf '%{NAME} %{EVR}\n' '{}' + 2>/dev/null |
             sort -u | while read -r name new; do
-            printf '%s\n' "$found" | grep -q "^update $name " || echo "update $name $(revision_before "$name") $new"
+            printf '%s\n' "$updates" | grep -q "^update $name " || echo "update $name $(newest_installed "$name") ${new#0:}"
         done
     } | sed '/^$/d')
-    # what they need may be on hold itself
-    held=$(printf '%s\n' "$found" | sed -n 's/^update \([^ ]*\) .*/\1/p' | held_back | tr '\n' ' ')
+    held=$(printf '%s\n' "$updates" | sed -n 's/^update \([^ ]*\) .*/\1/p' | held_back | tr '\n' ' ')
     [ -z "$held" ] || fail "updates need newer versions of packages that are on hold: $held" \
-        "put those that need them on hold as well, or take these holds away, then apply again"
+        "put the packages that need them on hold too, or remove these holds, then apply again"
 }
 
-# install_updates LINES: but for what was put on hold since
+# Skips packages that were put on hold after the download.
 install_updates() {
-    local held name new files
+    local held files name new
     held=$(printf '%s\n' "$1" | cut -d ' ' -f 2 | held_back)
     files=$(printf '%s\n' "$1" | while read -r _ name _ new; do
-        printf '%s\n' "$held" | grep -Fxq "$name" || find "$own_world/packages" -name "$name-$new.*.rpm"
+        printf '%s\n' "$held" | grep -Fxq "$name" || find "$run_sandbox/packages" -name "$name-${new#*:}.*.rpm"
     done)
     # shellcheck disable=SC2086 # a list of words
-    [ -z "$files" ] || transact $files
+    [ -z "$files" ] || install_file $files
 }
 
 has_update() {
-    local now
-    now=$(revision_before "$1")
-    [ "$now" != none ] && ! older "$now" "$2"
+    has_at_least "$1" "$2"
 }

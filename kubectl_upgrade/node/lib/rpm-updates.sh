@@ -1,27 +1,26 @@
-# How updates.sh does it with dnf and zypper. The caller gives `ask_manager WORDS…`, which prints what dnf or zypper answers.
-# Needs no network.
+# The functions of updates.sh for dnf and zypper. The caller defines `ask_manager ARGUMENT…`, which prints the output of dnf or
+# zypper. Needs no network.
 
-include rpm-repository package-family
+include package-family rpm-versions
 
-rpm_listed() {
+# shellcheck disable=SC2086 # a list of files
+rpm_lists_state() {
     local indexes
+    ! grep -Eqs '^ID="?amzn"?$' /etc/os-release || [ -e /etc/dnf/vars/releasever ] || echo "release-locked yes"
     indexes=$(find /var/cache/dnf /var/cache/libdnf5 /var/cache/zypp/raw -name repomd.xml 2>/dev/null)
     [ -n "$indexes" ] || return 0
-    # shellcheck disable=SC2086 # a list of words
     echo "listed $(($(date +%s) - $(stat -c %Z $indexes | sort -n | tail -n 1)))"
-    # shellcheck disable=SC2086 # a list of words
     [ "$1" = all ] || grep -qs 'type="updateinfo"' $indexes || echo "errata no"
 }
 
-# Print `newer NAME REVISION` for each installed package that has an update, also if it is on hold.
+# newer_packages TAKE: print `newer NAME REVISION` for each installed package that has an update, even if it is held.
+# shellcheck disable=SC2086 # lists of words
 newer_packages() {
-    local category newer patches
+    local security='' newer patches
     if [ "$family" = dnf ]; then
-        category=
-        [ "$1" = all ] || category=--security
-        # shellcheck disable=SC2086 # a word, or none
-        ask_manager --cacheonly --quiet '--setopt=disable_excludes=all,*' repoquery --upgrades --latest-limit=1 $category \
-            --queryformat 'newer %{name} %{version}-%{release}\n'
+        [ "$1" = all ] || security=--security
+        ask_manager --cacheonly --quiet '--setopt=disable_excludes=all,*' repoquery --upgrades --latest-limit=1 $security \
+            --queryformat 'newer %{name} %{evr}\n'
         return
     fi
     newer=$(ask_manager --no-refresh --xmlout list-updates --all) || return 1
@@ -32,33 +31,24 @@ newer_packages() {
         patches=$(printf '%s\n' "$patches" | sed 's/<update /\n&/g' |
             sed -n 's/^<update kind="patch" name="\([^"]*\)".* status="needed" category="security".*/\1/p')
         [ -n "$patches" ] || return 0
-        # a patch conflicts with the packages that it mends: `    libz1.x86_64 < 1.2.13-150500.4.3.1`
-        # shellcheck disable=SC2086 # a list of words
+        # a patch conflicts with the versions that it fixes: `    libz1.x86_64 < 1.2.13-150500.4.3.1`
         newer=$({
-            ask_manager --no-refresh info --type patch $patches | sed -n 's/^ *\([^ ]*\)\.[^. ]* < .*/mended \1/p'
+            ask_manager --no-refresh info --type patch $patches | sed -n 's/^ *\([^ ]*\)\.[^. ]* < .*/fixed \1/p'
             printf '%s\n' "$newer"
-        } | awk '$1 == "mended" { mended[$2] } $1 == "newer" && $2 in mended')
+        } | awk '$1 == "fixed" { fixed[$2] } $1 == "newer" && $2 in fixed')
     fi
     printf '%s\n' "$newer"
-}
-
-# Print the newest installed revision, or `none`.
-revision_before() {
-    local before
-    before=$(rpm -q --qf '%{VERSION}-%{RELEASE}\n' "$1" 2>/dev/null) || before=none
-    printf '%s\n' "$before" | sort -V | tail -n 1
 }
 
 rpm_updates() {
     local newer held name new word
     newer=$(newer_packages "$1") || return 1
-    # shellcheck disable=SC2086 # a list of words
-    newer=$(printf '%s\n' "$newer" | sed -n 's/^newer //p' | sort -u | awk -v ours=" $ours " '!index(ours, " " $1 " ")')
+    newer=$(printf '%s\n' "$newer" | sed -n 's/^newer //p' | sort -u)
     held=$(printf '%s\n' "$newer" | cut -d ' ' -f 1 | sed '/^$/d' | held_back)
     printf '%s\n' "$newer" | while read -r name new; do
-        [ -n "$name" ] || continue
+        case "  $kubernetes_packages " in *" $name "*) continue ;; esac
         word=update
         ! printf '%s\n' "$held" | grep -Fxq "$name" || word=held
-        echo "$word $name $(revision_before "$name") $new"
+        echo "$word $name $(newest_installed "$name") ${new#0:}"
     done
 }

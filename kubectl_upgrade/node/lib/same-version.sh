@@ -1,16 +1,16 @@
-# What kubeadm of the version that runs may be asked for.
+# Preconditions for running kubeadm at the cluster's current version.
 
 include own-manifests
 
 # demand_kubeadm VERSION: fail unless that kubeadm is installed.
 demand_kubeadm() {
-    local said
-    said=$(kubeadm version -o short 2>&1 </dev/null)
-    [ "$said" = "$1" ] || fail "kubeadm on this node is $said, not $1" \
+    local found
+    found=$(kubeadm version -o short 2>&1 </dev/null)
+    [ "$found" = "$1" ] || fail "kubeadm on this node is $found, not $1" \
         "install kubeadm ${1#v} on this node, then apply again"
 }
 
-# demand_control_plane VERSION: fail unless that is what the manifests name, for kubeadm would replace them.
+# demand_control_plane VERSION: fail unless the manifests have this version, because kubeadm would overwrite them.
 demand_control_plane() {
     local component found
     for component in kube-apiserver kube-controller-manager kube-scheduler; do

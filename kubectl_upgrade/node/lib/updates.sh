@@ -1,10 +1,10 @@
-# Updates of the operating system by the rule TAKE: `security`, or `all`.
+# Updates of the operating system. The argument TAKE is `security` or `all`.
 
-include package-family container-runtime
+include package-family container-runtime apt-updates rpm-updates
 
-# Sets `family` to the package manager of the operating system; 1 when there is none.
+# Set `family` to the operating system's package manager, even if Kubernetes is installed as plain binaries. Returns 1 if there
+# is none.
 find_manager() {
-    # Kubernetes may be plain files here
     find_family && return
     for family in apt-get zypper dnf; do
         if command -v "$family" >/dev/null; then
@@ -15,19 +15,18 @@ find_manager() {
     return 1
 }
 
-# updates_listed TAKE: `listed SECONDS` ago; and `errata no` when the repositories do not tell which updates are for security.
-# Nothing when there are no package lists.
-updates_listed() {
-    if [ "$family" = apt ]; then apt_listed "$1"; else rpm_listed "$1"; fi
+# lists_state TAKE: print `listed SECONDS`, the age of the package lists, if there are any; `errata no` if the repositories do
+# not mark security updates; and `release-locked yes` if they are frozen at the installed release.
+lists_state() {
+    if [ "$family" = apt ]; then apt_lists_state "$1"; else rpm_lists_state "$1"; fi
 }
 
-# updates_found TAKE: `update NAME OLD NEW` for each package, where OLD is `none` for a new one; `held NAME OLD NEW` for what
-# stays because of a hold; `removes NAME` for what would have to go.
-updates_found() {
+# list_updates TAKE: print `update NAME OLD NEW` for each package, where OLD is `none` for a new one; `held NAME OLD NEW` for
+# updates that a hold prevents; and `removes NAME` for packages that would be removed.
+list_updates() {
     if [ "$family" = apt ]; then apt_updates "$1"; else rpm_updates "$1"; fi
 }
 
-# The packages of the container runtime that the kubelet uses.
 runtime_packages() {
     case $(runtime_endpoint) in
         *crio*) echo 'cri-o' ;;
@@ -36,9 +35,9 @@ runtime_packages() {
     esac
 }
 
-# Read the lines of updates_found, and print why a drained node does not get one of these updates by itself.
+# Read the output of list_updates, and print why some of these updates must not be installed unattended.
 refusals() {
-    awk -v runtime=" $(runtime_packages) " -v ours=" $ours " '
+    awk -v runtime=" $(runtime_packages) " -v kubernetes=" $kubernetes_packages " '
         function minor(version, part) {
             sub(/^[0-9]+:/, "", version)
             split(version, part, /[^0-9]/)
@@ -46,7 +45,7 @@ refusals() {
         }
         $1 == "removes" { print "an update would remove " $2 }
         $1 != "update" { next }
-        index(ours, " " $2 " ") { print $2 " would go from " $3 " to " $4 ", and belongs to Kubernetes" }
+        index(kubernetes, " " $2 " ") { print $2 " would go from " $3 " to " $4 ", and belongs to Kubernetes" }
         index(runtime, " " $2 " ") && $3 != "none" && minor($3) != minor($4) {
             print $2 " would go from " $3 " to " $4 ", another minor of the container runtime"
         }

@@ -1,63 +1,61 @@
-# How rpm.sh does it with zypper.
+# The functions of rpm.sh for zypper.
 
-include disk-room packages rpm
+include rpm
 
-# Locks are in force for everybody else: this configuration is the system's but for where locks stand.
-ZYPP_CONF=$own_world/zypp.conf
-export ZYPP_CONF
-{
-    mkdir -p "$own_world/none" && {
-        # a new kernel never takes the place of the one that runs, wherever this system says so
-        sed '/^locksfile\.path/d' /etc/zypp/zypp.conf 2>/dev/null ||
-            printf '%s\n' '[main]' 'multiversion = provides:multiversion(kernel)'
-        echo "locksfile.path = $own_world/no-locks"
-    } >"$ZYPP_CONF"
-} || fail "cannot write $ZYPP_CONF" "$no_room"
+family=zypper
 
-manager() {
-    [ -z "$world" ] || set -- --reposd-dir "$world/repos" --cache-dir "$world/cache" "$@"
+# Print the system's configuration with another file of locks, so that the locks stay in effect for everybody else.
+zypp_configuration() {
+    # the default of SUSE's file: a new kernel never replaces the running one
+    sed '/^locksfile\.path/d' /etc/zypp/zypp.conf 2>/dev/null ||
+        printf '%s\n' '[main]' 'multiversion = provides:multiversion(kernel)'
+    echo "locksfile.path = $run_sandbox/no-locks"
+}
+
+run_manager() {
+    { mkdir -p "$run_sandbox/none" && zypp_configuration >"$run_sandbox/zypp.conf"; } ||
+        fail "cannot write $run_sandbox/zypp.conf" "$no_room"
+    [ -z "$sandbox" ] || set -- --reposd-dir "$sandbox/repos" --cache-dir "$sandbox/cache" "$@"
+    retry_while_locked run_zypper "$@"
+}
+
+# Exit codes 102, 103, 106 and 107 are informational.
+run_zypper() {
+    local status=0
     # shellcheck disable=SC2086 # words, or none
-    patiently told_apart $limit zypper --non-interactive --gpg-auto-import-keys "$@"
+    ZYPP_CONF=$run_sandbox/zypp.conf $time_limit zypper --non-interactive --gpg-auto-import-keys "$@" || status=$?
+    case $status in 102 | 103 | 106 | 107) return 0 ;; *) return "$status" ;; esac
 }
 
-# From 100 on zypper has done it and has something to tell, but for what it did not find.
-told_apart() {
-    local code
-    "$@"
-    code=$?
-    case $code in 102 | 103 | 106 | 107) return 0 ;; *) return "$code" ;; esac
+refresh_index() {
+    run_manager refresh --force
 }
 
-refresh() {
-    manager refresh --force
+offered_revisions() {
+    run_manager --no-refresh --xmlout search --details --match-exact --type package "$1" >/dev/null || return 1
+    sed -n '/repository="(System Packages)"/d; s/^<solvable .* edition="\([^"]*\)".*/\1/p' "$manager_output"
 }
 
-offers() {
-    manager --no-refresh --xmlout search --details --match-exact --type package "$1" >/dev/null || return 1
-    sed -n '/repository="(System Packages)"/d; s/^<solvable .* edition="\([^"]*\)".*/\1/p' "$output"
-}
-
-bring() {
-    local folder="$1"
+download_to() {
+    local directory="$1"
     shift
-    manager --no-refresh --pkg-cache-dir "$folder" install --download-only --no-recommends --oldpackage "$@"
+    run_manager --no-refresh --pkg-cache-dir "$directory" install --download-only --no-recommends --oldpackage "$@"
 }
 
-bring_installed() {
-    manager --pkg-cache-dir "$1" install --download-only --force "$2"
+redownload_to() {
+    run_manager --pkg-cache-dir "$1" install --download-only --force "$2"
 }
 
-# The index that vouched for them was signed, though a mirror's packages may not be.
-install_files() {
-    world=
-    manager --no-refresh --reposd-dir "$own_world/none" --cache-dir "$own_world/cache-of-none" \
+# The files were verified when they were downloaded: by their own signature, or by that of the index.
+install_offline() {
+    sandbox=
+    run_manager --no-refresh --reposd-dir "$run_sandbox/none" --cache-dir "$run_sandbox/cache-of-none" \
         install --no-recommends --oldpackage --allow-unsigned-rpm "$@"
 }
 
-accept_source() {
-    world=
-    manager refresh "$@"
+accept_keys() {
+    run_manager refresh "$@"
 }
 
-loosened_holds() { :; }
+fragile_holds() { :; }
 hold_again() { :; }

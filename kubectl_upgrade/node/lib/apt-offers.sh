@@ -1,0 +1,42 @@
+# Downloading the index of one Kubernetes minor to the directory `scratch`, without changing the node. Call find_source first.
+
+include apt-repository package-family
+
+# set by compare_keys (apt-key.sh)
+keyring='' refreshed_keyring=''
+
+# write_probe_source v1.N: set `probe_source` to a source file that has only the repository of that minor.
+write_probe_source() {
+    probe_source=$scratch/${source_file##*/}
+    case $refreshed_keyring in
+        '') kubernetes_entries "$1" <"$source_file" ;;
+        *.sources) kubernetes_entries "$1" <"$refreshed_keyring" ;;
+        *) kubernetes_entries "$1" <"$source_file" | sed "s|$keyring|$refreshed_keyring|" ;;
+    esac >"$probe_source" && [ -s "$probe_source" ]
+}
+
+# apt_listed OPTION…: print `PACKAGE|REVISION|…` for each kubeadm and kubelet in apt's package lists.
+apt_listed() {
+    apt-cache -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= "$@" madison kubeadm kubelet </dev/null | sed 's/ //g'
+}
+
+# ask_apt v1.N SECONDS: set `packages` to what the repository's index lists, and `error` to apt's first complaint. Returns 124
+# after a timeout.
+ask_apt() {
+    local seconds="$2" hook
+    write_probe_source "$1" && rm -rf "$scratch/lists" && mkdir -p "$scratch/lists/partial" || return 1
+    # a question must not run the hooks of `apt-get update`
+    for hook in Pre-Invoke Post-Invoke Post-Invoke-Success Post-Invoke-Stats; do
+        echo "#clear APT::Update::$hook;"
+    done >"$scratch/apt.conf"
+    set -- -c "$scratch/apt.conf" -o "Dir::Etc::sourcelist=$probe_source" -o Dir::Etc::sourceparts=- \
+        -o "Dir::State::lists=$scratch/lists" -o APT::Sandbox::User=root -o Acquire::Languages=none
+    # for a source without Signed-By
+    [ -z "$refreshed_keyring" ] || set -- "$@" -o "Dir::Etc::trusted=$scratch/none.gpg" -o "Dir::Etc::trustedparts=$scratch/keyrings"
+    error=$(timeout -k 1 "$seconds" apt-get -q -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= "$@" \
+        -o APT::Update::Error-Mode=any -o Acquire::Retries=0 -o "Acquire::http::Timeout=$seconds" \
+        -o "Acquire::https::Timeout=$seconds" update 2>&1 </dev/null)
+    [ "$?" -ne 124 ] || return 124
+    packages=$(apt_listed "$@")
+    error=$(printf '%s\n' "$error" | sed -n 's/^[EW]: //p' | head -n 1 | cut -c 1-300)
+}

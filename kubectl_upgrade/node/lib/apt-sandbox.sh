@@ -1,0 +1,110 @@
+# A sandbox for apt in the run's directory: its own lists and archives, and a copy of the system's sources in which Kubernetes
+# has the wanted minor. Downloading there changes nothing on the system, and the packages are installed later without a network.
+
+include apt
+
+run_sandbox=$UPGRADE_CP_KEEP/apt
+
+create_sandbox() {
+    local file copy switched=''
+    require_source
+    rm -rf "$run_sandbox/sources"
+    mkdir -p "$run_sandbox/sources/sources.list.d" || fail "cannot create $run_sandbox" "$no_room"
+    for file in /etc/apt/sources.list /etc/apt/sources.list.d/*.list /etc/apt/sources.list.d/*.sources; do
+        [ -e "$file" ] || continue
+        copy=$run_sandbox/sources/${file#/etc/apt/}
+        if [ "$file" = "$source_file" ]; then
+            switched=$copy
+            with_minor "$1" <"$file" >"$copy"
+        else
+            cp -L "$file" "$copy"
+        fi || fail "cannot write $copy" "$no_room"
+    done
+    copy_system_lists
+    if [ -n "$switched" ]; then
+        urls_in "$switched" | grep -q " $1\$" ||
+            fail "$source_file cannot be switched to $1" "correct the URLs in that file, then apply again"
+        # the index of Kubernetes is always downloaded again
+        for file in $(apt_uris "$switched" | sed -n "s/^'[^']*' \([^ ]*\)InRelease .*/\1/p"); do
+            find "$run_sandbox/lists" -maxdepth 1 -type f -name "$file*" -delete
+        done
+    fi
+    sandbox=$run_sandbox
+    update_index "$switched"
+}
+
+# Hard links where possible.
+copy_system_lists() {
+    local list
+    mkdir -p "$run_sandbox/lists/partial" "$run_sandbox/archives/partial" || fail "cannot create $run_sandbox" "$no_room"
+    find "$run_sandbox/lists" -type f -delete
+    for list in /var/lib/apt/lists/*; do
+        [ ! -f "$list" ] || [ "${list##*/}" = lock ] || cp -al "$list" "$run_sandbox/lists/" 2>/dev/null ||
+            cp -a "$list" "$run_sandbox/lists/" || fail "cannot copy $list" "$no_room"
+    done
+}
+
+# download_with_room EXTRA_BYTES WHAT PACKAGE=REVISION…: fail unless the disk has space for the download and EXTRA_BYTES.
+download_with_room() {
+    local extra="$1" what="$2"
+    shift 2
+    apt_install --print-uris "$@" || fail "apt does not say what it would fetch" "$manager_advice"
+    need_room "$UPGRADE_CP_KEEP" $((extra + $(awk '/^\047/ { sum += $3 } END { printf "%.0f", sum }' "$manager_output"))) "to fetch $what"
+    apt_install --download-only "$@" || fail "download of $what" "$manager_advice"
+}
+
+download() {
+    refuse_other_changes "$@"
+    download_with_room "$(unpacked_bytes "$@")" "$*" "$@"
+}
+
+all_downloaded() {
+    sandbox=$run_sandbox
+    if [ "$#" -eq 0 ] || { apt_install --print-uris "$@" && ! grep -q "^'" "$manager_output"; }; then
+        return 0
+    fi
+    sandbox=
+    return 1
+}
+
+unpacked_bytes() {
+    run_apt apt-cache show "$@" </dev/null | awk '/^Installed-Size:/ { sum += $2 } END { printf "%.0f", sum * 1024 }'
+}
+
+kubelet_file() {
+    echo "$run_sandbox/archives/kubelet_$1_$(dpkg --print-architecture).deb"
+}
+
+# Try the system's lists, then the run's, which have the revision in a patch upgrade. Both may be of the next minor, so the last
+# resort is a sandbox for the kubelet's own minor in the current directory. Call it in a subshell.
+download_installed() {
+    for sandbox in '' "$run_sandbox" "$PWD/sandbox"; do
+        if [ "$sandbox" = "$PWD/sandbox" ]; then
+            run_sandbox=$sandbox
+            [ -n "$source_file" ] && (create_sandbox "$(minor_of "$1")") >/dev/null || return 1
+        fi
+        if offered_revisions kubelet | grep -Fxq "$1"; then
+            apt_get download "kubelet=$1"
+            return
+        fi
+    done
+    return 1
+}
+
+install_file() {
+    sandbox=$run_sandbox
+    install_only --allow-downgrades "$1"
+}
+
+unpack() {
+    local deb
+    aside=$UPGRADE_CP_KEEP/$1-new
+    rm -rf "$aside" && mkdir "$aside" || exit 1
+    apt_install --download-only "$1=$2" || fail "download of $1 $2" "$manager_advice"
+    deb=${sandbox:-/var/cache/apt}/archives/$1_$2_$(dpkg --print-architecture).deb
+    if [ ! -e "$deb" ]; then # apt does not cache packages of a file: repository
+        (cd "$aside" && apt_get download "$1=$2") || fail "download of $1 $2" "$manager_advice"
+        deb=$(find "$aside" -name '*.deb')
+    fi
+    dpkg-deb --fsys-tarfile "$deb" | tar -x -C "$aside" --wildcards "*usr/bin/$1" || fail "cannot unpack $deb" "$no_room"
+}

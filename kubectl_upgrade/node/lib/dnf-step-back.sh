@@ -1,4 +1,0 @@
-# How restart-kubelet goes back with dnf.
-
-family=dnf
-include package-manager rpm dnf step-back

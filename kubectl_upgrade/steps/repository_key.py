@@ -1,0 +1,23 @@
+"""The step that refreshes the signing key of a node's Kubernetes repository."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from kubectl_upgrade.model.inventory import ClusterConfiguration
+from kubectl_upgrade.model.types import Pattern
+from kubectl_upgrade.steps.base import Action, NodeTarget, Step, step
+
+
+@step("refresh the repository's signing key", undo="not needed: the node trusts the same key as before", harmless=True)
+class RefreshRepositoryKey(Step):
+    """Download Release.key from the node's own apt repository, and take the new expiry date of the key that the node
+    already trusts. Other keys in that file are ignored. The keyring is replaced only after apt has verified the
+    repository with it. On nodes without apt, this step does nothing.
+    """
+
+    line: Annotated[str, Pattern(r"v1\.(0|[1-9][0-9]{0,3})", "a minor such as v1.35")]
+    """the minor whose repository is asked; those of older minors may keep an outdated copy of the key"""
+
+    def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
+        return Action(self.NAME, (self.line,), 300)
