@@ -38,9 +38,7 @@ def tell_summary(plan: Plan, history: History) -> None:
         tell("\nNot upgraded; check that each supports this version:")
         for line in _not_touched(history.neighbours):
             tell(f"  {line}")
-        tell(
-            f"\nIf an installer manages this cluster, set {plan.cluster.to.bare} in its configuration before it runs again"
-        )
+        tell(f"\nIf an installer manages this cluster, set its version to {plan.cluster.to.bare} before it runs again")
         tell("(for example, kube_version of kubespray or versions.kubernetes of KubeOne).")
     tell("\nNext:")
     tell(f"  kubectl get nodes   # all Ready at {plan.cluster.to}?")
