@@ -15,7 +15,7 @@ from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
 from kubectl_upgrade.planfile.targets import targets_of
 from kubectl_upgrade.steps.base import machine
 from kubectl_upgrade.steps.etcd import BackupEtcd
-from kubectl_upgrade.world import BACKUP_PARTS, BACKUP_SUMS
+from kubectl_upgrade.world import BACKUP_SUMS
 from kubectl_upgrade.world.backup_folder import NodeBackup
 
 BACKUPS = "/var/backups/upgrade-cp"
@@ -61,15 +61,17 @@ async def fetch_backups(run: Run, hop: Hop, stage: Stage) -> None:
 
 
 async def _fetch(run: Run, version: str, target: ControlPlane, place: NodeBackup) -> None:
+    async def fetch(name: str) -> str:
+        copy = partial(run.world.nodes.fetch, machine(target), run.fence, version, name, place.new(name))
+        return await retry_ssh(run.world.clock, copy)
+
     place.make()
-    found: dict[str, str] = {}
-    for name in (BACKUP_SUMS, *BACKUP_PARTS):
-        fetch = partial(run.world.nodes.fetch, machine(target), run.fence, version, name, place.new(name))
-        found[name] = await retry_ssh(run.world.clock, fetch)
+    await fetch(BACKUP_SUMS)
     for name, wanted in place.sums().items():
-        if found[name] != wanted:
+        found = await fetch(name)
+        if found != wanted:
             raise StepError(
-                f"{target.name}: {name} was received with sha256 {found[name]}, but has {wanted} on the node",
+                f"{target.name}: {name} was received with sha256 {found}, but has {wanted} on the node",
                 fix="check the node's disk and the backup there, then run apply again to fetch it again",
             )
     place.keep()

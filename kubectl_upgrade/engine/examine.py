@@ -128,7 +128,9 @@ async def compare(world: World, plan: Plan, history: History | None = None, *, r
     namespace = await retry_api(world.clock, lambda: world.cluster.get(NAMESPACE), LOOK_SECONDS)
     demand_planned_cluster(plan, namespace["metadata"]["uid"])
     target = None if plan.drains_all else plan.cluster.to
-    questions = ("reboot",) if _steps_of(plan, RebootNode) else ()
+    questions: tuple[str, ...] = ("reboot",) if _steps_of(plan, RebootNode) else ()
+    if questions or _steps_of(plan, InstallUpdates):
+        questions += ("etcd-services",)
     facts = await retry_api(world.clock, lambda: gather(world, target=target, on_demand=questions), LOOK_SECONDS)
     if plan.replaced_objects is not None or plan.reviewed_configuration is not None:
         objects = await retry_api(world.clock, lambda: read_replaced_objects(world.cluster), LOOK_SECONDS)

@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 
 from kubectl_upgrade.checks import CheckResult, run_checks
 from kubectl_upgrade.checks.base import CheckContext
+from kubectl_upgrade.checks.external_etcd import snapshot_images
 from kubectl_upgrade.checks.kubelets import shrinking_nodes
 from kubectl_upgrade.facts.config_maps import read_config_maps, read_replaced_objects
 from kubectl_upgrade.facts.gather import (
@@ -89,6 +90,8 @@ async def check_upgrade(
 
 def _maintenance_questions(options: Options) -> Iterator[str]:
     """Facts that nodes are asked for only because they are maintained."""
+    if options.maintenance:
+        yield "etcd-services"
     if options.maintenance and options.maintenance.updates:
         yield updates_question(options.maintenance.updates)
     if options.maintenance and options.maintenance.reboots:
@@ -115,6 +118,7 @@ async def _with_drains_for_settings(world: World, facts: Facts, context: CheckCo
 async def _check_maintenance(world: World, options: Options, probe_workers: ProbeWorkers) -> CheckedUpgrade:
     facts = await _gather_for_maintenance(world, options, probe_workers)
     target = version_to_stay_at(facts)
+    facts = await ask_for_images(world, facts, snapshot_images(facts, target))
     context = CheckContext(
         target,
         left_out=left_out_of(facts, options.selection),
@@ -216,7 +220,9 @@ async def _gather(world: World, requested: RequestedVersion, options: Options, p
 async def _with_images(world: World, facts: Facts, versions: tuple[Version, ...]) -> Facts:
     """Add which images the control planes can get for these versions. The last version is the target."""
     wanted = [image for version in versions for image in needed_images(facts.kubeadm_config, version)]
-    return await ask_for_images(world, facts, (*wanted, *etcd_candidates(facts, versions[-1])))
+    return await ask_for_images(
+        world, facts, (*wanted, *etcd_candidates(facts, versions[-1]), *snapshot_images(facts, versions[0]))
+    )
 
 
 def _why_stop(version: Version) -> str:

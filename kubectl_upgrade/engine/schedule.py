@@ -270,16 +270,11 @@ async def _soak_and_pause(run: Run, hop: Hop, stage: Stage) -> None:
     if stage.after.pause:
         emulated = hop.emulated_after(stage)
         if emulated:
-            rollback = (
-                "; to roll back instead: `kubectl upgrade-cp abort`, `kubectl upgrade-cp rollback -o rollback.yaml`, "
-                "then `kubectl upgrade-cp apply rollback.yaml`"
-            )
             raise StoppedError(
                 f"the first step is done: control planes run {hop.to} and behave as {emulated}",
                 fix=f"check the cluster for at most {LONGEST_EMULATION.days} days, then run apply again to make the "
-                "upgrade final"
-                # rollback needs backups, and only kubeadm's own etcd has them
-                f"{rollback if run.plan.cluster_configuration.etcd == 'stacked' else ''}",
+                "upgrade final; to roll back instead: `kubectl upgrade-cp abort`, `kubectl upgrade-cp rollback -o "
+                "rollback.yaml`, then `kubectl upgrade-cp apply rollback.yaml`",
             )
         raise StoppedError(f"the plan pauses after {subject}", fix="check the cluster, then run apply again to go on")
 

@@ -79,13 +79,14 @@ async def gather(
     )
     machines = objects_of_cluster(found, nodes)
     first = next((node.name for node in nodes if node.control_plane), "")
-    further = (*on_demand, *(("external-etcd",) if config.etcd == "external" else ()))
+    # with external etcd there is no member to ask on a control plane
+    usual = ("external-etcd" if name == "etcd" and config.etcd == "external" else name for name in ON_CONTROL_PLANES)
     hosts, (moving, budgets), admission = await asyncio.gather(
         _hosts(
             world,
             in_place(nodes, machines),
             probe_workers,
-            further,
+            (*usual, *on_demand),
         ),
         _drains(api, nodes, target),
         read_admission(api, namespace, config.image_repository, first),
@@ -194,11 +195,10 @@ async def _hosts(
     world: World,
     objects: Sequence[NodeObject],
     workers: ProbeWorkers,
-    further: tuple[str, ...],
+    wanted: tuple[str, ...],
 ) -> dict[str, Maybe[HostFacts]]:
     control_planes = [node for node in objects if node.control_plane]
     chosen = _chosen([node for node in objects if not node.control_plane and not node.windows], workers)
-    wanted = (*ON_CONTROL_PLANES, *further)
     one, others, on_workers = await asyncio.gather(
         probe_nodes(world, control_planes[:1], wanted),
         probe_nodes(world, control_planes[1:], _without(wanted, OF_ONE)),

@@ -51,6 +51,19 @@ class EtcdEndpoint:
     """etcd's version, `3.6.5`; empty when etcd did not tell it"""
     said: str
     """etcd's answer, or curl's error"""
+    authenticates: bool = False
+    """etcd has authentication enabled, so only a user with the root role may take a snapshot"""
+    has_tools: bool = False
+    """etcd, etcdctl and etcdutl of this endpoint's minor are installed on the node"""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class EtcdService:
+    """An etcd member that runs on a node outside Kubernetes, usually as a systemd service (etcd-services.sh)."""
+
+    peer_url: str
+    voting: int
+    """how many voting members its cluster has; 0 if it did not return its member list"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -17,7 +17,7 @@ from kubectl_upgrade.model.configuration import (
     Settings,
 )
 from kubectl_upgrade.model.endpoint import EndpointSeen
-from kubectl_upgrade.model.etcd import Etcd, EtcdEndpoint, etcd_version
+from kubectl_upgrade.model.etcd import Etcd, EtcdEndpoint, EtcdService, etcd_version
 from kubectl_upgrade.model.inventory import ReplacedObjects
 from kubectl_upgrade.model.kubeadm_config import AddOns, KubeadmConfig, behaves_as
 from kubectl_upgrade.model.machines import Machines
@@ -144,6 +144,7 @@ class HostFacts:
     endpoint: Maybe[EndpointSeen] = NOT_ASKED
     run: Maybe[RunRecord] = NOT_ASKED
     external_etcd: Maybe[tuple[EtcdEndpoint, ...]] = NOT_ASKED
+    etcd_services: Maybe[tuple[EtcdService, ...]] = NOT_ASKED
     last_output: Maybe[LastOutput] = NOT_ASKED
     certificates: Maybe[Certificates] = NOT_ASKED
     identity: Maybe[Identity] = NOT_ASKED

@@ -157,6 +157,8 @@ class Pool:
     """
     packages: PackageFamily
     patches: Literal["none", "standard"] = "none"
+    etcd_members: bool = False
+    """these nodes run etcd members as services, so they are rebooted and updated one at a time"""
     nodes: Annotated[tuple[PoolNode, ...], Size(1, 10_000)]
 
 

@@ -135,8 +135,7 @@ class BaseOrder:
         )
 
     def _backup(self) -> tuple[PlannedStep, ...]:
-        """Back up stacked etcd. For an external one, this tool has neither certificates nor access to its disks."""
-        return only_if(self.stacked_etcd, BackupEtcd(version=self.to))
+        return planned(BackupEtcd(version=self.to))
 
     def _ignored(self, nodes: Iterable[ControlPlane | PoolNode]) -> tuple[str, ...]:
         """The preflight errors that a stage ignores: its steps are the same on all of its nodes."""

@@ -73,21 +73,29 @@ def control_plane_entry(facts: Facts, node: NodeObject) -> ControlPlane:
     )
 
 
-def pools_of(facts: Facts, way: tuple[Version, Version], left_out: frozenset[str] = frozenset()) -> tuple[Pool, ...]:
+def pools_of(
+    facts: Facts,
+    way: tuple[Version, Version],
+    left_out: frozenset[str] = frozenset(),
+    etcd_members: frozenset[str] = frozenset(),
+) -> tuple[Pool, ...]:
     """Group workers with the same kubelets, package family and patches. Workers that were not asked over ssh are
     expected to be like those that were. Nodes that belong to Machines are in no pool: they are replaced, not upgraded.
 
-    `way`: the versions at the plan's start and its end.
+    `way`: the versions at the plan's start and its end. `etcd_members`: workers that get pools of their own.
     """
-    groups: dict[tuple[Version, Version, Version, str, str], list[NodeObject]] = {}
+    groups: dict[tuple[Version, Version, Version, str, str, bool], list[NodeObject]] = {}
     workers = [node for node in facts.workers if node.name not in facts.machines.owners]
     default = _traits(facts, [node for node in workers if node.name in facts.hosts] or list(facts.control_planes))
     for node in (worker for worker in workers if worker.name not in left_out):
         family, patches = _traits(facts, [node]) or default or ("apt", "none")
         on_disk = facts.kubelet_on_disk(node) or node.kubelet
-        groups.setdefault((node.kubelet, on_disk, _programs(facts, node, way), family, patches), []).append(node)
+        key = (node.kubelet, on_disk, _programs(facts, node, way), family, patches, node.name in etcd_members)
+        groups.setdefault(key, []).append(node)
     pools = []
-    for index, ((kubelet, on_disk, programs, family, patches), nodes) in enumerate(sorted(groups.items()), start=1):
+    for index, ((kubelet, on_disk, programs, family, patches, etcd), nodes) in enumerate(
+        sorted(groups.items()), start=1
+    ):
         pools.append(
             Pool(
                 name="workers" if len(groups) == 1 else f"workers-{index}",
@@ -96,6 +104,7 @@ def pools_of(facts: Facts, way: tuple[Version, Version], left_out: frozenset[str
                 programs=None if programs == kubelet else programs,
                 packages=family,
                 patches="standard" if patches == "standard" else "none",
+                etcd_members=etcd,
                 nodes=tuple(
                     PoolNode(name=node.name, uid=node.uid, address=node.internal_ip)
                     for node in sorted(nodes, key=by_zone)

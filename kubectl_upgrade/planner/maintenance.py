@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
+from kubectl_upgrade.model.endpoint import host_and_port
 from kubectl_upgrade.model.errors import PreflightError
-from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.inventory import ControlPlane, Pool
+from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Hop, PlannedStep, PoolTargets, Stage, planned
 from kubectl_upgrade.planner.base_order import BaseOrder, at_once, marked
@@ -32,6 +34,18 @@ def version_to_stay_at(facts: Facts) -> Version:
             fix=f"finish it first: kubectl upgrade-cp plan --to {max(version, *found.values())}",
         )
     return version
+
+
+def workers_with_etcd(facts: Facts) -> frozenset[str]:
+    """Workers that run an etcd member as a service. A large cluster's workers are only sampled, so those that an API
+    server names as an etcd endpoint count, too.
+    """
+    hosts = {name: host for name, host in facts.hosts.items() if isinstance(host, HostFacts)}
+    found = {name for name, host in hosts.items() if not isinstance(host.etcd_services, Unknown) and host.etcd_services}
+    endpoints = (host.external_etcd for host in hosts.values() if not isinstance(host.external_etcd, Unknown))
+    addresses = (host_and_port(endpoint.url.partition("://")[2]) for some in endpoints for endpoint in some)
+    named = {address[0] for address in addresses if address}
+    return frozenset(node.name for node in facts.workers if node.name in found or named & {node.name, node.internal_ip})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

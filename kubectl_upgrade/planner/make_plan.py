@@ -40,6 +40,7 @@ from kubectl_upgrade.planner.maintenance import (
     MaintenanceOrder,
     drains_every_node,
     with_maintenance,
+    workers_with_etcd,
 )
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.planner.order import Order
@@ -81,7 +82,7 @@ def make_plan(facts: Facts, target: Version, check_results: tuple[CheckResult, .
     left_out = left_out_of(facts, options.selection)
     start = target if options.stays else starting_version(facts.without(left_out), target)
     control_planes = tuple(control_plane_entry(facts, node) for node in leader_first(facts))
-    pools = pools_of(facts, (start, target), left_out)
+    pools = pools_of(facts, (start, target), left_out, workers_with_etcd(facts) if options.maintenance else frozenset())
     managed = managed_of(facts)
     renewal = renewal_of(facts, reconfigure=options.reconfigure, certificates=options.renew_certificates)
     basis = Basis(

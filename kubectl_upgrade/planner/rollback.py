@@ -50,6 +50,7 @@ def make_rollback_plan(
             f"MachineDeployments are newer than {to}: {names}",
             fix="bring their version back first, and wait until their Machines are replaced; then plan again",
         )
+    _require_same_etcd_topology(facts, backups)
     control_planes = tuple(
         replace(control_plane_entry(facts, node), backup=backups[node.name].name) for node in leader_first(facts)
     )
@@ -83,6 +84,20 @@ def make_rollback_plan(
     return replace(plan, replaced_objects=facts.replaced_objects)
 
 
+def _require_same_etcd_topology(facts: Facts, backups: Mapping[str, Backup]) -> None:
+    """PreflightError if etcd was moved into or out of the cluster since the backups: the restored API servers would use
+    an etcd that is gone, or one with outdated data.
+    """
+    now = facts.kubeadm_config.etcd
+    for name, backup in backups.items():
+        before = "external" if backup.images.get("etcd", "-") == "-" else "stacked"
+        if before != now:
+            raise PreflightError(
+                f"there is no rollback: etcd is {now} now, but was {before} when {name} made the backup {backup.name}",
+                fix="upgrade to a later patch, which may fix the problem; to restore a snapshot, see docs/recovery.md",
+            )
+
+
 def _restored_configuration(facts: Facts, node: str) -> KubeadmConfig:
     """kubeadm's configuration after restore-objects, from the backup on this node."""
     host = facts.hosts[node]
@@ -113,7 +128,7 @@ class RollbackOrder(BaseOrder):
     """Builds the stages of a rollback."""
 
     etcd_before: str
-    """the oldest etcd version in the backups"""
+    """the oldest etcd version in the backups; no version with external etcd, which a rollback does not change"""
     etcd_between: str
     """image tag of a later patch of that minor, which members run until the rollback has reached all of them; empty if
     not needed: members of older patches may not work beside newer ones

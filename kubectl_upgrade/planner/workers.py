@@ -83,7 +83,7 @@ def pool_stages(
     rest = Stage(
         stage=pool.name,
         targets=PoolTargets(pool=pool.name),
-        max_unavailable=max_unavailable,
+        max_unavailable="1" if pool.etcd_members else max_unavailable,
         prepare_ahead=len(pool.nodes) > 1 and any(isinstance(step, PrepareKubelet) for step in steps),
         max_failures=options.max_failures,
         drain_limit_seconds=options.drain_limit_seconds if drains else None,

@@ -61,7 +61,7 @@ async def backup_etcd(action: Action, version: str) -> None:
     node, name = action.node, f"{action.run8}-{version}"
     if name not in node.backups:
         for _ in range(_ETCD_LOOKS):
-            if node.running("etcd"):
+            if node.running("etcd") or not node.etcd_member:
                 break
             await asyncio.sleep(_ETCD_LOOK_SECONDS)
         else:
@@ -76,6 +76,9 @@ async def backup_etcd(action: Action, version: str) -> None:
             raise
         node.partial_backups.discard(f"{name}.partial")
         parts = {part: f"{part} of {node.name}, {name}\n".encode() for part in BACKUP_PARTS}
+        if action.cluster.external_etcd_authenticates:
+            action.say("Not saved: a snapshot of the external etcd: etcdserver: permission denied")
+            parts = {"kubernetes.tar": parts["kubernetes.tar"]}
         sums = "".join(f"{sha256(content).hexdigest()}  {part}\n" for part, content in parts.items())
         node.backups[name] = {**parts, BACKUP_SUMS: sums.encode()}
         node.saved_states[name] = rollback.current_state(action)

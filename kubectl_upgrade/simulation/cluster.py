@@ -63,6 +63,7 @@ class ModelCluster:
         self.denied: set[str] = set()
         """rights that the operator lacks, such as `create pods/eviction`"""
         self.external_etcd_up = True
+        self.external_etcd_authenticates = False
         """the state of an etcd that kubeadm does not manage"""
         self.withdrawn: set[str] = set()
         """versions that the package repository does not offer; `all`: it does not answer"""
@@ -170,11 +171,17 @@ class ModelCluster:
         running = [node.name for node in members if node.up and node.running("etcd")]
         return running if len(running) > len(members) // 2 else []
 
+    @property
+    def etcd_services(self) -> list[Node]:
+        """The nodes that run a member of the external etcd as a service."""
+        return [node for node in self.nodes.values() if node.etcd_service]
+
     def serving(self) -> list[Node]:
         """Nodes whose API server is ready."""
         running = [node for node in self.control_planes if node.up and node.running("kube-apiserver")]
         if self.configuration.etcd == "external":
-            return running
+            services = self.etcd_services
+            return running if not services or 2 * sum(node.up for node in services) > len(services) else []
         members = self.etcd_members_up()
         return [node for node in running if node.name in members]
 

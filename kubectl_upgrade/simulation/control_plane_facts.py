@@ -120,7 +120,14 @@ def external_etcd(cluster: ModelCluster, node: Node) -> list[str]:
         f"endpoint https://{address}:2379",
         f"health {_json({'health': 'true', 'reason': ''}) if up else refused}",
         f"version {_json({'etcdserver': version, 'etcdcluster': version}) if up else refused}",
+        *([f"authenticates https://{address}:2379"] if cluster.external_etcd_authenticates else []),
+        *([f"tools https://{address}:2379"] if node.etcd_service else []),
     ]
+
+
+def etcd_services(cluster: ModelCluster, node: Node) -> list[str]:
+    """Simulates etcd-services.sh: the member that runs on this node as a service."""
+    return [f"service {len(cluster.etcd_services)} https://{node.address}:2380"] if node.etcd_service else []
 
 
 def rendered(cluster: ModelCluster, node: Node) -> list[str]:

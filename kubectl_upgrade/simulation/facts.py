@@ -197,7 +197,7 @@ def _backups(cluster: ModelCluster, node: Node) -> list[str]:
     now, kib = int(cluster.epoch.timestamp() + cluster.now), node.etcd_database // 1024
     return [f"incomplete {name} {now} {kib}" for name in sorted(node.partial_backups)] + [
         f"backup {name} {int(cluster.epoch.timestamp() + saved.made)} {kib} {_yes(bool(saved.config_maps))} "
-        + " ".join(saved.manifests[component][0] for component in ("kube-apiserver", "etcd"))
+        + " ".join(saved.manifests[part][0] if part in saved.manifests else "-" for part in ("kube-apiserver", "etcd"))
         + (" emulating" if saved.manifests["kube-apiserver"][2] else "")
         for name, saved in node.saved_states.items()
     ]
@@ -254,6 +254,7 @@ FACTS: dict[str, Callable[..., list[str]]] = {
     "run": _run,
     "kubelet-config-access": _kubelet_config_access,
     "external-etcd": control_plane_facts.external_etcd,
+    "etcd-services": control_plane_facts.etcd_services,
     "last-output": _last_output,
     "evidence": _evidence,
     "system": _system,
@@ -280,6 +281,7 @@ _NOT_RECORDED = frozenset(
         "certificates",
         "deprecated-apis",
         "external-etcd",
+        "etcd-services",
         "last-output",
         "evidence",
         "system",

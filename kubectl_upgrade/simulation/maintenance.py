@@ -30,7 +30,7 @@ async def install_updates(action: Action, take: str) -> None:
         if node.fetched_updates is None:
             raise ActionFailedError(REFUSED, "no updates were fetched")
         if node.updates:
-            await demand_quorum(action, "install updates")
+            await demand_quorum(action, "install updates", services=True)
             await action.takes(30, 90)
             node.updates = tuple(update for update in node.updates if update not in node.fetched_updates)
         action.say("all updates that were fetched are installed")
@@ -47,7 +47,7 @@ async def reboot_node(action: Action, when: str) -> None:
         action.say("no reboot is needed")
         return
     async with action.phase("reboot"):
-        await demand_quorum(action, "reboot this node")
+        await demand_quorum(action, "reboot this node", services=True)
         node.boot_before, node.kernel_before = node.boot_id, node.kernel
         reboot(action.cluster, node)
         # the reboot cancelled this very task: let that take effect

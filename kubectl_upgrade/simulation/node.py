@@ -222,6 +222,8 @@ class Node:
     static_pods: dict[str, StaticPod] = field(default_factory=dict)
     etcd_member: str = ""
     """id, hexadecimal; empty without stacked etcd"""
+    etcd_service: bool = False
+    """a member of the external etcd runs here as a service, with etcd's binaries installed"""
     etcd_alarms: list[str] = field(default_factory=list)
     """NOSPACE, CORRUPT"""
     etcd_database: int = 25_000_000

@@ -4,18 +4,23 @@ from __future__ import annotations
 
 import asyncio
 
+from kubectl_upgrade.model.quorum import survives_one_stop
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
 
 _RETRY_SECONDS = 15
 
 
-async def demand_quorum(action: Action, what: str) -> None:
-    """Fail the action unless the other members keep the quorum. `what` is what it is about to do."""
+async def demand_quorum(action: Action, what: str, *, services: bool = False) -> None:
+    """Fail the action unless the other members keep the quorum. `what` is what it is about to do.
+
+    `services`: that also stops a member that runs as a service.
+    """
+    find_missing = _missing_services if services and action.node.etcd_service else _missing
     for _ in range(_RETRY_SECONDS):
-        if not _missing(action):
+        if not find_missing(action):
             return
         await asyncio.sleep(1)
-    if missing := _missing(action):
+    if missing := find_missing(action):
         risk = f"etcd would lose its quorum without this node: not healthy: {' '.join(missing)}"
         raise ActionFailedError(REFUSED, f"Failed: did not {what}: {risk}")
 
@@ -30,3 +35,10 @@ def _missing(action: Action) -> list[str]:
     if len(healthy) > len(members) // 2:
         return []
     return [f"https://{other.address}:2379" for other in members if other is not node and other.name not in healthy]
+
+
+def _missing_services(action: Action) -> list[str]:
+    members = action.cluster.etcd_services
+    if survives_one_stop(len(members), sum(member.up for member in members)):
+        return []
+    return [f"https://{member.address}:2380" for member in members if not member.up]

@@ -2,36 +2,38 @@
 
 from __future__ import annotations
 
-from kubectl_upgrade.model.inventory import ClusterConfiguration
+from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
 from kubectl_upgrade.model.types import EtcdLine, EtcdTag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, StepContext, step
 from kubectl_upgrade.steps.programs import pull_images_arguments
 
-# more than the time limits of etcdctl and etcdutl in the action together
+# More than the time limits of etcdctl and etcdutl in the action together.
 _LIMIT_SECONDS = 6000
-# with this the action begins a line about what the backup lacks
+# The action starts a line with this for each part that the backup lacks.
 _NOT_SAVED = "Not saved: "
-_ETCDCTL = "sudo crictl exec $(sudo crictl ps -q --name '^etcd$') etcdctl"
-_CERTIFICATES = (
-    "--cacert /etc/kubernetes/pki/etcd/ca.crt --cert /etc/kubernetes/pki/etcd/healthcheck-client.crt "
-    "--key /etc/kubernetes/pki/etcd/healthcheck-client.key"
+_ETCDCTL = (
+    "sudo /proc/$(pgrep -xo etcd)/root/usr/local/bin/etcdctl --cacert /etc/kubernetes/pki/etcd/ca.crt "
+    "--cert /etc/kubernetes/pki/etcd/healthcheck-client.crt --key /etc/kubernetes/pki/etcd/healthcheck-client.key"
 )
-_DOWNGRADE = f"{_ETCDCTL} --endpoints https://127.0.0.1:2379 {_CERTIFICATES} downgrade"
-# undoes the step when a run is aborted
+_DOWNGRADE = f"{_ETCDCTL} --endpoints https://127.0.0.1:2379 downgrade"
+# Undoes allow-etcd-downgrade when a run is aborted.
 CANCEL = Action("cancel-etcd-downgrade", (), 60)
 CANCEL_BY_HAND = f"{_DOWNGRADE} cancel"
 
 
 @step(
     "back up etcd and /etc/kubernetes",
-    undo="nothing to take back: the backup disturbs nothing and stays on the node",
+    undo="not needed: the backup changes nothing, and stays on the node",
     harmless=True,
 )
 class BackupEtcd(Step):
-    """Save a snapshot of each control plane's etcd member, and its /etc/kubernetes, on the node's own disk. Any one of
-    these backups can restore the cluster (docs/recovery.md), and no Secret leaves its node. They stay when the run is
-    over.
+    """Save a snapshot of etcd, /etc/kubernetes and kubeadm's objects on each control plane's own disk. Any one of these
+    snapshots can restore the cluster (docs/recovery.md), and no Secret is copied off the nodes. The backups stay after
+    the run.
+
+    An external etcd is saved with the API server's credentials. If those may not take a snapshot, or etcd's binaries
+    are not available, the step warns and saves the rest.
     """
 
     version: Version
@@ -44,10 +46,14 @@ class BackupEtcd(Step):
         for line in (await context.act()).splitlines():
             if line.startswith(_NOT_SAVED):
                 lacks = line.removeprefix(_NOT_SAVED)
-                context.tell(f"its backup lacks {lacks}. A rollback needs them from at least one control plane")
+                objects = lacks.startswith("kubeadm's")
+                then = "A rollback needs them from at least one control plane" if objects else "Take one yourself"
+                context.tell(f"its backup lacks {lacks}. {then}")
 
     def by_hand(self, target: NodeTarget) -> str:
-        return f"{_ETCDCTL} {_CERTIFICATES} snapshot save /var/lib/etcd/snapshot.db"
+        if isinstance(target, ControlPlane) and target.etcd_member == "external":
+            return "etcdctl --endpoints URL --cacert FILE --cert FILE --key FILE snapshot save snapshot.db"
+        return f"{_ETCDCTL} snapshot save /var/lib/etcd/snapshot.db"
 
 
 @step("pull etcd's image", undo="the kubelet removes unused images", harmless=True, action="pull-images")

@@ -11,6 +11,9 @@ from kubectl_upgrade.model.errors import StepError, UsageError
 from kubectl_upgrade.world import BACKUP_PARTS, BACKUP_SUMS
 from kubectl_upgrade.world.journal import sync
 
+# The snapshot and etcdutl are missing if an external etcd could not be saved.
+_ALWAYS_THERE = ("kubernetes.tar",)
+
 
 @dataclass(frozen=True, slots=True)
 class BackupFolder:
@@ -61,20 +64,20 @@ class NodeBackup:
         return self.folder / f"{name}.partial"
 
     def sums(self) -> dict[str, str]:
-        """Read the checksums that were just copied: name -> sha256. StepError when a file is missing among them."""
+        """Read the checksums that were just copied: name -> sha256. StepError if they are not those of a backup."""
         text = self.new(BACKUP_SUMS).read_text(errors="replace")
         found = re.findall(r"^([0-9a-f]{64}) [ *](\S+)$", text, re.MULTILINE)
         sums = {name: value for value, name in found}
-        if sums.keys() != set(BACKUP_PARTS):
+        if not set(_ALWAYS_THERE) <= sums.keys() <= set(BACKUP_PARTS):
             raise StepError(
-                f"{self.new(BACKUP_SUMS)} does not name {', '.join(BACKUP_PARTS)}",
+                f"{self.new(BACKUP_SUMS)} names {', '.join(sums) or 'no file'}; a backup has {', '.join(BACKUP_PARTS)}",
                 "look at the backup on the node; without --backup-to the run goes on",
             )
         return sums
 
     def keep(self) -> None:
         """Give all files their final names, when they are complete and their checksums are right."""
-        for name in (*BACKUP_PARTS, BACKUP_SUMS):
+        for name in (*self.sums(), BACKUP_SUMS):
             self.new(name).rename(self.folder / name)
         for folder in (self.folder, self.folder.parent):
             sync(folder)

@@ -1,4 +1,4 @@
-"""The trial of a control plane whose etcd is external."""
+"""The backup and the trials of a control plane whose etcd is external, and whose binaries are not installed."""
 
 from __future__ import annotations
 
@@ -6,8 +6,8 @@ from contextlib import contextmanager
 
 import pytest
 
-from tests.e2e.actions import config_map, one_control_plane, try_control_plane
-from tests.e2e.operator import TO
+from tests.e2e.actions import act, config_map, one_control_plane, try_control_plane
+from tests.e2e.operator import FROM, TO
 from tests.lab import services
 from tests.lab.faults import service_stopped
 
@@ -69,7 +69,7 @@ def test_without_its_image_there_is_no_copy(lab):
     lab.run("cp1", "ctr --namespace k8s.io images ls -q | grep /etcd: | xargs ctr --namespace k8s.io images rm")
     with service_stopped(lab, services.REGISTRY):
         code, told = try_control_plane(lab)
-    assert (code, "Not tried: a copy of the external etcd needs the image" in told) == (0, True), told
+    assert (code, "Not tried: the external etcd cannot be copied" in told) == (0, True), told
 
 
 def test_the_new_api_server_starts_on_a_snapshot(lab):
@@ -78,6 +78,14 @@ def test_the_new_api_server_starts_on_a_snapshot(lab):
         f"Tried: API server, controller manager and scheduler of {TO} start with this node's settings and a snapshot"
     )
     assert (code, words in told, "which was not tried itself" in told) == (0, True, True), told
+
+
+def test_a_backup_has_a_snapshot_and_a_rollback_is_tried_on_a_new_one(lab):
+    code, told = act(lab, "backup-etcd", TO)
+    assert (code, "snapshot of etcd: hash" in told) == (0, True), told
+    assert "etcd-image" not in lab.run("cp1", "cat /proc/mounts; ctr --namespace k8s.io snapshots ls").out
+    code, told = act(lab, "try-control-plane", FROM, f"01234567-{TO}")
+    assert (code, f"the API server of {FROM} would lose nothing" in told) == (0, True), told
 
 
 def test_a_user_without_the_right_to_a_snapshot_is_told(lab):

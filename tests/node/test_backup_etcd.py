@@ -236,7 +236,7 @@ def test_other_backups_are_kept_and_listed(etcd: Machine) -> None:
     ("preparation", "message"),
     [
         ("printf '#!/bin/sh\necho refused; exit 1\n' >/usr/local/bin/etcdctl", "etcdctl endpoint status: refused"),
-        ("rm /etc/kubernetes/manifests/etcd.yaml", "no /etc/kubernetes/manifests/etcd.yaml on this node"),
+        ("rm /etc/kubernetes/manifests/etcd.yaml", "this node has neither /etc/kubernetes/manifests/etcd.yaml nor"),
         ("sed -i s/23790/23791/ /etc/kubernetes/manifests/etcd.yaml", "etcd is not running: no process advertises"),
         (f"mkdir -p {BACKUPS} && chmod 755 {BACKUPS}", f"{BACKUPS} must belong to root and be closed to others (0700)"),
         (
@@ -244,7 +244,7 @@ def test_other_backups_are_kept_and_listed(etcd: Machine) -> None:
             f"{BACKUPS} must belong to root and be closed to others (0700)",
         ),
         ("rm /usr/local/bin/etcdutl", "etcd's image has no etcdutl"),
-        ("echo nonsense >/says", "etcd did not say how large it is: nonsense"),
+        ("echo nonsense >/says", "etcd did not report its size: nonsense"),
         ("printf '#!/bin/sh\necho broken; exit 1\n' >/usr/local/bin/etcdutl", "etcdutl snapshot status: broken"),
         (
             "printf '#!/bin/sh\necho no room; exit 2\n' >/usr/local/bin/tar; chmod 755 /usr/local/bin/tar",
@@ -276,7 +276,7 @@ def test_without_disk_space_nothing_is_written(etcd: Machine) -> None:
     done = etcd.act("backup-etcd", "v1.35.4")
     assert done.code == 1
     assert re.search(rf"Failed: a backup needs 19073486\d\d MiB in {BACKUPS}, \d+ are free", done.text)
-    assert "make room there on this node" in done.text
+    assert "free up space there" in done.text
     assert etcd.must(f"ls {BACKUPS}") == ""
 
 
@@ -284,7 +284,7 @@ def test_a_snapshot_older_than_the_member_is_refused(etcd: Machine) -> None:
     says(etcd, revision=10)
     done = etcd.act("backup-etcd", "v1.35.4")
     assert done.code == 1
-    assert "the snapshot is not etcd's (revision 10 before it)" in done.text
+    assert "the snapshot is empty or older than etcd's revision 10" in done.text
 
 
 @pytest.mark.parametrize("version", ["1.35.4", "v1.35", "v1.35.4/..", "''", "'v1.35.4 x'"])

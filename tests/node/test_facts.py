@@ -458,13 +458,9 @@ def test_evidence_is_collected_on_a_broken_node(bare: Machine) -> None:
 
 def test_external_etcd_that_does_not_answer(bare: Machine) -> None:
     assert isinstance(bare.fact("external-etcd"), Unknown)
-    manifest = "/etc/kubernetes/manifests/kube-apiserver.yaml"
-    bare.write(manifest, "    - --etcd-servers=https://127.0.0.1:1,https://127.0.0.1:2\n")
-    found = bare.fact("external-etcd")
-    assert isinstance(found, Unknown)
-    assert "no --etcd-cafile" in found.reason
-    files = "".join(f"    - --etcd-{name}=/etc/hostname\n" for name in ("cafile", "certfile", "keyfile"))
-    bare.write(manifest, f"    - --etcd-servers=https://127.0.0.1:1,https://127.0.0.1:2\n{files}")
+    servers = "--etcd-servers=https://127.0.0.1:1,https://127.0.0.1:2"
+    pod = f"spec:\n  containers:\n  - name: kube-apiserver\n    args: [{servers!r}]\n"
+    bare.write("/etc/kubernetes/manifests/kube-apiserver.yaml", pod)
     endpoints = bare.fact("external-etcd")
     assert isinstance(endpoints, tuple)
     assert [(end.url, end.healthy, end.version) for end in endpoints] == [

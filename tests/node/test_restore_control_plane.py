@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.node.conftest import Machine
+from tests.node.conftest import KEEP, Machine
+from tests.node.manifests import manifest
 from tests.node.test_backup_etcd import URL, etcd, node
 
 __all__ = ["etcd", "node"]  # fixtures
@@ -13,6 +14,10 @@ BACKUP = "0123abcd-v1.37.3"
 FOLDER = f"/var/backups/upgrade-cp/{BACKUP}"
 MANIFESTS = "/etc/kubernetes/manifests"
 PADDING = "#\n" * 3000
+EXTRACT = (
+    f"set -u; UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh; include before-upgrade; "
+    f"extract_control_plane {BACKUP} ''"
+)
 COMPONENTS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
 
 
@@ -66,3 +71,37 @@ def test_no_etcd_is_started_that_cannot_read_its_data(restorable: Machine) -> No
     assert "waiting for etcd" in done.text
     assert "Failed: etcd 3.6 cannot read what 3.7 has stored; nothing was changed" in done.text
     assert_unchanged(restorable)
+
+
+@pytest.mark.parametrize(
+    ("saved", "today", "message"),
+    [
+        ("stacked", "https://a", "this node's etcd member was removed since the backup"),
+        ("https://a", "stacked", "this node has got an etcd member since the backup"),
+        ("https://a,https://b", "https://a,https://c", "uses etcd endpoints that today's does not: https://b"),
+        ("https://a,https://b", "https://c,https://b,https://a", ""),
+    ],
+)
+def test_the_restored_api_server_must_use_todays_etcd(
+    restorable: Machine, saved: str, today: str, message: str
+) -> None:
+    for directory, servers in ((f"/saved{MANIFESTS}", saved), (MANIFESTS, today)):
+        if servers != "stacked":
+            restorable.must(f"rm {directory}/etcd.yaml")
+            restorable.write(
+                f"{directory}/kube-apiserver.yaml", manifest("kube-apiserver", f"--etcd-servers={servers}")
+            )
+    restorable.must(f"cd {FOLDER} && tar -cf kubernetes.tar -C /saved etc && sha256sum *.tar >SHA256SUMS")
+    done = restorable.run(EXTRACT)
+    assert (done.code, message in done.text) == (1 if message else 0, True), done.text
+
+
+def test_with_selinux_restored_files_get_the_labels_of_todays(restorable: Machine) -> None:
+    """chcon is a stand-in."""
+    restorable.program("chcon", '#!/bin/sh\necho "$@"\n')
+    assert restorable.must(EXTRACT) == ""
+    restorable.write("/sys/fs/selinux/enforce", "1")
+    restorable.must(f"rm {MANIFESTS}/kube-scheduler.yaml")
+    calls = restorable.must(EXTRACT).splitlines()
+    assert f"--reference={MANIFESTS}/etcd.yaml {KEEP}/before{MANIFESTS}/etcd.yaml" in calls
+    assert f"--reference={MANIFESTS} {KEEP}/before{MANIFESTS}/kube-scheduler.yaml" in calls

@@ -13,7 +13,7 @@ for name in {LIBRARIES} trial-programs trial-findings; do . $lib/$name.sh; done
 place=/trial; version=v1.37.3; emulated=
 false &
 echo $! >/trial/$component/pid
-tell_end $component
+fail_exited $component
 """
 AUDIT, ENCRYPTION, PATCH = "/etc/kubernetes/audit.yaml", "/etc/kubernetes/enc.yaml", "/etc/kubernetes/patches"
 CONFIGURATION = "kubeadm-config (kubectl -n kube-system edit cm kubeadm-config)"

@@ -141,12 +141,6 @@ def test_a_patch_upgrade_drains_nothing() -> None:
     assert not any("drain-node" in _steps(stage) for stage in stages.values())
 
 
-def test_an_external_etcd_is_not_backed_up() -> None:
-    facts = sample_facts()
-    external = replace(facts, kubeadm_config=replace(facts.kubeadm_config, etcd="external"))
-    assert "backup-etcd" not in str(_plan(external).hops)
-
-
 def test_a_single_control_plane_has_no_stage_for_others() -> None:
     assert "other-control-planes" not in _stages(_plan(sample_facts(control_planes=1)))
 

@@ -9,7 +9,7 @@ from http import HTTPStatus
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.facts.pods import static_pod
 from kubectl_upgrade.model.apiserver import Apiserver, ApiUse, DeprecatedApi
-from kubectl_upgrade.model.etcd import Etcd, EtcdEndpoint, EtcdMember
+from kubectl_upgrade.model.etcd import Etcd, EtcdEndpoint, EtcdMember, EtcdService
 from kubectl_upgrade.model.facts import Components, StaticPod
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.unknown import Unknown
@@ -66,10 +66,22 @@ def external_etcd(lines: Lines) -> tuple[EtcdEndpoint, ...]:
     return tuple(
         # etcd's /health says {"health":"true","reason":""}, its /version {"etcdserver":"3.6.5",…}
         EtcdEndpoint(
-            url=url, healthy=_field(health, "health") == "true", version=_field(version, "etcdserver"), said=health
+            url=url,
+            healthy=_field(health, "health") == "true",
+            version=_field(version, "etcdserver"),
+            said=health,
+            authenticates=url in lines.all("authenticates"),
+            has_tools=url in lines.all("tools"),
         )
         for url, health, version in asked
     )
+
+
+@parser
+def etcd_services(lines: Lines) -> tuple[EtcdService, ...]:
+    """The etcd members that run on a node outside Kubernetes."""
+    found = (line.split(" ") for line in lines.all("service"))
+    return tuple(EtcdService(peer_url=url, voting=int(voting)) for voting, url in found)
 
 
 def _field(answer: str, name: str) -> str:

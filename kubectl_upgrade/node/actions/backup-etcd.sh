@@ -1,130 +1,161 @@
 #!/bin/sh
-# Save a backup of this control plane on the node's own disk, before the upgrade to VERSION (v1.35.4): a snapshot of its
-# etcd member, /etc/kubernetes, and kubeadm's certificates wherever they are. The backup stays when the run is over.
+# Back up this control plane on the node's own disk, before the upgrade to VERSION (v1.35.4): a snapshot of etcd, /etc/kubernetes,
+# kubeadm's certificates wherever they are, and its objects in the API. The backup stays after the run.
+# A line `Not saved: …` names a part that the backup has to do without.
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-include etcd-member await-etcd saved-objects
+include await-etcd etcd-tools saved-objects
 
-# everything written here holds Secrets
+# Everything written here holds Secrets.
 umask 077
 backups=/var/backups/upgrade-cp
 margin=$((64 * 1024 * 1024))
+tools_mount=$UPGRADE_CP_KEEP/etcd-image
 
 # Has this run saved a complete backup before, whose checksums still match?
 is_saved() {
-    [ -e "$place/SHA256SUMS" ] && (cd "$place" && sha256sum --check --strict --quiet SHA256SUMS)
+    [ -e "$backup/SHA256SUMS" ] && (cd "$backup" && sha256sum --check --strict --quiet SHA256SUMS)
 }
 
-tell_sums() {
-    sed 's/^/sha256 /' "$place/SHA256SUMS"
-    say "$place holds every Secret of the cluster; it stays until somebody removes it"
+print_checksums() {
+    sed 's/^/sha256 /' "$backup/SHA256SUMS"
+    say "$backup holds every Secret of the cluster; it stays until somebody removes it"
 }
 
-# Make the folder of the backup. At no time may anybody but root read it.
-make_folder() {
-    if ! { (umask 022 && mkdir -p "${backups%/*}") && mkdir -p "$backups"; }; then
-        fail "cannot make $backups" "see whether its disk is full or read-only on this node, then apply again"
-    fi
+# A failed attempt removes its files; those that a reboot leaves behind are removed by the next attempt.
+clean_up() {
+    rm -rf "$partial"
+    if umount "$tools_mount" 2>/dev/null; then forget_image "$tools_mount"; fi
+}
+
+# At no time may anybody but root read the backup.
+make_directory() {
+    { (umask 022 && mkdir -p "${backups%/*}") && mkdir -p "$backups"; } ||
+        fail "cannot create $backups" "check whether its disk is full or read-only, then apply again"
     [ "$(stat -c '%u %a' "$backups")" = "0 700" ] ||
-        fail "$backups must belong to root and be closed to others (0700)" "set that right, then apply again"
-    rm -rf "$new"
-    # a failed attempt removes its files; those that a reboot leaves behind are removed by the next attempt
-    trap 'rm -rf "$new"' EXIT
-    mkdir "$new" || fail "cannot make $new" "see what stands in its way, then apply again"
+        fail "$backups must belong to root and be closed to others (0700)" "correct its owner and mode, then apply again"
+    rm -rf "$partial"
+    trap clean_up EXIT
+    mkdir "$partial" || fail "cannot create $partial" "check whether its disk is full or read-only, then apply again"
 }
 
-tell_older() {
-    local older
-    older=$(find "$backups" -mindepth 1 -maxdepth 1 ! -path "$place" ! -path "$new" -print)
-    [ -z "$older" ] || say "older backups in $backups occupy $(
-        find "$backups" -mindepth 1 -maxdepth 1 ! -path "$place" ! -path "$new" -exec du -sk {} + |
-            awk '{ sum += $1 } END { printf "%d MiB", (sum + 1023) / 1024 }'
-    ); \`kubectl upgrade-cp backups\` says which of them a rollback needs"
+report_older_backups() {
+    local mib
+    mib=$(find "$backups" -mindepth 1 -maxdepth 1 ! -path "$backup" ! -path "$partial" -exec du -sk {} + |
+        awk '{ sum += $1 } END { if (NR) print int((sum + 1023) / 1024) }')
+    [ -z "$mib" ] || say "older backups in $backups occupy $mib MiB; \`kubectl upgrade-cp backups\` says which of them a rollback needs"
 }
 
-# A backup needs twice the size of the database, because kubeadm also copies etcd's data on this node before it changes
-# etcd.
-check_room() {
-    local size needed free
-    size=$(number dbSize "$1")
-    [ -n "$size" ] || fail "etcd did not say how large it is: $1" "see whether etcd is healthy, then apply again"
-    needed=$((2 * size + margin + $(du -sk --exclude=/etc/kubernetes/tmp /etc/kubernetes | cut -f 1) * 1024))
-    free=$(df --output=avail --block-size=1 "$backups" | tail -n 1)
-    [ "$free" -ge "$needed" ] || fail "a backup needs $((needed / 1048576)) MiB in $backups, $((free / 1048576)) are free" \
-        "make room there on this node, then apply again; older backups go by \`kubectl upgrade-cp backups prune\`, after an abort"
+# Set `status` as await_member does; or set `why` and return 1 if this node has no way to take a snapshot.
+connect_to_external_etcd() {
+    local attempts=0
+    until find_external_member "$manifests/kube-apiserver.yaml"; do
+        # After a reboot, the network or a member on this node may start later than the action.
+        attempts=$((attempts + 1))
+        [ "$attempts" -le 10 ] || return 1
+        [ "$attempts" -gt 1 ] || say "waiting for etcd: $why"
+        sleep 3
+    done
+    find_etcd_tools "$tools_mount" || return 1
+    status=$(etcdctl 10 --command-timeout 8s endpoint status -w json) || fail_unless_forbidden "endpoint status" "$status"
 }
 
-save_snapshot() {
-    local before said found saved keys
-    before=$(number revision "$1")
-    # no limit of etcdctl's own: it notices a member that dies, and a large database takes its time
-    said=$(etcdctl 3000 snapshot save "$new/etcd.db") || fail "etcdctl snapshot save: $said" \
-        "see whether etcd is healthy on this node (crictl ps, crictl logs), then apply again"
-    judge=$member/root/usr/local/bin/etcdutl
-    [ -x "$judge" ] || fail "etcd's image has no etcdutl, so that nobody can say whether the snapshot is whole" \
-        "take a backup by hand and remove this step from the plan"
-    found=$(timeout 1800 "$judge" snapshot status "$new/etcd.db" -w json </dev/null 2>&1) ||
-        fail "etcdutl snapshot status: $found" "apply again: a new snapshot is taken"
-    saved=$(number revision "$found")
-    keys=$(number totalKey "$found")
-    if [ "${saved:-0}" -lt "${before:-1}" ] || [ "${keys:-0}" -eq 0 ]; then
-        fail "the snapshot is not etcd's (revision $before before it): $found" "apply again: a new snapshot is taken"
+# fail_unless_forbidden COMMAND OUTPUT: a snapshot that an external etcd will never allow must not prevent the upgrade, so that case
+# sets `why` and returns 1. Other errors may be temporary, and fail the action.
+fail_unless_forbidden() {
+    why="etcdctl $1: $(last_line "$2")"
+    if etcd_is_external; then
+        case $2 in *"permission denied"* | *"user name"* | *Unimplemented*) return 1 ;; esac
     fi
-    say "snapshot of etcd: hash $(number hash "$found"), revision $saved, $keys keys, $(stat -c %s "$new/etcd.db") bytes"
+    fail "$why" "check that etcd at $etcd_url is healthy, then apply again"
 }
 
-# Save /etc/kubernetes, the kubelet's files that kubeadm changes, and kubeadm's objects in the API. Leave out kubeadm's
-# own backups in tmp, which may be large.
+# Twice the size of the database is needed, because kubeadm and the trial copy etcd's data too.
+require_free_space() {
+    local size needed free
+    size=$(json_number dbSize "$status")
+    [ -n "$size" ] || fail "etcd did not report its size: $status" "check that etcd is healthy, then apply again"
+    needed=$((2 * size + margin + $(du -sk --exclude=/etc/kubernetes/tmp /etc/kubernetes | cut -f 1) * 1024))
+    free=$(($(df -Pk "$backups" | awk 'NR == 2 { print $4 }') * 1024))
+    [ "$free" -ge "$needed" ] || fail "a backup needs $((needed / 1048576)) MiB in $backups, $((free / 1048576)) are free" \
+        "free up space there, then apply again; after an abort, \`kubectl upgrade-cp backups prune\` deletes older backups"
+}
+
+# The backup includes etcdutl, which restores the snapshot: when etcd is down, its image may be gone and the registry unreachable.
+save_snapshot() {
+    local output expected revision keys
+    require_free_space
+    # No time limit of etcdctl's own: it notices a member that dies, and a large database takes long.
+    output=$(etcdctl 3000 snapshot save "$partial/etcd.db") || fail_unless_forbidden "snapshot save" "$output" || return 1
+    [ -x "$etcd_bin/etcdutl" ] || fail "etcd's image has no etcdutl to verify the snapshot" \
+        "take a backup by hand and remove this step from the plan"
+    output=$(timeout 1800 "$etcd_bin/etcdutl" snapshot status "$partial/etcd.db" -w json </dev/null 2>&1) ||
+        fail "etcdutl snapshot status: $output" "apply again to take a new snapshot"
+    expected=$(json_number revision "$status") revision=$(json_number revision "$output") keys=$(json_number totalKey "$output")
+    if [ "${revision:-0}" -lt "${expected:-1}" ] || [ "${keys:-0}" -eq 0 ]; then
+        fail "the snapshot is empty or older than etcd's revision $expected: $output" "apply again to take a new snapshot"
+    fi
+    cp "$etcd_bin/etcdutl" "$partial/etcdutl" || fail "cannot write $partial" "free up disk space on this node, then apply again"
+    say "snapshot of etcd: hash $(json_number hash "$output"), revision $revision, $keys keys, $(stat -c %s "$partial/etcd.db") bytes"
+}
+
+# Save /etc/kubernetes, the kubelet's files that kubeadm changes, and kubeadm's objects in the API. kubeadm's own backups in tmp may
+# be large, and are left out.
 save_files() {
     local pki file
     set -- etc/kubernetes
-    # /etc/kubernetes/pki may be a link, too
     pki=$(readlink -f "$(certificates_folder)")
     case $pki in /etc/kubernetes/* | '') ;; *) set -- "$@" "${pki#/}" ;; esac
     for file in config.yaml instance-config.yaml kubeadm-flags.env pki; do
         [ ! -e "/var/lib/kubelet/$file" ] || set -- "$@" "var/lib/kubelet/$file"
     done
-    save_objects "$new/objects" || say "Not saved: kubeadm's ConfigMaps and add-ons: $why"
-    tar --create --file "$new/kubernetes.tar" --directory / --numeric-owner --exclude=etc/kubernetes/tmp "$@" \
-        --directory "$new/objects" . || fail "tar of $*" "read its words above, then apply again"
-    rm -r "$new/objects"
-    # a link to another disk is saved as a link
-    for file in etc/kubernetes/manifests/etcd.yaml "${pki#/}/ca.crt"; do
-        tar --list --file "$new/kubernetes.tar" "$file" >/dev/null 2>&1 ||
-            fail "$file is not in the backup: it, or a folder on the way, is a link" \
-                "put /etc/kubernetes where it belongs on this node, or take backup-etcd out of the plan"
+    save_objects "$partial/objects" || say "Not saved: kubeadm's ConfigMaps and add-ons: $why"
+    tar --create --file "$partial/kubernetes.tar" --directory / --numeric-owner --exclude=etc/kubernetes/tmp "$@" \
+        --directory "$partial/objects" . || fail "tar of $*" "correct what tar reports above, then apply again"
+    rm -r "$partial/objects"
+    # tar saves a symbolic link, not the files behind it.
+    for file in "$manifests/etcd.yaml" "$manifests/kube-apiserver.yaml" "$pki/ca.crt"; do
+        [ ! -e "$file" ] || tar --list --file "$partial/kubernetes.tar" "${file#/}" >/dev/null 2>&1 ||
+            fail "${file#/} is not in the backup, because a directory in its path is a symbolic link" \
+                "replace the link by the directory or a bind mount, or remove backup-etcd from the plan"
     done
 }
 
-# Move the complete backup to its place. It includes etcdutl, which restores the snapshot: when etcd is down, its image
-# may be gone and the registry out of reach.
-put_in_place() {
-    if ! { (cd "$new" && cp "$judge" etcdutl && sha256sum etcd.db kubernetes.tar etcdutl >SHA256SUMS &&
-        chmod 600 ./* && chmod 700 etcdutl && flush ./* .) &&
-        rm -rf "$place" && mv -T "$new" "$place" && flush "$backups"; }; then
-        fail "cannot write $place" "make room on the disk of this node, then apply again"
-    fi
+# Give the complete backup its final name.
+commit_backup() {
+    (cd "$partial" && sums=$(sha256sum -- *) && echo "$sums" >SHA256SUMS && chmod 600 ./* &&
+        { [ ! -e etcdutl ] || chmod 700 etcdutl; } && flush ./* . &&
+        rm -rf "$backup" && mv -T "$partial" "$backup" && flush "$backups") ||
+        fail "cannot write $backup" "free up disk space on this node, then apply again"
 }
 
-argument VERSION "$1" "v$version_pattern"
+argument VERSION "${1-}" "v$version_pattern"
 run=${UPGRADE_CP_KEEP##*/keep-}
 argument RUN "$run" '[0-9a-f]{4,32}'
-place=$backups/$(printf '%.8s' "$run")-$1
-new=$place.partial
+backup=$backups/$(printf '%.8s' "$run")-$1
+partial=$backup.partial
 
 if is_saved; then
-    say "saved and verified already: $place"
-    tell_sums
+    say "saved and verified already: $backup"
+    print_checksums
     exit 0
 fi
-[ -e "$manifest" ] || fail "no $manifest on this node" "leave this node out of the step, or find out who removed its etcd"
-await_member
-make_folder
-tell_older
-check_room "$status"
-save_snapshot "$status"
+if ! etcd_is_external; then
+    await_member
+elif [ ! -e "$manifests/kube-apiserver.yaml" ]; then
+    fail "this node has neither $etcd_manifest nor an API server" "restore its manifests, or remove the node from this step"
+elif [ -z "${UPGRADE_CP_STAGE-}" ]; then
+    # An image that is mounted for its binaries is unmounted when the action ends, even if it is killed.
+    exec env UPGRADE_CP_STAGE=unshared unshare --mount --propagation slave /bin/sh "$0" "$@"
+fi
+make_directory
+report_older_backups
+if ! { { ! etcd_is_external || connect_to_external_etcd; } && save_snapshot; }; then
+    rm -f "$partial"/*
+    say "Not saved: a snapshot of the external etcd: $why"
+fi
 save_files
-put_in_place
-say "saved: $place"
-tell_sums
+commit_backup
+say "saved: $backup"
+print_checksums

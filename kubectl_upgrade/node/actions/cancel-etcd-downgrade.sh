@@ -1,13 +1,22 @@
 #!/bin/sh
-# Undo `etcdctl downgrade enable`. Members that run the earlier minor already stay as they are.
+# Undo `etcdctl downgrade enable`. Members that already run the earlier minor stay as they are.
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
 include etcd-member await-etcd
 
+# The etcdctl of 3.5 has no command for this.
+cancel_by_gateway() {
+    etcd_curl "$etcd_url/v3/maintenance/downgrade" --data '{"action":"CANCEL"}'
+}
+
 await_member
-said=$(etcdctl 30 downgrade cancel) || case $said in
-    *"no inflight downgrade"*) ;;
-    *) fail "etcdctl downgrade cancel: $said" "see whether etcd is healthy, then abort again" ;;
+case $status in
+    # etcd 3.5 carries out the request without ever responding. The answer to a second one confirms it.
+    *'"version":"3.5.'*) cancel_by_gateway >/dev/null; said=$(cancel_by_gateway) ;;
+    *) said=$(etcdctl 30 downgrade cancel) && said=cancelled ;;
 esac
-say "etcd is not being downgraded any more"
+case $said in
+    cancelled | *"no inflight downgrade"*) say "etcd is no longer being downgraded" ;;
+    *) fail "cancelling etcd's downgrade: $said" "check that etcd is healthy, then abort again" ;;
+esac

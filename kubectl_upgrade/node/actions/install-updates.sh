@@ -32,8 +32,8 @@ others=$(printf '%s\n' "$updates" | awk -v list="$record" '
     NF && $1 != "held" && !(($2, $4) in fetched) { printf "%s ", $2 }')
 [ -z "$others" ] || fail "this would also change packages that were not fetched: $others" \
     "see who has changed packages on this node since, then make a new plan"
-# an update may restart the container runtime, and etcd with it
-quorum_holds || refuse_for_quorum "install updates"
+# An update may restart an etcd service, or the container runtime and a stacked member with it.
+{ quorum_holds && service_quorum_holds; } || refuse_for_quorum "install updates"
 say "installing $(printf '%s\n' "$left" | wc -l) updates"
 install_updates "$left"
 left=$(pending_updates | cut -d ' ' -f 2 | tr '\n' ' ')

@@ -13,13 +13,14 @@ kubelet_seconds() {
     awk -v started="${started:-0}" '{ print (started > 0 ? int($1 - started / 1e6) : 0) }' /proc/uptime
 }
 
-argument WHEN "$1" 'needed|always'
+argument WHEN "${1-}" 'needed|always'
 boot=$(cat /proc/sys/kernel/random/boot_id)
-if read -r boot_before kernel_before since 2>/dev/null <"$UPGRADE_CP_KEEP/boot-before" && [ "$boot_before" != "$boot" ]; then
+if read -r boot_before kernel_before since services 2>/dev/null <"$UPGRADE_CP_KEEP/boot-before" && [ "$boot_before" != "$boot" ]; then
     say "kernel $kernel_before $(uname -r)"
     say "seconds $(($(date +%s) - since - $(kubelet_seconds)))"
     newest=$(newest_kernel)
     [ "$newest" = "$(uname -r)" ] || say "Kernel $newest is installed, and was not booted: see the boot loader's default"
+    await_etcd_services "${services:-0}"
     exit 0
 fi
 reasons=$(reboot_reasons)
@@ -27,10 +28,11 @@ if [ "$1" = needed ] && [ -z "$reasons" ]; then
     say "no reboot is needed"
     exit 0
 fi
-before_etcd_stops || refuse_for_quorum "reboot this node"
+# Services are checked again, because moving a virtual IP takes seconds.
+{ service_quorum_holds && before_etcd_stops && service_quorum_holds; } || refuse_for_quorum "reboot this node"
 say "rebooting${reasons:+: $(printf '%s' "$reasons" | tr '\n' ';')}"
-echo "$boot $(uname -r) $(date +%s)" | keep boot-before
+echo "$boot $(uname -r) $(date +%s) $(etcd_services | wc -l)" | keep boot-before || exit 1
 said=$(systemctl reboot </dev/null 2>&1) ||
-    fail "systemctl reboot: $said" "see why systemd refuses (systemctl list-jobs; systemd-inhibit), then apply again"
+    fail "systemctl reboot: $said" "check why systemd refuses (systemctl list-jobs; systemd-inhibit), then apply again"
 sleep 300
-fail "systemd was asked for a reboot 5 minutes ago, and this node still runs" "look at its console, reboot it, then apply again"
+fail "systemd was asked for a reboot 5 minutes ago, and this node still runs" "check its console, reboot it, then apply again"

@@ -1,6 +1,5 @@
 #!/bin/sh
-# Delete backups of this control plane for good. Each argument is the name of one: 1a2b3c4d-v1.37.3, or with `.partial` at its end
-# what is left of one that was cut off.
+# Delete backups on this control plane. Each argument names one: 1a2b3c4d-v1.37.3, with `.partial` at the end if it is incomplete.
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
@@ -13,9 +12,9 @@ for name; do
         say "not there any more: $backups/$name"
         continue
     fi
-    # the sums go first: without them, nothing takes what a reboot leaves of it for a backup
+    # The checksums go first, so that what a reboot may leave is not mistaken for a backup.
     { rm -f "$backups/$name/SHA256SUMS" && flush "$backups/$name" && rm -rf "${backups:?}/$name"; } ||
-        fail "cannot delete $backups/$name" "see whether its disk is read-only on this node, then run the command again"
+        fail "cannot delete $backups/$name" "check whether its disk is read-only, then run the command again"
     say "deleted: $backups/$name"
 done
 [ ! -d "$backups" ] || { flush "$backups" && rmdir --ignore-fail-on-non-empty "$backups"; }

@@ -7,9 +7,9 @@ lib=${0%/*}/../lib
 include before-upgrade
 
 find_backup "$1"
-taken_out --wildcards 'var/lib/kubelet/*.yaml' 'var/lib/kubelet/*.env'
+extract_backup --wildcards 'var/lib/kubelet/*.yaml' 'var/lib/kubelet/*.env'
 for file in config.yaml instance-config.yaml kubeadm-flags.env; do
     path=var/lib/kubelet/$file
-    [ ! -e "$before/$path" ] || ! put_back "$path" || say "/$path is as it was before the upgrade"
+    [ ! -e "$before/$path" ] || ! restore_file "$path" || say "/$path is as it was before the upgrade"
 done
 rm -r "$before"

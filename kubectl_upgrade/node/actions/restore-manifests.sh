@@ -1,8 +1,8 @@
 #!/bin/sh
-# Put back the static pods of this control plane as they were before an upgrade, in one restart: the manifests of BACKUP
+# Restore this control plane's static pods as they were before an upgrade, in one restart: the manifests from BACKUP
 # (1a2b3c4d-v1.37.3), whose API server is of VERSION (v1.36.3). The kubelet stays as it is. With etcd=TAG, etcd gets that image
-# instead of the backup's. If a program does not come up, today's manifests take their places again. Earlier releases planned
-# apiserver-grace=SECONDS and nudge-kubelet=yes, too: one restart needs neither.
+# instead of the backup's. If a component does not become ready, today's manifests are restored. apiserver-grace=SECONDS and
+# nudge-kubelet=yes, which plans of earlier releases pass, are ignored.
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
@@ -19,6 +19,6 @@ for further; do
 done
 
 finish_earlier_exchange
-take_out_control_plane "$backup" "$pin"
+extract_control_plane "$backup" "$pin"
 replace_by "$before"
 name_runtime "$version"

@@ -1,13 +1,11 @@
 #!/bin/sh
-# Put back what kubeadm keeps in the API, its configuration and its add-ons, as BACKUP (1a2b3c4d-v1.37.3) has them from before an
-# upgrade.
+# Restore kubeadm's ConfigMaps and add-ons in the API from BACKUP (1a2b3c4d-v1.37.3).
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
 include saved-objects before-upgrade
 
-# send METHOD URL: send the object as a client does that replaces it whatever it is now, so without uid and resourceVersion. Set
-# `code` and `answer`.
+# send METHOD URL: send the object without uid and resourceVersion, so that it replaces whatever is there. Sets `code` and `answer`.
 send() {
     answer=$(printf '%s' "$object" | sed 's/"resourceVersion":"[0-9]*",\{0,1\}//; s/"uid":"[0-9a-f-]*",//' >"$before/object" &&
         as_administrator --request "$1" --header 'Content-Type: application/json' --data-binary "@$before/object" "$2")
@@ -15,7 +13,7 @@ send() {
 }
 
 find_backup "$1"
-taken_out "./$objects_file"
+extract_backup "./$objects_file"
 await_apiserver
 while read -r path object; do
     name=${path##*/kube-system/}
@@ -38,8 +36,8 @@ while read -r path object; do
     case $code in
         200 | 201) say "$name is as it was before the upgrade" ;;
         *)
-            fail "putting $name back: $(printf '%s' "$answer" | tr '\n' ' ' | cut -c 1-400)" \
-                "see whether the API server on this node is healthy, then apply again"
+            fail "restoring $name: $(printf '%s' "$answer" | tr '\n' ' ' | cut -c 1-400)" \
+                "check that the API server on this node is healthy, then apply again"
             ;;
     esac
 done <"$before/$objects_file"

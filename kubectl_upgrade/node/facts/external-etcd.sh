@@ -1,35 +1,31 @@
 #!/bin/sh
-# Health and version of each etcd that this node's API server is told to use, asked with that API server's certificates.
+# Health and version of each etcd endpoint of this node's API server, queried with that API server's credentials. Also
+# `authenticates URL` if etcd requires a user, and `tools URL` if binaries of its minor are installed on this node.
 
-manifest=/etc/kubernetes/manifests/kube-apiserver.yaml
-
-flag() {
-    sed -n "s/^ *- --$1=//p" "$manifest" | head -n 1
-}
+include etcd-external
 
 refuse() {
     echo "$1" >&2
     exit 1
 }
 
-[ -e "$manifest" ] || refuse "no $manifest on this node"
-servers=$(flag etcd-servers)
-[ -n "$servers" ] || refuse "no --etcd-servers in $manifest"
-authority=$(flag etcd-cafile)
-certificate=$(flag etcd-certfile)
-key=$(flag etcd-keyfile)
-if [ -z "$authority" ] || [ -z "$certificate" ] || [ -z "$key" ]; then
-    refuse "no --etcd-cafile, --etcd-certfile or --etcd-keyfile in $manifest"
-fi
-
 get() {
-    curl -q --silent --show-error --noproxy '*' --connect-timeout 3 --max-time 5 \
-        --cacert "$authority" --cert "$certificate" --key "$key" "$1" 2>&1 </dev/null | tr '\n' ' ' | cut -c 1-300
+    etcd_curl "$@" | tr '\n' ' ' | cut -c 1-300
 }
 
-printf '%s\n' "$servers" | tr ',' '\n' | while read -r url; do
-    health=$(get "$url/health")
-    echo "endpoint $url"
-    echo "health $health"
-    echo "version $(get "$url/version")"
+manifest=$manifests/kube-apiserver.yaml
+[ -e "$manifest" ] || refuse "no $manifest on this node"
+etcd_endpoints "$manifest" | grep -q . || refuse "no --etcd-servers in $manifest"
+use_credentials_of "$manifest"
+
+etcd_endpoints "$manifest" | while read -r url; do
+    answer=$(get "$url/version")
+    printf 'endpoint %s\nhealth %s\nversion %s\n' "$url" "$(get "$url/health")" "$answer"
+    version=$(printf '%s' "$answer" | sed -n 's/.*"etcdserver":"\([0-9.]*\).*/\1/p')
+    [ -n "$version" ] || continue
+    # With authentication enabled, the gateway refuses a certificate that names a user, and a request that names none.
+    case $(get "$url/v3/auth/status" --data '{}') in
+        *'"enabled":true'* | *CommonName* | *'user name'*) printf 'authenticates %s\n' "$url" ;;
+    esac
+    ! installed_etcd "$version" >/dev/null || printf 'tools %s\n' "$url"
 done

@@ -1,17 +1,17 @@
-# For actions that may begin while a node boots: its etcd starts later.
+# For actions that may start while the node is still booting.
 
 include etcd-member
 
-# Wait for etcd, and set `status` to its answer. After a reboot etcd may start a minute later than this action.
+etcd_logs='/var/log/pods/kube-system_etcd-*/'
+
+# Wait for this node's etcd member, and set `status` to its endpoint status. After a reboot it may start a minute after the action.
 await_member() {
-    local looks
-    looks=0
-    until find_member && why="etcdctl endpoint status:" &&
+    local attempts=0
+    until status='' && find_member && why="etcdctl endpoint status:" &&
         status=$(etcdctl 10 --command-timeout 8s endpoint status -w json); do
-        looks=$((looks + 1))
-        [ "$looks" -le 100 ] || fail "$why $status" \
-            "see whether etcd runs and is healthy on this node (crictl ps --all, crictl logs), then apply again"
-        [ "$looks" -gt 1 ] || say "waiting for etcd: $why $status"
+        attempts=$((attempts + 1))
+        [ "$attempts" -le 100 ] || fail "$why $status" "check etcd's log on this node ($etcd_logs), then apply again"
+        [ "$attempts" -gt 1 ] || say "waiting for etcd: $why $status"
         sleep 3
     done
 }

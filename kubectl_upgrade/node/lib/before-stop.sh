@@ -7,7 +7,7 @@ include etcd-quorum etcd-leader virtual-ip-resume virtual-ip-move
 before_etcd_stops() {
     quorum_holds || return 1
     move_virtual_ip
-    # moving it takes seconds
+    # Moving it takes seconds, so check again.
     [ ! -e "$suspended" ] || quorum_holds || return 1
     hand_over_leadership
 }

@@ -1,44 +1,70 @@
-# Restore files from a backup that was made before an upgrade.
+# Restore files from the backup that was made before an upgrade.
 
-# find_backup NAME: set `backup` to its folder, after comparing its checksums.
+include etcd-external
+
+# find_backup NAME: verify its checksums, and set `backup_dir`.
 find_backup() {
-    local said
+    local output
     argument BACKUP "$1" "[0-9a-f]{8}-v$version_pattern"
-    backup=/var/backups/upgrade-cp/$1
-    said=$(cd "$backup" 2>&1 && sha256sum --check --strict --quiet SHA256SUMS 2>&1) ||
-        fail "the backup $backup is not as it was written: $(printf '%s' "$said" | head -n 1)" \
-            "without it this node does not go back: see what happened to it, then apply again"
+    backup_dir=/var/backups/upgrade-cp/$1
+    output=$(cd "$backup_dir" 2>&1 && sha256sum --check --strict --quiet SHA256SUMS 2>&1) ||
+        fail "the backup $backup_dir is missing or damaged: $(printf '%s' "$output" | head -n 1)" \
+            "this node cannot be rolled back without it; restore it from a copy, then apply again"
 }
 
-# taken_out PATH…: extract these files of the backup into a folder of the run's, and set `before` to it.
-taken_out() {
+# extract_backup PATH…: extract these files into a directory of the run, and set `before` to it.
+extract_backup() {
     before=$UPGRADE_CP_KEEP/before
-    { rm -rf "$before" && (umask 077 && mkdir "$before") && tar --extract --file "$backup/kubernetes.tar" --directory "$before" "$@"; } ||
-        fail "cannot take $* out of $backup" "read tar's words above, then apply again"
+    { rm -rf "$before" && (umask 077 && mkdir "$before") && tar --extract --file "$backup_dir/kubernetes.tar" --directory "$before" "$@"; } ||
+        fail "cannot extract $* from $backup_dir" "correct what tar reports above, then apply again"
+    [ ! -e /sys/fs/selinux/enforce ] || _copy_selinux_labels
 }
 
-# take_out_control_plane BACKUP PIN PATH…: extract kubeadm's manifests and these files. PIN is empty, or names the tag with
-# which etcd runs instead of the backup's (etcd=3.6.11-0).
-take_out_control_plane() {
-    local pin file
+# Extracted files inherit the label of the run's directory, and would keep it when they are moved. Give each the label of the file
+# that it replaces, or else of its directory. Backups have no labels.
+_copy_selinux_labels() {
+    local file reference
+    find "$before" -type f | while IFS= read -r file; do
+        reference=${file#"$before"}
+        [ -e "$reference" ] || reference=${reference%/*}
+        chcon --reference="$reference" "$file" || warn "${file#"$before"} may get a wrong SELinux label: run restorecon on it afterwards"
+    done
+}
+
+# A rollback keeps etcd's data, so the restored API server must use the etcd that has them now. The old endpoints of an etcd that was
+# moved may be dead, or worse, serve outdated data.
+_require_same_etcd() {
+    local gone fix="upgrade to a later patch instead, or see docs/recovery.md; this node was not changed"
+    if [ -e "$before$etcd_manifest" ]; then
+        ! etcd_is_external || fail "this node's etcd member was removed since the backup" "$fix"
+        return 0
+    fi
+    etcd_is_external || fail "this node has got an etcd member since the backup" "$fix"
+    gone=$(etcd_endpoints "$before$manifests/kube-apiserver.yaml" | grep -Fxv -e "$(etcd_endpoints "$manifests/kube-apiserver.yaml")")
+    [ -z "$gone" ] || fail "the API server in the backup uses etcd endpoints that today's does not: $(echo "$gone" | paste -s -d ' ')" "$fix"
+}
+
+# extract_control_plane BACKUP PIN PATH…: extract kubeadm's manifests and these files. PIN is empty, or names the tag with which etcd
+# runs instead of the backup's (etcd=3.6.11-0).
+extract_control_plane() {
+    local pin="$2" file
     find_backup "$1"
-    pin=$2
     shift 2
     [ -z "$pin" ] || argument PIN "$pin" 'etcd=3\.[0-9]{1,3}\.[0-9]{1,3}-[0-9]{1,3}'
-    taken_out --wildcards 'etc/kubernetes/manifests/*.yaml' "$@"
-    # pods that are none of kubeadm's are their owner's
-    for file in "$before/etc/kubernetes/manifests"/*.yaml; do
+    extract_backup --wildcards "${manifests#/}/*.yaml" "$@"
+    # Other static pods are not ours to roll back.
+    for file in "$before$manifests"/*.yaml; do
         case ${file##*/} in etcd.yaml | kube-apiserver.yaml | kube-controller-manager.yaml | kube-scheduler.yaml) ;; *) rm "$file" ;; esac
     done
-    [ -z "$pin" ] || sed -i "s#\(image: .*etcd:\)[^\"' ]*#\1${pin#etcd=}#" "$before/etc/kubernetes/manifests/etcd.yaml"
+    _require_same_etcd
+    [ -z "$pin" ] || sed -i "s#\(image: .*etcd:\)[^\"' ]*#\1${pin#etcd=}#" "$before$etcd_manifest" ||
+        fail "cannot set etcd's image in the manifest from $backup_dir" "free up disk space on this node, then apply again"
 }
 
-# put_back PATH: replace today's file by the one from the backup in one go; return 1 when they are the same.
-put_back() {
-    local new
+# restore_file PATH: atomically replace the node's file by the extracted one; return 1 if they are equal.
+restore_file() {
+    local new="/$1.upgrade-cp"
     ! cmp -s "$before/$1" "/$1" || return 1
-    new=/etc/kubernetes/.upgrade-cp-new
-    case $1 in etc/kubernetes/*) ;; *) new=/$1.upgrade-cp ;; esac
     { cp --preserve=all "$before/$1" "$new" && flush "$new" && mv "$new" "/$1" && flush "/${1%/*}"; } ||
-        fail "cannot write /$1" "make room on the disk of this node, then apply again"
+        fail "cannot write /$1" "free up disk space on this node, then apply again"
 }

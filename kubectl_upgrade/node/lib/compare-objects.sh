@@ -65,7 +65,7 @@ reader='
 # list_pages URL NAME: print the pages in $place/round, each with a last line `= CODE`.
 list_pages() {
     awk -v url="$1" '{ printf "url = \"%s%s\"\n", url, $4 }' "$place/round" >"$place/urls-$2"
-    ask --globoff --retry 6 --write-out '\n= %{http_code}\n' --config "$place/urls-$2"
+    trial_curl --globoff --retry 6 --write-out '\n= %{http_code}\n' --config "$place/urls-$2"
 }
 
 # Compare the pages in $place/round while both API servers send them. An object that differs gets a line `NUMBER KIND STATUS PATH
@@ -136,7 +136,7 @@ give_differing_back() {
     awk -v url="$today_url" -v asked="$place/asked" '
         { printf "upload-file = \"%s/%d-earlier\"\nurl = \"%s%s?dryRun=All&pretty=true\"\n", asked, $1, url, $4 }
     ' "$place/differ" >"$place/urls"
-    ask --globoff --header 'Content-Type: application/json' --header Expect: --write-out '\n= %{http_code}\n' --config "$place/urls" |
+    trial_curl --globoff --header 'Content-Type: application/json' --header Expect: --write-out '\n= %{http_code}\n' --config "$place/urls" |
         awk -v place="$place" "$reader"'
             function read_file(file, object,    line) {
                 begin_object()
@@ -167,7 +167,7 @@ give_differing_back() {
 ask_again() {
     local revision method target form
     for _ in 1 2 3; do
-        code=$(ask --retry 6 --output "$place/now" --write-out '%{http_code}' "$today_url$4?pretty=true")
+        code=$(trial_curl --retry 6 --output "$place/now" --write-out '%{http_code}' "$today_url$4?pretty=true")
         revision=$(sed -n 's/^    "resourceVersion": "\([0-9]*\)".*/\1/p' "$place/now" | head -n 1)
         method=PUT
         target=$4
@@ -175,7 +175,7 @@ ask_again() {
         [ "$code" != 404 ] || { method=POST && target=${4%/*}; }
         for form in earlier today; do
             sed "s/^    \"resourceVersion\": .*/    ${revision:+\"resourceVersion\": \"$revision\",}/" "$place/asked/$1-$form" >"$place/body"
-            ask --retry 6 --request "$method" --header 'Content-Type: application/json' --data-binary "@$place/body" \
+            trial_curl --retry 6 --request "$method" --header 'Content-Type: application/json' --data-binary "@$place/body" \
                 --output "$place/answer-$form" --write-out '%{http_code}' "$today_url$target?dryRun=All&pretty=true" >"$place/code-$form"
         done
         code=$(cat "$place/code-earlier" "$place/code-today" | tr -d '\n')

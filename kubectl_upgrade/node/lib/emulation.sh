@@ -1,23 +1,23 @@
-# The new programs behave as the minor before until people make the upgrade final.
+# In a two-step upgrade, new components emulate the previous minor until the operator makes the upgrade final.
 
 include own-apiserver
 
-# demand_emulation MINOR (1.36): fail unless kubeadm's configuration tells all three programs to emulate it. A control plane that
-# starts without may store what the earlier minor does not know.
+# demand_emulation MINOR (1.36): fail unless kubeadm's configuration tells all three components to emulate it. A control plane
+# that starts without the flag may store what the earlier minor cannot read.
 demand_emulation() {
     local end server answer
     end=$(($(cut -d . -f 1 /proc/uptime) + 60))
-    # the API server may only just start
+    # The API server may still be starting.
     until
         answer=$(server=$(own_apiserver) &&
             ask_apiserver kubelet.conf "$server/api/v1/namespaces/kube-system/configmaps/kubeadm-config" 8)
         [ "$(printf '%s\n' "$answer" | tail -n 1)" = 200 ]
     do
         [ "$(cut -d . -f 1 /proc/uptime)" -lt "$end" ] || fail "the ConfigMap kubeadm-config could not be read on this node" \
-            "see whether the API server on this node is healthy, then apply again"
+            "check that the API server on this node is healthy, then apply again"
         sleep 1
     done
     [ "$(printf '%s\n' "$answer" | grep -o "value: kube=$1\\\\n" | wc -l)" -ge 3 ] ||
         fail "kubeadm-config does not tell all components to emulate $1 any more; this node was not changed" \
-            "put emulated-version back where it is missing (kubectl -n kube-system edit cm kubeadm-config), or abort"
+            "restore emulated-version where it is missing (kubectl -n kube-system edit cm kubeadm-config), or abort"
 }

@@ -1,13 +1,11 @@
-# Give the leadership of etcd to another member before this node's member is stopped.
-# While etcd has no leader, requests that a member has passed on to the old one are lost, and their clients wait for 7
-# s. That lasts some 10 ms at each change of the leader, also when a stopping member hands over by itself. So the leader
-# should change as rarely as possible. A stopping member would choose the one that has been up longest, which is the
-# next to be stopped.
+# Transfer etcd's leadership before this node's member is stopped. Every change of leader loses the requests that are being
+# forwarded during some 10 ms, and their clients wait for 7 s, so the leader should change as rarely as possible. A stopping member
+# would itself choose the one that has been up longest, which is the next to be stopped.
 
 include etcd-member
 
 # Print when the member at this address started, in seconds since 1970; nothing when it does not answer.
-_began() {
+_start_time() {
     ask_member "$1/metrics" | sed -n 's/^process_start_time_seconds //p'
 }
 
@@ -15,9 +13,9 @@ _began() {
 _next_leader() {
     local id address began
     etcdctl 10 --command-timeout 5s member list -w simple |
-        awk -F ', ' -v own="$url" '$2 == "started" && $NF == "false" && index($5, own) != 1 { print $1, $5 }' |
+        awk -F ', ' -v own="$etcd_url" '$2 == "started" && $NF == "false" && index($5, own) != 1 { print $1, $5 }' |
         while read -r id address; do
-            began=$(_began "${address%%,*}")
+            began=$(_start_time "${address%%,*}")
             [ -z "$began" ] || echo "$began $id"
         done | sort -gr | sed -n '1s/.* //p'
 }
@@ -27,8 +25,8 @@ _next_leader() {
 hand_over_leadership() (
     find_member || exit 0
     own_status=$(etcdctl 10 --command-timeout 5s endpoint status -w json) || exit 0
-    leader=$(number leader "$own_status")
-    if [ -z "$leader" ] || [ "$leader" != "$(number member_id "$own_status")" ]; then
+    leader=$(json_number leader "$own_status")
+    if [ -z "$leader" ] || [ "$leader" != "$(json_number member_id "$own_status")" ]; then
         exit 0
     fi
     # the only member has nobody to hand over to

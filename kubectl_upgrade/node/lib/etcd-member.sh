@@ -1,62 +1,88 @@
-# The etcd member on this node, and how to ask it with its own etcdctl.
+# The stacked etcd member on this node, and how to query it with its own etcdctl.
 
-include certificates-folder
+include certificates-folder static-pod
 
-manifest=/etc/kubernetes/manifests/etcd.yaml
-etcd_pki=$(certificates_folder)/etcd
+etcd_manifest=$manifests/etcd.yaml
+# What `etcdctl` and `ask_member` connect with. etcd-external.sh points them at an external etcd instead.
+etcd_url='' etcd_bin=''
+etcd_ca=$(certificates_folder)/etcd/ca.crt
+etcd_cert=${etcd_ca%/*}/healthcheck-client.crt
+etcd_key=${etcd_ca%/*}/healthcheck-client.key
 
-# Is this process the node's own etcd? It has to be in the node's network, and run as the user that the manifest names,
-# root by default. A process in any pod may be called etcd, and its etcdctl would be run as root.
-_is_the_machines() {
-    local user
-    user=$(sed -n 's/^ *runAsUser: *\([0-9]\{1,10\}\)$/\1/p' "$manifest" | head -n 1)
-    [ "$(readlink "$1/ns/net")" = "$(readlink /proc/self/ns/net)" ] &&
-        [ "$(awk '$1 == "Uid:" { print $2, $3, $4 }' "$1/status" 2>/dev/null)" = "${user:-0} ${user:-0} ${user:-0}" ]
-}
-
-_advertises() {
-    tr '\0' '\n' <"$1/cmdline" 2>/dev/null | grep -Fq -- "--advertise-client-urls=$url"
-}
-
-# Set `member` (/proc/PID) and `url`; or set `why` and return 1. Other etcds may run on the node (a network plugin's, a
-# nested cluster's): the right one advertises the address in the manifest.
-find_member() {
-    local comm name process
-    member=
-    why="no $manifest on this node"
-    [ -e "$manifest" ] || return 1
-    url=$(sed -n 's/^ *- --advertise-client-urls=\([^,]*\).*/\1/p' "$manifest" | head -n 1)
-    why="no --advertise-client-urls in $manifest"
-    [ -n "$url" ] || return 1
+# etcd_processes: print /proc/PID of every process that is called etcd and uses the node's network.
+etcd_processes() {
+    local comm name
     for comm in /proc/[0-9]*/comm; do
-        { read -r name <"$comm"; } 2>/dev/null || continue
-        process=${comm%/comm}
-        if [ "$name" = etcd ] && _advertises "$process" && _is_the_machines "$process"; then
-            why="two etcd processes advertise $url"
-            [ -z "$member" ] || return 1
-            member=$process
-        fi
+        { read -r name <"$comm"; } 2>/dev/null && [ "$name" = etcd ] || continue
+        [ "$(readlink "${comm%/comm}/ns/net")" != "$(readlink /proc/self/ns/net)" ] || echo "${comm%/comm}"
     done
+}
+
+# etcd_option PROCESS NAME: print the value with which that etcd was started. A flag overrides the environment.
+etcd_option() {
+    {
+        tr '\0' '\n' <"$1/environ" | sed -n "s/^ETCD_$(echo "$2" | tr 'a-z-' 'A-Z_')=//p"
+        tr '\0' '\n' <"$1/cmdline" | sed -n "/^--*$2\$/ { n; p; }; s/^--*$2=//p"
+    } 2>/dev/null | tail -n 1
+}
+
+# Set `member` (/proc/PID), `etcd_url` and `etcd_bin`; or set `why` and return 1. Other etcds may run on the node, and any pod can
+# name a process etcd. Its etcdctl runs as root, so the process must match the manifest's address and user.
+find_member() {
+    local process user advertised
+    member=
+    why="no $etcd_manifest on this node"
+    [ -e "$etcd_manifest" ] || return 1
+    etcd_url=$(sed -n 's/^ *- --advertise-client-urls=\([^,]*\).*/\1/p' "$etcd_manifest" | head -n 1)
+    why="no --advertise-client-urls in $etcd_manifest"
+    [ -n "$etcd_url" ] || return 1
+    user=$(sed -n 's/^ *runAsUser: *\([0-9]\{1,10\}\)$/\1/p' "$etcd_manifest" | head -n 1)
+    for process in $(etcd_processes); do
+        advertised=$(etcd_option "$process" advertise-client-urls)
+        [ "${advertised%%,*}" = "$etcd_url" ] || continue
+        [ "$(awk '$1 == "Uid:" { print $2, $3, $4 }' "$process/status" 2>/dev/null)" = "${user:-0} ${user:-0} ${user:-0}" ] || continue
+        why="two etcd processes advertise $etcd_url"
+        [ -z "$member" ] || return 1
+        member=$process
+    done
+    etcd_bin=$member/root/usr/local/bin
     # shellcheck disable=SC2034 # for the caller
-    why="etcd is not running: no process advertises $url"
+    why="etcd is not running: no process advertises $etcd_url"
     [ -n "$member" ]
 }
 
-# SECONDS WORDS…: the member's own etcdctl, at this member
+# etcdctl SECONDS ARGUMENT…
 etcdctl() {
-    limit=$1
+    local seconds="$1"
     shift
-    timeout "$limit" "$member/root/usr/local/bin/etcdctl" --endpoints "$url" --dial-timeout 3s \
-        --cacert "$etcd_pki/ca.crt" --cert "$etcd_pki/healthcheck-client.crt" --key "$etcd_pki/healthcheck-client.key" "$@" </dev/null 2>&1
+    timeout "$seconds" "$etcd_bin/etcdctl" --endpoints "$etcd_url" --dial-timeout 3s ${etcd_ca:+--cacert "$etcd_ca"} \
+        ${etcd_cert:+--cert "$etcd_cert" --key "$etcd_key"} "$@" </dev/null 2>&1
 }
 
-# ask_member URL [OPTION…]: what a member answers at an address like https://10.0.0.2:2379/metrics. Fails unless it answers well.
+# etcd_curl URL [OPTION…]: print the response, or curl's error.
+etcd_curl() {
+    local target="$1"
+    shift
+    curl -q --silent --show-error --globoff --noproxy '*' --connect-timeout 2 --max-time 4 ${etcd_ca:+--cacert "$etcd_ca"} \
+        ${etcd_cert:+--cert "$etcd_cert" --key "$etcd_key"} "$@" --url "$target" 2>&1 </dev/null
+}
+
+# ask_member URL [OPTION…]: print the response if its status is a success; else fail.
 ask_member() {
-    curl -q --silent --fail --noproxy '*' --connect-timeout 2 --max-time 4 --cacert "$etcd_pki/ca.crt" \
-        --cert "$etcd_pki/healthcheck-client.crt" --key "$etcd_pki/healthcheck-client.key" "$@" 2>/dev/null </dev/null
+    local response
+    response=$(etcd_curl "$@" --fail) && printf '%s\n' "$response"
 }
 
-# number KEY TEXT: the number that stands there in JSON
-number() {
+# json_number KEY TEXT
+json_number() {
     printf '%s' "$2" | sed -n "s/.*\"$1\":\([0-9][0-9]*\).*/\1/p" | head -n 1
+}
+
+# etcd_minor VERSION: 3.6 for 3.6.8 or 3.6.8-0.
+etcd_minor() {
+    printf '%s\n' "$1" | cut -d . -f 1,2
+}
+
+last_line() {
+    printf '%s\n' "$1" | tail -n 1 | cut -c 1-300
 }

@@ -1,21 +1,22 @@
 # The quorum guard: would etcd keep its quorum without this node's member? A run checks that before it starts with a node, but
-# hooks, a drain and updates can take an hour, and other members may have failed since.
+# hooks, a drain and updates can take an hour, and other members may have failed since. Unknown counts as unhealthy.
 
-include etcd-member
+include etcd-member etcd-services
+
+_unknown_risk="cannot tell whether etcd would keep its quorum without this node"
+_quorum_risk="etcd would lose its quorum without this node"
 
 # Set `others` to the client URLs of the other voting members. Returns 1 and sets `risk` if they are unknown.
 _list_others() {
     local listed
     if listed=$(etcdctl 10 --command-timeout 5s member list -w simple) && printf '%s' "$listed" | grep -q ', started, '; then
-        # a member that has never started counts for the quorum, but has no client URL yet
-        others=$(printf '%s\n' "$listed" | awk -F ', ' -v own="$url" '
+        # A member that has never started counts for the quorum, but has no client URL yet.
+        others=$(printf '%s\n' "$listed" | awk -F ', ' -v own="$etcd_url" '
             $NF != "false" { next }
             $2 == "unstarted" { print "unstarted:" $1 }
             $2 == "started" && index($5, own) != 1 { sub(/,.*/, "", $5); print $5 }')
     elif ! _is_only_member; then
-        risk="cannot tell whether etcd would keep its quorum without this node: etcdctl member list: $(
-            printf '%s\n' "${listed:-no answer}" | tail -n 1 | cut -c 1-300
-        )"
+        risk="$_unknown_risk: etcdctl member list: $(last_line "${listed:-no answer}")"
         return 1
     fi
 }
@@ -23,14 +24,13 @@ _list_others() {
 # This request is answered from the member's local state, so it needs no leader. --initial-cluster would not do: on the first
 # control plane it names one member forever.
 _is_only_member() {
-    [ "$(ask_member "$url/v3/cluster/member/list" --data '{}' | grep -o '"peerURLs"' | wc -l)" = 1 ]
+    [ "$(ask_member "$etcd_url/v3/cluster/member/list" --data '{}' | grep -o '"peerURLs"' | wc -l)" = 1 ]
 }
 
 # missing_for_quorum PATH OWN MEMBER…: print the members that do not answer PATH, if the others are no majority together with
 # this node's OWN member (1, or 0 while it is stopped). At `health` a member answers if it has a leader, at `version` if it runs.
 missing_for_quorum() {
-    local path answering members silent other
-    path=$1 answering=$2 members=1 silent=
+    local path="$1" answering="$2" members=1 silent='' other
     shift 2
     for other; do
         members=$((members + 1))
@@ -43,36 +43,73 @@ missing_for_quorum() {
     [ "$answering" -gt $((members / 2)) ] || echo "${silent# }"
 }
 
-# One check. Unknown counts as unhealthy.
 _quorum_holds_now() {
     local missing
     others=
     if ! find_member; then
-        # a worker, external etcd, or a member that is down already
-        case $why in "no $manifest on this node" | "etcd is not running"*) return 0 ;; esac
+        # A worker, external etcd, or a member that is down already.
+        case $why in "no $etcd_manifest on this node" | "etcd is not running"*) return 0 ;; esac
         grep -qsx etcd /proc/[0-9]*/comm || return 0
-        risk="cannot tell whether etcd would keep its quorum without this node: $why"
+        risk="$_unknown_risk: $why"
         return 1
     fi
     _list_others || return 1
     # shellcheck disable=SC2086 # a list of words
     missing=$(missing_for_quorum health 0 $others)
-    risk="etcd would lose its quorum without this node: not healthy: $missing"
+    risk="$_quorum_risk: not healthy: $missing"
     [ -z "$missing" ]
 }
 
-# May this node's member be stopped? Retries for 15 s, which covers a leader election. Sets `others`, and `risk` if it may not.
-quorum_holds() {
-    local quorum_deadline
-    quorum_deadline=$(($(cut -d . -f 1 /proc/uptime) + 15))
-    until _quorum_holds_now; do
-        [ "$(cut -d . -f 1 /proc/uptime)" -lt "$quorum_deadline" ] || return 1
+_service_quorum_holds_now() {
+    local process peers voting unhealthy url
+    for process in $(etcd_services); do
+        peers=$(voting_peers "$process")
+        risk="$_unknown_risk: the member $(service_url "$process") does not return its member list"
+        voting=$(printf '%s' "$peers" | grep -c .) || return 1
+        [ "$voting" -gt 1 ] || continue
+        unhealthy=$(printf '%s\n' "$peers" | while read -r url; do peer_is_healthy "$process" "$url" || printf ' %s' "$url"; done)
+        risk="$_quorum_risk: it has $voting members${unhealthy:+; not healthy:$unhealthy}"
+        [ $((voting - $(echo "$unhealthy" | wc -w) - 1)) -gt $((voting / 2)) ] || return 1
+    done
+}
+
+# _within SECONDS CONDITION…
+_within() {
+    local deadline
+    deadline=$(($(cut -d . -f 1 /proc/uptime) + $1))
+    shift
+    until "$@"; do
+        [ "$(cut -d . -f 1 /proc/uptime)" -lt "$deadline" ] || return 1
         sleep 0.5
     done
 }
 
-# refuse_for_quorum WHAT: end the action after quorum_holds has failed. WHAT is what it was about to do.
+# May this node's stacked member be stopped? 15 s cover a leader election. Sets `others`, and `risk` if it may not.
+quorum_holds() {
+    _within 15 _quorum_holds_now
+}
+
+# The same for members that run as services, which only a reboot or an update of the system stops.
+service_quorum_holds() {
+    _within 15 _service_quorum_holds_now
+}
+
+_services_are_healthy() {
+    local process healthy=0
+    for process in $(etcd_services); do
+        ! peer_is_healthy "$process" "$(service_url "$process")" || healthy=$((healthy + 1))
+    done
+    [ "$healthy" -ge "$1" ]
+}
+
+# await_etcd_services COUNT: after a reboot, wait until that many have rejoined. The next node may need them for the quorum.
+await_etcd_services() {
+    [ "$1" = 0 ] || _services_are_healthy "$1" || { say "waiting for the etcd service on this node" && _within 300 _services_are_healthy "$1"; } ||
+        fail "the etcd service on this node is not healthy 5 minutes after the reboot" \
+            "check that it is enabled and running (systemctl status 'etcd*'), then apply again"
+}
+
+# refuse_for_quorum WHAT: fail the action after a guard has refused. WHAT is what it was about to do.
 refuse_for_quorum() {
-    fail "did not $1: $risk" \
-        "repair the unhealthy members (kubectl -n kube-system get pods -l component=etcd -o wide), then apply again; etcd on this node was not stopped"
+    fail "did not $1: $risk" "repair the unhealthy etcd members, then apply again; etcd on this node was not stopped"
 }

@@ -1,16 +1,16 @@
-# The file system that a static pod's container sees, made for a trial.
+# The root file system of a static pod's container, built for a trial.
 
 include image-files
 
-# remove_links ROOT PATH: take out the absolute links of an image on this way: outside of a chroot they lead to the node's own
-# files (/var/run is such a link in many images).
+# remove_links ROOT PATH: remove the image's absolute symbolic links along PATH. Outside a chroot they would lead to the node's
+# own files; /var/run is such a link in many images.
 remove_links() {
-    local way="$1" rest
+    local prefix="$1" rest
     rest=${2#/}/
     while [ -n "$rest" ]; do
-        way=$way/${rest%%/*}
+        prefix=$prefix/${rest%%/*}
         rest=${rest#*/}
-        case $(readlink "$way") in /*) rm "$way" ;; esac
+        case $(readlink "$prefix") in /*) rm "$prefix" ;; esac
     done
 }
 
@@ -19,8 +19,8 @@ make_target() {
     mkdir -p "${1%/*}" && { [ -e "$1" ] || touch "$1"; }
 }
 
-# mount_writable SOURCE TARGET: mount a folder or file of the node so that writes stay in the copy. Sockets are the
-# exception: they lead to the node's own programs, such as a KMS plugin.
+# mount_writable SOURCE TARGET: mount a directory or file of the node so that writes stay in the copy. Sockets are the
+# exception: they lead to the node's own services, such as a KMS plugin.
 mount_writable() {
     local written socket
     if [ -d "$1" ]; then
@@ -43,12 +43,13 @@ mount_read_only() {
     mount --rbind "$1" "$2" && mount -o remount,bind,ro "$2"
 }
 
-# pod_root COMPONENT IMAGE: make $place/COMPONENT/root of the image and of the volumes that $place/COMPONENT/pod lists.
-# `missing` names a volume that the kubelet would not find on this node.
+# pod_root COMPONENT IMAGE: build $place/COMPONENT/root from the image and the volumes that $place/COMPONENT/pod lists.
+# Sets `missing` to a volume that the kubelet would not find on this node.
 pod_root() {
-    local inside path volume mode source
+    local inside path volume mode source data=''
     missing=
     inside=$place/$1
+    [ ! -e "$place/etcd/pod" ] || data=$(volume_path "$place/etcd/pod" etcd-data)
     mkdir -p "$inside/image" "$inside/upper" "$inside/work" "$inside/root"
     show_image "$2" "$inside/image" >"$inside/log" 2>&1 || return 1
     mount -t overlay overlay -o "lowerdir=$inside/image,upperdir=$inside/upper,workdir=$inside/work" "$inside/root" ||
@@ -60,7 +61,7 @@ pod_root() {
     while read -r volume mode path; do
         source=$(volume_path "$inside/pod" "$volume")
         [ -n "$source" ] || continue
-        if [ "$source" = "$data_folder" ]; then
+        if [ "$source" = "${data:-/var/lib/etcd}" ]; then
             mkdir -p "$inside/root$path" && mount --bind "$place/data" "$inside/root$path" || return 1
         elif [ ! -e "$source" ]; then
             mkdir -p "$inside/root$path"

@@ -1,8 +1,8 @@
-# A file system for what nobody else may see.
+# A file system that only the calling action sees. The action must have a mount namespace of its own.
 
-# private_disk MIB FOLDER: mount an empty file system there; return 1 after printing why that is impossible. Its file has no
-# name, so that the kernel frees it when the last process of the namespace has ended, whatever ended it: a kill or a reboot
-# leaves nothing. Nobody needs it after a power cut, so it makes no disk wait that etcd writes to.
+# private_disk MIB DIRECTORY: mount an empty file system there, or print why that fails and return 1. Its backing file is unlinked, so
+# the kernel frees it when the namespace's last process exits, even after a kill. It has no journal and no write barriers: it need
+# not survive a power loss, and must not slow down the disk that etcd writes to.
 private_disk() {
     local disk mounted
     disk=$UPGRADE_CP_KEEP/private-disk

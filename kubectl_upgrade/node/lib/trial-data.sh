@@ -1,82 +1,74 @@
-# The manifests of the new version and a copy of etcd's data.
+# The manifests that a trial starts, and its copy of a stacked etcd's data.
 
-include etcd-member own-manifests find-kubeadm render-manifests next-files static-pod pod-root
+include etcd-external trial-external-etcd find-kubeadm render-manifests next-files static-pod pod-root before-upgrade
 
-components='etcd kube-apiserver kube-controller-manager kube-scheduler'
-# what runs now, for a rollback: the API server says what an earlier one would lose, and etcd hands over to one of an earlier
-# minor
+kubernetes_components='kube-apiserver kube-controller-manager kube-scheduler'
+# Those that run from a manifest. trial-external-etcd.sh starts the copy of an external etcd.
+components=$kubernetes_components
+etcd_is_external || components="etcd $components"
+# A rollback also starts what runs now: the API server tells what the earlier one would lose, and etcd converts the copy for its
+# earlier minor.
 today='etcd-today kube-apiserver-today'
 
-# Write each component's manifest, parts and image into its folder of $place.
-write_pods() {
+# Put the manifest that kubeadm writes for each component into its directory in $place.
+render_pods() {
     local component
     find_kubeadm "$version"
     mkdir "$place/manifests"
     write_manifests "$version" "$place/manifests"
     hash_of_manifests "$place/manifests" >"$place/hash"
     for component in $components; do
-        [ -e "$place/manifests/$component.yaml" ] || continue
-        mkdir -p "$place/$component"
-        mv "$place/manifests/$component.yaml" "$place/$component/manifest"
+        add_pod "$component" "$place/manifests/$component.yaml"
     done
-    ! etcd_is_external || write_own_etcd
-    read_pods
 }
 
-# The same from the manifests that this node had before an upgrade.
-take_pods() {
-    local component running
+# The same with the manifests from the backup.
+extract_pods() {
+    local component
     find_endpoint || exit 1
-    find_backup "$backup"
-    taken_out etc/kubernetes/manifests
+    extract_control_plane "$backup" ''
     for component in $components; do
-        mkdir -p "$place/$component"
-        cp "$before/etc/kubernetes/manifests/$component.yaml" "$place/$component/manifest" || exit 1
+        add_pod "$component" "$before$manifests/$component.yaml"
     done
     rm -r "$before"
-    for component in $today; do
-        running=$manifests/${component%-today}.yaml
-        [ "$component" != etcd-today ] ||
-            [ "$(etcd_minor "$(image_of "$place/etcd/manifest")")" != "$(etcd_minor "$(image_of "$running")")" ] || continue
-        { mkdir "$place/$component" && cp "$running" "$place/$component/manifest"; } || exit 1
-        components="$component $components"
-    done
-    read_pods
+    add_pod kube-apiserver-today "$manifests/kube-apiserver.yaml"
+    components="kube-apiserver-today $components"
+    if ! etcd_is_external && [ "$(etcd_minor "$(manifest_tag etcd)")" != "$(copy_etcd_minor)" ]; then
+        add_pod etcd-today "$etcd_manifest"
+        components="etcd-today $components"
+    fi
 }
 
-# etcd_minor IMAGE: 3.6 of registry.k8s.io/etcd:3.6.8-0
-etcd_minor() {
-    printf '%s' "${1##*:}" | cut -d . -f 1,2
+# Print the minor of the etcd that serves the copy.
+copy_etcd_minor() {
+    etcd_minor "$(manifest_tag etcd "$place/etcd/manifest")"
 }
 
-read_pods() {
-    local component inside
-    for component in $components; do
-        inside=$place/$component
-        [ -e "$inside/manifest" ] || not_tried "kubeadm $version writes no manifest of $component"
-        static_pod "$inside/manifest" "${component%-today}" >"$inside/pod"
-        ! grep -q '^unreadable' "$inside/pod" || not_tried "the manifest of $component has a form that is not understood"
-        image_of "$inside/manifest" >"$inside/image-name"
-        # the copy has one etcd for all objects
-        sed -n 's/^word --etcd-servers-overrides=//p' "$inside/pod" | tr ',' '\n' | sed 's/^\/*//; s/#.*//' >>"$place/kept-apart"
-        sed -i '/^word --etcd-servers-overrides=/d' "$inside/pod"
-    done
-    ! grep -q '^word --wal-dir=' "$place/etcd/pod" || not_tried "etcd keeps its log in a folder of its own"
-    data_folder=$(volume_path "$place/etcd/pod" etcd-data)
-    # shellcheck disable=SC2034 # pod_root uses it
-    data_folder=${data_folder:-/var/lib/etcd}
+# add_pod COMPONENT MANIFEST: write `manifest`, `image-name` and `pod` (see static_pod) into the component's directory.
+add_pod() {
+    local directory="$place/$1"
+    [ -e "$2" ] || not_tried "$version has no manifest of $1"
+    { mkdir "$directory" && cp "$2" "$directory/manifest"; } || not_tried "cannot write $directory"
+    static_pod "$2" "${1%-today}" >"$directory/pod"
+    ! grep -q '^unreadable' "$directory/pod" || not_tried "the manifest of $1 cannot be parsed"
+    ! grep -q '^word --wal-dir=' "$directory/pod" || not_tried "etcd keeps its write-ahead log in a separate directory"
+    manifest_image "${1%-today}" "$2" >"$directory/image-name"
+    # The copy has one etcd for all objects.
+    sed -n 's/^word --etcd-servers-overrides=//p' "$directory/pod" | tr ',' '\n' | sed 's/^\/*//; s/#.*//' >>"$place/kept-apart"
+    sed -i '/^word --etcd-servers-overrides=/d' "$directory/pod"
+    ! etcd_is_external || sed -i "s,^word --etcd-servers=.*,word --etcd-servers=$private_etcd_url," "$directory/pod"
 }
 
-# emulate MINOR (1.36): give the argument to the programs, as kubeadm does once it stands in its configuration.
+# emulate MINOR (1.36): give the components the flag, as kubeadm does once it is in its configuration.
 emulate() {
     local component
-    for component in kube-apiserver kube-controller-manager kube-scheduler; do
+    for component in $kubernetes_components; do
         echo "word --emulated-version=kube=$1" >>"$place/$component/pod"
     done
 }
 
-# Print a hash of what the new programs are started with: their command lines, and the files that an administrator lets them
-# read. Certificates and kubeconfigs are kubeadm's.
+# Print a hash of what the components start with: their manifests, and the files that an administrator mounts into them.
+# Certificates and kubeconfigs are kubeadm's, and left out.
 settings_hash() {
     local path
     {
@@ -97,26 +89,21 @@ tried_before() {
         say "Tried before, on $(date -u -r "$tried" '+%Y-%m-%d at %H:%M UTC'), with the same settings"
 }
 
-etcd_flag() {
-    sed -n "s/^ *- [\"']\{0,1\}--$1=\([^\"']*\).*/\1/p" "$manifest" | head -n 1
-}
-
-# Restore a snapshot as a cluster of this member alone: the one of this run's backup, or a new one. A rollback is tried on the
-# data of this minute: its last trial may come hours after the backup.
+# Restore a snapshot as a cluster of this member alone: the one in this run's backup, or a new one. A rollback always takes a new
+# one, because its last trial may come hours after the backup.
 copy_data() {
-    local run snapshot said peer name
-    find_member || fail "$why" "see whether etcd runs on this node, then apply again"
-    run=${UPGRADE_CP_KEEP##*/keep-}
-    snapshot=/var/backups/upgrade-cp/$(printf '%.8s' "$run")-$version/etcd.db
+    local snapshot output peer name
+    find_member || fail "$why" "check that etcd runs on this node, then apply again"
+    snapshot=/var/backups/upgrade-cp/$(printf '%.8s' "${UPGRADE_CP_KEEP##*/keep-}")-$version/etcd.db
     if [ -n "$backup" ] || [ ! -e "$snapshot" ]; then
         snapshot=$place/snapshot
-        said=$(etcdctl 3000 snapshot save "$snapshot") || fail "etcdctl snapshot save: $said" \
-            "see whether etcd is healthy on this node, then apply again"
+        output=$(etcdctl 3000 snapshot save "$snapshot") || fail "etcdctl snapshot save: $output" \
+            "check that etcd is healthy on this node, then apply again"
     fi
-    peer=$(etcd_flag initial-advertise-peer-urls)
-    name=$(etcd_flag name)
-    said=$(timeout 3000 "$member/root/usr/local/bin/etcdutl" snapshot restore "$snapshot" --data-dir "$place/data" \
+    peer=$(manifest_flag etcd initial-advertise-peer-urls)
+    name=$(manifest_flag etcd name)
+    output=$(timeout 3000 "$etcd_bin/etcdutl" snapshot restore "$snapshot" --data-dir "$place/data" \
         --name "$name" --initial-cluster "$name=$peer" --initial-advertise-peer-urls "$peer" 2>&1 </dev/null) ||
-        fail "etcdutl snapshot restore: $(printf '%s' "$said" | tail -n 2)" "apply again: a new snapshot is taken"
+        fail "etcdutl snapshot restore: $(printf '%s' "$output" | tail -n 2)" "apply again to take a new snapshot"
     rm -f "$place/snapshot"
 }

@@ -15,12 +15,12 @@ start_today() {
         tr '\n' ' ' | sed -n 's/.*although they are in the default enabled plugins list (\([^)]*\)).*/\1/p' | tr -d ' ')
     sed -i '/^word --\(secure-port\|watch-cache\|\(enable\|disable\)-admission-plugins\)=/d' "$inside/pod"
     printf 'word --%s\n' "secure-port=$today_port" watch-cache=false "disable-admission-plugins=$plugins" >>"$inside/pod"
-    start kube-apiserver-today
+    start_component kube-apiserver-today
     today_url=${url%:*}:$today_port
 }
 
 today_is_ready() {
-    [ "$(ask "$today_url/readyz")" = ok ]
+    [ "$(trial_curl "$today_url/readyz")" = ok ]
 }
 
 # Print `KIND WHERE STATUS PATH` for each kind that today's API server lists; WHERE is `both`, or `new` if the earlier one does not

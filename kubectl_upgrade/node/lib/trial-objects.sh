@@ -3,26 +3,26 @@
 include trial-programs trial-findings
 
 # kinds_of URL: print a line `RESOURCE.GROUP VERSION PATH STATUS` for each kind that can be listed, preferred versions first.
-# STATUS is `status` where that is a part of its own, else `-`. APIs that programs of the cluster serve are not among them:
-# nobody reaches these programs in here, and they keep their objects themselves.
+# STATUS is `status` if it has that subresource, else `-`. Aggregated APIs are left out: their servers are
+# unreachable in a trial, and store their objects themselves.
 kinds_of() {
     local end root late
     end=$(($(seconds_since_boot) + 60))
     while :; do
         for root in api apis; do
-            ask --header "Accept: $(printf 'application/json;g=apidiscovery.k8s.io;v=%s;as=APIGroupDiscoveryList,' v2 v2beta1)application/json" \
+            trial_curl --header "Accept: $(printf 'application/json;g=apidiscovery.k8s.io;v=%s;as=APIGroupDiscoveryList,' v2 v2beta1)application/json" \
                 "$1/$root?pretty=true"
-        done | discovered >"$place/kinds"
-        ask "$1/apis/apiregistration.k8s.io/v1/apiservices?pretty=true" | served_elsewhere >"$place/elsewhere"
+        done | parse_discovery >"$place/kinds"
+        trial_curl "$1/apis/apiregistration.k8s.io/v1/apiservices?pretty=true" | aggregated_apis >"$place/elsewhere"
         late=$(sed -n 's/^late //p' "$place/kinds" | grep -Fxvf "$place/elsewhere")
         [ -n "$late" ] || ! grep -q '^apiservices\.' "$place/kinds" || break
-        [ "$(seconds_since_boot)" -lt "$end" ] || tell_late "does not serve ${late:-its APIs}"
+        [ "$(seconds_since_boot)" -lt "$end" ] || fail_too_slow "does not serve ${late:-its APIs}"
         sleep 0.5
     done
     grep -v '^late ' "$place/kinds"
 }
 
-discovered() {
+parse_discovery() {
     awk '
         function value(    found) { found = $0; sub(/^[^:]*: "/, "", found); sub(/",?$/, "", found); return found }
         function end_resource() {
@@ -40,8 +40,8 @@ discovered() {
     '
 }
 
-# Print GROUP/VERSION of each API that a program of the cluster serves.
-served_elsewhere() {
+# Print GROUP/VERSION of each aggregated API.
+aggregated_apis() {
     awk '
         function value(    found) { found = $0; sub(/^[^:]*: "/, "", found); sub(/",?$/, "", found); return found }
         /^    {/ { elsewhere = 0 }
@@ -52,10 +52,10 @@ served_elsewhere() {
     '
 }
 
-# Set `keys` and `kinds`; the action ends where something cannot be read. Tables without objects are asked for: the API
-# server decodes each object all the same, and no Secret is written down.
+# Set `keys` and `kinds`; fail if an object cannot be read. This requests tables without objects: the API
+# server still decodes each object, and no Secret is written to disk.
 read_objects() {
-    keys=$(new_etcdctl get --prefix "$(registry)/" --count-only -w fields | sed -n 's/^"Count" : //p')
+    keys=$(trial_etcdctl get --prefix "$(storage_prefix)/" --count-only -w fields | sed -n 's/^"Count" : //p')
     kinds_of "$url" >"$place/new-kinds"
     awk '!seen[$1]++ { print $3 "?limit=500&includeObject=None" }' "$place/new-kinds" >"$place/next"
     kinds=$(wc -l <"$place/next")
@@ -66,13 +66,13 @@ read_objects() {
     done
 }
 
-# Ask for each path in $place/next, all in one call; $place/next then holds what comes after them.
+# Request all paths in $place/next with one curl; $place/next then lists their following pages.
 read_pages() {
-    local number path answer more
+    local number path answer more code
     awk -v url="$url" -v folder="$place/answers" '
         { printf "url = \"%s%s\"\noutput = \"%s/%d\"\n", url, $0, folder, NR }
     ' "$place/next" >"$place/pages"
-    ask --globoff --retry 6 --header "Accept: application/json;as=Table;v=v1;g=meta.k8s.io,application/json" \
+    trial_curl --globoff --retry 6 --header "Accept: application/json;as=Table;v=v1;g=meta.k8s.io,application/json" \
         --write-out '%{http_code}\n' --config "$place/pages" >"$place/codes"
     paste -d ' ' "$place/codes" "$place/next" >"$place/asked"
     : >"$place/next"
@@ -85,43 +85,43 @@ read_pages() {
             [ -z "$more" ] || echo "${path%%\?*}?limit=500&includeObject=None&continue=$more" >>"$place/next"
         else
             case $code in 000 | 410 | 429 | 504)
-                runs kube-apiserver || tell_end kube-apiserver
-                tell_late "did not answer in time for ${path%%\?*}"
+                component_runs kube-apiserver || fail_exited kube-apiserver
+                fail_too_slow "did not answer in time for ${path%%\?*}"
                 ;;
             esac
-            tell_unreadable "${path%%\?*}" "$answer"
+            fail_unreadable "${path%%\?*}" "$answer"
         fi
     done <"$place/asked"
     rm -f "$place/answers/"*
 }
 
-# tell_late WHAT: what does not work in here would not work after the upgrade either.
-tell_late() {
-    fail "the API server of $version $1: $(last_words kube-apiserver)" \
-        "see what it waits for, then apply again; $without_trial"
+# fail_too_slow WHAT: what does not work in the trial would not work after the upgrade either.
+fail_too_slow() {
+    fail "the API server of $version $1: $(fatal_log_line kube-apiserver)" \
+        "check what it waits for, then apply again; $without_trial"
 }
 
-# tell_unreadable PATH ANSWER: a collection that the API server keeps itself, and cannot read, names its objects.
-tell_unreadable() {
+# fail_unreadable PATH ANSWER: name the objects of a collection that the API server cannot decode.
+fail_unreadable() {
     local said resource objects key name path code
     said=$(sed -n 's/.*"message":"\(.*\)","reason.*/\1/p; s/.*"message":"\(.*\)","code.*/\1/p' "$2" | head -n 1 | cut -c 1-300)
     case $said in
         *webhook* | *"unable to handle the request"* | *"service unavailable"*)
-            say "not read: $1 is served by a program of the cluster, which cannot be reached here"
+            say "not read: $1 depends on a webhook or an aggregated API, which is unreachable in a trial"
             return
             ;;
     esac
     resource=${1##*/}
     objects=
-    for key in $(new_etcdctl get --prefix "$(registry)/" --keys-only | grep "/$resource/" | head -n 2000); do
+    for key in $(trial_etcdctl get --prefix "$(storage_prefix)/" --keys-only | grep "/$resource/" | head -n 2000); do
         name=${key##*"/$resource/"}
         case $name in
             */*) path=${1%/*}/namespaces/${name%%/*}/$resource/${name#*/} ;;
             *) path=$1/$name ;;
         esac
-        code=$(ask --output /dev/null --write-out '%{http_code}' "$url$path")
+        code=$(trial_curl --output /dev/null --write-out '%{http_code}' "$url$path")
         [ "$code" = 200 ] || [ "$code" = 404 ] || objects="$objects $resource $name"
     done
     fail "the API server of $version cannot read what is stored as${objects:- $1}: ${said:-no answer}" \
-        "write or delete these objects with the version that runs now, then apply again; nothing was changed"
+        "rewrite or delete these objects with the version that runs now, then apply again; nothing was changed"
 }

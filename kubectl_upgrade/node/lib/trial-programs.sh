@@ -1,9 +1,9 @@
-# Start the new programs beside each other and see how they are.
+# Start a trial's components, and wait until they are ready.
 
 include endpoint kubeconfig render-manifests trial-data trial-external-etcd
 
-# A program that is not ready by then waits for something that will not come. With 2.2 GiB of data all of them together took
-# 90 s, and the disk then had 4,828 MiB.
+# A component that is not ready by then never will be. With 2.2 GiB of data all of them together took 90 s, and the disk had
+# 4,828 MiB.
 most_seconds=$((120 + ${UPGRADE_CP_DISK:-0} / 10))
 
 seconds_since_boot() {
@@ -18,10 +18,10 @@ add_address() {
     esac
 }
 
-# The node's own address, and those that its kubeconfigs name, are ours in here.
+# Give the namespace the node's addresses, and those that its kubeconfigs name.
 set_up_network() {
     local own hosts conf host component
-    find_administrator
+    find_admin_credentials
     ip link set lo up
     add_address "$address"
     while read -r own; do add_address "$own" 2>/dev/null; done <"$place/addresses"
@@ -45,8 +45,8 @@ $address $host" ;;
     done
 }
 
-# Set `url` of this node's API server, and write the credentials of its administrator beside the copy.
-find_administrator() {
+# Set `url` of this node's API server, and write the credentials of admin.conf into $place.
+find_admin_credentials() {
     local name
     find_endpoint || exit 1
     for name in certificate-authority client-certificate client-key; do
@@ -55,14 +55,14 @@ find_administrator() {
     case $address in *:*) url=https://[$address]:$port ;; *) url=https://$address:$port ;; esac
 }
 
-# ask URL ARGUMENT…: call an API server as an administrator. It writes compact JSON for everybody but curl.
-ask() {
+# trial_curl URL ARGUMENT…: call an API server as an administrator. With the user agent curl it would indent its JSON.
+trial_curl() {
     curl -q --silent --noproxy '*' --user-agent upgrade-cp --connect-timeout 2 --max-time 120 --cacert "$place/certificate-authority" \
         --cert "$place/client-certificate" --key "$place/client-key" "$@" </dev/null
 }
 
-# start COMPONENT with the words of its manifest, in the files of its image
-start() {
+# start_component COMPONENT: run its command line in its root file system.
+start_component() {
     local component="$1" line
     set --
     while IFS= read -r line; do
@@ -72,61 +72,68 @@ start() {
     echo "$!" >"$place/$component/pid"
 }
 
-runs() {
+component_runs() {
     local state
     state=$(sed -n 's/^State:[[:space:]]*\(.\).*/\1/p' "$place/etcd/root/proc/$(cat "$place/$1/pid")/status" 2>/dev/null)
     [ -n "$state" ] && [ "$state" != Z ]
 }
 
-# await COMPONENT CONDITION…: until the condition holds. A program that ends is what the trial is there to find.
-await() {
+# await_component COMPONENT CONDITION…: wait until the condition holds; fail if the component exits or takes too long.
+await_component() {
     local component="$1" end
     shift
     end=$(($(seconds_since_boot) + most_seconds))
     until "$@"; do
-        runs "$component" || tell_end "$component"
-        [ "$(seconds_since_boot)" -lt "$end" ] || tell_unready "$component"
+        component_runs "$component" || fail_exited "$component"
+        [ "$(seconds_since_boot)" -lt "$end" ] || fail_not_ready "$component"
         sleep 0.3
     done
 }
 
 etcd_serves() {
-    new_etcdctl endpoint health >/dev/null 2>&1
+    trial_etcdctl endpoint health >/dev/null 2>&1
 }
 
-# Let the present etcd write the copy in the earlier minor's format: the earlier etcd would not start without that.
-lower_etcd() {
-    local minor said
-    minor=$(etcd_minor "$(cat "$place/etcd/image-name")")
-    start etcd-today
-    await etcd-today etcd_serves
-    said=$(new_etcdctl downgrade enable "$minor" 2>&1) || fail "etcd cannot go back to $minor: $said" \
-        "fix what it says, then apply again; nothing was changed"
-    await etcd-today stored_as "$minor"
+# Let today's etcd convert the copy to the earlier minor's format, which the earlier etcd needs. This takes today's etcdctl: that of
+# 3.5 knows neither `downgrade` nor the storage version.
+downgrade_copy() {
+    local minor output attempts=0 etcdctl_from=etcd-today
+    minor=$(copy_etcd_minor)
+    start_component etcd-today
+    # After a half-done upgrade the snapshot still has the earlier format, which a single member raises at once.
+    await_component etcd-today stored_as "$(etcd_minor "$(manifest_tag etcd)")"
+    # etcd refuses until it has decided on its cluster version.
+    until output=$(trial_etcdctl downgrade enable "$minor" 2>&1); do
+        attempts=$((attempts + 1))
+        [ "$attempts" -le 20 ] || fail "etcd cannot be downgraded to $minor: $(last_line "$output")" \
+            "correct what it reports, then apply again; nothing was changed"
+        sleep 0.5
+    done
+    await_component etcd-today stored_as "$minor"
     kill "$(cat "$place/etcd-today/pid")"
     wait "$(cat "$place/etcd-today/pid")" 2>/dev/null
 }
 
 stored_as() {
-    new_etcdctl endpoint status -w json 2>/dev/null | grep -Fq "\"storageVersion\":\"$1."
+    trial_etcdctl endpoint status -w json 2>/dev/null | grep -Fq "\"storageVersion\":\"$1."
 }
 
 apiserver_is_ready() {
-    runs etcd || tell_end etcd
-    [ "$(ask "$url/readyz")" = ok ] || { tell_corrupt && false; }
+    component_runs etcd || fail_exited etcd
+    [ "$(trial_curl "$url/readyz")" = ok ] || { fail_if_corrupt && false; }
 }
 
 # An API server does not become ready before it has read all objects of its own kinds; it names those that it cannot read.
-tell_corrupt() {
+fail_if_corrupt() {
     local corrupt
     corrupt=$(sed -n 's/.*corrupt object,.* Key: \([^,]*\),.*/\1/p' "$place/kube-apiserver/log" | sort -u | head -n 20 |
         paste -s -d ' ')
     [ -z "$corrupt" ] || fail "the API server of $version cannot read these objects in etcd: $corrupt" \
-        "write them anew or delete them with the version that runs now, then apply again; nothing was changed"
+        "rewrite or delete them with the version that runs now, then apply again; nothing was changed"
 }
 
-# own_url COMPONENT: print where its manifest lets it listen.
-own_url() {
+# component_url COMPONENT: print where it listens.
+component_url() {
     local host port
     host=$(sed -n 's/^word --bind-address=//p' "$place/$1/pod")
     port=$(sed -n 's/^word --secure-port=//p' "$place/$1/pod")
@@ -138,45 +145,46 @@ own_url() {
     esac
 }
 
-# is_ready COMPONENT: a scheduler may be healthy and schedule nothing. The controller manager and older schedulers have no /readyz.
-is_ready() {
+# component_is_ready COMPONENT: a scheduler may be healthy without scheduling. The controller manager and older schedulers
+# have no /readyz.
+component_is_ready() {
     local answer
-    answer=$(ask --insecure "$(own_url "$1")/readyz")
+    answer=$(trial_curl --insecure "$(component_url "$1")/readyz")
     case $answer in
         ok) ;;
-        *"not found"* | *Forbidden*) [ "$(ask --insecure "$(own_url "$1")/healthz")" = ok ] ;;
+        *"not found"* | *Forbidden*) [ "$(trial_curl --insecure "$(component_url "$1")/healthz")" = ok ] ;;
         *) false ;;
     esac
 }
 
-new_etcdctl() {
+# trial_etcdctl ARGUMENT…: query the copy. Callers may set `etcdctl_from` to another component, and `value_file` to a file for stdin.
+trial_etcdctl() {
     local certificates
     if ! etcd_is_external; then
-        certificates=$(etcd_flag cert-file)
-        certificates=${certificates%/*}
-        set -- --endpoints "$(etcd_flag advertise-client-urls)" --cacert "$certificates/ca.crt" \
+        certificates=$(dirname "$(manifest_flag etcd cert-file)")
+        set -- --endpoints "$(manifest_flag etcd advertise-client-urls)" --cacert "$certificates/ca.crt" \
             --cert "$certificates/healthcheck-client.crt" --key "$certificates/healthcheck-client.key" "$@"
     fi
-    timeout 60 env -i "PATH=$PATH" chroot "$place/etcd/root" etcdctl "$@" <"${value_file:-/dev/null}"
+    timeout 60 env -i "PATH=$PATH" chroot "$place/${etcdctl_from:-etcd}/root" /usr/local/bin/etcdctl "$@" <"${value_file:-/dev/null}"
 }
 
 # Print the key below which the API server stores everything.
-registry() {
+storage_prefix() {
     local prefix
     prefix=$(sed -n 's/^word --etcd-prefix=//p' "$place/kube-apiserver/pod")
     prefix=${prefix#/}
     echo "/${prefix:-registry}"
 }
 
-# Nothing answers webhooks in here. With failurePolicy Fail they would refuse what the API server itself writes, so they are deleted
-# from the copy; and custom resources are converted without them, or nobody could read these.
-forget_webhooks() {
-    local kind key
+# Webhooks are unreachable in a trial. With failurePolicy Fail they would reject the API server's own writes, so they are deleted from
+# the copy. Conversion webhooks are turned off, or their custom resources could not be read.
+remove_webhooks() {
+    local kind key value_file
     for kind in mutatingwebhookconfigurations validatingwebhookconfigurations; do
-        new_etcdctl del --prefix "$(registry)/$kind/" >/dev/null 2>&1
+        trial_etcdctl del --prefix "$(storage_prefix)/$kind/" >/dev/null 2>&1
     done
     mkdir -p "$place/definitions"
-    new_etcdctl get --prefix "$(registry)/apiextensions.k8s.io/customresourcedefinitions/" | awk -v folder="$place/definitions" '
+    trial_etcdctl get --prefix "$(storage_prefix)/apiextensions.k8s.io/customresourcedefinitions/" | awk -v folder="$place/definitions" '
         /^\// { key = $0 }
         sub(/"conversion":{"strategy":"Webhook"/, "\"conversion\":{\"strategy\":\"None\"") {
             file = folder "/" ++count
@@ -186,9 +194,8 @@ forget_webhooks() {
         }
     ' >"$place/converted"
     while read -r value_file key; do
-        new_etcdctl put "$key" >/dev/null
+        trial_etcdctl put "$key" >/dev/null
     done <"$place/converted"
-    value_file=
 }
 
 memory_mib() {

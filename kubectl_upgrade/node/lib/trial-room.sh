@@ -1,37 +1,36 @@
-# Is there room on this node for a second control plane?
+# Does this node have the disk space and memory for a second control plane?
 
-include etcd-member
+include await-etcd etcd-external
 
-# for logs, and for what the new programs write
+# For logs, and for what the trial's components write.
 margin_mib=256
 
-# Print the size of etcd's database; nothing when it does not say.
-database_mib() {
-    find_member && size=$(number dbSize "$(etcdctl 10 --command-timeout 8s endpoint status -w json)")
-    [ -z "$size" ] || echo $((size / 1048576 + 1))
-}
-
-# Print the resident memory of a process in MiB, by its name.
+# resident_mib NAME: print the resident memory of that process.
 resident_mib() {
     local pid
     pid=$(pgrep -xo "$1") && awk '/^VmRSS/ { print int($2 / 1024) + 1 }' "/proc/$pid/status"
 }
 
-# Set `disk`, the MiB that a snapshot, the data restored from it and a margin take. The new API server loads what the running
-# one has; the rest is small beside it.
-enough_room() {
-    local database free wanted memory halves
-    if etcd_is_external; then find_external_member; else database=$(database_mib); fi
-    [ -n "$database" ] || not_tried "etcd does not say how large its data are"
-    # the kubelet removes images where less than 15 % are free, and evicts pods below 10 %
-    free=$(df -Pm "$UPGRADE_CP_KEEP" | awk 'NR == 2 { print int($4 - $2 * 0.15) }')
-    disk=$((2 * database + margin_mib))
+# Set `disk` to the MiB needed for a snapshot, the data restored from it, and a margin. The trial's API server needs as much memory
+# as the running one; the other components need little.
+require_capacity() {
+    local database_mib free wanted halves=3
+    if etcd_is_external; then
+        find_external_member "$manifests/kube-apiserver.yaml" || not_tried "the size of the external etcd is not known: $why"
+    else
+        await_member
+        database_mib=$(json_number dbSize "$status")
+        [ -n "$database_mib" ] || not_tried "etcd did not report its size"
+        database_mib=$((database_mib / 1048576 + 1))
+    fi
+    # The kubelet removes images when less than 15 % are free, and evicts pods below 10 %.
+    free=$(df -Pk "$UPGRADE_CP_KEEP" | awk 'NR == 2 { print int(($4 - $2 * 0.15) / 1024) }')
+    disk=$((2 * database_mib + margin_mib))
     wanted=$((disk + margin_mib))
     [ "$free" -ge "$wanted" ] || not_tried "a copy of etcd's data needs $wanted MiB in $UPGRADE_CP_KEEP, $free may be used"
-    memory=$(awk '/^MemAvailable/ { print int($2 / 1024) }' /proc/meminfo)
-    halves=3
-    # in a rollback today's API server runs in there, too
+    free=$(awk '/^MemAvailable/ { print int($2 / 1024) }' /proc/meminfo)
+    # A rollback's trial also runs today's API server.
     [ -z "$backup" ] || halves=4
-    wanted=$(($(resident_mib kube-apiserver || echo 1024) * halves / 2 + database + 512))
-    [ "$memory" -ge "$wanted" ] || not_tried "a second control plane needs $wanted MiB of memory, $memory are free"
+    wanted=$(($(resident_mib kube-apiserver || echo 1024) * halves / 2 + database_mib + 512))
+    [ "$free" -ge "$wanted" ] || not_tried "a second control plane needs $wanted MiB of memory, $free are free"
 }

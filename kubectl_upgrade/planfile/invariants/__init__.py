@@ -5,10 +5,11 @@ from __future__ import annotations
 from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.planfile.invariants.endpoint import kubelets_return_from_the_endpoint, the_endpoint_serves_kubelets
 from kubectl_upgrade.planfile.invariants.etcd import (
-    backups_are_of_members,
+    backups_are_of_control_planes,
     etcd_is_of_one_kind,
     etcd_moves_a_little,
     etcd_moves_under_a_pin,
+    etcd_services_stop_one_at_a_time,
     wait_etcd_counts_all,
 )
 from kubectl_upgrade.planfile.invariants.hooks import hooks_have_one_file, hooks_run_at_their_moment
@@ -79,7 +80,8 @@ _ALWAYS = (
     names_are_unique_in_stages,
     targets_exist,
     steps_stand_where_they_belong,
-    backups_are_of_members,
+    backups_are_of_control_planes,
+    etcd_services_stop_one_at_a_time,
     many_at_once_is_safe,
     only_workers_prepare_ahead,
     windows_open,

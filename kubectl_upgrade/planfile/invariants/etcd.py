@@ -14,6 +14,7 @@ from kubectl_upgrade.steps.control_plane import ReplaceEtcd
 from kubectl_upgrade.steps.drain import DrainNode, MarkNode, UnmarkNode
 from kubectl_upgrade.steps.etcd import BackupEtcd, PullEtcd
 from kubectl_upgrade.steps.kubelet import KubeletViaEndpoint, KubeletViaOwnApiserver
+from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
 from kubectl_upgrade.steps.programs import InstallKubeadm
 from kubectl_upgrade.steps.released import MoveEtcd, PinEtcd, UnpinEtcd
 from kubectl_upgrade.steps.waits import WaitControlPlane, WaitEtcd
@@ -54,16 +55,21 @@ def etcd_is_of_one_kind(resolved: ResolvedPlan) -> Iterator[Problem]:
                 yield Problem((*where, *key), f"clusterConfiguration.etcd is {kind}; {node.name} differs")
 
 
-def backups_are_of_members(resolved: ResolvedPlan) -> Iterator[Problem]:
-    """backup-etcd runs only on control planes with stacked etcd."""
-    stacked = resolved.plan.cluster_configuration.etcd == "stacked"
+def backups_are_of_control_planes(resolved: ResolvedPlan) -> Iterator[Problem]:
+    """backup-etcd runs only on control planes."""
     for stage in resolved.stages:
-        for index, _ in stage.steps(BackupEtcd):
-            if not stacked:
-                message = "backup-etcd cannot save an etcd that is not kubeadm's"
-                yield Problem(stage.at(index), message, "leave it out, and back that etcd up by its own means")
-            elif stage.workers:
-                yield Problem(stage.at(index), f"backup-etcd on {stage.workers[0].name}, which has no etcd")
+        for index, _ in stage.steps(BackupEtcd) if stage.workers else ():
+            yield Problem(stage.at(index), f"backup-etcd on {stage.workers[0].name}, which has no etcd")
+
+
+def etcd_services_stop_one_at_a_time(resolved: ResolvedPlan) -> Iterator[Problem]:
+    """Workers that run etcd members are maintained one at a time: two could pass the quorum guard together."""
+    for stage in resolved.stages:
+        pools = [worker.pool for worker in stage.workers if worker.pool.etcd_members]
+        if pools and stage.stage.most_unavailable(len(pools[0].nodes)) > 1:
+            for index, step in stage.steps(InstallUpdates, RebootNode):
+                message = f"{step.NAME} on several nodes of {pools[0].name} at once, which run etcd members"
+                yield Problem(stage.at(index), message, "set maxUnavailable to 1")
 
 
 def wait_etcd_counts_all(resolved: ResolvedPlan) -> Iterator[Problem]:

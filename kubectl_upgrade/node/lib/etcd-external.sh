@@ -1,0 +1,47 @@
+# An external etcd, reached with the endpoints and credentials of this node's API server.
+
+include etcd-member
+
+etcd_is_external() {
+    [ ! -e "$etcd_manifest" ]
+}
+
+# etcd_endpoints MANIFEST: print the endpoints in an API server's manifest, one on each line.
+etcd_endpoints() {
+    manifest_flag kube-apiserver etcd-servers "$1" | tr ',' '\n'
+}
+
+# use_credentials_of MANIFEST: let `etcdctl` and `ask_member` connect as that API server does.
+use_credentials_of() {
+    etcd_ca=$(manifest_flag kube-apiserver etcd-cafile "$1")
+    etcd_cert=$(manifest_flag kube-apiserver etcd-certfile "$1")
+    etcd_key=$(manifest_flag kube-apiserver etcd-keyfile "$1")
+}
+
+# find_external_member MANIFEST: set `etcd_url`, `etcd_version` and `database_mib`; or set `why` and return 1. A follower is
+# preferred, because a snapshot would slow the leader down.
+find_external_member() {
+    local url found
+    use_credentials_of "$1"
+    found=$(etcd_endpoints "$1" | while read -r url; do
+        ask_member "$url/metrics" | URL=$url awk '
+            $1 == "etcd_server_is_leader" { leader = $2 }
+            $1 == "etcd_mvcc_db_total_size_in_bytes" { size = $2 }
+            /^etcd_server_version[{]/ { split($1, quoted, "\""); version = quoted[2] }
+            END { if (size && version ~ /^3[.][0-9]+[.][0-9]+$/) print leader + 0, int(size / 1048576) + 1, version, ENVIRON["URL"] }'
+    done | sort -n | head -n 1)
+    # shellcheck disable=SC2034 # for the caller
+    why="no endpoint in --etcd-servers answers at /metrics with the API server's credentials"
+    # shellcheck disable=SC2034 # for the caller
+    read -r _ database_mib etcd_version etcd_url <<END
+$found
+END
+    [ -n "$etcd_url" ]
+}
+
+# installed_etcd VERSION: print the directory on PATH that has etcd, etcdctl and etcdutl of that version's minor; fail without one.
+installed_etcd() {
+    local directory
+    directory=$(command -v etcdutl) && directory=${directory%/*} && [ -x "$directory/etcdctl" ] &&
+        timeout 5 "$directory/etcd" --version 2>/dev/null </dev/null | grep -Fq "etcd Version: $(etcd_minor "$1")." && echo "$directory"
+}

@@ -1,0 +1,107 @@
+"""A real etcd that runs as a service: its facts, its backup, its copy for a trial, and its quorum before a reboot."""
+
+from contextlib import ExitStack
+
+import pytest
+import yaml
+
+from kubectl_upgrade.model.etcd import EtcdService
+from tests.node import real_etcd
+from tests.node.conftest import KEEP
+from tests.node.manifests import manifest
+from tests.node.real_etcd import PKI, await_health, client_url, etcdctl, flags, member, options, peer_url
+
+APISERVER = "/etc/kubernetes/manifests/kube-apiserver.yaml"
+BACKUP = "/var/backups/upgrade-cp/0123-v1.35.4"
+PREAMBLE = f"set -u; UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh"
+# What try-control-plane does with etcd in its stages 2 and 3.
+TRIAL = f"""{PREAMBLE}; include trial-programs trial-findings
+place=/trial backup= version=v1.35.4 emulated=
+not_tried() {{ echo "Not tried: $1"; exit 0; }}
+if [ $# = 0 ]; then mkdir -p $place/data && copy_external_data && exec unshare --net sh $0 start; fi
+ip link set lo up; start_component etcd; await_component etcd etcd_serves; trial_etcdctl get key --print-value-only
+"""
+
+
+@pytest.fixture
+def node(bare):
+    bare.must("rm -rf /var/backups /etc/kubernetes /var/lib/kubelet")
+    real_etcd.install(bare, "3.6")
+    bare.must(real_etcd.CERTIFICATES)
+    return bare
+
+
+@pytest.fixture
+def control_plane(node):
+    """Its API server's first endpoint is dead."""
+    files = {"cafile": "ca.crt", "certfile": "healthcheck-client.crt", "keyfile": "healthcheck-client.key"}
+    given = [f"--etcd-servers={client_url(2)},{client_url()}", *(f"--etcd-{k}={PKI}/{v}" for k, v in files.items())]
+    node.write(APISERVER, manifest("kube-apiserver", *given, image="registry.k8s.io/kube-apiserver:v1.34.4"))
+    with member(node, f"etcd {' '.join(flags())}"):
+        await_health(node)
+        node.must(f"{etcdctl()} put key value")
+        yield node
+
+
+def trial(machine):
+    machine.write("/trial.sh", TRIAL)
+    return machine.must("unshare --mount --pid --fork --kill-child sh /trial.sh")
+
+
+def test_it_is_saved_and_copied_with_the_installed_binaries(control_plane):
+    dead, alive = control_plane.fact("external-etcd")
+    assert (dead.healthy, alive.healthy, alive.has_tools, alive.authenticates) == (False, True, True, False)
+    done = control_plane.act("backup-etcd", "v1.35.4")
+    assert (done.code, ", revision 2, 1 keys, " in done.text) == (0, True), done.text
+    assert control_plane.must(f"cd {BACKUP} && sha256sum --check SHA256SUMS").count(": OK") == 3
+    assert trial(control_plane) == "value\n"
+
+
+def test_without_permission_the_rest_is_saved(control_plane):
+    for words in ("user add root:secret", "user grant-role root root", "user add healthcheck-client --no-password"):
+        control_plane.must(f"{etcdctl()} {words}")
+    control_plane.must(f"{etcdctl()} auth enable")
+    assert control_plane.fact("external-etcd")[1].authenticates
+    done = control_plane.act("backup-etcd", "v1.35.4")
+    assert (done.code, "Not saved: a snapshot of the external etcd: etcdctl" in done.text) == (0, True), done.text
+    assert control_plane.must(f"ls {BACKUP}").split() == ["SHA256SUMS", "kubernetes.tar"]
+    assert trial(control_plane).startswith("Not tried: ")
+
+
+def test_without_binaries_the_rest_is_saved(control_plane):
+    control_plane.must("rm /usr/local/bin/etcdutl")
+    control_plane.program("ctr", "#!/bin/sh\necho 'not found' >&2; exit 1\n")
+    assert not control_plane.fact("external-etcd")[1].has_tools
+    done = control_plane.act("backup-etcd", "v1.35.4")
+    assert (done.code, "Not saved: a snapshot of the external etcd: etcd 3.6" in done.text) == (0, True), done.text
+    assert control_plane.must(f"ls {BACKUP}").split() == ["SHA256SUMS", "kubernetes.tar"]
+
+
+def three_members(machine):
+    """Their commands: one is configured by flags, one by its environment, one by a file."""
+    variables = (f"ETCD_{name.upper().replace('-', '_')}={value}" for name, value in options(2, 3).items())
+    given = options(3, 3)
+    tls = {name: given.pop(name) for name in ("trusted-ca-file", "cert-file", "key-file")} | {"client-cert-auth": True}
+    settings = {name: value for name, value in given.items() if not name.startswith(("peer-", "client-"))}
+    sections = {"client-transport-security": tls, "peer-transport-security": dict(tls)}
+    machine.write("/etc/etcd.yaml", yaml.safe_dump(settings | sections))
+    return f"etcd {' '.join(flags(1, 3))}", f"env {' '.join(variables)} etcd", "etcd --config-file /etc/etcd.yaml"
+
+
+def test_a_worker_reboots_only_while_the_other_members_are_healthy(node):
+    node.program("systemctl", '#!/bin/sh\n[ "$1" != reboot ] || { touch /rebooted; echo a stand-in; exit 1; }\n')
+    first, second, third = three_members(node)
+    with member(node, first), member(node, second), ExitStack() as last:
+        last.enter_context(member(node, third))
+        for number in (1, 2, 3):
+            await_health(node, number)
+        found = set(node.fact("etcd-services"))
+        assert found == {EtcdService(peer_url=peer_url(number), voting=3) for number in (1, 2, 3)}
+        assert "systemctl reboot: a stand-in" in node.act("reboot-node", "always").text
+        assert node.must(f"rm /rebooted; {PREAMBLE}; include etcd-quorum; await_etcd_services 3") == ""
+        assert node.must(f"cut -d ' ' -f 4 {KEEP}/boot-before") == "3\n"
+        last.close()
+        done = node.act("reboot-node", "always")
+    assert "did not reboot this node: etcd would lose its quorum without this node: it has 3 members" in done.text
+    assert f"not healthy: {peer_url(3)}\n" in done.text
+    assert not node.file("/rebooted").exists()
