@@ -13,11 +13,12 @@ import pytest
 from tests.e2e import recovery
 from tests.lab.place import Place
 from tests.node.conftest import KEEP, Machine
+from tests.node.manifests import manifest
 
 BACKUPS = "/var/backups/upgrade-cp"
 PLACE = f"{BACKUPS}/0123-v1.35.4"
 URL = "https://127.0.0.1:23790"
-MANIFEST = f"    - --advertise-client-urls={URL}\n"
+MANIFEST = manifest("etcd", f"--advertise-client-urls={URL}")
 CERTIFICATES = """
 mkdir -p /etc/kubernetes/pki/etcd && cd /etc/kubernetes/pki/etcd
 new="openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2"
@@ -53,7 +54,7 @@ echo '{"hash":7,"revision":9,"totalKey":3,"totalSize":4096}'
 def certificates_in(machine: Machine, folder: str) -> None:
     """Write the API server's manifest as kubeadm does with this certificatesDir."""
     mount = f"    volumeMounts:\n    - mountPath: {folder}\n      name: k8s-certs\n      readOnly: true\n"
-    machine.write("/etc/kubernetes/manifests/kube-apiserver.yaml", f"    name: kube-apiserver\n{mount}")
+    machine.write("/etc/kubernetes/manifests/kube-apiserver.yaml", manifest("kube-apiserver") + mount)
 
 
 def says(machine: Machine, size: int = 4096, revision: int = 9) -> None:
@@ -165,7 +166,7 @@ def test_a_real_etcd_is_saved_and_can_be_restored(node: Machine) -> None:
     node.must("rm -rf /var/lib/etcd/member")
     url = "http://127.0.0.1:23800"
     flags = f"--name=default --initial-advertise-peer-urls={url}"
-    node.write("/etc/kubernetes/manifests/etcd.yaml", "".join(f"    - {flag}\n" for flag in flags.split()))
+    node.write("/etc/kubernetes/manifests/etcd.yaml", manifest("etcd", *flags.split()))
     restore = next(block.text for block in recovery.blocks() if "snapshot restore" in block.text)
     node.must(f"BACKUP=0123-v1.35.4; CLUSTER=default={url}; cp {PLACE}/etcd.db /root/etcd.db; set -e\n{restore}")
     with running(node, ETCD):

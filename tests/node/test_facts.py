@@ -20,6 +20,7 @@ from kubectl_upgrade.model.system import Host, Packages
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from tests.node.conftest import Machine
+from tests.node.manifests import manifest
 
 URL = "https://10.99.0.11:2379"
 MANIFEST = f"""\
@@ -128,16 +129,16 @@ def test_versions_and_files_of_kubeadm_are_read(bare: Machine) -> None:
 
 
 @pytest.mark.parametrize(
-    "manifest",
+    "text",
     [
         MANIFEST,
         MANIFEST.replace("  containers:\n", SIDECAR),
         MANIFEST.replace("  hostNetwork", f"{SIDECAR[14:]}  hostNetwork"),
     ],
 )
-def test_images_are_read_from_manifests(bare: Machine, manifest: str) -> None:
-    bare.write("/etc/kubernetes/manifests/etcd.yaml", manifest)
-    bare.write("/etc/kubernetes/manifests/other.yaml", manifest)
+def test_images_are_read_from_manifests(bare: Machine, text: str) -> None:
+    bare.write("/etc/kubernetes/manifests/etcd.yaml", text)
+    bare.write("/etc/kubernetes/manifests/other.yaml", text)
     found = bare.fact("manifests")
     assert isinstance(found, ManifestFiles)
     assert found.images == {"etcd": "registry.example.com:5000/k8s/etcd:3.6.5-0"}
@@ -160,6 +161,10 @@ def test_other_files_beside_the_manifests_are_listed(bare: Machine) -> None:
 PKI = "/etc/kubernetes/ssl"
 # as kubeadm writes it with certificatesDir: /etc/kubernetes/ssl
 APISERVER = f"""\
+spec:
+  containers:
+  - name: kube-apiserver
+    command:
     - --advertise-address=127.0.0.1
     - --secure-port=1
     - --tls-cert-file=/elsewhere/public.crt
@@ -277,7 +282,7 @@ def test_facts_that_a_node_lacks_are_unknown(bare: Machine, name: str) -> None:
 
 
 def test_an_api_server_that_does_not_answer_is_not_ready(bare: Machine) -> None:
-    flags = "    - --advertise-address=127.0.0.1\n    - --secure-port=1\n"
+    flags = manifest("kube-apiserver", "--advertise-address=127.0.0.1", "--secure-port=1")
     bare.write("/etc/kubernetes/manifests/kube-apiserver.yaml", flags)
     pki = "/etc/kubernetes/pki"
     bare.must(
@@ -305,7 +310,9 @@ apiserver_storage_objects{resource="pods"} 70
 
 def test_requests_for_deprecated_apis_are_read(bare: Machine) -> None:
     assert bare.fact("deprecated-apis") == Unknown("no /etc/kubernetes/manifests/kube-apiserver.yaml on this node")
-    bare.write("/etc/kubernetes/manifests/kube-apiserver.yaml", "    - --advertise-address=fd00::5\n")
+    bare.write(
+        "/etc/kubernetes/manifests/kube-apiserver.yaml", manifest("kube-apiserver", "--advertise-address=fd00::5")
+    )
     bare.write("/metrics", METRICS)
     answers = "#!/bin/sh\nfor url; do :; done\n[ $url = 'https://[fd00::5]:6443/metrics' ] && cat /metrics && echo && "
     bare.program("curl", f"{answers}printf 200\n")

@@ -7,6 +7,7 @@ import json
 import pytest
 
 from tests.node.conftest import CLOCK, Machine
+from tests.node.manifests import manifest
 from tests.node.test_facts import MANIFEST as ETCD_MANIFEST
 from tests.node.test_facts import URL, running
 
@@ -191,7 +192,10 @@ def test_an_etcd_leader_steps_down_before_kubeadm_replaces_it(
     node: Machine, action: tuple[str, ...], before: str, etcd: str, calls: str
 ) -> None:
     node.write("/etc/kubernetes/manifests/etcd.yaml", ETCD_MANIFEST)
-    node.write("/etc/kubernetes/manifests/kube-apiserver.yaml", f"    image: registry.k8s.io/kube-apiserver:{before}\n")
+    node.write(
+        "/etc/kubernetes/manifests/kube-apiserver.yaml",
+        manifest("kube-apiserver", image=f"registry.k8s.io/kube-apiserver:{before}"),
+    )
     node.program("etcdctl", ETCDCTL.replace("OWN", URL))
     node.program("curl", "#!/bin/sh\necho process_start_time_seconds 1.7e+09\n")
     node.write("/opt/etcd", "#!/bin/sh\necho up\n/usr/bin/sleep 30\n")
@@ -206,7 +210,7 @@ def test_an_etcd_leader_steps_down_before_only_etcd_is_replaced(node: Machine) -
     """The etcd has the tag that kubeadm uses without the cluster's configuration."""
     node.write("/etc/kubernetes/manifests/etcd.yaml", ETCD_MANIFEST)
     for name in ("kube-apiserver", "kube-controller-manager", "kube-scheduler"):
-        node.write(f"/etc/kubernetes/manifests/{name}.yaml", f"    image: registry.k8s.io/{name}:v1.35.4\n")
+        node.write(f"/etc/kubernetes/manifests/{name}.yaml", manifest(name, image=f"registry.k8s.io/{name}:v1.35.4"))
     node.program("etcdctl", ETCDCTL.replace("OWN", URL))
     node.program("curl", "#!/bin/sh\necho process_start_time_seconds 1.7e+09\n")
     node.write("/opt/etcd", "#!/bin/sh\necho up\n/usr/bin/sleep 30\n")

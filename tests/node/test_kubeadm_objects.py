@@ -12,6 +12,7 @@ from tests.lab.place import Place
 from tests.lab.spec import DEFAULT_VERSION
 from tests.node.test_rendered import CONFIGURATION, INIT
 from tests.node.test_restore_objects import APPS, CORE, CURL, Node, url
+from tests.node.manifests import manifest
 
 __all__ = ["url"]  # a fixture
 
@@ -52,8 +53,9 @@ def node(bare, url):
         pytest.skip("the lab has not built kubeadm yet")
     node = Node(bare, url)
     address, _, port = url.removeprefix("https://").partition(":")
-    endpoint = "    kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint: 10.99.0.11:6443\n"
-    flags = f"    - --advertise-address={address}\n    - --secure-port={port}\n"
+    endpoint = "metadata:\n  annotations:\n"
+    endpoint += "    kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint: 10.99.0.11:6443\n"
+    flags = manifest("kube-apiserver", f"--advertise-address={address}", f"--secure-port={port}")
     bare.must(f"rm -rf /etc/kubernetes; dpkg -x {built[0]} /opt/kubeadm")
     bare.write("/usr/local/bin/curl", CURL)
     bare.program("kubeadm", KUBEADM)

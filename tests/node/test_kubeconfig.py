@@ -11,6 +11,7 @@ from threading import Thread
 import pytest
 
 from kubectl_upgrade.model.apiserver import ApiUse
+from tests.node.manifests import manifest
 
 KUBELET, ADMIN = "system:node:cp1", "kubernetes-admin"
 CURRENT = "/var/lib/kubelet/pki/kubelet-client-current.pem"
@@ -95,7 +96,7 @@ def control_plane(bare, pki, port):
     bare.write(CURRENT, (pki / "kubelet.crt").read_text() + (pki / "kubelet.key").read_text())
     bare.write("/etc/kubernetes/kubelet.conf", _kubeconfig(pki, client_certificate=CURRENT, client_key=CURRENT))
     bare.write("/etc/kubernetes/admin.conf", _embedded(pki, "admin"))
-    flags = f"    - --advertise-address=127.0.0.1\n    - --secure-port={port}\n"
+    flags = manifest("kube-apiserver", "--advertise-address=127.0.0.1", f"--secure-port={port}")
     bare.write("/etc/kubernetes/manifests/kube-apiserver.yaml", flags)
     return bare
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.node.conftest import KEEP, Machine
+from tests.node.manifests import manifest
 
 MANIFESTS = "/etc/kubernetes/manifests"
 # it writes the manifest with the tag in /tag, as the real one uses the tag of the cluster's configuration
@@ -28,7 +29,7 @@ def member(bare: Machine) -> Machine:
     bare.program("kubeadm", KUBEADM)
     images = dict.fromkeys(("kube-apiserver", "kube-controller-manager", "kube-scheduler"), "v1.33.9")
     for name, tag in {**images, "etcd": "3.5.24-0"}.items():
-        text = f"spec:\n  containers:\n  - command:\n    - {name}\n    image: registry:5000/k8s/{name}:{tag}\n"
+        text = manifest(name, image=f"registry:5000/k8s/{name}:{tag}")
         bare.file(f"{MANIFESTS}/{name}.yaml").write_text(text)
     return bare
 

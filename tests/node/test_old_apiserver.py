@@ -9,6 +9,7 @@ from contextlib import contextmanager
 import pytest
 
 from tests.node.conftest import CLOCK, KEEP, Machine
+from tests.node.manifests import in_container, manifest
 
 MANIFEST = "/etc/kubernetes/manifests/kube-apiserver.yaml"
 SS = """\
@@ -39,7 +40,7 @@ def serving(bare: Machine, *flags: str) -> Iterator[None]:
     """Run an API server with these flags while kubeadm replaces it."""
     for name, text in {"ss": SS, "kubeadm": REPLACES, **CLOCK}.items():
         bare.program(name, text)
-    bare.must(f"mkdir -p /etc/kubernetes/manifests && echo '    - --secure-port=6443' >{MANIFEST}")
+    bare.write(MANIFEST, manifest("kube-apiserver", "--secure-port=6443"))
     process = subprocess.Popen(bare.command("sh", "-c", APISERVER, "kube-apiserver", *flags))
     bare.must("until [ -s /apiserver.pid ]; do sleep 0.1; done")
     try:
@@ -61,15 +62,15 @@ def test_an_api_server_that_waits_for_watches_gets_a_second_signal(bare: Machine
 # how the node is prepared, and what the action prints
 LEFT_ALONE = {
     "not asked for": ("true", ""),
-    "watches are given time": ("true", "its flags give watches time to end"),
+    "watches are given time": ("true", "it has --shutdown-watch-termination-grace-period"),
     "its pod is given time": (
         f"echo '  terminationGracePeriodSeconds: 120' >>{MANIFEST}",
-        "its manifest gives it time of its own",
+        "its manifest sets terminationGracePeriodSeconds",
     ),
-    "it listens somewhere else": (f"echo '    - --secure-port=7443' >{MANIFEST}", "on its port 7443 cannot be told"),
-    "no port is named": (f"echo >{MANIFEST}", "its manifest names no port"),
-    "its port cannot be seen": ("touch /no-ss", "on its port 6443 cannot be told"),
-    "somebody else listens there as well": ("touch /two", "on its port 6443 cannot be told"),
+    "it listens somewhere else": (f"sed -i s/6443/7443/ {MANIFEST}", "cannot identify the process on port 7443"),
+    "no port is named": (f"echo >{MANIFEST}", "its manifest has no --secure-port"),
+    "its port cannot be seen": ("touch /no-ss", "cannot identify the process on port 6443"),
+    "somebody else listens there as well": ("touch /two", "cannot identify the process on port 6443"),
 }
 
 
@@ -90,13 +91,13 @@ def test_an_api_server_that_gets_no_second_signal(bare: Machine, name: str) -> N
 @pytest.mark.parametrize("reason", ["it serves on", "its port moves", "ss fails in between"])
 def test_an_api_server_with_an_open_port_gets_no_signal(bare: Machine, reason: str) -> None:
     """Kubeadm takes longer than the grace period and does not replace the API server."""
-    moves = f"echo '    - --secure-port=7443' >{MANIFEST}" if reason == "its port moves" else "true"
+    moves = f"sed -i s/6443/7443/ {MANIFEST}" if reason == "its port moves" else "true"
     fails = "touch /no-ss" if reason == "ss fails in between" else "true"
     with serving(bare):
         bare.program("kubeadm", f"#!/bin/sh\nsleep 1; {moves}; {fails}; sleep 8\n")
         done = bare.act("kubeadm-node", "none", "none", "apiserver-grace=5")
     assert done.code == 0, done.text
-    assert "told to end" not in done.text
+    assert "second SIGTERM" not in done.text
     assert not bare.file("/port-closed").exists()
 
 
@@ -139,10 +140,10 @@ def test_one_restart_respects_the_shutdown_delay(
     command = "".join(f"    - {word}\n" for word in words)
     container = f"  containers:\n  - command:\n{command}    name: kube-apiserver\n"
     bare.write(MANIFEST, f"spec:\n{container}  terminationGracePeriodSeconds: {grace}\n")
-    process = bare.start(" ".join(words))
+    process = bare.start(in_container(*words))
     bare.must("until [ -s /apiserver.pid ]; do sleep 0.1; done")
     libraries = f"UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh; . $lib/one-restart.sh"
-    bare.must(f"{libraries}; end_all_but_etcd kube-apiserver")
+    bare.must(f"{libraries}; stop_all_except_etcd kube-apiserver")
     process.wait(timeout=10)
     assert bare.file("/port-closed").exists()
     assert bare.file("/told-twice").exists() == told_twice

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from tests.node.conftest import CLOCK, KEEP, KUBERNETES, Machine
-from tests.node.test_facts import MANIFEST, URL, running
+from tests.node.test_facts import MANIFEST, SIDECAR, URL, running
 from tests.node.test_replace_kubelet import SYSTEMCTL
 
 ETCDCTL = """\
@@ -42,7 +42,7 @@ def node(bare: Machine) -> Machine:
     for name, text in {"etcdctl": ETCDCTL, "curl": CURL, "systemctl": SYSTEMCTL, "kubeadm": KUBEADM, **CLOCK}.items():
         bare.program(name, text)
     bare.program("kubelet", KUBERNETES.format(version="1.36.3", removed="--nothing"))
-    bare.write("/etc/kubernetes/manifests/etcd.yaml", f"{MANIFEST}    image: registry.k8s.io/etcd:3.6.5-0\n")
+    bare.write("/etc/kubernetes/manifests/etcd.yaml", MANIFEST)
     bare.write("/opt/etcd", "#!/bin/sh\necho up\n/usr/bin/sleep 60\n")
     bare.must("echo 11 12 13 >/members; echo 10 >/pace; touch /calls")
     return bare
@@ -108,3 +108,15 @@ def test_a_member_that_fails_while_the_api_server_shuts_down_keeps_etcd_running(
     assert "start kubelet" in member.must("cat /calls")
     member.must("pgrep -x etcd && grep -q 3.6.5-0 /etc/kubernetes/manifests/etcd.yaml")
     assert member.must("find /etc -name '*upgrade-cp*'") == ""
+
+
+def test_only_the_container_etcd_gets_the_new_tag(node: Machine) -> None:
+    """The manifest is a symbolic link, too: the live file must not change before the exchange."""
+    before = MANIFEST.replace("  containers:\n", SIDECAR)
+    node.write("/data/etcd.yaml", before)
+    node.must("ln -sf /data/etcd.yaml /etc/kubernetes/manifests/etcd.yaml")
+    stops = '"stop kubelet") cp -n /data/etcd.yaml /at-stop ;;\n    "start kubelet") cp -n /data/etcd.yaml /at-start ;;'
+    node.program("systemctl", SYSTEMCTL.replace("*ActiveState*)", f"{stops}\n    *ActiveState*)"))
+    node.act("replace-etcd", "3.6.11-0")
+    assert node.must("cat /at-stop") == before
+    assert node.must("cat /at-start") == before.replace("etcd:3.6.5-0", "etcd:3.6.11-0")

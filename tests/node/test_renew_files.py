@@ -53,7 +53,7 @@ def test_a_worker_starts_its_kubelet_with_new_settings(worker: Machine) -> None:
 def test_a_worker_whose_settings_stay_is_not_restarted(worker: Machine) -> None:
     worker.program("kubeadm", KUBEADM.replace("echo 'maxPods: 200'", "printf ''"))
     done = worker.act("renew-files", "none", "kubelet")
-    assert (done.code, done.text) == (0, "every file of this node is as it should be\n")
+    assert (done.code, done.text) == (0, "every file of this node is up to date\n")
     assert not worker.file("/calls").exists()
 
 
@@ -89,7 +89,7 @@ def test_a_kubelet_that_exits_after_healthz_gets_its_settings_back(worker: Machi
         worker.write(f"{MANIFESTS}/kube-scheduler.yaml", "")
     script = f"""
         UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh; . $lib/one-restart.sh
-        answers() {{ true; }}
+        _serves_healthz() {{ true; }}
         mkdir -p /new/var/lib/kubelet && echo 'maxPods: 200' | cat {SETTINGS} - >/new{SETTINGS}
         replace_by /new
     """

@@ -26,7 +26,7 @@ def write_manifests(machine: Machine, folder: str, version: str, etcd_tag: str) 
         tag = etcd_tag if name == "etcd" else version
         machine.write(
             f"{folder}/{name}.yaml",
-            f"    - --advertise-client-urls={URL}\n    image: k8s/{name}:{tag}\n" + "#\n" * 3000,
+            manifest(name, f"--advertise-client-urls={URL}", image=f"k8s/{name}:{tag}") + PADDING,
         )
 
 
@@ -57,7 +57,7 @@ def test_a_full_disk_leaves_every_manifest_as_it_was(restorable: Machine) -> Non
         "restore-manifests", BACKUP, "v1.36.3", "etcd=3.6.11-0", "apiserver-grace=5", "nudge-kubelet=yes"
     )
     assert done.code == 1
-    assert "make room on the disks of this node, then apply again; nothing was changed" in done.text
+    assert "cannot write the new files; nothing was changed" in done.text
     assert_unchanged(restorable)
 
 

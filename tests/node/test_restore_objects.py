@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.node.conftest import KEEP
+from tests.node.manifests import manifest
 from tests.world.real_api import api_server
 
 BACKUP = "0123abcd-v1.37.3"
@@ -80,7 +81,7 @@ def node(bare, url):
     node = Node(bare, url)
     bare.write("/usr/local/bin/curl", CURL)
     address, _, port = url.removeprefix("https://").partition(":")
-    flags = f"    - --advertise-address={address}\n    - --secure-port={port}\n"
+    flags = manifest("kube-apiserver", f"--advertise-address={address}", f"--secure-port={port}")
     bare.must("rm -rf /var/backups/upgrade-cp")
     bare.write("/etc/kubernetes/manifests/kube-apiserver.yaml", flags)
     bare.write("/etc/kubernetes/admin.conf", "")

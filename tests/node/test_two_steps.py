@@ -7,6 +7,7 @@ import json
 import pytest
 
 from tests.node.conftest import KEEP
+from tests.node.manifests import manifest
 
 MANIFESTS = "/etc/kubernetes/manifests"
 COMPONENTS = ("kube-apiserver", "kube-controller-manager", "kube-scheduler")
@@ -31,10 +32,8 @@ def node(bare):
     bare.write("/etc/kubernetes/admin.conf", "")
     bare.write("/etc/kubernetes/kubelet.conf", "")
     for name in COMPONENTS:
-        words = (
-            f"    - --advertise-address=10.99.0.11\n    - --emulated-version=kube=1.36\n    image: k8s/{name}:v1.37.3\n"
-        )
-        bare.write(f"{MANIFESTS}/{name}.yaml", f"spec:\n  containers:\n  - command:\n    - {name}\n{words}")
+        flags = ("--advertise-address=10.99.0.11", "--emulated-version=kube=1.36")
+        bare.write(f"{MANIFESTS}/{name}.yaml", manifest(name, *flags, image=f"k8s/{name}:v1.37.3"))
     answer(bare, CONFIGURATION)
     return bare
 

@@ -6,6 +6,7 @@ import pytest
 
 from kubectl_upgrade.model.endpoint import EndpointSeen
 from tests.node.conftest import CLOCK, KEEP, Machine
+from tests.node.manifests import manifest
 
 ADDRESS = "192.0.2.5"
 MANIFESTS = "/etc/kubernetes/manifests"
@@ -47,7 +48,7 @@ LEFT = "find /etc -name '*upgrade-cp*'; find /var/lib/upgrade-cp -name virtual-i
 def holder(bare: Machine, request: pytest.FixtureRequest) -> Machine:
     for name, text in {"ip": IP, "curl": CURL, "systemctl": SYSTEMCTL, "ss": "#!/bin/sh\n", **CLOCK}.items():
         bare.program(name, text)
-    bare.write(f"{MANIFESTS}/kube-apiserver.yaml", "    - --advertise-address=192.0.2.11\n")
+    bare.write(f"{MANIFESTS}/kube-apiserver.yaml", manifest("kube-apiserver", "--advertise-address=192.0.2.11"))
     for name in ("admin", "kubelet"):
         bare.write(f"/etc/kubernetes/{name}.conf", f"    server: https://{ADDRESS}:6443\n")
     if request.param == "vip.yaml":

@@ -16,7 +16,7 @@ further_arguments
 
 # at_least TAG: does etcd's manifest name this tag or a newer one?
 at_least() {
-    found=$(tag_of etcd)
+    found=$(manifest_tag etcd)
     [ -n "$found" ] && [ "$(printf '%s\n%s\n' "$1" "$found" | sort -V | head -n 1)" = "$1" ]
 }
 

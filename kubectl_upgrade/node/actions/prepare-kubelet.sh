@@ -13,7 +13,7 @@ argument FAMILY "$3" '[a-z]+'
 ignored_argument "$4"
 version=$1 with_patches=$2 family=$3 ignored=$4
 
-[ -z "$(present)" ] || fail "this node is a control plane" "let replace-control-plane bring its kubelet"
+[ -z "$(local_components)" ] || fail "this node is a control plane" "let replace-control-plane bring its kubelet"
 echo "$*" | keep prepare-kubelet || exit 1
 finish_earlier_exchange
 find_kubeadm "$version"
@@ -29,7 +29,7 @@ begin_next
 in_copy env -u KUBECONFIG "$kubeadm" "$@" ||
     fail "kubeadm ended with exit code $?" "read its words above and put the cause right, then apply again; nothing was changed"
 pause=
-if older "$version" v1.35 && ! older "$(version_here)" v1.35; then
+if older "$version" v1.35 && ! older "$(node_version)" v1.35; then
     # pull-images has written down whose images these are
     pause=$("$kubeadm" config images list --config "$UPGRADE_CP_KEEP/images.yaml" 2>/dev/null </dev/null | grep '/pause:')
 fi
@@ -46,4 +46,4 @@ prepare_exchange "$next"
 rm -rf "$next"
 echo "$sources" | keep exchange/sources || exit 1
 echo "$version" | keep exchange/prepared || exit 1
-say "kubelet $version and its settings lie on this node now; $(version_here) runs on"
+say "kubelet $version and its settings lie on this node now; $(node_version) runs on"

@@ -1,7 +1,7 @@
 #!/bin/sh
-# Replace etcd, API server, controller manager, scheduler and kubelet of this node by those of VERSION (v1.37.3) in one restart,
-# with the files that its kubeadm writes. PATCHES is none or standard, FAMILY says where the kubelet comes from (apt). If one of
-# them does not come up, all is put back. With emulated=1.36 the new programs behave as that minor, and the kubelet stays.
+# Replace this node's control plane components and kubelet by those of VERSION (v1.37.3) in one restart, with the files that the
+# kubeadm of VERSION writes. PATCHES is none or standard, FAMILY is the kubelet's package family (apt). If a component does not
+# become ready, the node is reverted. With emulated=1.36 the new components emulate that minor, and the kubelet is not replaced.
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
@@ -14,12 +14,12 @@ version=$1 with_patches=$2 family=$3
 emulated=
 [ -z "${4-}" ] || { argument EMULATED "$4" 'emulated=1\.[0-9]{1,4}' && emulated=${4#*=}; }
 
-# What was tried is what is started. Somebody may have changed kubeadm-config since.
+# Start only manifests that have passed the trial: kubeadm-config may have changed since.
 try_again_if_changed() {
     local tried
     tried=$UPGRADE_CP_KEEP/tried-$version${emulated:+-as-$emulated}
     [ -e "$tried" ] && ! grep -Fxq "$(hash_of_manifests "$next$manifests")" "$tried" || return 0
-    say "kubeadm would write other manifests than were tried: trying these"
+    say "the manifests have changed since the trial: repeating it"
     /bin/sh "${0%/*}/try-control-plane.sh" "$version" ${emulated:+"emulated=$emulated"} || exit 1
 }
 
@@ -33,5 +33,5 @@ else
 fi
 try_again_if_changed
 if [ -n "$emulated" ]; then replace_by "$next"; else replace_by "$next" "$version"; fi
-# the package manager learns of the kubelet that runs already
+# Install the package of the kubelet that is already running.
 [ -n "$emulated" ] || /bin/sh "${0%/*}/$family-install-kubelet.sh" "${version#v}"

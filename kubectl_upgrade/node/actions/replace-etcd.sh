@@ -1,6 +1,6 @@
 #!/bin/sh
-# Replace this node's etcd by the one of TAG (3.6.11-0), with the settings that it has. Nothing else is restarted. If it does not
-# come up, the former one runs again.
+# Restart this node's etcd member with the image of TAG (3.6.11-0) and its present settings. The API server restarts with it. If
+# the new member does not become ready, the old one is started again.
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
@@ -8,10 +8,12 @@ include one-restart
 
 argument TAG "$1" '3\.[0-9]{1,3}\.[0-9]{1,3}-[0-9]{1,3}'
 finish_earlier_exchange
-now=$(tag_of etcd)
-! older "$1" "$now" || fail "etcd on this node is at $now already" "plan again"
-next=$UPGRADE_CP_KEEP/next$manifests
-{ rm -rf "$UPGRADE_CP_KEEP/next" && mkdir -p "$next" && cp -a "$manifests/etcd.yaml" "$next/" &&
-    sed -i "s#^\( *image: *[\"']\{0,1\}[^\"']*:\)$now#\1$1#" "$next/etcd.yaml"; } ||
-    fail "cannot write $next" "make room on the disk of this node, then apply again; nothing was changed"
-replace_by "$UPGRADE_CP_KEEP/next"
+current=$(manifest_tag etcd)
+! older "$1" "$current" || fail "etcd on this node is already at $current" "make a new plan"
+next=$UPGRADE_CP_KEEP/next
+{ rm -rf "$next" && mkdir -p "$next$manifests" && cp --preserve=all "$manifests/etcd.yaml" "$next$manifests/"; } ||
+    fail "cannot write $next; nothing was changed" "free some disk space on this node, then apply again"
+[ "$1" = "$current" ] || set_manifest_tag etcd "$1" "$next$manifests/etcd.yaml" ||
+    fail "cannot set the image of the container etcd in a copy of $manifests/etcd.yaml; nothing was changed" \
+        "check that this container has an image of its own and that the disk has free space, then apply again"
+replace_by "$next"

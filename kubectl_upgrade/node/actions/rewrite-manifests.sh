@@ -24,7 +24,8 @@ apiserver_stays() {
 demand_kubeadm "$version"
 demand_control_plane "$version"
 upgrade "$patches" none node phase control-plane --certificate-renewal=false --etcd-upgrade=false
-left=$(grep -ls -e --emulated-version= /etc/kubernetes/manifests/kube-*.yaml | head -n 1)
-[ -z "$left" ] || fail "$left still has --emulated-version" \
-    "take it out of kubeadm-config (kubectl -n kube-system edit cm kubeadm-config) or /etc/kubernetes/patches, then apply again"
+for component in kube-apiserver kube-controller-manager kube-scheduler; do
+    [ -z "$(manifest_flag "$component" emulated-version)" ] || fail "$manifests/$component.yaml still has --emulated-version" \
+        "take it out of kubeadm-config (kubectl -n kube-system edit cm kubeadm-config) or /etc/kubernetes/patches, then apply again"
+done
 say "this control plane behaves as $version"

@@ -1,31 +1,25 @@
 #!/bin/sh
-# Does this control plane have what kubeadm-config names? Arguments are etcd-data=FOLDER, needs=PATH for each file or folder
-# without which a component does not start, and endpoint=HOST:PORT, which is asked where admin.conf names another one.
+# Does this control plane have what kubeadm-config names? Arguments are etcd-data=DIRECTORY, needs=PATH for each path without
+# which a component does not start, and endpoint=HOST:PORT, which is probed if admin.conf names another endpoint.
 
 include static-pod endpoint
 
-manifest=/etc/kubernetes/manifests/etcd.yaml
-
-# Print the folder of this machine in which etcd's data lie: what the manifest mounts where --data-dir is.
-data_folder() {
-    static_pod "$manifest" etcd 2>/dev/null | awk '
-        sub(/^word --data-dir=/, "") { wanted = $0 }
-        $1 == "mount" { mounted[$2] = $4 }
-        $1 == "volume" { here[$2] = $4 }
-        END {
-            for (name in mounted)
-                if (name in here && index(wanted "/", mounted[name] "/") == 1)
-                    print here[name] substr(wanted, length(mounted[name]) + 1)
-        }
-    ' | head -n 1
+# Print the host's directory that etcd's manifest mounts at --data-dir.
+etcd_data_directory() {
+    local inside name path host
+    inside=$(manifest_flag etcd data-dir)
+    manifest_value etcd mount | while read -r name _ path; do
+        case $inside/ in "$path"/*) host=$(manifest_value etcd "volume $name [^ ]*") ;; *) continue ;; esac
+        [ -z "$host" ] || printf '%s\n' "$host${inside#"$path"}"
+    done | head -n 1
 }
 
 for word; do
     path=${word#*=}
     case $word in
         etcd-data=*)
-            found=$(data_folder)
-            # a link to the same folder is no other place
+            found=$(etcd_data_directory)
+            # A symbolic link to the same directory is no difference.
             [ -z "$found" ] || [ "$found" = "$path" ] || [ "$found" -ef "$path" ] || echo "etcd-data $found"
             ;;
         needs=*) [ -e "$path" ] || echo "missing $path" ;;

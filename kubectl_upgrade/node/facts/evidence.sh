@@ -1,11 +1,11 @@
 #!/bin/sh
-# What a person needs after a step has failed here. Logs and states only: no kubeconfig, no environment, no manifest.
+# What an operator needs after a step has failed on this node. Only logs and states: no kubeconfig, no environment, no manifest.
 
 section() {
     printf '## %s\n' "$1"
 }
 
-# A command that is missing or fails says so in its section and ends no other.
+# A command that is missing or fails says so in its section and does not affect the others.
 try() {
     timeout 5 "$@" </dev/null 2>&1 || echo "($1 exited $?)"
 }
@@ -24,10 +24,10 @@ section "containers of the control plane"
 if command -v crictl >/dev/null; then
     try crictl ps --all | grep -E "^CONTAINER|etcd|kube-"
 else
-    echo "(there is no crictl here)"
+    echo "(crictl is not installed)"
 fi
 for component in etcd kube-apiserver kube-controller-manager kube-scheduler; do
-    # the newest is that of the container that runs, or that died last
+    # The newest log is that of the running container, or of the last one that exited.
     log=$(find /var/log/pods -path "*/kube-system_$component-*/$component/*.log" -printf '%T@ %p\n' 2>/dev/null |
         sort -n | tail -n 1 | cut -d ' ' -f 2-)
     [ -n "$log" ] || continue
@@ -42,8 +42,8 @@ try journalctl --no-pager -n 50 -u kubelet
 section "packages"
 try dpkg --audit
 section "disks"
-for folder in / /var/lib/etcd /etc/kubernetes /var/lib/kubelet; do
-    [ ! -d "$folder" ] || try df -h "$folder"
+for directory in / /var/lib/etcd /etc/kubernetes /var/lib/kubelet; do
+    [ ! -d "$directory" ] || try df -h "$directory"
 done
 section "memory"
 try cat /proc/meminfo | head -n 3

@@ -1,39 +1,37 @@
-# Exchange files of this node as one: all are new, or all are as before, whoever dies in between. New and old files lie
-# beside each other, so that each exchange is a rename, which needs no room.
+# Exchange a set of files atomically: after any crash, either all are new or all are old. New and old files are staged beside
+# their targets, so that each step is a rename and needs no free space.
 
 include put-back
 
 exchange=$UPGRADE_CP_KEEP/exchange
 
-# prepare_exchange FOLDER: lay each file of FOLDER that differs from the node's beside that, and note it. FOLDER has
-# folders like those of /. Fails, with nothing changed, when there is no room.
+# prepare_exchange DIRECTORY: stage each file of DIRECTORY, which is laid out like /, that differs from the node's.
 prepare_exchange() {
     forget_exchange "$exchange"
     if ! { mkdir "$exchange" && : >"$exchange/files" && cp "$lib/put-back.sh" "$exchange/"; } ||
-        ! (cd "$1" && find . -type f -o -type l) | lay_beside "$1"; then
+        ! (cd "$1" && find . -type f -o -type l) | _stage_files "$1"; then
         forget_exchange "$exchange"
-        fail "cannot write the new files" "make room on the disks of this node, then apply again; nothing was changed"
+        fail "cannot write the new files; nothing was changed" "free some disk space on this node, then apply again"
     fi
 }
 
-lay_beside() {
+_stage_files() {
     local found path new
     while IFS= read -r found; do
         path=${found#.}
         ! cmp -s "$1$path" "$path" || continue
-        # where a link leads to the file, that is replaced and the link stays
+        # Replace the target of a symbolic link, and keep the link.
         [ -h "$1$path" ] || path=$(readlink -f "$path")
         new=$(coming "$path")
         echo "$([ -e "$path" ] && echo replaced || echo added) $path" >>"$exchange/files"
         cp -a "$1${found#.}" "$new" || return
     done
-    # one call for all: each of thirty would wait for the disk
+    # One call for all files: each call waits for the disk.
     exchanged | while IFS= read -r path; do coming "$path"; done | tr '\n' '\0' | xargs -r0 sync -d &&
         flush "$exchange/files" && sync_folders "$exchange"
 }
 
-# Keep the files that are replaced, as they are at this moment.
-keep_former() {
+_save_old_files() {
     local path
     exchanged | while IFS= read -r path; do
         rm -f "$(former "$path")"
@@ -41,31 +39,41 @@ keep_former() {
     done && sync_folders "$exchange"
 }
 
-# From now on the kubelet puts all back before it starts, unless this action lives.
+# From now on, a kubelet that starts while this action is not running first restores the old files.
 open_exchange() {
     local boot
     boot=$(cat /proc/sys/kernel/random/boot_id)
-    { keep_former && mkdir -p "${guard%/*}" && cat >"$guard" <<GUARD && flush "$guard" "${guard%/*}" && systemctl daemon-reload; } ||
-# of an upgrade that is at work; it removes this file
+    { _save_old_files && mkdir -p "${guard%/*}" && cat >"$guard" <<GUARD && flush "$guard" "${guard%/*}" && systemctl daemon-reload; } ||
+# Written by kubectl upgrade-cp, which removes it again.
 [Service]
 ExecStartPre=+/bin/sh -c '[ ! -e $exchange/put-back.sh ] || exec /bin/sh $exchange/put-back.sh'
 GUARD
-        fail "cannot keep the former files, or write $guard" "make room on the disk of this node, then apply again; nothing was changed"
+        fail "cannot save the old files or write $guard; nothing was changed" "free some disk space on this node, then apply again"
     echo "$boot $$ $(begin_of $$)" | keep exchange/open || exit 1
 }
 
-# Let the new files take their places.
 exchange_files() {
     local path
     exchanged | while IFS= read -r path; do mv -T "$(coming "$path")" "$path" || exit; done && sync_folders "$exchange"
 }
 
-# The new files stay. Only now may the old ones go.
+all_exchanged() {
+    local path
+    exchanged | while IFS= read -r path; do [ ! -e "$(coming "$path")" ] || exit; done
+}
+
+# keep_after_power_cut PATH: only an action may restore the old file, because the choice needs more than the kubelet's hook knows.
+keep_after_power_cut() {
+    sed -i "$(grep -Fxn "replaced $1" "$exchange/files" | sed 's/:.*/s,^replaced,stays,/')" "$exchange/files"
+}
+
+# Commit: the files that are in place stay, and the others are removed.
 close_exchange() {
     rm -f "$exchange/open" && flush "$exchange"
     forget_exchange "$exchange"
 }
 
+# Print the paths of the exchange.
 exchanged() {
     cut -d ' ' -f 2- "$exchange/files"
 }

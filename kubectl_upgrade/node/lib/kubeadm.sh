@@ -59,15 +59,15 @@ upgrade() {
 # server (staticpods.go, upgradeComponent). (And where somebody has changed what kubeadm renders: `plan` tells.)
 etcd_stays() {
     local etcd new
-    etcd=$(tag_of etcd)
-    old=$(tag_of kube-apiserver)
+    etcd=$(manifest_tag etcd)
+    old=$(manifest_tag kube-apiserver)
     [ -n "$etcd" ] && new=$(kubeadm version -o short </dev/null) && [ "$new" = "$old" ] &&
         kubeadm config images list --kubernetes-version "$new" 2>/dev/null </dev/null | grep -Fq "/etcd:$etcd"
 }
 
 # Does kubeadm leave the API server alone, too?
 apiserver_stays() {
-    [ "$(kubeadm version -o short </dev/null)" = "$(tag_of kube-apiserver)" ]
+    [ "$(kubeadm version -o short </dev/null)" = "$(manifest_tag kube-apiserver)" ]
 }
 
 # beside FUNCTION ARGS…: run it in the background while kubeadm runs.

@@ -1,26 +1,22 @@
 # Ask the API server on this node, on its own address.
 
-include kubeconfig
+include kubeconfig static-pod
 
-# Print its URL, as its manifest says; return 1 after saying why there is none.
+# Print its URL, from its manifest; return 1 after saying why there is none.
 own_apiserver() {
-    local apiserver_manifest address port
-    apiserver_manifest=/etc/kubernetes/manifests/kube-apiserver.yaml
-    if [ ! -e "$apiserver_manifest" ]; then
-        echo "no $apiserver_manifest on this node" >&2
+    local arguments address port
+    if [ ! -e "$manifests/kube-apiserver.yaml" ]; then
+        echo "no $manifests/kube-apiserver.yaml on this node" >&2
         return 1
     fi
-    address=$(own_apiserver_flag advertise-address)
-    port=$(own_apiserver_flag secure-port)
+    arguments=$(manifest_value kube-apiserver word)
+    address=$(printf '%s\n' "$arguments" | flag_value advertise-address)
+    port=$(printf '%s\n' "$arguments" | flag_value secure-port)
     case $address in
-        '') echo "no --advertise-address in $apiserver_manifest" >&2 && return 1 ;;
+        '') echo "no --advertise-address in $manifests/kube-apiserver.yaml" >&2 && return 1 ;;
         *:*) address="[$address]" ;;
     esac
     echo "https://$address:${port:-6443}"
-}
-
-own_apiserver_flag() {
-    sed -n "s/^ *- --$1=//p" "$apiserver_manifest" | head -n 1
 }
 
 # ask_apiserver USER URL SECONDS: print the answer's body, then its HTTP code on a line of its own. USER is kubelet.conf

@@ -1,6 +1,6 @@
 # The manifests of this node's static pods.
 
-manifests=/etc/kubernetes/manifests
+include static-pod
 
 # The tag of the image in a component's manifest.
 tag_of() {

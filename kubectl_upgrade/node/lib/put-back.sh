@@ -1,9 +1,9 @@
 #!/bin/sh
-# Put back the files of an exchange that was cut off. The kubelet of this node runs a copy of this file before each of its
-# starts, as long as an exchange is open: after a power cut, too, when nobody else is there. lib/exchange.sh has the rest.
-#   files   `replaced PATH` or `added PATH`, a line each; `stays PATH` is put back by the action alone
-#   open    BOOT PID START of the action that is at work
-# With the argument `settle` it ends what an action has left that died: this node is given free.
+# Restore the old files of an interrupted exchange (exchange.sh). While an exchange is open, the kubelet's unit runs a copy of this
+# file before each start, so this also works after a power cut. The exchange's directory has:
+#   files   one line per file: `replaced PATH`, `added PATH`, or `stays PATH` for one that only an action restores
+#   open    BOOT PID START of the action that owns the exchange
+# With the argument `settle`, it undoes and removes the exchange of a dead action, so that the node can be released.
 
 guard=/etc/systemd/system/kubelet.service.d/99-upgrade-cp.conf
 
@@ -12,7 +12,7 @@ begin_of() {
     sed 's/.*) //' "/proc/$1/stat" 2>/dev/null | cut -d ' ' -f 20
 }
 
-# gone PID BEGIN SECONDS: has it exited by then?
+# gone PID START SECONDS: wait for the process to exit; return 1 after SECONDS.
 gone() {
     local left
     left=$(($3 * 5))
@@ -29,23 +29,22 @@ is_at_work() {
         [ -n "$begun" ] && [ "$(begin_of "$pid")" = "$begun" ]
 }
 
-# former PATH: print where the file lies that the exchange has replaced, beside its successor.
+# former PATH: print where the old file is saved.
 former() {
     echo "${1%/*}/.upgrade-cp-old-${1##*/}"
 }
 
-# coming PATH: print where the new file waits.
+# coming PATH: print where the new file is staged.
 coming() {
     echo "${1%/*}/.upgrade-cp-new-${1##*/}"
 }
 
-# undo_exchange FOLDER [stays]: each file that is there still takes its old place, so that this can be repeated. With `stays`,
-# those files are put back, too. It needs no room.
+# undo_exchange DIRECTORY [stays]: restore the old files; with `stays`, those files too. Idempotent, and needs no free space.
 undo_exchange() {
-    local how path
+    local how path old
     while read -r how path; do
         case $how in
-            # mv refuses a file that was not replaced yet: both names are links to it
+            # If a file was not replaced yet, both names are hard links to it, which mv refuses.
             replaced | "${2-}")
                 old=$(former "$path")
                 if [ "$old" -ef "$path" ]; then rm "$old"; elif [ -e "$old" ]; then mv -T "$old" "$path"; fi
@@ -56,13 +55,13 @@ undo_exchange() {
     sync_folders "$1"
 }
 
-# Only these: etcd would have to wait for a sync of everything.
+# Flush only these directories: a sync of the whole file system would stall etcd.
 sync_folders() {
     local path
     cut -d ' ' -f 2- "$1/files" | sed 's,/[^/]*$,,' | sort -u | while IFS= read -r path; do sync -d "$path" || exit; done
 }
 
-# forget_exchange FOLDER: remove all that is left of it beside the files, and the kubelet's order to put them back.
+# forget_exchange DIRECTORY: remove the staged and saved files, and the kubelet's drop-in.
 forget_exchange() {
     local path
     [ ! -e "$1/files" ] || cut -d ' ' -f 2- "$1/files" |
@@ -79,12 +78,12 @@ case $0 in
     */exchange/put-back.sh)
         folder=${0%/*}
         if [ "${1-}" = settle ]; then
-            # the kubelet puts everything back when it starts
+            # The kubelet's drop-in restores the old files.
             if [ -e "$folder/open" ]; then systemctl restart kubelet && [ ! -e "$folder/open" ] || exit 1; fi
             forget_exchange "$folder"
             exit 0
         fi
         if [ ! -e "$folder/open" ] || is_at_work "$folder"; then exit 0; fi
-        undo_exchange "$folder" && rm "$folder/open" && sync -d "$folder" && echo "put back what an interrupted upgrade had replaced"
+        undo_exchange "$folder" && rm "$folder/open" && sync -d "$folder" && echo "restored the files that an interrupted upgrade had replaced"
         ;;
 esac

@@ -1,6 +1,6 @@
 # Preconditions for running kubeadm at the cluster's current version.
 
-include own-manifests
+include static-pod
 
 # demand_kubeadm VERSION: fail unless that kubeadm is installed.
 demand_kubeadm() {
@@ -14,7 +14,7 @@ demand_kubeadm() {
 demand_control_plane() {
     local component found
     for component in kube-apiserver kube-controller-manager kube-scheduler; do
-        found=$(tag_of "$component")
+        found=$(manifest_tag "$component")
         [ "$found" = "$1" ] || fail "the manifest of $component names ${found:-no image}, not $1" \
             "bring this node's control plane to $1, then apply again"
     done

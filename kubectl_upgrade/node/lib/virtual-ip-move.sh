@@ -5,35 +5,31 @@
 include endpoint own-apiserver put-back virtual-ip virtual-ip-resume
 
 # Best effort, so it never fails the action. Call it while the kubelet and the API server still run: the kubelet stops the static
-# pod, and kube-vip releases its Lease through the API server. Runs in a subshell to keep its variables from the caller.
-move_virtual_ip() (
-    _move_virtual_ip
-)
-
-_move_virtual_ip() {
-    local virtual_ip managers servers said
+# pod, and kube-vip releases its Lease through the API server.
+move_virtual_ip() {
+    local virtual_ip endpoint managers servers said
     adopt_suspension
     virtual_ip=$(held_virtual_ip) || return 0
     endpoint=$(server_of /etc/kubernetes/admin.conf)
     managers=$(virtual_ip_managers)
     if ! servers=$(count_other_apiservers); then
-        _stays "the EndpointSlice default/kubernetes does not tell whether another API server is ready"
+        _warn_not_moved "the EndpointSlice default/kubernetes does not tell whether another API server is ready"
     elif [ "$servers" = 0 ]; then
         say "the virtual IP $virtual_ip stays on this node: no other API server is ready"
     elif [ -z "$managers" ]; then
-        _stays "neither a static pod of kube-vip or keepalived nor keepalived.service manages it"
+        _warn_not_moved "neither a static pod of kube-vip or keepalived nor keepalived.service manages it"
     elif ! said=$(_install_resume_unit 2>&1 && _suspend_managers 2>&1); then
         _resume
-        _stays "cannot stop $managers: $(printf '%s' "$said" | tail -n 1)"
+        _warn_not_moved "cannot stop $managers: $(printf '%s' "$said" | tail -n 1)"
     elif _await_move; then
         say "the virtual IP $virtual_ip has moved to another control plane; suspended until this API server is ready: $managers"
     else
         _resume
-        _stays "10 s after stopping $managers, $said"
+        _warn_not_moved "10 s after stopping $managers, $said"
     fi
 }
 
-_stays() {
+_warn_not_moved() {
     warn "the virtual IP $virtual_ip was not moved, so requests to it may fail until this node's API server is back: $1"
 }
 

@@ -1,12 +1,12 @@
 # Does this node hold the endpoint's virtual IP, and what manages that?
 
-include endpoint
+include endpoint static-pod
 
 # Print the address of the endpoint in admin.conf if it is a virtual IP on an interface of this node. The API server's own
-# address is none, nor is an address on lo, which all nodes have at once (BGP, direct server return).
+# address does not count, nor does an address on lo, which all nodes have at once (BGP, direct server return).
 held_virtual_ip() (
     host=$(server_of /etc/kubernetes/admin.conf 2>/dev/null) || exit 1
-    advertised=$(sed -n 's/^ *- --advertise-address=//p' /etc/kubernetes/manifests/kube-apiserver.yaml 2>/dev/null)
+    advertised=$(manifest_flag kube-apiserver advertise-address)
     for address in $(addresses_of "$(host_of "$host")"); do
         if [ "$address" != "$advertised" ] && is_assigned "$address"; then echo "$address" && exit; fi
     done
@@ -20,7 +20,10 @@ is_assigned() {
 
 # Print the manifests of static pods that run kube-vip or keepalived.
 virtual_ip_manifests() {
-    grep -Els "^[^#]*image[\"']? *: *[\"']?[^ \"']*(kube-vip|keepalived)" /etc/kubernetes/manifests/[!.]*
+    local file
+    for file in "$manifests"/*; do
+        [ ! -f "$file" ] || ! static_pod "$file" '' | grep -Eq '^image .*(kube-vip|keepalived)' || echo "$file"
+    done
 }
 
 keepalived_runs() {

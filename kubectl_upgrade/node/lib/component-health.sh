@@ -1,0 +1,111 @@
+# Wait until the kubelet and the control plane components are ready after a restart, and say why one is not.
+
+include static-pod etcd-member own-apiserver kubelet-health exchange component-processes
+
+is_ready() {
+    local version server why
+    case $1 in
+        kubelet)
+            # A control plane is watched for longer anyway, while its static pods start.
+            if [ -n "$(local_components)" ]; then kubelet_holds 1; else kubelet_holds 3; fi
+            ;;
+        etcd)
+            find_member || return
+            version=$(manifest_tag etcd | sed -n 's/^v\{0,1\}\([0-9]*\.[0-9]*\.[0-9]*\)-.*/\1/p')
+            { [ -z "$version" ] || "$member/root/usr/local/bin/etcd" --version </dev/null | grep -Fxq "etcd Version: $version"; } &&
+                etcdctl 6 --command-timeout 5s endpoint health >/dev/null
+            ;;
+        kube-apiserver)
+            # An image that is named by its digest has no version.
+            version=$(manifest_tag kube-apiserver | grep '^v[0-9]')
+            server=$(own_apiserver 2>/dev/null) &&
+                [ "$(ask_apiserver kubelet.conf "$server/readyz" 4 | tr '\n' ' ')" = 'ok 200' ] &&
+                ask_apiserver kubelet.conf "$server/version" 4 | grep -Fq "\"gitVersion\": \"$version"
+            ;;
+        *) _serves_healthz "$1" ;;
+    esac
+}
+
+# _serves_healthz COMPONENT: any answer will do, because the cluster may require credentials. The flags are read from the
+# process, where the kubelet has expanded $(VARIABLES).
+_serves_healthz() {
+    local pid port address
+    pid=$(pids_of "$1" | head -n 1)
+    [ -n "$pid" ] || return 1
+    port=$(process_flag "$pid" secure-port | grep . || secure_port "$1")
+    address=$(process_flag "$pid" bind-address)
+    case $address in '' | 0.0.0.0 | ::) address=127.0.0.1 ;; *:*) address="[$address]" ;; esac
+    [ "$port" = 0 ] ||
+        curl -q --silent --insecure --noproxy '*' --max-time 4 --output /dev/null "https://$address:$port/healthz" </dev/null
+}
+
+# _restart_count COMPONENT: print nothing before its first start. The kubelet names a container's log after this count.
+_restart_count() {
+    if [ "$1" = kubelet ]; then kubelet_restarts; else _newest_log "$1" | sed 's,.*/,,; s/\.log$//'; fi
+}
+
+# _has_exited COMPONENT RESTART_COUNT: the next restart would show that too, but only after a back-off of 10 s or more.
+_has_exited() {
+    local log
+    if [ "$1" = kubelet ]; then
+        [ "$(systemctl show kubelet --property=SubState --value </dev/null)" = auto-restart ]
+    else
+        log=$(_newest_log "$1")
+        [ "${log##*/}" = "$2.log" ] && [ -s "$log" ] && [ -z "$(pids_named "$1")" ]
+    fi
+}
+
+# _newest_log COMPONENT: only logs since start_kubelet touched `started` count.
+_newest_log() {
+    local directory
+    pod_log_directories "$1" | while IFS= read -r directory; do
+        find "$directory/$1" -name '*.log' -newer "$exchange/started" -printf '%T@ %p\n' 2>/dev/null
+    done | sort -n | tail -n 1 | cut -d ' ' -f 2-
+}
+
+# _exit_reason COMPONENT
+_exit_reason() {
+    local log
+    if [ "$1" = kubelet ]; then
+        # If systemd has restarted it, a hundred lines follow the reason.
+        kubelet_log 300
+    else
+        log=$(_newest_log "$1")
+        [ -n "$log" ] || { kubelet_log | grep -F "$1" | tail -n 1 && return; }
+        # The newest log may still be empty.
+        cat "${log%/*}"/*.log | cut -d ' ' -f 4-
+    fi | _fatal_line
+}
+
+# Print the fatal line of the log on stdin, or else its last line, without klog's header.
+_fatal_line() {
+    awk '
+        /^(Error|error|panic|F[0-9][0-9][0-9][0-9])|"command failed"|"level":"(fatal|panic)"|flag provided|unknown flag|invalid/ && !/^I[0-9][0-9][0-9][0-9] / { why = $0 }
+        !/^ / { last = $0 }
+        END { print why ? why : last }
+    ' | sed 's/^[EFIW][0-9]\{4\} [0-9:.]* *[0-9]* [^]]*] //; s/^"command failed" err=//' | cut -c 1-600
+}
+
+# await_components SECONDS: wait for the kubelet, then for each component in turn. Sets `why` and returns 1 after SECONDS, or as
+# soon as one has exited twice although those that it depends on were ready.
+await_components() {
+    local deadline component first count restarts_seen pod_logs
+    pod_logs=$(find_pod_logs)
+    deadline=$(($(seconds_since_boot) + $1))
+    for component in kubelet $(local_components); do
+        first=
+        until is_ready "$component"; do
+            count=$(_restart_count "$component")
+            first=${first:-$count}
+            restarts_seen=$((${count:-0} - ${first:-0}))
+            if [ "$restarts_seen" -ge 2 ] || { [ "$restarts_seen" = 1 ] && _has_exited "$component" "$count"; }; then
+                why="$component does not stay up: $(_exit_reason "$component")"
+                return 1
+            elif [ "$(seconds_since_boot)" -ge "$deadline" ]; then
+                why="$component is not ready in time: $(_exit_reason "$component" | grep . || echo 'its log is empty, see journalctl -u kubelet')"
+                return 1
+            fi
+            sleep 0.3
+        done
+    done
+}

@@ -1,0 +1,98 @@
+# Find the processes of this node's control plane components, and stop them gracefully while no kubelet runs.
+
+include static-pod etcd-member put-back apiserver-grace kubelet-health
+
+# Print the components that have a manifest on this node, each after those that it depends on.
+local_components() {
+    local component
+    for component in etcd kube-apiserver kube-controller-manager kube-scheduler; do
+        [ ! -e "$manifests/$component.yaml" ] || echo "$component"
+    done
+}
+
+find_pod_logs() {
+    kubelet_setting podLogsDir | grep . || echo /var/log/pods
+}
+
+# pod_log_directories COMPONENT: print the log directories of the static pods whose names start like the component's. A caller
+# that polls sets `pod_logs` once.
+pod_log_directories() {
+    find -H "${pod_logs:-$(find_pod_logs)}" -mindepth 1 -maxdepth 1 -name "kube-system_$1-*" ! -name '*_*_*-*' 2>/dev/null
+}
+
+# pids_named COMPONENT: print the processes that have its name, of which the kernel keeps 15 characters.
+pids_named() {
+    grep -lsxF "$(printf '%.15s' "$1")" /proc/[0-9]*/comm | tr -dc '0-9\n'
+}
+
+# pids_of COMPONENT: print its process, whatever its manifest says now. The container runtime mounts
+# pods/UID/containers/NAME into each container, and only static pods have a UID without dashes. This needs neither crictl
+# nor a runtime that answers. The control plane of a nested cluster, such as kind, has another network namespace.
+pids_of() {
+    local pid uid why
+    if [ "$1" = etcd ]; then
+        ! find_member || echo "${member#/proc/}"
+        return
+    fi
+    for pid in $(pids_named "$1"); do
+        uid=$(sed -n "s,^\([^ ]* \)\{3\}[^ ]*/\([0-9a-f]\{32\}\)/containers/$1/.*,\2,p" "/proc/$pid/mountinfo" 2>/dev/null | head -n 1)
+        [ -n "$uid" ] && [ "$(readlink "/proc/$pid/ns/net")" = "$(readlink /proc/self/ns/net)" ] || continue
+        _is_another_pod "$1" "$uid" || echo "$pid"
+    done
+}
+
+# _is_another_pod COMPONENT UID: a second scheduler may have the same container name. kubeadm's pod is COMPONENT-NODE,
+# which is the shortest name that starts like the component.
+_is_another_pod() {
+    pod_log_directories "$1" | awk -v uid="_$2$" '
+        !shortest || length($0) < shortest { shortest = length($0) }
+        $0 ~ uid { own = length($0) }
+        END { exit (own <= shortest) }
+    '
+}
+
+# secure_port COMPONENT
+secure_port() {
+    manifest_flag "$1" secure-port | grep . ||
+        case $1 in kube-apiserver) echo 6443 ;; kube-scheduler) echo 10259 ;; *) echo 10257 ;; esac
+}
+
+# unidentified_component COMPONENT…: print the first one that listens on its port although pids_of finds nothing. It could not be
+# stopped, and would pass for its successor.
+unidentified_component() {
+    local component
+    for component; do
+        if [ "$component" != etcd ] && [ -n "$(pids_listening "$component" "$(secure_port "$component")")" ] &&
+            [ -z "$(pids_of "$component")" ]; then
+            echo "$component"
+            return
+        fi
+    done
+}
+
+# stop_component COMPONENT SECONDS: send SIGTERM, a second one after SECONDS, and then SIGKILL.
+stop_component() {
+    local pid started
+    for pid in $(pids_of "$1"); do
+        started=$(begin_of "$pid")
+        kill -TERM "$pid" 2>/dev/null || continue
+        gone "$pid" "$started" "$2" || { kill -TERM "$pid" 2>/dev/null && gone "$pid" "$started" 3; } ||
+            kill -KILL "$pid" 2>/dev/null
+    done
+}
+
+# stop_all_except_etcd COMPONENT…: in parallel. etcd is stopped later, because the API server needs it for its last requests.
+stop_all_except_etcd() {
+    local jobs component pid
+    jobs=
+    for component; do
+        case $component in
+            etcd) continue ;;
+            kube-apiserver) for pid in $(pids_of "$component"); do stop_apiserver "$pid" 2; done & ;;
+            *) stop_component "$component" 2 & ;;
+        esac
+        jobs="$jobs $!"
+    done
+    # shellcheck disable=SC2086 # a list of numbers
+    [ -z "$jobs" ] || wait $jobs
+}
