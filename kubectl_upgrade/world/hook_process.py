@@ -1,4 +1,4 @@
-"""Runs a hook in a process group of its own, and reads what it prints."""
+"""Runs a hook in a session of its own, and reads what it prints."""
 
 from __future__ import annotations
 
@@ -13,12 +13,14 @@ from threading import Thread
 
 from kubectl_upgrade.model.text import redacted
 
-# The hook gets its own standard input. Ours is a pipe that closes when this program ends, however it ends: then the
-# whole group is told to end, because the next `apply` starts the hook again. The second pair of brackets keeps that
-# watcher from being the hook's child.
-_WATCHED = 'exec 3<&0 </dev/null; ( (read -r _ <&3; kill -TERM 0) >/dev/null 2>&1 & ); exec "$0" 3<&-'
+# The hook gets its own standard input. Ours is a pipe that closes when this program exits, however it does: a watcher
+# then terminates the session, because the next `apply` starts the hook again. Without a pkill that knows sessions it
+# terminates the process group. The outer parentheses keep the watcher from being the hook's child.
+_WATCHED = (
+    'exec 3<&0 </dev/null; ( (read -r _ <&3; pkill -TERM -s 0 || kill -TERM 0) >/dev/null 2>&1 & ); exec "$0" 3<&-'
+)
 _SECONDS_TO_END = 10.0
-# for what a hook leaves behind, which may have moved out of its group
+# for what a hook leaves behind, which may have started a session of its own
 _SECONDS_TO_FOLLOW = 1.0
 # bytes of output: its beginning, and its end if there is more
 _FIRST, _LAST = 1 << 20, 1 << 16
@@ -27,7 +29,7 @@ _FIRST, _LAST = 1 << 20, 1 << 16
 async def run_process(
     program: Path, environment: Mapping[str, str], limit_seconds: float, say: Callable[[str], None]
 ) -> int | None:
-    """Run the program and return its exit code; None if it was ended after the limit. Nothing of its group is left."""
+    """Run the program and return its exit code; None if it was ended after the limit. Nothing of its session is left."""
     output, written = os.pipe()
     watched, alive = os.pipe()
     reader = _Reader(output, say)
@@ -86,9 +88,24 @@ async def _within(seconds: float, *events: asyncio.Event) -> bool:
     return True
 
 
-def _signal(group: int, number: int) -> None:
-    with suppress(ProcessLookupError, PermissionError):
-        os.killpg(group, number)
+def _signal(session: int, number: int) -> None:
+    """Signal every process group of the session: commands such as GNU timeout create their own."""
+    groups = {session}
+    for pid in _processes():
+        with suppress(ProcessLookupError, PermissionError):
+            if os.getsid(pid) == session:
+                groups.add(os.getpgid(pid))
+    for group in groups:
+        with suppress(ProcessLookupError, PermissionError):
+            os.killpg(group, number)
+
+
+def _processes() -> list[int]:
+    if Path("/proc/self").exists():
+        return [int(entry.name) for entry in Path("/proc").iterdir() if entry.name.isdigit()]
+    # macOS has no /proc
+    listed = subprocess.run(["/bin/ps", "-A", "-o", "pid="], capture_output=True, check=False)
+    return [int(pid) for pid in listed.stdout.split()]
 
 
 class _Reader:
@@ -126,7 +143,7 @@ class _Reader:
 
     def close(self) -> None:
         """Pass on what is left, and close the pipe."""
-        for _ in range(_FIRST // _LAST):  # a process that has left the group may go on writing
+        for _ in range(_FIRST // _LAST):  # a process that has left the session may continue to write
             if self.ended.is_set() or not self._read():
                 break
         asyncio.get_running_loop().remove_reader(self._pipe)

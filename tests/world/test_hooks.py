@@ -139,6 +139,13 @@ async def test_a_hook_that_hangs_is_ended_with_all_that_it_started(tmp_path: Pat
     wait_until_gone((tmp_path / "child").read_text())
 
 
+async def test_a_command_with_its_own_process_group_does_not_outlive_its_hook(tmp_path: Path) -> None:
+    child = tmp_path / "child"
+    text = f"timeout 300 sh -c 'echo $$ >{child}; exec sleep 300' & until [ -s {child} ]; do sleep 0.1; done"
+    assert await run(tmp_path, text) == (0, "")
+    wait_until_gone(child.read_text())
+
+
 async def test_a_hook_that_will_not_end_is_killed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("kubectl_upgrade.world.hook_process._SECONDS_TO_END", 0.5)
     text = f"trap '' TERM; echo $$ >{tmp_path}/pid; while :; do sleep 0.1; done"
@@ -181,7 +188,8 @@ async def test_no_secret_of_a_hook_is_told(tmp_path: Path) -> None:
 
 
 def test_a_hook_ends_with_its_client(tmp_path: Path) -> None:
-    file = hook(tmp_path, f"sleep 300 & echo $! >{tmp_path}/child; echo $$ >{tmp_path}/pid; wait")
+    child = f"echo $$ >{tmp_path}/child; echo $0 >{tmp_path}/pid; exec sleep 300"
+    file = hook(tmp_path, f"timeout 300 sh -c '{child}' $$ & wait")
     client = f"""
 import asyncio
 from pathlib import Path
