@@ -45,16 +45,19 @@ async def until(  # noqa: PLR0913 - what is waited for, how long, how often, how
     *,
     every_seconds: float = 1.0,
     at_first: int = GOOD_ANSWERS,
+    conclusive: bool = False,
     told: Callable[[str], None] = lambda _: None,
 ) -> None:
     """Ask until the condition has held GOOD_ANSWERS times in a row. StepError with the last failure after the limit.
 
     `condition` returns None when it holds, else what is missing.
-    `at_first`: so many good answers are enough if there was no bad one. `told` is called with what is missing, each
-    time.
+    `every_seconds`: between the starts of two polls while it does not hold.
+    `at_first`: the successes that are required if nothing has failed.
+    `conclusive`: one success is always enough, because no stale answer can look like one.
+    `told` is called with what is missing, each time.
     """
     end = clock.monotonic() + limit_seconds
-    good, enough = 0, at_first
+    good, enough = 0, 1 if conclusive else at_first
     last, answered, suspended = "no answer came", clock.monotonic(), 0.0
     while good < enough:
         asked = clock.monotonic()
@@ -67,7 +70,7 @@ async def until(  # noqa: PLR0913 - what is waited for, how long, how often, how
         if missing is None:
             good += 1
         else:
-            good, enough, last = 0, GOOD_ANSWERS, missing
+            good, enough, last = 0, 1 if conclusive else GOOD_ANSWERS, missing
             told(missing)
             if answered >= end + suspended:
                 raise StepError(
@@ -75,7 +78,7 @@ async def until(  # noqa: PLR0913 - what is waited for, how long, how often, how
                     fix="fix what it names, then run apply again: it goes on from here",
                 )
         if not good:
-            await clock.sleep(every_seconds)
+            await clock.sleep(max(every_seconds / 2, asked + every_seconds - clock.monotonic()))
         elif good < enough:
             await clock.sleep(max(0.0, asked + _AGAIN_SECONDS - clock.monotonic()))
 

@@ -125,12 +125,12 @@ class Condition(Protocol):
 class Until(Protocol):
     """Check a condition until it has held 3 times in a row. Raises StepError with the last failure after the limit.
 
-    While the API or a node cannot be reached, the condition does not hold. `at_first`: so many good answers are enough
-    if there was no bad one.
+    While the API or a node cannot be reached, the condition does not hold. `conclusive`: one success is enough,
+    because no stale answer can look like one.
     """
 
     async def __call__(
-        self, what: str, limit_seconds: int, condition: Condition, *, every_seconds: float = 1.0, at_first: int = ...
+        self, what: str, limit_seconds: int, condition: Condition, *, every_seconds: float = 1.0, conclusive: bool = ...
     ) -> None: ...
 
 

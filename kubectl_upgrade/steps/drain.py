@@ -57,7 +57,8 @@ class DrainNode(Step):
             resumed = (await read_node(context))["metadata"].get("annotations", {}).get(CORDON_ANNOTATION)
             await cordon(context)
             await evictions.begin(resumed=resumed == context.run8)
-            await context.until(f"{name} drained", self.timeout_seconds, evictions.round, every_seconds=2.0)
+            # The list of pods is a consistent read, and a pod that is gone never comes back with the same UID.
+            await context.until(f"{name} drained", self.timeout_seconds, evictions.round, conclusive=True)
         except PolicyError as error:
             where = await _give_up(context)
             raise StepError(

@@ -274,9 +274,10 @@ class WaitNode(Step):
         if self.version is None:
             await context.until(f"{context.node.name} Ready", self.timeout_seconds, missing)
         else:
-            # only the new kubelet writes its version, so no earlier state can look like this one
+            # Only the new kubelet writes its version, so no stale answer can look like this one. Asking again would add
+            # nothing: a Node stays Ready for about 40 s after its kubelet has exited.
             what = f"{context.node.name} Ready at kubelet {self.version}"
-            await context.until(what, self.timeout_seconds, missing, at_first=1)
+            await context.until(what, self.timeout_seconds, missing, every_seconds=0.5, conclusive=True)
 
 
 def why_ready_is_stale(node: Json, host: Maybe[HostFacts]) -> str | None:

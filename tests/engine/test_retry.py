@@ -98,3 +98,29 @@ async def test_a_wait_does_not_fail_on_an_answer_from_before_the_client_was_susp
 
     await until(clock, "a pod", 300, missing)
     assert next(answers, "all were used") == "all were used"
+
+
+async def test_a_conclusive_answer_is_not_confirmed() -> None:
+    clock = simulated_world(sample(1, 0)).clock
+    left = ["not yet", "not yet", None]
+
+    async def answer() -> str | None:
+        return left.pop(0)
+
+    await until(clock, "rain", 60, answer, conclusive=True)
+    assert (left, clock.monotonic()) == ([], 2)
+
+
+@pytest.mark.parametrize(("takes", "starts"), [(0.25, [0, 1, 2]), (3, [0, 3.5, 7])])
+async def test_the_time_of_a_poll_counts_towards_the_interval(takes: float, starts: list[float]) -> None:
+    """A slow poll is still followed by a pause: it may be slow because the node is busy."""
+    clock = simulated_world(sample(1, 0)).clock
+    asked = []
+
+    async def answer() -> str | None:
+        asked.append(clock.monotonic())
+        await clock.sleep(takes)
+        return "not yet" if len(asked) < len(starts) else None
+
+    await until(clock, "rain", 60, answer, conclusive=True)
+    assert asked == starts
