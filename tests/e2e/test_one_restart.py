@@ -160,7 +160,7 @@ def test_without_room_for_new_files_nothing_is_restarted(single: Lab, tmp_path: 
     folder = single.run(NODE, f"ls -d {FULL[moment]}").out.strip()
     with faults.full_disk(single, NODE, folder):
         output = operator.run("apply", str(plan), "--yes", code=5).stderr
-        assert "free some disk space" in output
+        assert "disk" in output.partition("What to do:")[2]
         assert _serves(single, FROM) == ""
     assert single.run(NODE, STARTED).out == before
     assert f"is at {TO}" in operator.run("apply", str(plan), "--yes").stderr
