@@ -29,7 +29,7 @@ _FIRST, _LAST = 1 << 20, 1 << 16
 async def run_process(
     program: Path, environment: Mapping[str, str], limit_seconds: float, say: Callable[[str], None]
 ) -> int | None:
-    """Run the program and return its exit code; None if it was ended after the limit. Nothing of its session is left."""
+    """Run the program and return its exit code; None if it timed out. Nothing of its session is left."""
     output, written = os.pipe()
     watched, alive = os.pipe()
     reader = _Reader(output, say)

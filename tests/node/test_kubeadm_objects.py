@@ -10,9 +10,9 @@ from kubectl_upgrade.model.configuration import Difference
 from kubectl_upgrade.model.unknown import Unknown
 from tests.lab.place import Place
 from tests.lab.spec import DEFAULT_VERSION
+from tests.node.manifests import manifest
 from tests.node.test_rendered import CONFIGURATION, INIT
 from tests.node.test_restore_objects import APPS, CORE, CURL, Node, url
-from tests.node.manifests import manifest
 
 __all__ = ["url"]  # a fixture
 
