@@ -22,7 +22,8 @@ from kubectl_upgrade.model.shrinking import shrinking_in_reconfiguration, shrink
 from kubectl_upgrade.model.text import visible
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.planfile.plan import Availability, Hop, Plan, PlanCluster, PreflightEntry
+from kubectl_upgrade.planfile.findings import equal_ones_together
+from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PlanCluster, PreflightEntry
 from kubectl_upgrade.planfile.read import MADE_BY
 from kubectl_upgrade.planner.base_order import BaseOrder
 from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags
@@ -53,8 +54,6 @@ from kubectl_upgrade.rules.replacements import needed_replacements
 _NO_WAY = frozenset({"known-minor", "upgrade-path", "versions-at-most-target"})
 
 OrderKind = TypeVar("OrderKind", bound=BaseOrder)
-
-_PROBE = Availability(write="lease/upgrade-cp-probe", every_seconds=1)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -171,12 +170,12 @@ def assembled(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, ...])
         ),
         control_planes=basis.control_planes,
         pools=basis.pools,
-        preflight=tuple(_preflight(basis.check_results)),
+        preflight=equal_ones_together(_preflight(basis.check_results)),
         waivers=tuple(
             replace(waiver, kubeadm_errors=errors_of(waiver.check, basis.check_results))
             for waiver in sorted(options.waivers, key=lambda waiver: waiver.check)
         ),
-        availability=_PROBE if options.availability_probe and hops else None,
+        availability=PROBE if options.availability_probe and hops else None,
         hops=with_hooks(with_pod_test(hops, len(facts.linux)), options.hooks or {}),
     )
 
