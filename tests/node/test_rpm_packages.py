@@ -338,3 +338,12 @@ def test_a_key_with_a_later_expiry_is_imported_again(node: Node) -> None:
     assert node.must("rpm -q gpg-pubkey") == key
     assert node.must("rpm -q --qf '%{DESCRIPTION}' gpg-pubkey") != before
     assert node.run(renew).code == 1
+
+
+@pytest.mark.parametrize("node", ["dnf"], indirect=True)
+def test_the_key_that_the_repository_names_is_imported_for_the_download(node: Node) -> None:
+    node.must("rpm -e --allmatches gpg-pubkey || rpmkeys --delete $(rpmkeys --list | cut -d ' ' -f 1)")
+    done = node.fetch()
+    assert done.code == 0, done.text
+    assert node.revisions("kubeadm") == [OLD]
+    assert node.run("rpm -q gpg-pubkey").code == 0

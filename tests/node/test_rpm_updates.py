@@ -185,3 +185,12 @@ def test_a_node_that_runs_the_newest_kernel_of_rhel_8_needs_no_reboot(node: Node
     found = node.fact("reboot")
     assert isinstance(found, Reboot)
     assert not [reason for reason in found.reasons if reason.startswith("kernel")]
+
+
+def test_an_update_whose_file_is_gone_is_not_reported_as_installed(node: Node) -> None:
+    publish(node, "tool", "1.0-1", "1.1-1")
+    assert fetch(node).code == 0
+    node.must(f"find {KEEP}/updates/packages -name '*.rpm' -delete")
+    done = node.act("install-updates", "security")
+    assert done.code == 1
+    assert f"Failed: {node.family} did not install the update of tool" in done.text

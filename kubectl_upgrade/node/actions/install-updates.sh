@@ -31,11 +31,16 @@ others=$(printf '%s\n' "$updates" | awk -v list="$record" '
     BEGIN { while ((getline line <list) > 0) { split(line, part, " "); fetched[part[2], part[4]] } }
     NF && $1 != "held" && !(($2, $4) in fetched) { printf "%s ", $2 }')
 [ -z "$others" ] || fail "this would also change packages that were not fetched: $others" \
-    "see who has changed packages on this node since, then make a new plan"
+    "find out who has changed packages on this node since the download, then make a new plan"
 # An update may restart an etcd service, or the container runtime and a stacked member with it.
 { quorum_holds && service_quorum_holds; } || refuse_for_quorum "install updates"
 say "installing $(printf '%s\n' "$left" | wc -l) updates"
 install_updates "$left"
 left=$(pending_updates | cut -d ' ' -f 2 | tr '\n' ' ')
 [ -n "$left" ] || all_installed
+# only a hold excuses a missing update: a package manager can exit with 0 without installing it
+for name in $left; do
+    printf '%s\n' "$updates" | grep -q '^held ' && ! printf '%s\n' "$updates" | grep -q "^update $name " ||
+        fail "$family did not install the update of $name" "read its output in $manager_output on this node, then make a new plan"
+done
 say "all updates are installed except these, which were put on hold since they were fetched: $left"
