@@ -7,12 +7,13 @@ import re
 from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
-from kubectl_upgrade.model.configuration import Rendered, Settings
+from kubectl_upgrade.model.configuration import Settings
 from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.kept_settings import manifest_setting
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, SECTIONS, AddOns, Broken, KubeadmConfig
 from kubectl_upgrade.model.kubelet_endpoint import endpoint_helps, endpoint_obstacle, one_restart_obstacle
 from kubectl_upgrade.model.names import MANIFESTS_FOLDER
-from kubectl_upgrade.model.unknown import Maybe, Unknown
+from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules.replacements import argument_changes, replaced_flags
 from kubectl_upgrade.rules.rule_types import ReplacedFlag
@@ -20,8 +21,9 @@ from kubectl_upgrade.rules.rule_types import ReplacedFlag
 _GROUP = "kubeadm.k8s.io/"
 # version of kubeadm's API → minor of the first kubeadm without it (k/k PR 101129, 114540, 136016)
 _GONE = {"v1beta1": 22, "v1beta2": 27, "v1beta3": 37}
-# the first minor whose kubeadm installs an add-on that is missing (cmd/kubeadm/app/cmd/phases/upgrade/addons.go)
-_INSTALLS_MISSING = 32
+# From this minor on, kubeadm installs a missing add-on unless its phase is skipped. Earlier ones have no such phase,
+# and skip an add-on whose ConfigMap is missing (cmd/kubeadm/app/cmd/phases/upgrade/addons.go).
+HAS_ADD_ON_PHASES = 32
 _EDIT = "kubectl -n kube-system edit cm"
 
 
@@ -34,10 +36,9 @@ _EDIT = "kubectl -n kube-system edit cm"
 def kubeadm_config_maps(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """The target's kubeadm can read its ConfigMaps, and adds nothing that was left out on purpose.
 
-    The next kubeadm may not read a ClusterConfiguration of an old API version. It installs kube-proxy again, beside
-    a network plugin that replaces it, unless ClusterConfiguration disables kube-proxy
-    (cmd/kubeadm/app/cmd/phases/upgrade/addons.go). And every kubelet gets its configuration from kubelet-config anew:
-    if that names another folder for static pods than kubeadm's, no control plane starts.
+    The next kubeadm may not read a ClusterConfiguration of an old API version. Before v1.32 it recreates a deleted
+    kube-proxy DaemonSet whose ConfigMap still exists, and that cannot be skipped. And every kubelet gets its
+    configuration from kubelet-config: if that names another directory for static pods, no control plane starts.
 
     A cluster without kubeadm-config or kubelet-config is refused before any check runs.
     """
@@ -57,7 +58,7 @@ def _api_version(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     written = config.api_version
     group, version = written[: len(_GROUP)], written.removeprefix(_GROUP)
     # each kubeadm rewrites it in its preferred version, so only the next kubeadm has to read this one
-    reader = min(context.target.minor, config.kubernetes_version.minor + 1)
+    reader = _next_minor(facts, context)
     if group != _GROUP:
         yield Finding(
             Level.BLOCKER,
@@ -80,7 +81,8 @@ def _kube_proxy(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         return
     answer = facts.add_ons.kube_proxy if isinstance(facts.add_ons, AddOns) else facts.add_ons
     deployed = not isinstance(facts.kube_proxy, Unknown)
-    installs = context.target.minor >= _INSTALLS_MISSING
+    deleted = isinstance(facts.kube_proxy, Unknown) and not facts.kube_proxy.needed
+    installs = context.target.minor >= HAS_ADD_ON_PHASES
     if isinstance(answer, Unknown):
         yield Finding(Level.WARN, f"nobody knows whether kubeadm can read kube-proxy's configuration: {answer.reason}")
     elif isinstance(answer, Broken):
@@ -97,12 +99,18 @@ def _kube_proxy(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             + ("makes one with its defaults" if installs else "leaves that kube-proxy at its version"),
             fix="restore it if it said anything else",
         )
-    elif answer is None and installs:
+    elif answer is not None and deleted and _next_minor(facts, context) < HAS_ADD_ON_PHASES:
         yield Finding(
-            Level.WARN,
-            "there is no kube-proxy, and kubeadm installs one",
-            fix=f"if it shall not, {how_to_disable(facts.kubeadm_config, 'proxy')}",
+            Level.BLOCKER,
+            f"the DaemonSet kube-proxy was deleted, but kubeadm v1.{_next_minor(facts, context)} recreates it as long "
+            "as its ConfigMap exists",
+            fix="save the ConfigMap and delete it too: kubectl -n kube-system delete cm kube-proxy",
         )
+
+
+def _next_minor(facts: Facts, context: CheckContext) -> int:
+    """The minor of the first kubeadm that runs."""
+    return min(context.target.minor, facts.kubeadm_config.kubernetes_version.minor + 1)
 
 
 def how_to_disable(config: KubeadmConfig, add_on: str) -> str:
@@ -123,7 +131,7 @@ _RECONFIGURE = "https://kubernetes.io/docs/tasks/administer-cluster/kubeadm/kube
 @Check(
     levels=(Level.BLOCKER, Level.WARN),
     reads=("nodes", "kube_proxy", "config_maps"),
-    on_nodes=("rendered",),
+    on_nodes=("rendered", "saved_config_maps"),
     only_rollbacks=True,
 )
 def changed_since_upgrade(facts: Facts, context: CheckContext) -> Iterator[Finding]:
@@ -139,7 +147,7 @@ def changed_since_upgrade(facts: Facts, context: CheckContext) -> Iterator[Findi
     for node in facts.control_planes:
         host = facts.hosts.get(node.name)
         if isinstance(host, HostFacts):  # nodes-reachable reports the others
-            yield from _by_hand(node.name, host.rendered)
+            yield from _by_hand(node.name, host)
     if isinstance(today, Unknown) or isinstance(before, Unknown) or "kubeadm-config" not in before:
         unknown = next((one.reason for one in (today, before) if isinstance(one, Unknown)), "the backup lacks them")
         yield _unknown("kubeadm's ConfigMaps", unknown)
@@ -180,15 +188,19 @@ def _with_replacements(settings: Settings, rules: Sequence[ReplacedFlag]) -> Set
     return found
 
 
-def _by_hand(node: str, rendered: Maybe[Rendered]) -> Iterator[Finding]:
-    """What a manifest has and kubeadm would not write: the upgrade wrote all of them, so it was added since."""
+def _by_hand(node: str, host: HostFacts) -> Iterator[Finding]:
+    """Manual edits of the manifests that the backup does not have."""
+    rendered, saved = host.rendered, host.saved_config_maps
     if isinstance(rendered, Unknown) or not rendered.comparable:
         why = rendered.reason if isinstance(rendered, Unknown) else rendered.skipped or "kubeadm is of another version"
         message = f"nobody knows whether its manifests were changed by hand since the upgrade: {why}"
         yield Finding(Level.WARN, message, node, "compare them yourself with kubernetes.tar in the backup")
         return
+    before = {} if isinstance(saved, Unknown) else saved.manifest_digests
+    restored = {name for name, digest in rendered.digests.items() if before.get(name) == digest}
     for component, differences in sorted(rendered.differences.items()):
-        found = [one.what for one in differences if one.now is not None and one.what != f"--{EMULATED_VERSION}"]
+        edits = [one.what for one in differences if one.now is not None and one.what != f"--{EMULATED_VERSION}"]
+        found = [what for what in edits if manifest_setting(component, what) not in restored]
         if found:
             yield Finding(
                 Level.BLOCKER,

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, diff_of, finding_on
+from kubectl_upgrade.checks.manifest_edits import manifest_edits
 from kubectl_upgrade.model.configuration import ComponentFlags, Difference, Rendered
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm, ManifestFiles
-from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, KubeadmConfig
+from kubectl_upgrade.model.kubeadm_config import SECTIONS, KubeadmConfig
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS, MANIFESTS_FOLDER
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
+from kubectl_upgrade.model.versions import Version
 
 _GATE = "PreventStaticPodAPIReferences"
 _REFUSED_SINCE, _GATE_REMOVED = 34, 37
@@ -91,83 +94,79 @@ def _copied(others: Mapping[str, str]) -> dict[str, str]:
     return found
 
 
-_SECTIONS = {
-    "kube-apiserver": "apiServer",
-    "kube-controller-manager": "controllerManager",
-    "kube-scheduler": "scheduler",
-    "etcd": "etcd.local",
-}
 _EDIT = "kubectl -n kube-system edit cm kubeadm-config"
-_NOT_COMPARED = "manifests could not be compared with what kubeadm would write"
 
 
-@Check(levels=(Level.WARN, Level.INFO), reads=("kubeadm_config", "nodes"), on_nodes=("rendered",), only_upgrades=True)
-def manifests_as_rendered(facts: Facts, _: CheckContext) -> Iterator[Finding]:
-    """Static pod manifests are what kubeadm would write, so an upgrade loses no changes made by hand.
+@Check(
+    levels=(Level.BLOCKER, Level.WARN, Level.INFO),
+    reads=("kubeadm_config", "nodes"),
+    on_nodes=("rendered", "flags"),
+    only_upgrades=True,
+)
+def manifests_as_rendered(facts: Facts, context: CheckContext) -> Iterator[Finding]:
+    """An upgrade loses no manual edit of a static pod manifest.
 
-    Somebody added `--audit-log-path` to kube-apiserver.yaml by hand, years ago. `kubeadm upgrade` writes the manifest
-    anew from kubeadm-config and its patches, and the audit log ends that night without an error
-    (https://kubernetes.io/docs/tasks/administer-cluster/kubeadm/kubeadm-reconfigure/). So kubeadm says in a dry run
-    what it would write for the running version, and this check names the differences, but no value that may be a
-    secret. etcd's initial members may differ.
+    Someone added `--audit-log-path` to kube-apiserver.yaml years ago. `kubeadm upgrade` regenerates the manifest from
+    kubeadm-config and its patches, and audit logging stops without an error
+    (https://kubernetes.io/docs/tasks/administer-cluster/kubeadm/kubeadm-reconfigure/). So kubeadm renders the manifests
+    of the running version in a dry run. A plan keeps the differences (`keep-settings`), except for images, settings
+    that kubeadm-config or a newer patch sets explicitly, and flags with which the target would not start. Values that
+    may be secrets are not shown. If the manifests cannot be compared, the check blocks.
     """
-    others: list[str] = []
-    skipped: dict[str, list[str]] = {}
+    alike = defaultdict[Finding, list[str]](list)
     for node in facts.control_planes:
         host = facts.hosts.get(node.name)
         if not isinstance(host, HostFacts) or host.rendered == NOT_ASKED:
             continue  # nodes-reachable reports it, or `apply` runs: it accepts only the compared manifests
-        if isinstance(host.rendered, Unknown):
-            message = f"its manifests could not be compared with what kubeadm would write: {host.rendered.reason}"
-            yield Finding(Level.WARN, message, node.name, "fix that, or compare the manifests yourself")
-        elif host.rendered.skipped:
-            skipped.setdefault(host.rendered.skipped, []).append(node.name)
-        elif host.rendered.comparable:
-            yield from _rewritten(node.name, host.rendered, facts.kubeadm_config)
-        else:
-            others.append(f"{node.name} ({_versions(host.rendered)})")
-    if others:
-        yield Finding(Level.INFO, f"{_NOT_COMPARED}, for it is of another version: {', '.join(others)}")
-    for why, names in skipped.items():
-        yield Finding(Level.INFO, f"{_NOT_COMPARED}: {why}: {', '.join(names)}")
+        for finding in _manifest_findings(facts, host, context.target):
+            alike[finding].append(node.name)
+    for one, nodes in alike.items():
+        yield finding_on(nodes, one.level, one.message, one.fix, one.diff)
 
 
-def _rewritten(node: str, rendered: Rendered, config: KubeadmConfig) -> Iterator[Finding]:
-    for component, found in sorted(rendered.differences.items()):
-        # emulated-version may be left from an aborted upgrade in two steps: the next plan removes it
-        differences = [one for one in found if one.what != f"--{EMULATED_VERSION}" or one.later is not None]
-        if differences:
+def _manifest_findings(facts: Facts, host: HostFacts, target: Version) -> Iterator[Finding]:
+    rendered = host.rendered
+    if isinstance(rendered, Unknown) or rendered.skipped:
+        why = rendered.reason if isinstance(rendered, Unknown) else rendered.skipped
+        message = f"manual edits of static pod manifests would be lost unnoticed, as kubeadm cannot render them: {why}"
+        yield Finding(Level.BLOCKER, message, fix="fix that and plan again, or compare them yourself and waive this")
+        return
+    for component, kept, overwritten in manifest_edits(facts, host, target):
+        if kept:
+            yield Finding(
+                Level.INFO,
+                f"{component}.yaml differs from what kubeadm would write; the plan keeps these settings as they are",
+                fix=f"to give them to new control planes too, add them to {SECTIONS[component]}: {_EDIT}",
+                diff=diff_of(kept),
+            )
+        if overwritten:
             yield Finding(
                 Level.WARN,
-                f"{component}.yaml is not what kubeadm {rendered.kubeadm} would write",
-                node,
-                _how_to_keep(component, differences, config),
-                diff=diff_of(differences),
+                f"the upgrade overwrites these settings in {component}.yaml",
+                fix=_how_to_keep(component, overwritten, facts.kubeadm_config, rendered),
+                diff=diff_of(overwritten),
             )
 
 
-def _how_to_keep(component: str, differences: Sequence[Difference], config: KubeadmConfig) -> str:
-    """kubeadm-config speaks for all control planes, so a value of one node does not belong there."""
-    section = _SECTIONS.get(component, component)
+def _how_to_keep(component: str, differences: Sequence[Difference], config: KubeadmConfig, rendered: Rendered) -> str:
+    """kubeadm-config applies to all control planes, so one node's value does not belong there."""
+    if not rendered.same_minor:
+        return (
+            f"some may be changes of kubeadm {rendered.kubeadm} itself; to keep the others, install kubeadm "
+            f"{rendered.manifests or rendered.cluster} on the node and plan again"
+        )
+    section = SECTIONS[component]
     given = {f"--{flag}" for one in config.given if one.component == component for flag in one.flags}
     shared = [one.what for one in differences if one.what in given and one.now is not None]
     fixes = []
     if shared:
         fixes.append(
-            f"{section}.extraArgs in kubeadm-config gives every control plane the same {', '.join(shared)}: take it "
-            "out there, or put what only this node needs into /etc/kubernetes/patches on it"
+            f"{section}.extraArgs in kubeadm-config gives every control plane the same {', '.join(shared)}: remove it "
+            "there to keep each node's own value"
         )
     if len(shared) < len(differences):
-        fixes.append(
-            f"kubeadm's upgrade writes it anew: put what you want to keep into kubeadm-config ({_EDIT}: {section}) "
-            "or into /etc/kubernetes/patches"
-        )
+        fixes.append(f"put what you want to keep into kubeadm-config ({_EDIT}: {section}) or /etc/kubernetes/patches")
     return "; ".join(fixes)
-
-
-def _versions(rendered: Rendered) -> str:
-    manifests = rendered.manifests or "unknown"
-    return f"kubeadm {rendered.kubeadm}, kubeadm-config {rendered.cluster}, manifests {manifests}"
 
 
 # with another value of these, the API server does not find or cannot read what etcd stores
@@ -186,7 +185,8 @@ def stored_data_readable(facts: Facts, _: CheckContext) -> Iterator[Finding]:
 
     Somebody turned on the encryption of Secrets in kube-apiserver.yaml alone. `kubeadm upgrade` writes that file anew,
     without --encryption-provider-config (https://github.com/kubernetes/kubeadm/issues/2867), and the new API server can
-    read no encrypted Secret.
+    read no encrypted Secret. A plan would keep the flag like any manual edit, but one deleted line in the plan, or a
+    control plane that joins later, would lose it.
     """
     alike: dict[str, list[str]] = {}
     for node in facts.control_planes:
@@ -199,8 +199,8 @@ def stored_data_readable(facts: Facts, _: CheckContext) -> Iterator[Finding]:
         yield finding_on(
             names,
             Level.BLOCKER,
-            f"kubeadm-config does not say {lost} as kube-apiserver.yaml does: the API server that kubeadm starts could "
-            "not read what etcd stores",
+            f"kubeadm-config does not say {lost} as kube-apiserver.yaml does: an API server that kubeadm configures "
+            "from it could not read what etcd stores",
             f"write it there, into apiServer.extraArgs, and its files into apiServer.extraVolumes: {_EDIT}",
         )
 

@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, diff_of, finding_on
+from kubectl_upgrade.checks.configuration import HAS_ADD_ON_PHASES
 from kubectl_upgrade.model.configuration import Difference, Rendered
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.reconfiguration import compared, new_add_ons, new_manifests, new_names, new_settings
@@ -85,8 +86,9 @@ def _not_compared(facts: Facts) -> Iterator[Finding]:
         rendered = host.rendered
         if isinstance(rendered, Unknown):
             alike[rendered.reason, "put that right, then plan again"].append(node.name)
-        elif rendered.skipped:
-            alike[rendered.skipped, "change these control planes by kubeadm's own guide"].append(node.name)
+        elif rendered.cluster.minor < HAS_ADD_ON_PHASES:
+            why = f"kubeadm before v1.{HAS_ADD_ON_PHASES} cannot run the phases that this needs"
+            alike[why, "change these control planes by kubeadm's own guide"].append(node.name)
         elif not rendered.comparable:
             alike[_versions(rendered), f"install kubeadm {rendered.cluster} there, then plan again"].append(node.name)
         elif rendered.earlier_etcd and rendered.differences.get("etcd"):

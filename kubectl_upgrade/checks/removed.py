@@ -261,6 +261,17 @@ class _Place:
         return Finding(Level.BLOCKER, message, self.node, f"{fix or 'take it out there'}; {source}")
 
 
+def refused_flags(given: ComponentFlags, target: Version) -> set[str]:
+    """The flags with which the target would not start, because of their names or their values."""
+    place = _Place(given=given, rules=rules_between(_LOWEST_VERSION, target))
+    found = {flag for flag in given.flags if any(_removals(place, flag))}
+    if any(any(chain(_gone(place, gate), _locked(place, gate))) for gate in given.gates):
+        found.add("feature-gates")
+    if any(removed.plugin in given.plugins for rules in place.rules for removed in rules.removed_admission_plugins):
+        found |= {"enable-admission-plugins", "disable-admission-plugins"}
+    return found
+
+
 def _places(facts: Facts, context: CheckContext) -> Iterator[_Place]:
     """Every place with settings of a component. kubeadm's ConfigMaps must meet all rules up to the target: settings
     that broke an earlier upgrade may have been removed on the nodes alone. A kubelet's own files must meet the rules

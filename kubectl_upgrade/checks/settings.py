@@ -1,4 +1,4 @@
-"""The check of settings that somebody has changed where kubeadm writes them anew."""
+"""The check of settings that kubeadm would overwrite, and of objects that it would create."""
 
 from __future__ import annotations
 
@@ -6,11 +6,19 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, diff_of, finding_on
+from kubectl_upgrade.checks.configuration import how_to_disable
 from kubectl_upgrade.model.configuration import Difference
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.kept_settings import can_be_kept, changed_kubelets, changed_objects, is_somebodys
+from kubectl_upgrade.model.kept_settings import (
+    ABSENT,
+    can_be_kept,
+    changed_kubelets,
+    changed_objects,
+    is_absent,
+    is_somebodys,
+)
 from kubectl_upgrade.model.reconfiguration import new_add_ons
-from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
 
 _PATCHES = "https://kubernetes.io/docs/setup/production-environment/tools/kubeadm/control-plane-flags/#patches"
 _EDIT = "kubectl -n kube-system edit cm"
@@ -18,24 +26,33 @@ _KUBELET = "config.yaml of the kubelet"
 
 
 @Check(
-    levels=(Level.WARN, Level.INFO),
+    levels=(Level.BLOCKER, Level.WARN, Level.INFO),
     reads=("kubeadm_config", "kubelet_config_changed", "nodes"),
     on_nodes=("kubeadm", "kubeadm_objects", "kubelet_settings"),
     only_upgrades=True,
     reconfigures=True,
 )
 def settings_kept(facts: Facts, context: CheckContext) -> Iterator[Finding]:
-    """An upgrade by kubeadm keeps what people have set.
+    """An upgrade keeps the operator's settings, and does not recreate add-ons that were deleted.
 
-    kubeadm writes the configuration of kubelets and its objects in the API anew. CoreDNS loses a volume with host names
-    (https://github.com/kubernetes/kubeadm/issues/1954), or a kubelet its resolvConf
-    (https://github.com/kubernetes/kubeadm/issues/3327). So each node's kubeadm says what it would write for the version
-    that runs: where something else is there, somebody has changed it. A plan keeps what it can (`keep-settings`), and
-    this check names the rest, but no value that may be a secret.
+    kubeadm regenerates the kubelet's configuration and the objects of its add-ons. CoreDNS loses a volume with host
+    names (https://github.com/kubernetes/kubeadm/issues/1954), a kubelet loses its resolvConf
+    (https://github.com/kubernetes/kubeadm/issues/3327), or kube-proxy comes back beside the network plugin that
+    replaced it. So each node's kubeadm renders what it would write for the running version. A plan keeps the
+    differences that it can (`keep-settings`), and this check names the rest. Values that may be secrets are not shown.
+    If the objects cannot be compared, the check blocks.
     """
-    objects = changed_objects(facts)
-    if not isinstance(objects, Unknown) and not (context.reconfigures and not new_add_ons(facts)):
-        yield from _in_api([one for one in objects if is_somebodys(one)])
+    objects, config = changed_objects(facts), facts.kubeadm_config
+    if not isinstance(objects, Unknown):
+        if not context.reconfigures or new_add_ons(facts):
+            yield from _in_api([one for one in objects if is_somebodys(one) and not is_absent(one)])
+            yield from _absent(facts, [one for one in objects if is_absent(one)])
+    elif objects != NOT_ASKED and not context.reconfigures and not (config.dns_disabled and config.proxy_disabled):
+        yield Finding(
+            Level.BLOCKER,
+            f"changes to CoreDNS and kube-proxy would be lost unnoticed, as they cannot be compared: {objects.reason}",
+            fix="fix that and plan again; or save their objects, waive this, and compare them after the upgrade",
+        )
     unknown = defaultdict[str, list[str]](list)
     kubelets = defaultdict[tuple[tuple[Difference, ...], bool], list[str]](list)
     for node, found, newer in changed_kubelets(facts):
@@ -46,9 +63,24 @@ def settings_kept(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             goes = tuple(one for one in found if newer or one.now is not None)
             kubelets[goes, newer].append(node)
     for (differences, newer), nodes in kubelets.items():
-        yield from _told(_KUBELET, differences, nodes, kept=newer, how=_how_for_kubelets(newer=newer))
+        yield from _findings(_KUBELET, differences, nodes, kept=newer, how=_how_for_kubelets(newer=newer))
     for what, nodes in unknown.items():
-        yield finding_on(nodes, Level.INFO, f"nobody knows what an upgrade takes away from {what}")
+        yield finding_on(nodes, Level.WARN, f"the upgrade may overwrite manual edits in the configuration of {what}")
+
+
+def _absent(facts: Facts, objects: Sequence[Difference]) -> Iterator[Finding]:
+    for one in objects:
+        name = one.what.removesuffix(ABSENT)
+        if one.later:
+            yield Finding(
+                Level.BLOCKER,
+                f"kubeadm would fail to create {name}: another Service has its address {one.later}",
+                fix=f"to make kubeadm leave DNS alone, {how_to_disable(facts.kubeadm_config, 'dns')}",
+            )
+        elif can_be_kept(one):
+            yield Finding(Level.INFO, f"the cluster has no {name}, which kubeadm would create; the plan keeps it so")
+        elif not name.startswith("configmaps/"):  # kubeadm-config-maps and coredns-migratable report those
+            yield Finding(Level.WARN, f"the cluster has no {name}; the upgrade creates it, as the add-on needs it")
 
 
 def _in_api(objects: Sequence[Difference]) -> Iterator[Finding]:
@@ -56,7 +88,7 @@ def _in_api(objects: Sequence[Difference]) -> Iterator[Finding]:
     for difference in objects:
         by_object["/".join(difference.what.split("/")[:2])].append(difference)
     for name, differences in by_object.items():
-        yield from _told(
+        yield from _findings(
             name, differences, (), kept=True, how=f"to keep it, set it in kubeadm-config: {_EDIT} kubeadm-config"
         )
 
@@ -70,15 +102,15 @@ def _how_for_kubelets(*, newer: bool) -> str:
     )
 
 
-def _told(
+def _findings(
     place: str, differences: Sequence[Difference], nodes: Sequence[str], *, kept: bool, how: str
 ) -> Iterator[Finding]:
     """A finding for what a plan keeps in this place, and one for what is lost."""
     stays = [one for one in differences if kept and can_be_kept(one)]
     goes = [one for one in differences if one not in stays]
     if stays:
-        message = f"kubeadm writes {place} anew; a plan keeps what somebody has set there"
+        message = f"kubeadm regenerates {place}; the plan keeps these settings as they are"
         yield finding_on(nodes, Level.INFO, message, diff=diff_of(stays))
     if goes:
-        message = f"kubeadm writes {place} anew, and takes away what somebody has set there"
+        message = f"kubeadm regenerates {place} and overwrites these settings"
         yield finding_on(nodes, Level.WARN, message, how, diff=diff_of(goes))

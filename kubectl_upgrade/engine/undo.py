@@ -16,6 +16,7 @@ from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import ApiError, StepError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.model.kept_settings import is_in_api
 from kubectl_upgrade.model.machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Maybe
@@ -129,7 +130,7 @@ async def return_settings(run: Run, without: Collection[str]) -> None:
     take kubeadm's for the cluster's own.
     """
     steps = [step for hop in run.plan.hops for stage in hop.stages for step in stage.steps_of(KeepSettings)]
-    kept = [name for step in steps for name in step.settings if not name.startswith("kubelet/")]
+    kept = [name for step in steps for name in step.settings if is_in_api(name)]
     begun = (place for place in places(run.plan) if place.stage.steps_of(KubeadmApply))
     if kept and any(map(run.history.has_begun, begun)):
         by_hand = f"see whether kubeadm has taken these settings away: {some_of(list(dict.fromkeys(kept)))}"

@@ -103,6 +103,7 @@ def _parse(configuration: Any) -> KubeadmConfig:
         etcd_data=_text(local, "dataDir") or "/var/lib/etcd",
         needed_paths=tuple(_needed_paths(configuration, external)),
         given=_given(configuration, local),
+        extra_parts=_extra_parts(configuration, local),
         emulated=_emulated(configuration),
     )
 
@@ -149,6 +150,19 @@ def _given(configuration: dict[str, Any], etcd: dict[str, Any]) -> tuple[Compone
         ),
     ]
     return tuple(one for one in found if one.flags or one.gates)
+
+
+def _extra_parts(configuration: dict[str, Any], etcd: dict[str, Any]) -> dict[str, tuple[str, ...]]:
+    sections = {component: configuration.get(name) or {} for name, component in _COMPONENTS.items()} | {"etcd": etcd}
+    found = {
+        component: (
+            *(f"env {one.get('name')}" for one in section.get("extraEnvs") or ()),
+            *(f"volume {one.get('name')}" for one in section.get("extraVolumes") or ()),
+            *(f"mount {one.get('mountPath')}" for one in section.get("extraVolumes") or ()),
+        )
+        for component, section in sections.items()
+    }
+    return {component: parts for component, parts in found.items() if parts}
 
 
 def _arguments(section: dict[str, Any]) -> list[tuple[str, str]]:

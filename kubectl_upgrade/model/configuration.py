@@ -108,17 +108,26 @@ class Rendered:
 
     kubeadm: Version
     cluster: Version
-    """kubernetesVersion in kubeadm-config: the version for which kubeadm writes manifests"""
+    """kubernetesVersion in kubeadm-config"""
     manifests: Version | None
     """version of the API server's image in its manifest; None when its tag is no version"""
     differences: Mapping[str, tuple[Difference, ...]]
     """component → its differences; an empty tuple when there are none"""
     skipped: str = ""
-    """why nothing was compared, although nothing is wrong"""
+    """why nothing was compared: a kubeadm of another version than the cluster's could not render the manifests"""
     hashes: Mapping[str, str] = field(default_factory=dict)
     """component → hash of the manifest that kubeadm would write: `sha256:…`"""
     earlier_etcd: str = ""
     """image tag that kubeadm would give etcd, if a later one runs; kubeadm then leaves the whole manifest as it is"""
+    newer_patches: tuple[str, ...] = ()
+    """components that have a kubeadm patch which is newer than their manifest"""
+    digests: Mapping[str, str] = field(default_factory=dict)
+    """`kube-apiserver/--v` → hash of its value in the manifest, for each setting that differs"""
+
+    @property
+    def same_minor(self) -> bool:
+        """Is kubeadm of the minor that wrote the manifests? Otherwise some differences are kubeadm's own changes."""
+        return self.kubeadm.line == (self.manifests or self.cluster).line
 
     @property
     def comparable(self) -> bool:

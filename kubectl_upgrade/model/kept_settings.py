@@ -1,26 +1,34 @@
-"""Settings that kubeadm's upgrade would take away, and which of them a plan keeps."""
+"""Settings that a kubeadm upgrade would overwrite, and which of them a plan keeps."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from kubectl_upgrade.model.configuration import Difference, KubeletSettings
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm
 from kubectl_upgrade.model.unknown import NOT_ASKED, Maybe, Unknown
 
-# A field of a kubelet's configuration, or of an object that kubeadm writes for its add-ons. Nodes check names by the
-# same rules (keep-settings.sh).
+# The names of settings in a plan. Nodes validate them by the same rules (keep-settings.sh).
 _OBJECT = (
-    r"(deployments/coredns|daemonsets/kube-proxy|services/kube-dns|(configmaps|serviceaccounts)/(coredns|kube-proxy)"
+    r"deployments/coredns|daemonsets/kube-proxy|services/kube-dns|(configmaps|serviceaccounts)/(coredns|kube-proxy)"
     r"|clusterroles/system:coredns|clusterrolebindings/(system:coredns|kubeadm:node-proxier)"
     r"|(roles|rolebindings)/kube-proxy"
 )
-_FIELD = r")/[A-Za-z0-9][A-Za-z0-9._/-]{0,180}"
-LOST = _OBJECT + _FIELD
-# images, and what no update may change, are never kept
-KEPT = rf"(?!.*(\.image|/roleRef.*|/spec\.(selector|clusterIP).*)$){_OBJECT}|kubelet{_FIELD}"
+_FIELD = r"[A-Za-z0-9][A-Za-z0-9._/-]{0,180}"
+_MANIFEST = r"(etcd|kube-apiserver|kube-controller-manager|kube-scheduler)/[A-Za-z-][A-Za-z0-9._:/-]{0,180}"
+# images, immutable fields, and what identifies a static pod
+_NEVER_KEPT = (
+    r".*(\.image|/roleRef.*|/spec\.(selector|clusterIP).*)"
+    r"|[a-z-]+/(image|command|words|name|namespace|apiVersion|kind|--emulated-version)"
+    r"|(configmaps|serviceaccounts|[a-z]*role[a-z]*)/.*/absent"
+)
+LOST = rf"({_OBJECT})/{_FIELD}"
+KEPT = rf"(?!({_NEVER_KEPT})$)(({_OBJECT}|kubelet)/{_FIELD}|{_MANIFEST})"
+# The name of a whole object that kubeadm would create ends with this: `services/kube-dns/absent`.
+ABSENT = "/absent"
+_WORKLOADS = {"dns": f"deployments/coredns{ABSENT}", "proxy": f"daemonsets/kube-proxy{ABSENT}"}
 
 # a resource of CoreDNS, for plans of earlier releases
 RESTORABLE = r"(limits|requests)\.(cpu|memory)=(none|[0-9]{1,12}(\.[0-9]{1,3})?([mkMGT]|[KMGT]i)?)"
@@ -33,6 +41,16 @@ class Names(NamedTuple):
     lost: tuple[str, ...] = ()
 
 
+def manifest_setting(component: str, what: str) -> str:
+    """The name of a manifest's part in a plan: `kube-apiserver/--v`, `kube-scheduler/env:HTTPS_PROXY`."""
+    return f"{component}/{what.replace(' ', ':')}"
+
+
+def is_in_api(name: str) -> bool:
+    """Is this the name of a setting of an API object, rather than of a file on a node?"""
+    return re.fullmatch(LOST, name) is not None
+
+
 def changed_objects(facts: Facts) -> Maybe[tuple[Difference, ...]]:
     """What kubeadm would change in its objects, according to the first control plane that knows."""
     found: Maybe[tuple[Difference, ...]] = NOT_ASKED
@@ -42,23 +60,35 @@ def changed_objects(facts: Facts) -> Maybe[tuple[Difference, ...]]:
             continue
         found = host.kubeadm_objects
         if not isinstance(found, Unknown):
-            # what only comes may come from kubeadm's patches
             patched = isinstance(host.kubeadm, Kubeadm) and host.kubeadm.patches != "none"
-            return tuple(one for one in found if _is_managed(facts, one) and not (patched and one.now is None))
+            names = {one.what for one in found}
+            # a field that kubeadm would add may come from a new patch
+            return tuple(
+                one
+                for one in found
+                if _is_upgraded(facts, one, names) and not (patched and one.now is None and not is_absent(one))
+            )
     return found
 
 
+def is_absent(difference: Difference) -> bool:
+    """Is this a whole object that the cluster does not have?"""
+    return difference.what.endswith(ABSENT)
+
+
 def is_somebodys(difference: Difference) -> bool:
-    """Has somebody changed this in the API? What kubeadm itself has written there differs if kubeadm-config or a patch
-    was changed since: that is what the upgrade brings.
+    """Has someone changed this in the API? A field that kubeadm itself has written differs if kubeadm-config or a patch
+    was changed since, and the upgrade rolls that out.
     """
     return bool(difference.by) or difference.now is None
 
 
-def _is_managed(facts: Facts, difference: Difference) -> bool:
-    """Does kubeadm upgrade the add-on to which this object belongs?"""
+def _is_upgraded(facts: Facts, difference: Difference, names: set[str]) -> bool:
+    """Is this object's add-on upgraded? It is not if it is disabled, or if its workload was deleted."""
     config = facts.kubeadm_config
-    return not (config.dns_disabled if "dns" in difference.what.split("/")[1] else config.proxy_disabled)
+    add_on = "dns" if "dns" in difference.what.split("/")[1] else "proxy"
+    disabled = config.dns_disabled if add_on == "dns" else config.proxy_disabled
+    return not disabled and (_WORKLOADS[add_on] not in names or difference.what == _WORKLOADS[add_on])
 
 
 def changed_kubelets(facts: Facts) -> Iterator[tuple[str, Maybe[tuple[Difference, ...]], bool]]:
@@ -77,15 +107,18 @@ def can_be_kept(difference: Difference) -> bool:
     return re.fullmatch(KEPT, difference.what) is not None
 
 
-def settings_to_keep(facts: Facts, *, add_ons: bool = True) -> dict[str, Names]:
+def settings_to_keep(
+    facts: Facts, *, add_ons: bool = True, manifests: Mapping[str, tuple[str, ...]] | None = None
+) -> dict[str, Names]:
     """Node → which settings a plan keeps and loses there. Those of objects are listed for all control planes, since
-    kubeadm writes them on the one that is upgraded last. `add_ons`: does it write them at all?
+    kubeadm writes them on the one that is upgraded last. `add_ons`: whether it writes them at all. `manifests`: the
+    manual edits to keep on each control plane.
     """
     changed = changed_objects(facts) if add_ons else ()
     objects = () if isinstance(changed, Unknown) else changed
     kept = tuple(one.what for one in objects if is_somebodys(one) and can_be_kept(one))
-    lost = tuple(one.what for one in objects if one.what not in kept and re.fullmatch(LOST, one.what))
-    found = {node.name: Names(kept, lost) for node in facts.control_planes}
+    lost = tuple(one.what for one in objects if one.what not in kept and is_in_api(one.what))
+    found = {node.name: Names((*kept, *(manifests or {}).get(node.name, ())), lost) for node in facts.control_planes}
     for node, differences, newer in changed_kubelets(facts):
         if newer and not isinstance(differences, Unknown):
             own = tuple(one.what for one in differences if can_be_kept(one))

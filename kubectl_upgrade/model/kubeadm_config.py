@@ -78,6 +78,8 @@ class KubeadmConfig:
     """certificates for an external etcd, and host paths of volumes: components do not start without them"""
     given: tuple[ComponentFlags, ...] = ()
     """extraArgs of the components, and feature gates of kubeadm itself"""
+    extra_parts: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """component → what extraEnvs and extraVolumes add to its manifest: `env TZ`, `volume audit`, `mount /var/log`"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

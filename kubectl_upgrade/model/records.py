@@ -54,12 +54,14 @@ class LastOutput:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SavedConfigMaps:
-    """kubeadm's ConfigMaps in a backup (saved-config-maps.sh)."""
+    """kubeadm's ConfigMaps and manifests in a backup (saved-config-maps.sh)."""
 
     settings: Mapping[str, Maybe[Settings]] = field(default_factory=dict)
     """by name"""
     configuration: Maybe[KubeadmConfig] = field(default_factory=lambda: Unknown("it holds no kubeadm-config"))
     """what kubeadm-config says"""
+    manifest_digests: Mapping[str, str] = field(default_factory=dict)
+    """`kube-apiserver/--v` → hash of its value, for each setting in the backup's static pod manifests"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

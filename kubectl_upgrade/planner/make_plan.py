@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from typing import TypeVar
 
 from kubectl_upgrade.checks import CHECKS, CheckResult, blockers
+from kubectl_upgrade.checks.manifest_edits import kept_manifest_edits
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.inventory import (
@@ -206,7 +207,7 @@ def _hops(basis: Basis, start: Version, target: Version, managed: ManagedEntries
             options,
             two_step=options.two_step and to.line != before.line,
             etcd_tag=etcd_tag if to.line != before.line and isinstance(etcd_tag, str) else "",
-            settings=settings_to_keep(facts),
+            settings=settings_to_keep(facts, manifests=kept_manifest_edits(facts, target)),
             replaced_flags=tuple(rule.name for rule in needed_replacements(facts.kubeadm_config, before, to)),
             drains_all=drains_all,
             shrinking=frozenset(shrinking_in_upgrade(basis.planned_facts, to)),

@@ -7,9 +7,10 @@ from base64 import b64encode
 from collections.abc import Sequence
 
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, emulated_value
+from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.cluster import ModelCluster
-from kubectl_upgrade.simulation.node import Node
+from kubectl_upgrade.simulation.node import Node, SavedState
 from kubectl_upgrade.simulation.releases import COMPONENTS, etcd_version
 from kubectl_upgrade.world import Json
 
@@ -146,13 +147,19 @@ def rendered(cluster: ModelCluster, node: Node) -> list[str]:
         emulated = [f"--{EMULATED_VERSION}={emulated_value(static.emulated)}"] if static.emulated else []
         given = [*kept, *emulated, *static.by_hand]
         lines.append(f"manifest {component} {_manifest(component, static.manifest_image, given)}")
-    if kubeadm == configuration.version:
-        lines += [f"rendered {name} {_rendered(cluster, name)}" for name in there]
-    return lines
+    running = image_version(node.static_pods["kube-apiserver"].manifest_image) or configuration.version
+    return [*lines, *(f"rendered {name} {_rendered(cluster, name, running)}" for name in there)]
 
 
-def _rendered(cluster: ModelCluster, component: str) -> str:
-    image = cluster.configuration.component_image(component, cluster.configuration.version)
+def saved_manifests(saved: SavedState) -> list[str]:
+    """The manifests in a backup, as far as they were edited by hand."""
+    return [
+        f"manifest {name} {_manifest(name, saved.manifests[name][0], flags)}" for name, flags in saved.edits.items()
+    ]
+
+
+def _rendered(cluster: ModelCluster, component: str, version: Version) -> str:
+    image = cluster.configuration.component_image(component, version)
     return _manifest(component, image, _flags_of(cluster, component))
 
 

@@ -204,8 +204,11 @@ def _backups(cluster: ModelCluster, node: Node) -> list[str]:
 
 
 def _saved_config_maps(_: ModelCluster, node: Node, name: str) -> list[str]:
-    saved = node.saved_states[name].config_maps if name in node.saved_states else {}
-    return [f"config-map {of} {_encoded(config_map)}" for of, config_map in saved.items()]
+    saved = node.saved_states.get(name)
+    if saved is None:
+        return []
+    config_maps = (f"config-map {of} {_encoded(config_map)}" for of, config_map in saved.config_maps.items())
+    return [*config_maps, *control_plane_facts.saved_manifests(saved)]
 
 
 # one disk, as most nodes have

@@ -284,6 +284,7 @@ async def _replace(action: Action, component: str, target: Version, sooner: int)
         await _etcd_healthy(action)
     action.say(f'[upgrade/staticpods] Moving new manifest to "/etc/kubernetes/manifests/{component}.yaml"')
     static.manifest_image, static.manifest_hash, static.emulated = image, manifest_hash, emulated
+    drop_edits(node, component)
     low, high = (_SWAPS_VIA_ENDPOINT if node.kubelet.via_endpoint else _SWAPS)[component]
     # the kubelet does this, so it continues when kubeadm is killed
     swap = cluster.spawn(
@@ -361,17 +362,22 @@ async def _add_ons(action: Action, target: Version) -> None:
         configuration = action.cluster.configuration
         if not configuration.dns_disabled:
             action.cluster.workloads.roll_out_deployment("coredns", configuration.coredns_image(target))
-            if not _keeps_dns(action.node):
+            if not any(name.startswith("deployments/coredns/") for name in _kept_settings(action.node)):
                 give_dns_resources(action.cluster, DNS_RESOURCES)
         if not configuration.proxy_disabled:
             proxy = configuration.component_image("kube-proxy", target)
             action.cluster.workloads.roll_out_daemon_set("kube-proxy", proxy)
 
 
-def _keeps_dns(node: Node) -> bool:
-    """Has this run remembered settings of CoreDNS here, which it gives back after kubeadm?"""
-    kept = (arg for unit in node.units.values() if unit.action == "keep-settings" for arg in unit.args)
-    return any(arg.startswith("deployments/coredns/") for arg in kept)
+def _kept_settings(node: Node) -> set[str]:
+    """The settings that keep-settings has recorded here in this run."""
+    return {arg for unit in node.units.values() if unit.action == "keep-settings" for arg in unit.args}
+
+
+def drop_edits(node: Node, component: str) -> None:
+    """A new manifest has only those manual edits that this run keeps."""
+    static, kept = node.static_pods[component], _kept_settings(node)
+    static.by_hand = [flag for flag in static.by_hand if f"{component}/{flag.partition('=')[0]}" in kept]
 
 
 def give_dns_resources(cluster: ModelCluster, resources: Mapping[str, Mapping[str, str]]) -> None:

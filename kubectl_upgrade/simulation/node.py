@@ -147,6 +147,8 @@ class SavedState:
     """the version in the API server's manifest"""
     manifests: Mapping[str, Manifest]
     """by component"""
+    edits: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """component → flags that a person had added to its manifest"""
     configuration: Configuration
     config_maps: Mapping[str, Json]
     """kubeadm's ConfigMaps by name; empty when they could not be saved"""

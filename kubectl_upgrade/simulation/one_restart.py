@@ -10,6 +10,7 @@ from hashlib import sha256
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
 from kubectl_upgrade.simulation.kubeadm import (
+    drop_edits,
     emulated_by,
     keep_manifests,
     name_runtime,
@@ -50,6 +51,8 @@ async def replace_control_plane(action: Action, version: str, patches: str, fami
             static.manifest if stays else (image, manifest_hash, cluster.configuration.emulated(component))
         )
     await _exchange(action, manifests, None if emulated else target)
+    for component in manifests:
+        drop_edits(node, component)
     if not emulated:
         await install_kubelet(action, target.bare)
 

@@ -26,6 +26,7 @@ def current_state(action: Action) -> SavedState:
             name: (static.manifest_image, static.manifest_hash, static.emulated)
             for name, static in node.static_pods.items()
         },
+        edits={name: tuple(static.by_hand) for name, static in node.static_pods.items() if static.by_hand},
         configuration=deepcopy(configuration),
         config_maps={
             name: copied(found)

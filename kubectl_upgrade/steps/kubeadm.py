@@ -86,16 +86,17 @@ class KubeadmNode(Step):
 GIVE_BACK = Action("give-settings-back", (), 120)
 
 
-@step("keep settings that kubeadm would take away", undo="not needed: it changes nothing", harmless=True)
+@step("keep settings that kubeadm would overwrite", undo="not needed: it changes nothing", harmless=True)
 class KeepSettings(Step):
-    """Remember the values that these settings have on this node or in the API. Whatever runs `kubeadm upgrade` here in
-    this run then gives them back; the kubelet's are a patch for kubeadm. The plan names settings only, so no edit of it
-    brings a value that the cluster did not have.
+    """Record the values that these settings have on this node or in the API. Whatever runs kubeadm here in this run
+    then preserves them: settings of manifests and of the kubelet become kubeadm patches, and settings of API objects
+    are restored afterwards. An object that is `absent` stays absent. The plan holds only names, so editing it cannot
+    introduce a value that the cluster did not have.
     """
 
     settings: Annotated[tuple[KeptSetting, ...], Size(0, 90)]
     lost: Annotated[tuple[LostSetting, ...], Size(0, 90)] = ()
-    """settings in the API that the upgrade takes away or replaces; the trial stops if there are others"""
+    """settings in the API that the upgrade overwrites; the trial stops if there are others"""
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (*self.settings, *(f"lost={name}" for name in self.lost)), 120)

@@ -9,6 +9,7 @@ import pytest
 
 from kubectl_upgrade.checks import run_checks
 from kubectl_upgrade.checks.base import CheckContext
+from kubectl_upgrade.checks.configuration import how_to_disable
 from kubectl_upgrade.facts import kubelet_config
 from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
 from kubectl_upgrade.model.configuration import ComponentFlags, ConfiguredPaths, KubeletSettings, Rendered
@@ -66,9 +67,14 @@ def test_v1beta3_cannot_disable_kube_proxy():
         facts, kubeadm_config=old, kube_proxy=Unknown("none"), add_ons=replace(facts.add_ons, kube_proxy=None)
     )
     assert not findings_of(facts, "kubeadm-config-maps", "v1.31.14")
-    (finding,) = findings_of(facts, "kubeadm-config-maps", "v1.32.9")
-    assert "upgrade to v1.31 first" in finding.fix
-    assert isinstance(facts.hosts["cp1"], HostFacts)
+    assert "upgrade to v1.31 first" in how_to_disable(old, "proxy")
+
+
+@pytest.mark.parametrize(("version", "blocks"), [("v1.30.4", True), ("v1.31.4", False)])
+def test_a_deleted_daemon_set_blocks_where_kubeadm_cannot_skip_it(version, blocks):
+    facts = replace(sample_facts(version=version), kube_proxy=Unknown("no DaemonSet", needed=False))
+    found = findings_of(facts, "kubeadm-config-maps", "v1.32.9")
+    assert [one.fix.endswith("delete cm kube-proxy") for one in found] == [True] * blocks
 
 
 @pytest.mark.parametrize(
@@ -118,7 +124,7 @@ def test_a_missing_or_broken_kube_proxy_configuration_is_reported() -> None:
         "warn there is a kube-proxy, but no ConfigMap kube-proxy: kubeadm makes one with its defaults"
     ]
     replaced = replace(lacks, kube_proxy=Unknown("no DaemonSet"))
-    assert results_of(replaced, check) == ["warn there is no kube-proxy, and kubeadm installs one"]
+    assert results_of(replaced, check) == []
     off = replace(replaced, kubeadm_config=replace(facts.kubeadm_config, proxy_disabled=True))
     assert results_of(off, check) == []
     broken = with_add_ons(facts, kube_proxy=Broken(why="it has no key config.conf"))

@@ -104,9 +104,7 @@ def test_a_static_pod_that_refers_to_an_api_object_is_reported(version, target, 
 
 
 DATA = Path(__file__).parents[1] / "data" / "facts" / "rendered"
-
-
-NOT_COMPARED = "manifests could not be compared with what kubeadm would write, for it is of another version"
+KEPT = "kube-apiserver.yaml differs from what kubeadm would write; the plan keeps these settings as they are"
 
 
 def results(facts: Facts) -> list[str]:
@@ -139,7 +137,7 @@ async def test_manifests_of_a_healthy_cluster_pass() -> None:
 def test_manual_changes_are_named_without_secrets() -> None:
     facts = with_rendered(sample_facts(), "cp1", recorded("by-hand"))
     apiserver, scheduler = findings_of(facts, "manifests-as-rendered")
-    assert apiserver.message == "kube-apiserver.yaml is not what kubeadm v1.34.4 would write"
+    assert apiserver.message == KEPT
     assert apiserver.diff == (
         "- --audit-log-path: /var/log/audit.log",
         "- --encryption-provider-config: (not shown)",
@@ -155,7 +153,7 @@ async def test_a_flag_that_only_the_manifest_has() -> None:
     model.configuration.extra_args["kube-apiserver"] = {"profiling": "false"}
     assert not await results_in(model)
     model.nodes["cp2"].static_pods["kube-apiserver"].by_hand = ["--flag=x"]
-    assert await results_in(model) == ["warn cp2: kube-apiserver.yaml is not what kubeadm v1.34.4 would write"]
+    assert await results_in(model) == [f"info cp2: {KEPT}"]
 
 
 def test_a_value_that_differs_by_node_does_not_belong_into_kubeadm_config() -> None:
@@ -164,7 +162,7 @@ def test_a_value_that_differs_by_node_does_not_belong_into_kubeadm_config() -> N
     given = ComponentFlags(component="kube-apiserver", place="apiServer.extraArgs", flags=("advertise-address",))
     facts = replace(facts, kubeadm_config=replace(facts.kubeadm_config, given=(given,)))
     address = Difference(what="--advertise-address", now="10.0.0.12", later="10.0.0.11")
-    proxy = Difference(what="env HTTPS_PROXY", now="", later=None)
+    image = Difference(what="image", now="own/apiserver", later="apiserver")
 
     def fix(*differences: Difference) -> str:
         found = replace(rendered(), differences={"kube-apiserver": differences})
@@ -172,11 +170,11 @@ def test_a_value_that_differs_by_node_does_not_belong_into_kubeadm_config() -> N
         return finding.fix
 
     assert fix(address).startswith(
-        "apiServer.extraArgs in kubeadm-config gives every control plane the same --advertise-address: take it out"
+        "apiServer.extraArgs in kubeadm-config gives every control plane the same --advertise-address: remove it"
     )
     assert "put what you want to keep into kubeadm-config" not in fix(address)
-    assert fix(proxy).startswith("kubeadm's upgrade writes it anew: put what you want to keep into kubeadm-config")
-    assert fix(address, proxy) == f"{fix(address)}; {fix(proxy)}"
+    assert fix(image).startswith("put what you want to keep into kubeadm-config")
+    assert fix(address, image) == f"{fix(address)}; {fix(image)}"
 
 
 MANIFEST, PATCH = "/etc/kubernetes/manifests/kube-apiserver.yaml", "/etc/kubernetes/patches/kube-apiserver.yaml"
@@ -202,29 +200,10 @@ def test_an_api_server_that_could_not_read_what_is_stored_blocks(flag: str) -> N
     assert results_of(patched, "stored-data-readable")[0].startswith("blocker cp2, cp3: ")
 
 
-async def test_manifests_are_not_compared_during_an_upgrade() -> None:
+async def test_edits_are_found_during_an_upgrade() -> None:
     model = sample()
     model.nodes["cp2"].packages["kubeadm"] = TARGET
-    expected = "cp2 (kubeadm v1.35.4, kubeadm-config v1.34.4, manifests v1.34.4)"
-    assert await results_in(model) == [f"info {NOT_COMPARED}: {expected}"]
+    assert not await results_in(model)
     model.configuration.version = TARGET
-    (finding,) = await results_in(model)
-    assert finding.count("cp") == 3
-    assert "cp2 (kubeadm v1.35.4, kubeadm-config v1.35.4, manifests v1.34.4)" in finding
-
-
-def test_a_kubeadm_that_cannot_render_manifests_is_only_mentioned() -> None:
-    fact = replace(recorded("newer-kubeadm"), skipped="kubeadm before v1.32 does not say what it would write")
-    assert results(with_rendered(with_rendered(sample_facts(), "cp1", fact), "cp3", fact)) == [
-        (
-            "info manifests could not be compared with what kubeadm would write: "
-            "kubeadm before v1.32 does not say what it would write: cp1, cp3"
-        )
-    ]
-
-
-def test_a_failure_to_render_manifests_is_reported() -> None:
-    (finding,) = results(with_rendered(sample_facts(), "cp1", Unknown("kubeadm cannot render")))
-    assert (
-        finding == "warn cp1: its manifests could not be compared with what kubeadm would write: kubeadm cannot render"
-    )
+    model.nodes["cp2"].static_pods["kube-apiserver"].by_hand = ["--flag=x"]
+    assert await results_in(model) == [f"info cp2: {KEPT}"]

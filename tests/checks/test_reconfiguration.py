@@ -97,8 +97,8 @@ def test_what_no_restart_can_change_blocks(flag: str, now: str | None, later: st
     [
         (Unknown("kubeadm cannot render"), "kubeadm cannot render"),
         (
-            rendered({}, skipped="kubeadm's dry run wants the key of the cluster's CA"),
-            "kubeadm's dry run wants the key of the cluster's CA",
+            rendered({}, **dict.fromkeys(("kubeadm", "cluster", "manifests"), Version.parse("v1.31.4"))),
+            "kubeadm before v1.32 cannot run the phases that this needs",
         ),
         (
             rendered({}, kubeadm=Version.parse("v1.34.5")),

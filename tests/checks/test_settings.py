@@ -50,7 +50,7 @@ def test_changed_objects_are_shown_and_kept() -> None:
     found = recorded("kubeadm-objects", "changed")
     assert isinstance(found, tuple)
     findings = findings_of(with_objects(*found), "settings-kept")
-    assert [(one.level.value, one.message.split()[2]) for one in findings] == [
+    assert [(one.level.value, one.message.split()[2].rstrip(";")) for one in findings] == [
         ("info", "deployments/coredns"),
         ("info", "services/kube-dns"),
         ("info", "clusterroles/system:coredns"),
@@ -104,15 +104,42 @@ def test_kubelets_keep_what_is_newer_than_kubelet_config() -> None:
 
 
 def test_what_is_not_known_is_said_once() -> None:
-    facts = with_host(sample_facts(), "cp1", kubeadm_objects=Unknown("kubeadm is newer"))
+    facts = with_host(sample_facts(), "cp1", kubeadm_objects=Unknown("busy"))
     for node in ("w1", "w2"):
         unknown = KubeletSettings(differences=Unknown("no cluster"), runtime="")
         facts = with_host(facts, node, kubelet_settings=unknown)
     results = [one for one in run_checks(facts, CheckContext(TARGET)) if one.check == "settings-kept"]
     assert [(one.result, str(one.finding and one.finding.message)) for one in results] == [
-        ("info", "w1, w2: nobody knows what an upgrade takes away from its kubelet: no cluster"),
-        ("unknown", "kubeadm objects is not known: kubeadm is newer"),
+        ("blocker", "changes to CoreDNS and kube-proxy would be lost unnoticed, as they cannot be compared: busy"),
+        ("warn", "w1, w2: the upgrade may overwrite manual edits in the configuration of its kubelet: no cluster"),
+        ("unknown", "kubeadm objects is not known: busy"),
     ]
+
+
+def absent(name: str, taken: str = "") -> Difference:
+    return Difference(what=f"{name}/absent", now=None, later=taken)
+
+
+def test_a_deleted_kube_proxy_stays_deleted() -> None:
+    """What is left of it does not matter then."""
+    left = (absent("serviceaccounts/kube-proxy"), own("configmaps/kube-proxy/data.kubeconfig.conf"))
+    facts = with_objects(absent("daemonsets/kube-proxy"), *left)
+    assert results_of(facts, "settings-kept") == [
+        "info the cluster has no daemonsets/kube-proxy, which kubeadm would create; the plan keeps it so"
+    ]
+    assert settings_to_keep(facts)["cp3"] == Names(("daemonsets/kube-proxy/absent",))
+
+
+def test_an_object_that_an_add_on_needs_is_created() -> None:
+    facts = with_objects(absent("serviceaccounts/coredns"))
+    assert [one.level.value for one in findings_of(facts, "settings-kept")] == ["warn"]
+    assert not settings_to_keep(facts)["cp1"].kept
+
+
+def test_a_deleted_dns_service_whose_address_is_taken_blocks() -> None:
+    (finding,) = findings_of(with_objects(absent("services/kube-dns", "10.96.0.10")), "settings-kept")
+    assert (finding.level.value, "10.96.0.10" in finding.message) == ("blocker", True)
+    assert "dns: {disabled: true}" in finding.fix
 
 
 def test_a_plan_keeps_settings_before_anything_else() -> None:

@@ -202,7 +202,7 @@ def test_an_upgrade_that_failed_can_be_rolled_back(lab, tmp_path):
     client = operator.start("apply", str(plan), "--yes")
     # the second of three, or the only one
     kill_kubeadm(lab, f"cp{lab.spec.control_planes // 2 + 1}")
-    assert "kubeadm upgrade ended with exit code 137" in client.communicate()[1]
+    assert "kubeadm upgrade exited with code 137" in client.communicate()[1]
     operator.run("abort")
     roll_back(operator, tmp_path / "rollback.yaml")
     assert state(lab) == before

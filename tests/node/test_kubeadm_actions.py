@@ -53,7 +53,7 @@ def test_the_exit_code_is_kubeadms(node: Machine, action: tuple[str, ...]) -> No
     node.must("touch /fails")
     done = node.act(*action)
     assert done.code == 3
-    assert "Failed: kubeadm upgrade ended with exit code 3\nWhat to do: " in done.text
+    assert "Failed: kubeadm upgrade exited with code 3\nWhat to do: " in done.text
     assert "succeeded" not in done.text
 
 

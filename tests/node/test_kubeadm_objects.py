@@ -7,12 +7,16 @@ import json
 import pytest
 
 from kubectl_upgrade.model.configuration import Difference
+from kubectl_upgrade.model.kept_settings import Names, is_somebodys, settings_to_keep
 from kubectl_upgrade.model.unknown import Unknown
+from tests.checks.conftest import with_host
 from tests.lab.place import Place
 from tests.lab.spec import DEFAULT_VERSION
 from tests.node.manifests import manifest
+from tests.node.test_kept_manifests import for_version, install_kubeadm
 from tests.node.test_rendered import CONFIGURATION, INIT
 from tests.node.test_restore_objects import APPS, CORE, CURL, Node, url
+from tests.sample_facts import sample_facts
 
 __all__ = ["url"]  # a fixture
 
@@ -23,8 +27,13 @@ ROLES = "/apis/rbac.authorization.k8s.io/v1"
 KUBEADM = """\
 #!/bin/sh
 case "$*" in
-    *" phase addon all"*)
+    "upgrade node --help") exec /opt/kubeadm/usr/bin/kubeadm "$@" ;;
+    upgrade*)
         for add_on in coredns kube-proxy; do
+            case "$*" in
+                *"addon $add_on"* | *"addon all"*) ;;
+                *"addon/$add_on"* | *" phase "*) continue ;;
+            esac
             /opt/kubeadm/usr/bin/kubeadm init phase addon $add_on --config /init --kubeconfig /kubeconfig || exit
         done
         ;;
@@ -144,7 +153,7 @@ def test_changes_are_named_and_kept(node):
     done = node.machine.act("upgrade-add-ons", str(DEFAULT_VERSION), "none")
     assert done.code == 0, done.text
     # kubeadm leaves a ConfigMap alone whose Corefile it does not have to migrate
-    assert done.text.count("has its settings back") == 4
+    assert done.text.count("restored the settings of") == 4
     assert objects(node) == before
 
 
@@ -175,9 +184,70 @@ def test_a_failure_shows_no_values(node):
     assert node.machine.fact("kubeadm-objects") == Unknown("deployments/coredns: busy")
 
 
-def test_a_newer_kubeadm_says_nothing(node):
-    node.machine.program("kubeadm", "#!/bin/sh\necho v1.99.0\n")
-    assert node.machine.fact("kubeadm-objects") == Unknown("kubeadm v1.99.0 is of another version than the cluster")
+def test_a_kubeadm_of_another_version_still_names_changes(node):
+    edit(node)
+    exact = {one.what for one in node.machine.fact("kubeadm-objects")}
+    install_kubeadm(node.machine, "v1.37.3")
+    assert {one.what for one in node.machine.fact("kubeadm-objects") if is_somebodys(one)} == exact
+
+
+@pytest.mark.parametrize("version", ["v1.29.4", "v1.31.4"])
+def test_a_kubeadm_without_print_manifest_names_changes(node, version):
+    install_kubeadm(node.machine, version)
+    node.machine.write("/init", for_version(INIT, version).replace(*SUBNET))
+    data = {"ClusterConfiguration": for_version(CONFIGURATION, version).replace(*SUBNET)}
+    change(node, f"{CORE}/configmaps/kubeadm-config", "merge-patch", {"data": data})
+    node.ask("DELETE", f"{APPS}/deployments/coredns")
+    node.machine.must("kubeadm upgrade node phase addon all")
+    assert node.machine.fact("kubeadm-objects") == ()
+    change(node, f"{APPS}/deployments/coredns", "strategic-merge-patch", {"spec": {"template": {"spec": POD}}})
+    assert "deployments/coredns/spec.template.spec.tolerations" in {
+        one.what for one in node.machine.fact("kubeadm-objects")
+    }
+    node.ask("DELETE", f"{APPS}/deployments/coredns")
+
+
+@pytest.mark.parametrize(
+    "action", [("kubeadm-node", "none", "none"), ("upgrade-add-ons", str(DEFAULT_VERSION), "none")]
+)
+def test_deleted_objects_stay_deleted(node, action):
+    deleted = (f"{APPS}/daemonsets/kube-proxy", f"{CORE}/configmaps/kube-proxy", f"{CORE}/services/kube-dns")
+    for path in deleted:
+        node.ask("DELETE", path)
+    names = settings_to_keep(with_host(sample_facts(), "cp1", kubeadm_objects=node.machine.fact("kubeadm-objects")))
+    assert names["cp1"] == Names(("services/kube-dns/absent", "daemonsets/kube-proxy/absent"))
+    assert node.machine.act("keep-settings", *names["cp1"].kept).code == 0
+    done = node.machine.act(*action)
+    assert done.code == 0, done.text
+    assert "essential addon: CoreDNS" in done.text
+    assert "essential addon: kube-proxy" not in done.text
+    assert [node.ask("GET", path).get("code") for path in deleted] == [404, 404, 404]
+
+
+def test_a_plan_cannot_delete_an_object_that_exists(node):
+    assert node.machine.act("keep-settings", "services/kube-dns/absent", "daemonsets/kube-proxy/absent").code == 0
+    done = node.machine.act("upgrade-add-ons", str(DEFAULT_VERSION), "none")
+    assert "essential addon: kube-proxy" in done.text
+    assert node.ask("GET", f"{CORE}/services/kube-dns")["kind"] == "Service"
+
+
+def test_a_taken_dns_address_is_named(node):
+    node.ask("DELETE", f"{CORE}/services/kube-dns")
+    spec = {"clusterIP": "10.0.0.10", "ports": [{"port": 53}]}
+    node.ask("POST", f"{CORE}/services", {"metadata": {"name": "coredns"}, "spec": spec})
+    found = node.machine.fact("kubeadm-objects")
+    node.ask("DELETE", f"{CORE}/services/coredns")
+    assert found == (Difference(what="services/kube-dns/absent", now=None, later="10.0.0.10"),)
+
+
+def test_kube_proxy_restarts_after_its_api_server_address_is_restored(node):
+    change(node, f"{CORE}/configmaps/kube-proxy", "merge-patch", {"data": {"kubeconfig.conf": "server: localhost"}})
+    assert node.machine.act("keep-settings", "configmaps/kube-proxy/data.kubeconfig.conf").code == 0
+    done = node.machine.act("upgrade-add-ons", str(DEFAULT_VERSION), "none")
+    assert done.code == 0, done.text
+    assert node.data("kube-proxy")["kubeconfig.conf"] == "server: localhost"
+    template = node.ask("GET", f"{APPS}/daemonsets/kube-proxy")["spec"]["template"]
+    assert list(template["metadata"]["annotations"]) == ["kubectl.kubernetes.io/restartedAt"]
 
 
 @pytest.mark.parametrize(
@@ -190,6 +260,7 @@ def test_a_newer_kubeadm_says_nothing(node):
         "clusterrolebindings/system:coredns/roleRef.name",
         "services/kube-dns/spec.clusterIP",
         "kubelet/a;reboot",
+        "serviceaccounts/coredns/absent",
     ],
 )
 def test_other_settings_are_refused(bare, setting):

@@ -288,7 +288,7 @@ def test_a_failed_kubeadm_names_the_kubelets_server(control_plane: Machine) -> N
     done = control_plane.act("kubeadm-node", "none", "none")
     assert done.code == 1
     last = done.text.splitlines()[-1]
-    assert last == f"Until then this node's kubelet talks to {ENDPOINT}; abort puts that back."
+    assert last == f"Until then this node's kubelet talks to {ENDPOINT}; abort reverts that."
 
 
 def test_the_endpoint_fact_says_whether_it_answers(control_plane: Machine) -> None:

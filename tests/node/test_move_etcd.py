@@ -67,7 +67,7 @@ def test_a_failed_kubeadm_is_a_failure(member: Machine) -> None:
     member.must("touch /fails")
     done = member.act("move-etcd", *ARGUMENTS)
     assert done.code == 1
-    assert "Failed: kubeadm upgrade ended with exit code 1" in done.text
+    assert "Failed: kubeadm upgrade exited with code 1" in done.text
 
 
 def test_another_kubeadm_is_not_run(member: Machine) -> None:

@@ -57,7 +57,7 @@ def test_fields_of_a_kubelet_are_kept(bare):
     """kubeadm gets them as a patch. One that the file does not have is taken away."""
     bare.write(CONFIG, "kind: K\nevictionHard:\n  a: b\nclusterDNS:\n- 10.0.0.1\nmaxPods: 200\n")
     done = bare.act("keep-settings", "kubelet/evictionHard", "kubelet/clusterDNS", "kubelet/resolvConf")
-    assert (done.code, done.text.partition(":")[0]) == (0, "remembered")
+    assert (done.code, done.text.partition(":")[0]) == (0, "recorded")
     assert bare.file(f"{KEEP}/kept-kubelet.yaml").read_text() == (
         "evictionHard:\n  a: b\nclusterDNS:\n- 10.0.0.1\nresolvConf: null\n"
     )
@@ -65,7 +65,7 @@ def test_fields_of_a_kubelet_are_kept(bare):
 
 @pytest.mark.parametrize("own", [(), ("etcd0+json.yaml", "old/etcd0+json.yaml")])
 def test_fields_to_keep_join_the_patches_of_a_node(bare, own):
-    """Its folder may be empty, or have folders, which kubeadm ignores."""
+    """Its directory may be empty, or have subdirectories."""
     bare.must("mkdir -p /etc/kubernetes/patches")
     for name in own:
         bare.write(f"/etc/kubernetes/patches/{name}", "[]\n")
@@ -74,7 +74,9 @@ def test_fields_to_keep_join_the_patches_of_a_node(bare, own):
         f"UPGRADE_CP_KEEP={KEEP} lib=/srv/lib; . $lib/action.sh; . $lib/kept-settings.sh; find_patches standard; "
         "cd $all_patches; find . -type f"
     )
-    assert sorted(found.split()) == sorted(["./kubeletconfiguration-kept+merge.yaml", *(f"./{name}" for name in own)])
+    assert sorted(found.split()) == sorted(
+        ["./zz-kept/kubeletconfiguration+merge.yaml", *(f"./{name}" for name in own)]
+    )
 
 
 def test_another_data_folder_of_etcd_is_reported(bare):

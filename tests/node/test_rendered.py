@@ -14,7 +14,7 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.world import FactOutput
 from tests.lab.place import Place
 from tests.lab.spec import DEFAULT_VERSION
-from tests.node.conftest import Machine, Overlays
+from tests.node.conftest import KEEP, Machine, Overlays
 
 VERSION = str(DEFAULT_VERSION)
 MANIFESTS = "/etc/kubernetes/manifests"
@@ -168,30 +168,26 @@ def test_a_member_that_joined_a_cluster(control_plane: Machine) -> None:
 def test_a_patch_that_has_not_been_applied(control_plane: Machine) -> None:
     control_plane.write("/etc/kubernetes/patches/kube-apiserver+strategic.yaml", PATCH)
     assert differences(control_plane) == (Difference(what="env PASSWORD", now=None, later=""),)
+    assert asked(control_plane).newer_patches == ("kube-apiserver",)  # type: ignore[union-attr]
 
 
-def test_kubeadm_gets_the_environment_that_it_will_have(control_plane: Machine) -> None:
-    control_plane.write("/environment", "LANG=C\nHTTPS_PROXY=http://u:hunter2@proxy:3128\n")
-    found = asked(control_plane)
-    assert isinstance(found, Rendered), found
-    proxy = Difference(what="env HTTPS_PROXY", now=None, later="")
-    assert found.differences == {"etcd": ()} | dict.fromkeys(
-        ("kube-apiserver", "kube-controller-manager", "kube-scheduler"), (proxy,)
-    )
+def test_proxies_of_systemd_are_rendered_only_if_the_control_plane_uses_them(control_plane: Machine) -> None:
+    control_plane.write("/environment", "LANG=C\nNO_PROXY=$'10.0.0.0/8, *.local'\nHTTPS_PROXY=http://proxy:3128\n")
+    assert differences(control_plane) == ()
+    proxies = "NO_PROXY='10.0.0.0/8, *.local' HTTPS_PROXY=http://proxy:3128"
+    control_plane.must(f"{proxies} kubeadm init phase control-plane all --config /init")
+    assert differences(control_plane) == ()
+    assert "HTTPS_PROXY" in upgraded(control_plane)
 
 
-def test_a_proxy_that_systemd_writes_for_a_shell_is_not_compared(control_plane: Machine) -> None:
-    control_plane.write("/environment", "NO_PROXY=$'10.0.0.0/8,*.local'\nHTTPS_PROXY=http://proxy:3128\n")
-    for component in ("kube-apiserver", "kube-controller-manager", "kube-scheduler"):
-        env = "    env:\n    - {name: NO_PROXY, value: '10.0.0.0/8,*.local'}\n    image: "
-        change(control_plane, component, "    image: ", env)
-    found = asked(control_plane)
-    assert isinstance(found, Rendered), found
-    assert {one.what for one in found.differences["kube-scheduler"]} == {"env HTTPS_PROXY"}
+def upgraded(machine: Machine) -> str:
+    """The API server's manifest as the trial and the upgrade write it."""
+    begin = f"UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; kubeadm=kubeadm; . $lib/action.sh; include next-files"
+    return machine.must(f"{begin}; write_manifests {VERSION} /new; cat /new/kube-apiserver.yaml")
 
 
 def kubeadm(machine: Machine, version: str = VERSION, below: str = "") -> None:
-    """Install a kubeadm that reports another version, or that writes to a subfolder of the given folder."""
+    """Install a kubeadm that reports another version, or that writes to another directory."""
     machine.must("rm /usr/local/bin/kubeadm")
     version_check = f'[ "$1" = version ] && echo {version} && exit'
     folder = f"KUBEADM_INIT_DRYRUN_DIR=$KUBEADM_INIT_DRYRUN_DIR{below}"
@@ -200,36 +196,27 @@ def kubeadm(machine: Machine, version: str = VERSION, below: str = "") -> None:
 
 
 def test_a_kubeadm_that_writes_elsewhere_gives_no_result(control_plane: Machine) -> None:
-    kubeadm(control_plane, below="/below")
+    kubeadm(control_plane, below="/../elsewhere")
     found = asked(control_plane)
     assert isinstance(found, Unknown)
     assert "it has written no manifest" in found.reason
 
 
-def test_an_early_kubeadm_does_not_run(control_plane: Machine) -> None:
-    kubeadm(control_plane, "v1.31.14")
-    configure(control_plane, CONFIGURATION.replace(VERSION, "v1.31.14"))
+def test_a_joined_control_plane_with_an_external_ca_is_rendered(control_plane: Machine) -> None:
+    control_plane.must("for phase in certs kubeconfig; do kubeadm init phase $phase all --config /init; done")
+    control_plane.must("rm /etc/kubernetes/pki/ca.key && kubeadm init phase control-plane all --config /init")
+    control_plane.must("rm /etc/kubernetes/super-admin.conf")
+    assert differences(control_plane) == ()
+    assert "kube-apiserver" in upgraded(control_plane)
+
+
+def test_manifests_are_rendered_for_their_own_version(control_plane: Machine) -> None:
+    configure(control_plane, CONFIGURATION.replace(VERSION, "v1.37.3"))
     found = asked(control_plane)
     assert isinstance(found, Rendered), found
-    assert (found.skipped, found.differences) == ("kubeadm before v1.32 does not say what it would write", {})
-    assert not found.comparable
-
-
-def test_kubeadm_does_not_run_without_the_ca_key(control_plane: Machine) -> None:
-    control_plane.must("mkdir -p /etc/kubernetes/pki && touch /etc/kubernetes/pki/ca.crt")
-    found = asked(control_plane)
-    assert isinstance(found, Rendered), found
-    assert found.skipped == "kubeadm's dry run wants the key of the cluster's CA"
-    control_plane.must("touch /etc/kubernetes/pki/ca.key")
-    assert not any(differences(control_plane))
-
-
-def test_a_kubeadm_of_another_version_does_not_run(control_plane: Machine) -> None:
-    configure(control_plane, CONFIGURATION.replace(VERSION, "v1.35.4"))
-    found = asked(control_plane)
-    assert isinstance(found, Rendered), found
-    assert (str(found.kubeadm), str(found.cluster), found.differences) == (VERSION, "v1.35.4", {})
-    assert not found.comparable
+    assert (str(found.cluster), found.comparable, any(found.differences.values())) == ("v1.37.3", False, False)
+    configure(control_plane, CONFIGURATION.replace(VERSION, "v1.37.3").replace("v1beta4", "v1beta9"))
+    assert "v1beta9" in asked(control_plane).skipped  # type: ignore[union-attr]
 
 
 def test_manifests_are_unknown_without_an_answer_of_the_api(control_plane: Machine) -> None:
@@ -250,7 +237,7 @@ def test_what_cannot_be_rendered_is_unknown(control_plane: Machine) -> None:
     assert "RootlessControlPlane" in reason("dns: {}", "featureGates:\n  RootlessControlPlane: true")
     invalid = reason("10.96.0.0/12", "nonsense")
     assert "nonsense" in invalid
-    assert invalid.endswith(f"kubeadm {VERSION} cannot render the manifests of this node")
+    assert invalid.startswith(f"kubeadm {VERSION} failed: ")
     change(control_plane, "kube-apiserver", "advertise-address.endpoint: 10.99.0.11:6443", "other: x")
     assert "no endpoint is annotated" in reason("", "")
 

@@ -158,3 +158,56 @@ def test_the_api_servers_certificate_gets_new_names(control_plane: Machine) -> N
     assert done.text.count("DNS:api.example.org") == 1
     assert done.text.count("DNS:cp1, DNS:kubernetes") == 2
     assert "api.example.org" not in control_plane.must(f"cat {MANIFESTS}/*")
+
+
+def test_a_new_certificate_keeps_the_names_of_the_old_one(control_plane: Machine) -> None:
+    """With an external etcd, no manifest has the node's name."""
+    extra = "--apiserver-advertise-address 10.99.0.11 --apiserver-cert-extra-sans vpn.example.org,2001:db8::7"
+    control_plane.must(f"rm {MANIFESTS}/etcd.yaml /etc/kubernetes/pki/apiserver.*")
+    control_plane.must(f"kubeadm init phase certs apiserver {extra} --kubernetes-version {VERSION}")
+    configure(control_plane, CONFIGURATION.replace("apiServer:\n", "apiServer:\n  certSANs: [api.example.org]\n"))
+    done = _written(control_plane, f"renew_names {VERSION}")
+    assert done.code == 0, done.text
+
+    def names(root: str) -> set[str]:
+        shown = control_plane.must(
+            f"openssl x509 -noout -ext subjectAltName -in {root}/etc/kubernetes/pki/apiserver.crt"
+        )
+        return set(shown.splitlines()[1].strip().split(", "))
+
+    assert names(f"{KEEP}/next") == names("") | {"DNS:api.example.org", "IP Address:10.99.0.1"}
+
+
+def test_certificates_in_another_directory_are_renewed(control_plane: Machine) -> None:
+    control_plane.must(f"mv /etc/kubernetes/pki /etc/own-pki; sed -i s,/etc/kubernetes/pki,/etc/own-pki, {MANIFESTS}/*")
+    done = _written(control_plane, "renew_certificates; end_next; cd $next; find . -type f")
+    assert done.code == 0, done.text
+    assert "./etc/own-pki/apiserver.crt" in done.text.split()
+    assert "./etc/own-pki/ca.crt" not in done.text.split()
+
+
+@pytest.mark.parametrize("linked", [MANIFESTS, f"{MANIFESTS}/etcd.yaml", "/etc/kubernetes/pki", "/etc/kubernetes"])
+def test_nothing_is_written_through_a_link(control_plane: Machine, linked: str) -> None:
+    control_plane.must(f"mkdir -p /data && mv {linked} /data/linked && ln -s /data/linked {linked}")
+    control_plane.must(f"echo '# edited' >>{MANIFESTS}/etcd.yaml")
+    hashes = "find -L /etc/kubernetes -type f | sort | xargs sha256sum"
+    before = control_plane.must(hashes)
+    done = _written(control_plane, f"write_next {VERSION} none; cd $next; find . -type f")
+    assert done.code == 0, done.text
+    assert control_plane.must(hashes) == before
+    assert {"etcd.yaml", "apiserver.crt"} <= {path.rpartition("/")[2] for path in done.text.split()}
+
+
+def test_a_linked_kubelet_configuration_is_put_back(worker: Machine) -> None:
+    worker.must(f"mv {SETTINGS} /linked && ln -s /linked {SETTINGS}")
+    worker.program("systemctl", SYSTEMCTL.replace("grep -q v1.36.3", "grep -q maxPods").replace(PROGRAM, SETTINGS))
+    worker.must("touch /refuses")
+    assert worker.act("renew-files", "none", "kubelet").code == 1
+    assert worker.must(f"readlink {SETTINGS}") == "/linked\n"
+    assert "maxPods" not in worker.must("cat /linked")
+
+
+def test_a_file_that_changes_meanwhile_is_not_replaced(worker: Machine) -> None:
+    worker.write("/etc/kubernetes/audit.log", "first\n")
+    done = _written(worker, "echo second >>/etc/kubernetes/audit.log; end_next; find $next -type f")
+    assert (done.code, done.text) == (0, "")

@@ -8,6 +8,7 @@ from typing import Any
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.facts.hosts.rendered import shown
 from kubectl_upgrade.model.configuration import Difference
+from kubectl_upgrade.model.kept_settings import ABSENT
 from kubectl_upgrade.world import Json
 
 # kubeadm, and those that write defaults and notes of their own
@@ -18,7 +19,10 @@ _HIDDEN = (".env", ".annotations.", "/data.", ".args", ".command")
 
 @parser
 def kubeadm_objects(lines: Lines) -> tuple[Difference, ...]:
-    """The settings that kubeadm would change, in the order of the script."""
+    """The settings that kubeadm would change, in the order of the script, and then the objects that it would create.
+
+    For an absent Service, `later` is the address that it would get if another Service has that address.
+    """
     managed = dict(line.split(" ", 1) for line in lines.all("managed"))
     managers = {name: json.loads(f"{text.rstrip(',')}}}").get("managedFields", ()) for name, text in managed.items()}
     found: dict[str, tuple[list[str], list[str]]] = {}
@@ -29,7 +33,10 @@ def kubeadm_objects(lines: Lines) -> tuple[Difference, ...]:
             *path, value = setting.split("\t")
             found.setdefault(name, ([], []))[side].append(value)
             keys.setdefault(name, path)
-    return tuple(
+    # a kubeadm of another version adds fields of its own, which nobody has removed
+    exact = not lines.all("other-version")
+    absent = (line.partition(" ") for line in lines.all("absent"))
+    changed = tuple(
         Difference(
             what=name,
             now=_text(name, now),
@@ -37,7 +44,9 @@ def kubeadm_objects(lines: Lines) -> tuple[Difference, ...]:
             by=_who(keys[name], managers["/".join(name.split("/")[:2])]) if now else "",
         )
         for name, (now, later) in found.items()
+        if now or exact
     )
+    return (*changed, *(Difference(what=f"{name}{ABSENT}", now=None, later=taken) for name, _, taken in absent))
 
 
 def _text(name: str, values: list[str]) -> str | None:

@@ -12,6 +12,7 @@ from typing import Any, TypeAlias
 from kubectl_upgrade.documents.yaml import plain_yaml
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.model.configuration import Difference, Rendered
+from kubectl_upgrade.model.kept_settings import manifest_setting
 from kubectl_upgrade.model.versions import Version, image_version
 
 # kubeadm writes the members at the time when a node joined, and etcd reads these flags only while it has no data
@@ -36,29 +37,35 @@ def rendered(lines: Lines) -> Rendered:
     kubeadm, cluster = Version.parse(lines.one("kubeadm")), Version.parse(lines.one("cluster"))
     skipped = " ".join(lines.all("skipped"))
     images = manifest_parts(manifests["kube-apiserver"], "kube-apiserver").get("image", ("",))
-    if kubeadm == cluster and not skipped and wanted.keys() != manifests.keys():
+    if not skipped and wanted.keys() != manifests.keys():
         raise ValueError(f"kubeadm renders {_names(wanted)}, there are {_names(manifests)}")
-    # environment variables for proxies that the script could not read
-    unread = {f"env {name}" for name in lines.all("unread")}
+    differences = {
+        component: tuple(
+            _differences(manifest_parts(manifests[component], component), manifest_parts(text, component), component)
+        )
+        for component, text in wanted.items()
+    }
+    differing = {manifest_setting(component, one.what) for component, found in differences.items() for one in found}
     return Rendered(
         kubeadm=kubeadm,
         cluster=cluster,
         manifests=image_version(images[0]),
-        differences={
-            component: tuple(
-                difference
-                for difference in _differences(
-                    manifest_parts(manifests[component], component), manifest_parts(text, component), component
-                )
-                if difference.what not in unread
-            )
-            for component, text in wanted.items()
-            if component in manifests
-        },
+        differences=differences,
         skipped=skipped,
         hashes={component: f"sha256:{sha256(text.encode()).hexdigest()}" for component, text in wanted.items()},
         earlier_etcd=_earlier_etcd(manifests.get("etcd", ""), wanted.get("etcd", "")),
+        newer_patches=lines.all("newer-patch"),
+        digests={name: digest for name, digest in manifest_digests(lines).items() if name in differing},
     )
+
+
+def manifest_digests(lines: Lines) -> dict[str, str]:
+    """Hash each setting in the lines `manifest COMPONENT BASE64`, so that secret values can be compared too."""
+    return {
+        manifest_setting(component, what): sha256(json.dumps(values).encode()).hexdigest()
+        for component, text in _texts(lines, "manifest").items()
+        for what, values in manifest_parts(text, component).items()
+    }
 
 
 def _earlier_etcd(manifest: str, rendered: str) -> str:
@@ -205,7 +212,7 @@ def _flags(words: list[str]) -> Iterator[tuple[str, str]]:
 def _named(mapping: dict[str, Any], field: str) -> Iterator[tuple[str, str]]:
     """The parts of a list whose entries have names."""
     for thing in mapping.pop(field, None) or ():
-        yield f"{_NAMED[field]} {thing['name']}", _line({**thing, "name": None})
+        yield f"{_NAMED[field]} {thing.get('name', '')}", _line({**thing, "name": None})
 
 
 def _line(value: Any) -> str:

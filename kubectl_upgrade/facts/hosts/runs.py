@@ -8,6 +8,7 @@ from base64 import b64decode
 
 from kubectl_upgrade.facts.config_maps import settings_of
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
+from kubectl_upgrade.facts.hosts.rendered import manifest_digests
 from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
 from kubectl_upgrade.model.configuration import Settings
 from kubectl_upgrade.model.errors import PreflightError
@@ -119,7 +120,7 @@ def saved_config_maps(lines: Lines) -> SavedConfigMaps:
                 configuration = _configuration(config_map)
         except (ValueError, RecursionError):
             found[name] = Unknown(f"the backup's ConfigMap {name} is not JSON, or too large")
-    return SavedConfigMaps(settings=found, configuration=configuration)
+    return SavedConfigMaps(settings=found, configuration=configuration, manifest_digests=manifest_digests(lines))
 
 
 def _configuration(config_map: Json) -> Maybe[KubeadmConfig]:

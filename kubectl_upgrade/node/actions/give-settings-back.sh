@@ -1,9 +1,9 @@
 #!/bin/sh
-# Give the settings in the API back that keep-settings has remembered here, wherever kubeadm was cut off.
+# Restore the settings of API objects that keep-settings has recorded on this node, in case kubeadm was interrupted.
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-include kubeadm-objects kept-settings
+include kept-settings
 
-give_objects_back
-say "nothing is left to give back"
+restore_kept_objects
+say "nothing is left to restore"

@@ -20,5 +20,5 @@ for resource; do
         *) printf 'lost deployments/coredns/%s %s\t"%s"\n' "$name" "$keys" "${resource#*=}" ;;
     esac
 done >"$kept_objects"
-give_objects_back
+restore_kept_objects
 say "CoreDNS has $*"

@@ -1,36 +1,46 @@
 #!/bin/sh
-# Remember the values of SETTINGs that kubeadm would take away: kubelet/maxPods, or in the API services/kube-dns/spec.type. Whoever
-# runs kubeadm on this node in this run gives them back (lib/kept-settings.sh). Those after `lost=` are given up. Nothing of the
-# node changes.
+# Record the values of SETTINGs that kubeadm would overwrite: kubelet/maxPods, kube-apiserver/--v, services/kube-dns/spec.type, or
+# daemonsets/kube-proxy/absent. Actions that run kubeadm on this node in this run preserve them. Those after `lost=` may be
+# overwritten. Nothing on the node changes.
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-include own-apiserver render-manifests kubeadm-objects kept-settings
+include render-manifests kubeadm-objects kept-settings kept-manifests
 
 objects='deployments/coredns|daemonsets/kube-proxy|services/kube-dns|(configmaps|serviceaccounts)/(coredns|kube-proxy)|clusterroles/system:coredns|clusterrolebindings/(system:coredns|kubeadm:node-proxier)|(roles|rolebindings)/kube-proxy'
+static_pods='etcd|kube-apiserver|kube-controller-manager|kube-scheduler'
+never_kept='.*(\.image|/roleRef.*|/spec\.(selector|clusterIP).*)|[a-z-]+/(image|command|words|name|namespace|apiVersion|kind|--emulated-version)|(configmaps|serviceaccounts|[a-z]*role[a-z]*)/.*/absent'
+
+# named PLACES: print the settings of these places, one per line.
+named() {
+    printf '%s' "$kept" | grep -E "^($1)/"
+}
 
 [ "$#" -gt 0 ] || fail "no setting is named" "plan again"
+umask 077
 kept=
 : >"$lost_names"
 for setting; do
-    argument SETTING "$setting" "((lost=)?($objects)|kubelet)/[A-Za-z0-9][A-Za-z0-9._/-]{0,180}"
-    case $setting in
-        lost=*) echo "${setting#lost=}" >>"$lost_names" ;;
-        *.image | */roleRef* | */spec.selector* | */spec.clusterIP*) argument SETTING "$setting" none ;;
-        *) kept="$kept$setting
-" ;;
-    esac
+    argument SETTING "$setting" \
+        "((lost=)?($objects)|kubelet)/[A-Za-z0-9][A-Za-z0-9._/-]{0,180}|($static_pods)/[A-Za-z-][A-Za-z0-9._:/-]{0,180}"
+    case $setting in lost=*) echo "${setting#lost=}" >>"$lost_names" && continue ;; esac
+    ! echo "$setting" | grep -Exq "$never_kept" || argument SETTING "$setting" none
+    kept="$kept$setting
+"
 done
-umask 077
-printf %s "$kept" | sed -n 's,^kubelet/,,p' | kubelet_fields >"$kept_fields" ||
-    fail "cannot write $kept_fields" "make room on the disk of this node, then apply again"
-if printf %s "$kept" | grep -qv ^kubelet/; then
-    said=$kept_objects.said
-    { server=$(own_apiserver) && configuration=$(cluster_configuration "$server") && find_endpoint &&
-        (compare_all) >"$kept_objects.all"; } 2>"$said" ||
-        fail "cannot see what kubeadm would change: $(tail -n 3 "$said" | tr '\n' ' ')" \
-            "put that right, then apply again; nothing was changed"
-    printf %s "$kept" | awk 'NR == FNR { named[$0] = 1; next } $1 ~ /^(lost|back)$/ && $2 in named' - "$kept_objects.all" >"$kept_objects"
-    rm "$kept_objects.all" "$said"
+named kubelet | cut -d / -f 2- | kubelet_fields >"$kept_fields" || fail_to_write "$kept_fields"
+record_manifests "$(named "$static_pods")"
+found=
+if named "$objects" >"$kept_objects.names"; then
+    found=$({ server=$(own_apiserver) && load_configuration && compare_objects; } 2>"$kept_objects.errors") ||
+        fail "comparing the objects of CoreDNS and kube-proxy: $(tail -n 3 "$kept_objects.errors" | tr '\n' ' ')" \
+            "fix that, then apply again; nothing was changed"
 fi
-say "remembered: $(printf %s "$kept" | tr '\n' ' ')"
+printf '%s\n' "$found" | awk '
+    FILENAME == ARGV[1] { named[$0] = 1; next }
+    ($1 ~ /^(lost|back)$/ && $2 in named) || ($1 == "absent" && ($2 "/absent") in named)
+' "$kept_objects.names" - >"$kept_objects" || fail_to_write "$kept_objects"
+# they have to outlast a reboot, after which this action does not run again
+find "$UPGRADE_CP_KEEP" -path "$UPGRADE_CP_KEEP/kept-*" | while read -r file; do flush "$file"; done
+flush "$UPGRADE_CP_KEEP"
+say "recorded: $(printf %s "$kept" | tr '\n' ' ')"

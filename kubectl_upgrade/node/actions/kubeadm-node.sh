@@ -8,11 +8,11 @@ include kubeadm kubeadm-flags name-runtime
 
 argument PATCHES "$1" 'none|standard'
 ignored_argument "$2"
-patches=$1 ignored=$2
+with_patches=$1 ignored=$2
 shift 2
 further_arguments "$@"
 
 name_runtime "$(kubeadm version -o short </dev/null)"
-upgrade "$patches" "$ignored" node
+upgrade "$with_patches" "$ignored" node
 keep_runtime
 say "kubeadm upgrade node succeeded"

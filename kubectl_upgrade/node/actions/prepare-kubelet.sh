@@ -36,12 +36,12 @@ fi
 # shellcheck disable=SC2016 # it is the shell inside that sees its variables
 in_copy /bin/sh -c 'lib=$1 && . "$lib/action.sh" && include kubeadm-flags && keep_runtime && keep_pause_image "$2"' \
     sh "$lib" "$pause" || exit 1
-end_next
 add_kubelet "$version" "$family" "$next"
 # with the flags that kubeadm has left in its file; add_kubelet sets `kubelet`
 # shellcheck disable=SC2016,SC2154 # it is the shell inside that sees its variables
 in_copy /bin/sh -c 'lib=$2 && . "$lib/action.sh" && include kubelet-flags && flags_known "$1"' sh "$kubelet" "$lib" ||
     refuse_kubelet "$version"
+end_next
 prepare_exchange "$next"
 rm -rf "$next"
 echo "$sources" | keep exchange/sources || exit 1

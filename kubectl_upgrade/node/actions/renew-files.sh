@@ -1,8 +1,8 @@
 #!/bin/sh
-# Let the kubeadm that is installed here write files of this node anew, and restart what reads them, once. PATCHES is none or
-# standard. The files are `kubelet` (its settings), `certificates` (all that kubeadm manages), `names` (the API server's
-# certificate, with the names that kubeadm-config asks for), and manifests with the hashes that were reviewed:
-# kube-apiserver=sha256:…. If a program does not come up, all is put back.
+# Regenerate files of this node with the installed kubeadm, and restart what reads them, once. PATCHES is none or standard. A FILE
+# is `kubelet` (its configuration), `certificates` (all that kubeadm manages), `names` (the API server's certificate, with the
+# names that kubeadm-config adds), or a manifest with its reviewed hash: kube-apiserver=sha256:…. If a component does not become
+# ready, all files are restored.
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
@@ -17,14 +17,14 @@ for file; do
     case $file in *=*) reviewed="$reviewed $file" ;; esac
 done
 
-# does FILE: was it named?
-does() {
+# is_named FILE
+is_named() {
     case " $files " in *" $1 "*) ;; *) return 1 ;; esac
 }
 
 # Print `NAME DATE` for each certificate that kubeadm manages.
-ends_of_certificates() {
-    kubeadm certs check-expiration -o json 2>/dev/null </dev/null |
+expiry_dates() {
+    kubeadm certs check-expiration --cert-dir "$pki" -o json 2>/dev/null </dev/null |
         awk -F '"' '
             /"certificateAuthorities"/ { exit }
             $2 == "name" { name = $4 }
@@ -35,15 +35,15 @@ ends_of_certificates() {
 files=$*
 kubeadm=kubeadm
 version=$(kubeadm version -o short 2>&1 </dev/null) ||
-    fail "kubeadm on this node does not say its version: $version" "install kubeadm on this node, then apply again"
+    fail "kubeadm on this node does not print its version: $version" "install kubeadm on this node, then apply again"
 finish_earlier_exchange
 begin_next
 [ -z "$reviewed" ] || write_manifests "$version" "$next$manifests"
-! does kubelet || renew_kubelet_settings "$with_patches"
-! does names || renew_names "$version"
-! does certificates || { before=$(ends_of_certificates) && renew_certificates; }
+! is_named kubelet || renew_kubelet_settings "$with_patches"
+! is_named names || renew_names "$version"
+! is_named certificates || { before=$(expiry_dates) && renew_certificates; }
 end_next
 replace_by "$next"
-! does certificates || ends_of_certificates | while read -r name date; do
+! is_named certificates || expiry_dates | while read -r name date; do
     say "$name ends on $date; before: $(printf '%s\n' "$before" | sed -n "s,^$name ,,p")"
 done

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Write the manifests of API server, controller manager and scheduler anew, as the cluster's configuration has them by now, with
-# the kubeadm of VERSION (v1.37.3), at which this control plane is. Further arguments may be apiserver-grace=SECONDS and
+# Regenerate the manifests of the API server, controller manager and scheduler from kubeadm-config, with the kubeadm of VERSION
+# (v1.37.3), which this control plane runs. Further arguments may be apiserver-grace=SECONDS and
 # nudge-kubelet=yes.
 
 lib=${0%/*}/../lib
@@ -9,7 +9,7 @@ include kubeadm same-version
 
 argument VERSION "$1" "v$version_pattern"
 argument PATCHES "$2" 'none|standard'
-version=$1 patches=$2
+version=$1 with_patches=$2
 shift 2
 further_arguments "$@"
 
@@ -23,7 +23,7 @@ apiserver_stays() {
 
 demand_kubeadm "$version"
 demand_control_plane "$version"
-upgrade "$patches" none node phase control-plane --certificate-renewal=false --etcd-upgrade=false
+upgrade "$with_patches" none node phase control-plane --certificate-renewal=false --etcd-upgrade=false
 for component in kube-apiserver kube-controller-manager kube-scheduler; do
     [ -z "$(manifest_flag "$component" emulated-version)" ] || fail "$manifests/$component.yaml still has --emulated-version" \
         "take it out of kubeadm-config (kubectl -n kube-system edit cm kubeadm-config) or /etc/kubernetes/patches, then apply again"

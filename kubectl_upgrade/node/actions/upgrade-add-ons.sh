@@ -1,5 +1,5 @@
 #!/bin/sh
-# Upgrade CoreDNS and kube-proxy to what the kubeadm of VERSION (v1.37.3) brings, once every control plane is there.
+# Upgrade CoreDNS and kube-proxy with the kubeadm of VERSION (v1.37.3), after every control plane has been upgraded.
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
@@ -7,7 +7,7 @@ include kubeadm same-version
 
 argument VERSION "$1" "v$version_pattern"
 argument PATCHES "$2" 'none|standard'
-version=$1 patches=$2
+version=$1 with_patches=$2
 further_arguments
 
 etcd_stays() {
@@ -19,5 +19,6 @@ apiserver_stays() {
 }
 
 demand_kubeadm "$version"
-upgrade "$patches" none node phase addon all
-say "kubeadm $version has upgraded CoreDNS and kube-proxy"
+phase=$(add_on_phase)
+[ -z "$phase" ] || upgrade "$with_patches" none node phase addon "$phase"
+say "kubeadm $version has upgraded the cluster's add-ons"

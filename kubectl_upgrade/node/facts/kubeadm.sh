@@ -1,5 +1,5 @@
 #!/bin/sh
-# What kubeadm left on this node, and which binaries lie on its disk.
+# The files that kubeadm has created on this node, and the versions of the installed binaries.
 
 include programs
 
@@ -7,7 +7,7 @@ yes_if() {
     if "$@"; then echo yes; else echo no; fi
 }
 
-# version_of PROGRAM WORD…: print what it says of its version.
+# version_of BINARY ARGUMENT…: run it with a time limit.
 version_of() {
     local code
     timeout 10 "$@" </dev/null && return

@@ -1,10 +1,10 @@
 #!/bin/sh
-# Print the manifests of kubeadm's static pods on this node, and what the kubeadm that is installed here would write in their
-# place now, from kubeadm-config and this node's patches.
+# Print the manifests of kubeadm's static pods on this node, and what the installed kubeadm renders for the same version from
+# kubeadm-config and this node's patches.
 
-include certificates-folder own-apiserver render-manifests
+include own-apiserver render-manifests
 
-# of a manifest; kubeadm's own have 4000
+# the limit for a manifest; kubeadm's own have 4000 bytes
 most_bytes=20000
 
 refuse() {
@@ -12,58 +12,32 @@ refuse() {
     exit 1
 }
 
-unread_proxies() {
-    printf '%s\n' "$environment" | grep -i '^[a-z_]*_proxy=' | grep -ivE '^[a-z_]*_proxy=([^ $][^ ]*)?$' | sed 's/=.*//; s/^/unread /'
-}
-
-# Why there is nothing to compare with, though nothing is wrong.
-hindrance() {
-    local folder
-    # it writes them elsewhere
-    case $kubeadm in v1.[0-9].* | v1.[12][0-9].* | v1.3[01].*)
-        echo "kubeadm before v1.32 does not say what it would write"
-        return
-        ;;
-    esac
-    folder=$(certificates_folder)
-    # ValidateKubeconfigsForExternalCA wants a super-admin.conf, which joined control planes never had
-    [ ! -f "$folder/ca.crt" ] || [ -f "$folder/ca.key" ] || echo "kubeadm's dry run wants the key of the cluster's CA"
-}
-
-# What there is. It is printed last: no manifest shall stand beside a reason why it could not be compared.
-said() {
+present_manifests() {
     local component file
-    echo "kubeadm $kubeadm"
-    echo "cluster $cluster"
     for component in etcd kube-apiserver kube-controller-manager kube-scheduler; do
-        file=/etc/kubernetes/manifests/$component.yaml
+        file=$manifests/$component.yaml
         [ -f "$file" ] || continue
         [ "$(wc -c <"$file")" -le "$most_bytes" ] || refuse "$file has more than $most_bytes bytes"
         echo "manifest $component $(base64 -w 0 "$file")"
+        [ -z "$(find -L "$patches" -type f -name "$component*" -newer "$file" 2>/dev/null)" ] || echo "newer-patch $component"
     done
 }
 
 server=$(own_apiserver) || exit 1
-configuration=$(cluster_configuration "$server") || refuse "the ConfigMap kubeadm-config could not be read"
-cluster=$(printf '%s\n' "$configuration" | sed -n "s/^kubernetesVersion: *[\"']\{0,1\}\(v[0-9A-Za-z.+-]*\).*/\1/p" | head -n 1)
+load_configuration || exit 1
+cluster=$(configuration_value kubernetesVersion)
 [ -n "$cluster" ] || refuse "no kubernetesVersion can be read in the ConfigMap kubeadm-config"
-kubeadm=$(timeout 10 kubeadm version -o short </dev/null) || refuse "kubeadm does not say its version"
-said=$(said) || exit 1
-hindrance=$(hindrance)
-if [ -n "$hindrance" ]; then
-    printf '%s\n' "$said" "skipped $hindrance"
-    exit 0
-fi
-# another kubeadm writes others: nothing could be learnt of that
-if [ "$kubeadm" != "$cluster" ]; then
-    printf '%s\n' "$said"
-    exit 0
-fi
+kubeadm=$(timeout 10 kubeadm version -o short </dev/null) || refuse "kubeadm does not print its version"
+present=$(present_manifests) || exit 1
 if printf '%s\n' "$configuration" | grep -q 'RootlessControlPlane: *true'; then
     refuse "kubeadm's dry run leaves out what its feature gate RootlessControlPlane adds"
 fi
-find_endpoint || exit 1
-environment=$(timeout 3 systemctl show-environment 2>/dev/null </dev/null)
-rendered=$(render kubeadm "$(proxies)") || refuse "kubeadm $kubeadm cannot render the manifests of this node"
-printf '%s\n' "$said" "$rendered"
-unread_proxies
+# during an upgrade, kubeadm-config may be ahead of this node or behind it
+running=$(manifest_tag kube-apiserver | grep -Ex 'v[0-9]+\.[0-9]+\.[0-9]+') && set_configured_version "$running"
+if ! rendered=$(render kubeadm "$patches" 2>&1); then
+    rendered="kubeadm $kubeadm failed: $(printf '%s' "$rendered" | tr '\n' ' ')"
+    [ "$kubeadm" != "$cluster" ] || refuse "$rendered"
+    rendered="skipped $rendered"
+fi
+# print nothing before all is known: an error message must not contain a manifest
+printf '%s\n' "kubeadm $kubeadm" "cluster $cluster" "$present" "$rendered"

@@ -1,7 +1,8 @@
 #!/bin/sh
-# What the backup NAME (1a2b3c4d-v1.37.3) holds of kubeadm's ConfigMaps: one line `config-map CONFIGMAP BASE64` with the JSON of each.
+# Print what the backup NAME (1a2b3c4d-v1.37.3) holds: `config-map NAME BASE64` with the JSON of each of kubeadm's ConfigMaps, and
+# `manifest COMPONENT BASE64` for each of its static pods.
 
-# of one ConfigMap; kubeadm's have 4000 at most, and a fact may print 256 KiB
+# the limit for one of them; kubeadm's have 4000 bytes at most, and a fact may print 256 KiB
 most_bytes=48000
 
 case $1 in */*) echo "no name of a backup: $1" && exit 1 ;; esac
@@ -11,4 +12,8 @@ for map in kubeadm-config kubelet-config kube-proxy coredns; do
     object=$(tar --extract --to-stdout --file "$saved" ./var/lib/kubelet/upgrade-cp-objects 2>/dev/null |
         sed -n "s|^/api/v1/namespaces/kube-system/configmaps/$map ||p" | head -c "$most_bytes" | base64 -w 0)
     [ -z "$object" ] || echo "config-map $map $object"
+done
+for component in etcd kube-apiserver kube-controller-manager kube-scheduler; do
+    manifest=$(tar --extract --to-stdout --file "$saved" "etc/kubernetes/manifests/$component.yaml" 2>/dev/null | base64 -w 0)
+    [ -z "$manifest" ] || [ "${#manifest}" -gt "$most_bytes" ] || echo "manifest $component $manifest"
 done

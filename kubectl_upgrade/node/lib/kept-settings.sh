@@ -1,13 +1,19 @@
-# Settings of people that this run gives back after kubeadm, as keep-settings.sh has remembered them.
+# Preserve the settings of the kubelet and of API objects that keep-settings has recorded in this run.
 
+include saved-objects kubeadm-objects
+
+# lines of compare_objects
 kept_objects=$UPGRADE_CP_KEEP/kept-objects
 kept_fields=$UPGRADE_CP_KEEP/kept-kubelet.yaml
-# names of what the plan gives up
-# shellcheck disable=SC2034 # others read it
+# the names of settings that the plan lets kubeadm overwrite
+# shellcheck disable=SC2034 # keep-settings and the trial use it
 lost_names=$UPGRADE_CP_KEEP/lost-settings
 
-# kubelet_fields: print those fields of this node's config.yaml that are named on stdin, as a patch; `null` takes away one that
-# is not there.
+fail_to_write() {
+    fail "cannot write $1" "free disk space on this node, then apply again"
+}
+
+# Print the fields of this node's config.yaml that are named on stdin, as a merge patch. A missing field becomes `null`.
 kubelet_fields() {
     local name
     while read -r name; do
@@ -19,66 +25,115 @@ kubelet_fields() {
     done
 }
 
-# find_patches none|standard: set `all_patches` to the folder that kubeadm has to use; empty when there is none. With fields to
-# keep, that is a copy of the node's own folder, and one patch more.
+# find_patches none|standard: set `all_patches` to the directory for kubeadm's --patches, or to nothing.
 find_patches() {
-    local copied
     all_patches=
     [ "$1" = none ] || all_patches=/etc/kubernetes/patches
-    [ -s "$kept_fields" ] || return 0
-    copied=$UPGRADE_CP_KEEP/patches
-    { rm -rf "$copied" && mkdir "$copied" && { [ -z "$all_patches" ] || cp -R "$all_patches/." "$copied/"; } &&
-        cp "$kept_fields" "$copied/kubeletconfiguration-kept+merge.yaml"; } ||
-        fail "cannot write $copied" "make room on the disk of this node, then apply again"
-    all_patches=$copied
+    [ ! -s "$kept_fields" ] || add_patch kubeletconfiguration "$(cat "$kept_fields")"
 }
 
-# give_back OBJECT: give it the settings that are in $kept_objects and that it has no more.
-give_back() {
-    local wanted
+# add_patch TARGET TEXT: add a merge patch to `all_patches`, which becomes a copy of the node's directory. kubeadm reads patches in
+# alphabetical order, subdirectories included, so this one is applied last.
+add_patch() {
+    local copy="$UPGRADE_CP_KEEP/patches"
+    if [ "$all_patches" != "$copy" ]; then
+        { rm -rf "$copy" && mkdir -p "$copy/zz-kept" && { [ -z "$all_patches" ] || cp -RL "$all_patches/." "$copy/"; }; } ||
+            fail_to_write "$copy"
+        all_patches=$copy
+    fi
+    printf '%s\n' "$2" >"$copy/zz-kept/$1+merge.yaml" || fail_to_write "$copy"
+}
+
+# has_add_on_phases KUBEADM: can it upgrade or skip single add-ons? It can since v1.32.
+has_add_on_phases() {
+    "$1" upgrade node --help 2>/dev/null </dev/null | grep -q /kube-proxy
+}
+
+# Print the add-ons that stay deleted, by the names of their kubeadm phases.
+deleted_add_ons() {
+    sed -n 's,^absent \(daemonsets\|deployments\)/,,p' "$kept_objects" 2>/dev/null
+}
+
+# Print the subphase of `addon` that upgrades the other add-ons; nothing if both stay deleted.
+add_on_phase() {
+    case $(deleted_add_ons) in
+        '') echo all ;;
+        coredns) echo kube-proxy ;;
+        kube-proxy) echo coredns ;;
+    esac
+}
+
+# with_kept_settings OBJECT: print the settings on stdin with the recorded ones restored; return 1 if that changes nothing.
+with_kept_settings() {
+    awk -v object="$1" '
+        NR == FNR {
+            if (index($2, object "/") != 1) next
+            word = $1
+            sub(/^[^ ]* [^ ]* /, "")
+            if (word == "lost") lost[++count] = $0; else back[$0] = 1
+            next
+        }
+        { there[$0] = 1 }
+        $0 in back { changed = 1; next }
+        { print }
+        END {
+            for (i = 1; i <= count; i++) if (!(lost[i] in there)) { print lost[i]; changed = 1 }
+            exit !changed
+        }
+    ' "$kept_objects" -
+}
+
+# restore_object OBJECT: restore its recorded settings. If it was absent and kubeadm has created it, delete it.
+restore_object() {
+    local wanted outcome
     for _ in 1 2 3 4 5; do
         request "$1"
-        # shellcheck disable=SC2154 # request sets it
         [ "$code" != 404 ] || return 0
         [ "$code" = 200 ] || break
-        # the second file are the present settings
-        wanted=$(printf '%s\n' "$answer" | settings | awk -v object="$1" '
-            NR == FNR {
-                if (index($2, object "/") != 1) next
-                word = $1
-                sub(/^[^ ]* [^ ]* /, "")
-                if (word == "lost") lost[++count] = $0; else back[$0] = 1
-                next
-            }
-            { there[$0] = 1 }
-            $0 in back { changed = 1; next }
-            { print }
-            END {
-                for (i = 1; i <= count; i++) if (!(lost[i] in there)) { print lost[i]; changed = 1 }
-                exit !changed
-            }
-        ' "$kept_objects" -) || return 0
-        printf '%s\n' "$wanted" | object_of >"$kept_objects.body"
-        request "$1" --request PUT --header 'Content-Type: application/json' --data-binary "@$kept_objects.body"
-        rm "$kept_objects.body"
-        # 409: somebody else has changed it meanwhile
+        if cut -d ' ' -f 1,2 "$kept_objects" | grep -Fxq "absent $1"; then
+            printf '%s\n' "$answer" | grep -q '"manager": "kubeadm"' || return 0
+            outcome="deleted $1, which kubeadm has created"
+            request "$1" --request DELETE
+        else
+            wanted=$(printf '%s\n' "$answer" | settings | with_kept_settings "$1") || return 0
+            outcome="restored the settings of $1"
+            [ "$1" != configmaps/kube-proxy ] || : >"$kept_objects.restart"
+            printf '%s\n' "$wanted" | object_of >"$kept_objects.body"
+            request "$1" --request PUT --header 'Content-Type: application/json' --data-binary "@$kept_objects.body"
+            rm "$kept_objects.body"
+        fi
         case $code in
-            200) say "$1 has its settings back" && return 0 ;;
-            409) ;;
+            200) say "$outcome" && return 0 ;;
+            409) ;; # someone else has changed it meanwhile
             *) break ;;
         esac
     done
-    fail "giving $1 its settings back: $code $(printf '%s' "$answer" | tr '\n' ' ' | cut -c 1-400)" \
-        "see whether the API server on this node is healthy, then apply again"
+    fail_to_restore "$1"
 }
 
-# Give all objects back what kubeadm has taken.
-give_objects_back() {
+fail_to_restore() {
+    fail "restoring $1 after kubeadm: $code $(printf '%s' "$answer" | tr '\n' ' ' | cut -c 1-400)" \
+        "check that the API server on this node is healthy, then apply again"
+}
+
+# kube-proxy reads its kubeconfig only when it starts, so a pod that started before its ConfigMap was restored would keep kubeadm's
+# address of the API server. Do what `kubectl rollout restart` does; the rollout has only just begun.
+restart_kube_proxy() {
+    local annotation
+    annotation="\"kubectl.kubernetes.io/restartedAt\": \"$(date -u +%Y-%m-%dT%H:%M:%SZ)\""
+    request daemonsets/kube-proxy --request PATCH --header 'Content-Type: application/merge-patch+json' \
+        --data-binary "{\"spec\": {\"template\": {\"metadata\": {\"annotations\": {$annotation}}}}}"
+    case $code in 200 | 404) rm "$kept_objects.restart" ;; *) fail_to_restore daemonsets/kube-proxy ;; esac
+}
+
+# Restore everything in the API that was recorded.
+restore_kept_objects() {
     local object
     [ -s "$kept_objects" ] || return 0
     await_apiserver
-    # shellcheck disable=SC2013 # names of objects have no blanks
+    # shellcheck disable=SC2013 # names of objects have no spaces
     for object in $(cut -d ' ' -f 2 "$kept_objects" | cut -d / -f 1,2 | sort -u); do
-        give_back "$object"
+        restore_object "$object"
     done
+    [ ! -e "$kept_objects.restart" ] || restart_kube_proxy
 }

@@ -7,7 +7,7 @@ has_flag() {
     grep -v '^[[:space:]]*[#;]' "$flags_file" 2>/dev/null | grep -Eq -e "(^|[[:space:]\"'=])--$1([[:space:]\"'=]|\$)"
 }
 
-# without_flag FLAG: print the file without the flag and its value; all else stays as it is.
+# without_flag FLAG: print the file without the flag and its value.
 without_flag() {
     sed -e '/^[[:space:]]*[#;]/b' -e "s/\([[:space:]\"'=]\)--$1=[^[:space:]\"']*/\1/g" \
         -e "s/\([[:space:]\"'=]\)--$1[[:space:]]\{1,\}[^-[:space:]\"'][^[:space:]\"']*/\1/g" \
@@ -15,8 +15,8 @@ without_flag() {
         -e "s/=\([\"']\)[[:space:]]\{1,\}/=\1/" -e "s/[[:space:]]\{1,\}\([\"']\)\$/\1/" "$flags_file"
 }
 
-# Since 1.34, kubeadm keeps the runtime's socket in instance-config.yaml and writes it into config.yaml. An earlier one does
-# neither, so that its kubelet would look for containerd: then it gets the flag again.
+# Since v1.34, kubeadm keeps the runtime's socket in instance-config.yaml and writes it into config.yaml. An earlier kubeadm does
+# neither, and its kubelet would default to containerd, so restore the flag.
 keep_runtime() {
     local socket
     socket=$(sed -n 's/^containerRuntimeEndpoint: *["'\'']\{0,1\}\([^"'\'' ]*\).*/\1/p' /var/lib/kubelet/instance-config.yaml 2>/dev/null)
@@ -27,8 +27,7 @@ keep_runtime() {
     say "the kubelet is told its container runtime's socket by a flag again: $socket"
 }
 
-# keep_pause_image IMAGE: an earlier kubeadm tells the kubelet which image all pods need, so that it never removes that. The
-# kubeadm of 1.35 has taken the flag away.
+# keep_pause_image IMAGE: restore the flag that kubeadm v1.35 removes. It stops an earlier kubelet from garbage-collecting the image.
 keep_pause_image() {
     if [ -z "$1" ] || has_flag pod-infra-container-image; then return; fi
     add_flag "pod-infra-container-image=$1"
@@ -42,13 +41,13 @@ add_flag() {
     echo "KUBELET_KUBEADM_ARGS=\"${rest:+$rest }--$1\"" | write_flags
 }
 
-# What comes in takes the file's place, its owner and its mode.
+# Replace the file's content with stdin, atomically. Its owner and mode stay.
 write_flags() {
     local real new
     real=$(readlink -f "$flags_file")
     new=$real.upgrade-cp
     if ! { cp -p "$real" "$new" && cat >"$new" && flush "$new" && mv "$new" "$real" && flush "${real%/*}"; }; then
         rm -f "$new"
-        fail "cannot rewrite $real" "make room on the disk of this node, then apply again"
+        fail "cannot rewrite $real" "free disk space on this node, then apply again"
     fi
 }

@@ -1,9 +1,9 @@
-# The objects that kubeadm writes anew in every upgrade, split into their settings.
+# Compare the API objects of CoreDNS and kube-proxy with what kubeadm would write, setting by setting.
 
-include programs saved-objects
+include saved-objects render-manifests
 
-# settings: print each setting of the object on stdin, from JSON with one key in each line: the keys that lead to it, then its
-# value as JSON, with tabs between them. An entry of a list is one setting, `[]`, except for containers, `[coredns]`.
+# Print each setting of the object on stdin, which is pretty-printed JSON: its keys and then its JSON value, separated by tabs.
+# An entry of a list is one setting with the key `[]`, except that containers are split further under a key like `[coredns]`.
 settings() {
     awk '
         function found(value,    i, line) {
@@ -46,7 +46,7 @@ settings() {
     '
 }
 
-# object_of: the reverse of `settings`. Of two values for one setting the last counts.
+# The reverse of `settings`. If a setting has two values, the last one counts.
 object_of() {
     awk -F '\t' '
         {
@@ -71,7 +71,7 @@ object_of() {
     '
 }
 
-# object_path OBJECT: print where the API server has deployments/coredns.
+# object_path OBJECT: print the API path of an object such as deployments/coredns.
 object_path() {
     case $1 in
         deployments/* | daemonsets/*) echo "/apis/apps/v1/namespaces/kube-system/$1" ;;
@@ -81,19 +81,25 @@ object_path() {
     esac
 }
 
-# Print `OBJECT TEXT` for each object of the add-ons that kubeadm writes from `configuration`; the text is YAML, with \001 for its
-# line ends.
+# Print the add-ons' manifests. kubeadm before v1.32 refuses --print-manifest with --config, but its dry run prints them, indented.
+add_on_manifests() {
+    local output
+    if output=$(kubeadm_dry_run kubeadm "$patches" addon coredns --print-manifest 2>/dev/null); then
+        printf '%s\n' "$output"
+        kubeadm_dry_run kubeadm "$patches" addon kube-proxy --print-manifest
+    else
+        output=$(kubeadm_dry_run kubeadm "$patches" addon all --dry-run) || return 1
+        printf '%s\n' "$output" | sed -n 's/^\[dryrun\] Attached object.*/---/p; s/^	//p' | grep '' ||
+            { echo "kubeadm does not print the manifests of its add-ons" >&2 && return 1; }
+    fi
+}
+
+# Print `OBJECT TEXT` for each object that kubeadm writes from `configuration`. TEXT is YAML, with \001 for each newline.
 written_objects() {
-    local texts add_on text
-    texts=
-    for add_on in coredns kube-proxy; do
-        # shellcheck disable=SC2154 # who sources this sets it
-        text=$({ init_configuration && printf '%s\n' "$configuration"; } |
-            env -i "PATH=$PATH" timeout -k 1 12 kubeadm init phase addon "$add_on" --print-manifest --config /dev/stdin) || return 1
-        texts="$texts$text
-"
-    done
+    local texts
+    texts=$(add_on_manifests) || return 1
     printf '%s\n' "$texts" | awk '
+        /^\[/ { next }
         function end_object() {
             if (kind) print kind "/" name " " text
             kind = name = text = ""
@@ -106,16 +112,16 @@ written_objects() {
     '
 }
 
-# What kubeadm leaves alone, and what the API server, controllers and kubectl write for themselves.
+# Fields that kubeadm preserves, and those that the API server, controllers and kubectl manage.
 no_setting='^metadata	(uid|resourceVersion|generation|creationTimestamp)	|	annotations	(deprecated\.daemonset\.|(deployment|kubeadm|kubectl)\.kubernetes\.io/)|^spec	replicas	|^data	(Corefile|Corefile-backup|config\.conf)	|	([{]}|[[]])$'
 
-# kubeadm gives kube-proxy the proxies of its environment.
+# kubeadm adds the proxy variables of its environment to kube-proxy, but does not print them.
 settings_from_environment() {
     [ "$1" != daemonsets/kube-proxy ] ||
         proxies | sed 's/\([^=]*\)=\(.*\)/spec	template	spec	containers	[kube-proxy]	env	[]	{"name": "\1","value": "\2"}/'
 }
 
-# request OBJECT ARGUMENT…: set `answer`, as JSON with one key in each line, and its HTTP `code`.
+# request OBJECT ARGUMENT…: set `answer` to the pretty-printed JSON, and `code` to the HTTP status.
 request() {
     local path
     path=$(object_path "$1")
@@ -137,8 +143,8 @@ request_all() {
     '
 }
 
-# answered OBJECT NAME: is this answer a good one? Else return 1, after saying what came unless there is no such object.
-answered() {
+# succeeded OBJECT NAME: set `code` from an answer of request_all. Unless it is 200, return 1; print an error unless it is 404.
+succeeded() {
     code=
     read -r code 2>/dev/null <"$compared/$2-code"
     [ "$code" != 200 ] || return 0
@@ -147,13 +153,13 @@ answered() {
 }
 
 # compare OBJECT NOW LATER: print `lost NAME SETTING` for each setting that is only in the file NOW, `back NAME SETTING` for each
-# that is only in LATER, and who has set what; nothing where there is no difference. NAME is what plans say:
+# that is only in LATER, and then the object's managedFields. NAME is the setting's name in plans:
 # deployments/coredns/spec.template.spec.nodeSelector.pool.
 compare() {
     local differences
     differences=$({ settings <"$3" && settings_from_environment "$1" && echo / && settings <"$2"; } |
         grep -Ev "$no_setting" | awk -F '\t' -v object="$1" '
-            function told(word, setting,    i, count, keys, name) {
+            function report(word, setting,    i, count, keys, name) {
                 count = split(setting, keys, "\t")
                 for (i = 1; i < count; i++) if (keys[i] != "[]") name = name "." keys[i]
                 gsub(/[][]/, "", name)
@@ -162,28 +168,28 @@ compare() {
             $0 == "/" { now = 1; next }
             !now { later[++count] = $0; there[$0] = 1; next }
             { here[$0] = 1 }
-            !($0 in there) { told("lost", $0) }
-            END { for (i = 1; i <= count; i++) if (!(later[i] in here)) told("back", later[i]) }
+            !($0 in there) { report("lost", $0) }
+            END { for (i = 1; i <= count; i++) if (!(later[i] in here)) report("back", later[i]) }
         ')
     [ -z "$differences" ] || printf '%s\n' "$differences" "managed $1 {$(
         sed -n '/^    "managedFields": /,/^    ],\{0,1\}$/s/^ *//p' "$2" | tr -d '\n')"
 }
 
-# Compare every object of the add-ons with what the kubeadm that is installed here writes from `configuration`: what it would take
-# away or replace is `lost`, what it would write instead comes `back`. The API server says what would become of each object, and
-# stores nothing. A kubeadm of another version than the cluster's would also write what that version has changed. Call it in a
-# subshell, which it ends.
-compare_all() {
+# taken_address TEXT: if this is a Service whose clusterIP another Service has, print that address.
+taken_address() {
+    local ip
+    ip=$(printf '%s' "$1" | tr '\001' '\n' | sed -n 's/^  clusterIP: *//p' | tr -d '"')
+    [ -z "$ip" ] || as_administrator "$server/api/v1/services" | grep -Fq "\"$ip\"" || return 0
+    printf '%s' "${ip:+ $ip}"
+}
+
+# Compare each object of the add-ons with what the installed kubeadm writes from `configuration`, by a dry run of the API server.
+# Print the lines of `compare`, and `absent OBJECT [TAKEN_ADDRESS]` for an object that kubeadm would create. A first line
+# `other-version` says that kubeadm is not of the cluster's version, so some differences are its own changes. Call it in a subshell.
+compare_objects() {
     local installed object number text now
     installed=$(timeout 10 kubeadm version -o short </dev/null) || exit 1
-    if ! printf '%s\n' "$configuration" | grep -Eq "^kubernetesVersion: *[\"']?${installed}[\"']?\$"; then
-        echo "kubeadm $installed is of another version than the cluster" >&2
-        exit 1
-    fi
-    # shellcheck disable=SC2034 # init_configuration reads it
-    api=$(configuration_version kubeadm)
-    # shellcheck disable=SC2034 # proxies reads it
-    environment=$(timeout 3 systemctl show-environment 2>/dev/null </dev/null)
+    [ "$installed" = "$(configuration_value kubernetesVersion)" ] || echo "other-version $installed"
     compared=$(mktemp -d /run/upgrade-cp-objects.XXXXXX) || exit 1
     trap 'rm -rf "$compared"' EXIT
     trap 'exit 143' HUP INT TERM
@@ -196,11 +202,13 @@ compare_all() {
     number=0
     while read -r object text; do
         number=$((number + 1))
-        if answered "$object" "now-$number"; then
+        if succeeded "$object" "now-$number"; then
             echo "$object now-$number" >>"$compared/there"
             printf '%s' "$text" | tr '\001' '\n' >"$compared/new-$number"
             set -- "$@" --upload-file "$compared/new-$number" "$server$(object_path "$object")?pretty=true&dryRun=All"
-        elif [ "$code" != 404 ]; then
+        elif [ "$code" = 404 ]; then
+            echo "absent $object$(taken_address "$text")"
+        else
             exit 1
         fi
     done <"$compared/written"
@@ -209,7 +217,7 @@ compare_all() {
     number=0
     while read -r object now; do
         number=$((number + 1))
-        answered "$object" "later-$number" || exit 1
+        succeeded "$object" "later-$number" || exit 1
         compare "$object" "$compared/$now" "$compared/later-$number"
     done <"$compared/there"
 }

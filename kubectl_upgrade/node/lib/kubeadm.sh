@@ -1,24 +1,25 @@
-# Run kubeadm's upgrade and judge it by its exit code alone.
+# Run `kubeadm upgrade`. Only its exit code decides whether it has succeeded.
 
 include own-manifests etcd-quorum put-back virtual-ip-move before-stop apiserver-grace emulation stale-pods
-include nudge-kubelet kubeadm-objects kept-settings
+include nudge-kubelet render-manifests kept-settings kept-manifests
 
-# upgrade PATCHES IGNORED COMMAND…: PATCHES none|standard, IGNORED none or names of preflight errors with commas. The
-# grace of the old API server is shortened if `grace` is set, and the kubelet is nudged if `nudge` is. While the new programs
-# behave as the minor `emulated`, add-ons wait: kube-proxy must not be newer than what API servers behave as. `checked` skips
-# the preflight.
+# upgrade PATCHES IGNORED ARGUMENT…: run `kubeadm upgrade ARGUMENT…`. PATCHES is none or standard; IGNORED is none or the names of
+# preflight errors, separated by commas. Call further_arguments first.
 upgrade() {
-    local skipped code
+    local ignored="$2" skipped code
     [ "$1" = none ] || [ -d /etc/kubernetes/patches ] || fail "no /etc/kubernetes/patches on this node" \
         "put the cluster's kubeadm patches there, or plan again without patches"
     find_patches "$1"
-    ignored=$2
     shift 2
+    if [ "${3-}" != addon ] && keeps_manifest_edits; then
+        read_configuration "$(kubeadm version -o short </dev/null)"
+        patch_manifests kubeadm
+    fi
     [ -z "$all_patches" ] || set -- "$@" --patches "$all_patches"
     [ "$ignored" = none ] || set -- "$@" "--ignore-preflight-errors=$ignored"
     [ -z "$emulated" ] || demand_emulation "$emulated"
-    skipped="${emulated:+,addon}$checked"
-    [ -z "$skipped" ] || set -- "$@" "--skip-phases=${skipped#,}"
+    skipped=$(skipped_phases | paste -s -d ,)
+    [ -z "$skipped" ] || [ "${2-}" = phase ] || set -- "$@" "--skip-phases=$skipped"
     say "kubeadm upgrade $*"
     note_mounted_credentials
     if ! etcd_stays; then
@@ -26,33 +27,42 @@ upgrade() {
     elif ! apiserver_stays; then
         move_virtual_ip
     fi
-    # if kubeadm fails, no hashes of an earlier call may stay
+    # if kubeadm fails, the hashes of an earlier call are out of date
     rm -f "$UPGRADE_CP_KEEP/manifests"
     helpers=
     if [ -n "$grace" ] && find_apiserver; then
         beside shorten_grace "$grace"
     fi
     [ -z "$nudge" ] || beside nudge_kubelet
-    # a KUBECONFIG of somebody's would take the place of kubeadm's own files
-    env -u KUBECONFIG kubeadm upgrade "$@" </dev/null
+    with_proxies kubeadm upgrade "$@" </dev/null
     code=$?
     end_helpers
     take_nudges_back
     if [ "$code" -eq 0 ]; then
-        # kubeadm is done and must not run again for want of a record
+        # a missing record must not make kubeadm run again
         keep_manifests >/dev/null ||
             say "cannot write $UPGRADE_CP_KEEP/manifests: changes of manifests on this node go unnoticed in this run"
         resume_virtual_ip
         restart_stale_pods
-        give_objects_back
+        restore_kept_objects
         return 0
     fi
-    printf 'Failed: kubeadm upgrade ended with exit code %s\n' "$code"
-    printf 'What to do: read its words above and put the cause right, then apply again: kubeadm goes on from what is\n'
-    printf 'done. A static pod that fails is put back by kubeadm itself; its backups lie in /etc/kubernetes/tmp.\n'
+    printf 'Failed: kubeadm upgrade exited with code %s\n' "$code"
+    printf 'What to do: read its output above and fix the cause, then apply again: kubeadm continues from what is\n'
+    printf 'done. It restores a static pod that fails by itself; its backups are in /etc/kubernetes/tmp.\n'
     [ ! -e "$UPGRADE_CP_KEEP/kubelet-server" ] ||
-        say "Until then this node's kubelet talks to $(sed -n 2p "$UPGRADE_CP_KEEP/kubelet-server"); abort puts that back."
+        say "Until then this node's kubelet talks to $(sed -n 2p "$UPGRADE_CP_KEEP/kubelet-server"); abort reverts that."
     exit "$code"
+}
+
+# Print the phases that kubeadm skips. Add-ons wait during an emulation, because kube-proxy must not be newer than the emulated minor.
+skipped_phases() {
+    if [ -n "$emulated" ]; then
+        echo addon
+    elif [ -n "$(deleted_add_ons)" ] && has_add_on_phases kubeadm; then
+        deleted_add_ons | sed 's,^,addon/,'
+    fi
+    [ -z "$preflight_done" ] || echo preflight
 }
 
 # Does kubeadm leave this node's etcd alone? It restarts it, with another manifest or the same, whenever it replaces the API
@@ -76,7 +86,7 @@ beside() {
     helpers="$helpers $!:$(begin_of "$!")"
 }
 
-# Stop the helpers that still run. Their pids may belong to other processes by now, so the start is compared, too.
+# Stop the helpers that still run. A PID may have been reused, so the start time is compared too.
 end_helpers() {
     local helper begun
     for helper in $helpers; do
@@ -87,18 +97,21 @@ end_helpers() {
     done
 }
 
-# further_arguments PIN…: sets `grace` to its seconds, `nudge` to yes, `emulated` to a minor and `checked` to the preflight's
-# phase; each is empty without its pin.
+# further_arguments ARGUMENT…: validate the optional arguments of an action, and set a variable for each; it is empty without it.
+#   apiserver-grace=SECONDS   `grace`: shorten the old API server's shutdown
+#   nudge-kubelet=yes         `nudge`: make the kubelet start new static pods at once
+#   emulated=MINOR            `emulated`: the new components emulate this minor
+#   preflight=done            `preflight_done`: skip kubeadm's preflight checks
 further_arguments() {
     local pin
     grace=
     nudge=
     emulated=
-    checked=
+    preflight_done=
     for pin; do
         case $pin in
             nudge-kubelet=yes) nudge=yes ;;
-            preflight=done) checked=,preflight ;;
+            preflight=done) preflight_done=yes ;;
             emulated=*)
                 argument PIN "$pin" 'emulated=1\.[0-9]{1,4}'
                 emulated=${pin#*=}
@@ -111,9 +124,14 @@ further_arguments() {
     done
 }
 
-# Never `all`: that would hide errors which nobody has accepted.
+# Never `all`, which would hide errors that no waiver accepts.
 ignorable='none|[A-Za-z][A-Za-z0-9-]*(,[A-Za-z][A-Za-z0-9-]*)*'
 ignored_argument() {
     argument IGNORED "$1" "$ignorable"
     case ",$1," in *,[aA][lL][lL],*) argument IGNORED "$1" none ;; esac
+}
+
+require_admin_conf() {
+    [ -e /etc/kubernetes/admin.conf ] || fail "no /etc/kubernetes/admin.conf on this node" \
+        "create it (kubeadm init phase kubeconfig admin), or plan with a first control plane that has it"
 }

@@ -1,12 +1,11 @@
-# What a kubeadm would write for this control plane.
-# kubeadm's dry run writes into a memory that dies with the processes which use it, and finds /etc/kubernetes read-only.
+# Ask kubeadm, in a dry run, what it would write for this control plane. The plan, the trial and the upgrade all use this,
+# so they give kubeadm the same configuration and environment.
 
-include programs own-apiserver kubeadm-configuration
+include programs own-apiserver saved-objects static-pod
 
-manifests=/etc/kubernetes/manifests
 patches=/etc/kubernetes/patches
 
-# cluster_configuration SERVER: print the text of the ConfigMap kubeadm-config, from JSON with one key in each line.
+# cluster_configuration SERVER: print the ClusterConfiguration in the ConfigMap kubeadm-config.
 cluster_configuration() {
     local asked answer
     asked=$1/api/v1/namespaces/kube-system/configmaps/kubeadm-config
@@ -35,76 +34,109 @@ cluster_configuration() {
     '
 }
 
-# Print where this node's API server is found: kubeadm reads it off the same annotation.
-endpoint_of() {
-    sed -n 's/^ *kubeadm\.kubernetes\.io\/kube-apiserver\.advertise-address\.endpoint: *//p' "$1" | head -n 1 | tr -d "\"'"
-}
-
-# kubeadm gives the components the proxies of its environment, which is that of a unit while it upgrades. A value that
-# systemd writes for a shell ($'10.0.0.0/8,*.local') is not read.
-proxies() {
-    # shellcheck disable=SC2154 # who sources this sets it
-    printf '%s\n' "$environment" | grep -iE '^[a-z_]*_proxy=([^ $][^ ]*)?$'
-}
-
-# Print the name of etcd's member, which kubeadm calls like the node; the other manifests do not hold it.
-node_name() {
-    local found
-    found=$(sed -n "s/^ *- [\"']\{0,1\}--name=\([a-z0-9.-]*\).*/\1/p" "$manifests/etcd.yaml" 2>/dev/null | head -n 1)
-    printf '%s' "${found:-node}"
-}
-
-# Set `address` and `port` of this node's API server; return 1 after saying why that is impossible.
+# Set `address` and `port` of this node's API server from the annotation that kubeadm reads too; or print why not and return 1.
 find_endpoint() {
     local advertised
-    advertised=$(endpoint_of "$manifests/kube-apiserver.yaml")
+    advertised=$(manifest_value kube-apiserver 'annotation kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint')
     port=${advertised##*:}
     address=$(printf '%s' "${advertised%:*}" | tr -d '[]')
-    case $port in '' | *[!0-9]*) echo "no endpoint is annotated in $manifests/kube-apiserver.yaml" >&2 && return 1 ;; esac
-    case $address in '' | *[!0-9a-f.:]*)
-        echo "the endpoint annotated in $manifests/kube-apiserver.yaml is $advertised" >&2
-        return 1
-        ;;
-    esac
+    printf '%s\n' "$address $port" | grep -Exq '[0-9a-f.:]+ [0-9]+' && return
+    echo "no endpoint is annotated in $manifests/kube-apiserver.yaml${advertised:+, only $advertised}" >&2
+    return 1
 }
 
-init_configuration() {
-    echo "apiVersion: $api"
+# load_configuration: set `configuration` from the API server at `server`, and `address` and `port`; or print why not and return 1.
+load_configuration() {
+    configuration=$(cluster_configuration "$server") && find_endpoint
+}
+
+# configuration_value KEY: print a top-level scalar of `configuration`.
+configuration_value() {
+    printf '%s\n' "$configuration" | sed -n "s/^$1: *[\"']\{0,1\}\([0-9A-Za-z./+-]*\).*/\1/p" | head -n 1
+}
+
+# set_configured_version VERSION: make `configuration` ask for this version.
+set_configured_version() {
+    configuration=$(printf '%s\n' "$configuration" | sed "s/^kubernetesVersion:.*/kubernetesVersion: $1/")
+}
+
+# read_configuration VERSION: load_configuration for actions, for that version. It waits for this node's API server.
+read_configuration() {
+    local errors="$UPGRADE_CP_KEEP/kubeadm.errors"
+    await_apiserver
+    load_configuration 2>"$errors" || fail "reading kubeadm-config on this node: $(cat "$errors")" \
+        "check that the API server on this node is healthy, then apply again"
+    set_configured_version "$1"
+}
+
+# Print systemd's proxy variables if this control plane uses a proxy. kubeadm copies them from its environment into manifests.
+proxies() {
+    ! grep -Eqis "name[\"']?: *[\"']?[a-z_]*_proxy" "$manifests/kube-apiserver.yaml" ||
+        timeout 3 systemctl show-environment 2>/dev/null </dev/null | grep -iE '^[a-z_]*_proxy=' | sed "s/=[$]'\(.*\)'\$/=\1/"
+}
+
+# with_proxies COMMAND…: run it in a clean environment that has these variables.
+with_proxies() {
+    local variable
+    while IFS= read -r variable; do
+        [ -z "$variable" ] || set -- "$variable" "$@"
+    done <<END
+$(proxies)
+END
+    env -i "PATH=$PATH" HOME=/root LC_ALL=C "$@"
+}
+
+# kubeadm_input PATCHES: print a file for `kubeadm init --config`. PATCHES is a directory, which need not exist.
+# Among the manifests only etcd's has the node's name. The fallback adds no name to the API server's certificate.
+kubeadm_input() {
+    echo "apiVersion: $(configuration_value apiVersion)"
     echo "kind: InitConfiguration"
-    echo "nodeRegistration: {name: '$(node_name)'}"
+    echo "nodeRegistration: {name: '$(manifest_flag etcd name | grep -Ex '[a-z0-9.-]+' || echo kubernetes)'}"
     echo "localAPIEndpoint: {advertiseAddress: '$address', bindPort: $port}"
-    [ ! -d "$patches" ] || echo "patches: {directory: $patches}"
-    echo ---
+    [ ! -d "$1" ] || echo "patches: {directory: $1/}"
+    printf '%s\n' --- "$configuration"
 }
 
-# render KUBEADM PROXIES: print `rendered COMPONENT BASE64` for each manifest that this kubeadm writes from `configuration`; etcd's
-# only where this node runs one. PROXIES are words of its environment.
+# kubeadm_dry_run KUBEADM PATCHES ARGUMENT…: run `kubeadm init phase ARGUMENT…` on `configuration`. Print its output, then
+# `rendered COMPONENT BASE64` for each manifest that it has written. It sees /etc/kubernetes read-only, and writes to a private
+# tmpfs. With an external CA it requires a super-admin.conf, which joined control planes do not have.
+kubeadm_dry_run() {
+    local binary="$1" input
+    input=$(kubeadm_input "$2")
+    shift 2
+    # shellcheck disable=SC2016 # the inner shell expands these variables
+    printf '%s\n' "$input" | with_proxies unshare --mount /bin/sh -c '
+        mount -t tmpfs -o mode=700 tmpfs /tmp && mkdir /tmp/node /tmp/rendered && cat >/tmp/configuration &&
+            mount -o bind,ro /etc/kubernetes /tmp/node && mount -t tmpfs tmpfs /etc/kubernetes || exit
+        for entry in /tmp/node/*; do
+            if [ -h "$entry" ]; then cp -P "$entry" /etc/kubernetes/; else ln -s "$entry" /etc/kubernetes/; fi
+        done
+        [ -e /etc/kubernetes/super-admin.conf ] || ln -sf admin.conf /etc/kubernetes/super-admin.conf
+        if ! KUBEADM_INIT_DRYRUN_DIR=/tmp/rendered timeout -k 1 20 "$@" --config /tmp/configuration 2>/tmp/errors </dev/null; then
+            grep -v "To see the stack trace" /tmp/errors | tail -n 3 | grep . >&2 || echo "kubeadm did not finish in time" >&2
+            exit 1
+        fi
+        # kubeadm before v1.32 creates a subdirectory
+        find /tmp/rendered -name "*.yaml" | sort | while read -r file; do
+            echo "rendered $(basename "$file" .yaml) $(base64 -w 0 "$file")"
+        done
+    ' sh "$binary" init phase "$@"
+}
+
+# render KUBEADM PATCHES: print `rendered COMPONENT BASE64` for each manifest; etcd's only if this node runs it.
 render() {
-    local api phases
-    api=$(configuration_version "$1")
-    if [ -z "$api" ]; then
-        echo "$1 does not say which configuration it reads" >&2
-        return 1
-    fi
-    phases='control-plane all'
-    [ ! -f "$manifests/etcd.yaml" ] || phases="$phases,etcd local"
-    # shellcheck disable=SC2016,SC2086 # it is the shell inside that sees its variables; a list of words
-    { init_configuration && printf '%s\n' "$configuration"; } | unshare --mount /bin/sh -c '
-        mount -t tmpfs -o mode=700 tmpfs /tmp && mount -o bind,ro /etc/kubernetes /etc/kubernetes || exit
-        cat >/tmp/configuration
-        phases=$1,
-        shift
-        while [ -n "$phases" ]; do
-            if ! timeout -k 1 12 "$@" init phase ${phases%%,*} --dry-run --config /tmp/configuration >/tmp/said 2>&1 </dev/null; then
-                grep -v "To see the stack trace" /tmp/said | tail -n 3 >&2
-                exit 1
-            fi
-            phases=${phases#*,}
-        done
-        for file in /tmp/rendered/*.yaml; do
-            [ -f "$file" ] || { echo "it has written no manifest" >&2; exit 1; }
-            name=${file##*/}
-            printf "rendered %s %s\n" "${name%.yaml}" "$(base64 -w 0 "$file")"
-        done
-    ' sh "$phases" env -i "PATH=$PATH" KUBEADM_INIT_DRYRUN_DIR=/tmp/rendered $2 "$1"
+    local output
+    output=$(kubeadm_dry_run "$1" "$2" control-plane all --dry-run &&
+        { [ ! -f "$manifests/etcd.yaml" ] || kubeadm_dry_run "$1" "$2" etcd local --dry-run; }) || return 1
+    printf '%s\n' "$output" | grep '^rendered ' || { echo "it has written no manifest" >&2 && return 1; }
+}
+
+# render_into KUBEADM PATCHES DIRECTORY: render for actions. It writes the manifests into the directory.
+render_into() {
+    local errors="$UPGRADE_CP_KEEP/kubeadm.errors" output component text
+    output=$(render "$1" "$2" 2>"$errors") || fail "kubeadm cannot render this node's manifests: $(tr '\n' ' ' <"$errors")" \
+        "correct what it names in kubeadm-config or /etc/kubernetes/patches, then apply again"
+    printf '%s\n' "$output" | while read -r _ component text; do
+        mkdir -p "$3" && printf '%s' "$text" | base64 -d >"$3/$component.yaml" || exit
+    done || fail "cannot write $3" "free disk space on this node, then apply again"
 }

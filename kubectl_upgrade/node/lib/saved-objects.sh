@@ -1,38 +1,36 @@
-# What kubeadm keeps in the API and changes in an upgrade, saved beside its files.
+# Call this node's API server as an administrator, and save the API objects that kubeadm changes in an upgrade.
 
 include kubeconfig own-apiserver
 
 core=/api/v1/namespaces/kube-system/configmaps
 apps=/apis/apps/v1/namespaces/kube-system
 kubeadms_objects="$core/kubeadm-config $core/kubelet-config $core/kube-proxy $core/coredns $apps/daemonsets/kube-proxy $apps/deployments/coredns"
-# in the archive it lies with the files of the kubelet, which a recovery leaves out
+# in the archive it is among the kubelet's files, which a recovery leaves out
 objects_file=var/lib/kubelet/upgrade-cp-objects
-# An API server that is busy refuses for a while, and one that starts does not know its administrator yet: how many refusals are
-# too many, and the pause after each
+# A busy API server refuses requests for a while, and one that is starting does not authorize its administrator yet.
 most_asked=10
 pause_seconds=3
 
-# as_administrator URL ARGUMENT…: print the answer, compact as every client but curl gets it, then its HTTP code.
+# as_administrator URL ARGUMENT…: print the response as compact JSON, then its HTTP status.
 as_administrator() {
     curl_as /etc/kubernetes/admin.conf --user-agent upgrade-cp --connect-timeout 3 --max-time 20 --write-out '\n%{http_code}' "$@"
 }
 
-# Set `server` to this node's API server as soon as it is ready. After a reboot it starts later than an action.
+# Wait until this node's API server is ready, and set `server` to its URL. After a reboot, an action may start before it.
 await_apiserver() {
-    local looks
-    server=$(own_apiserver) || fail "this node has no API server to ask" "see its manifest, then apply again"
-    looks=0
+    local attempts=0 answer
+    server=$(own_apiserver) || fail "this node has no API server" "check its manifest, then apply again"
     until answer=$(ask_apiserver kubelet.conf "$server/readyz" 4 | tr '\n' ' ') && [ "$answer" = 'ok 200' ]; do
-        looks=$((looks + 1))
-        [ "$looks" -le 100 ] || fail "the API server on this node is not ready: $(printf '%s' "$answer" | cut -c 1-300)" \
-            "see why in its log (crictl ps --all, crictl logs), then apply again"
-        [ "$looks" -gt 1 ] || say "waiting for the API server on this node"
+        attempts=$((attempts + 1))
+        [ "$attempts" -le 100 ] || fail "the API server on this node is not ready: $(printf '%s' "$answer" | cut -c 1-300)" \
+            "read its log in /var/log/pods/kube-system_kube-apiserver-*/, then apply again"
+        [ "$attempts" -gt 1 ] || say "waiting for the API server on this node"
         sleep 3
     done
 }
 
-# save_objects FOLDER: write a line `PATH JSON` for each object into a file of the folder; return 1 and set `why` when one
-# cannot be read. One that is not there was never kubeadm's.
+# save_objects DIRECTORY: write a line `PATH JSON` for each object that exists into a file below the directory. If one cannot be
+# read, set `why` and return 1.
 save_objects() {
     local saved server asked path answer
     saved=$1/$objects_file

@@ -1,21 +1,22 @@
-# Let the new kubeadm upgrade the add-ons of the copy, and see which settings of people are gone then.
+# In the trial, let the new kubeadm upgrade the add-ons of the copy, and check which of the operator's settings are gone then.
 
-include find-kubeadm render-manifests kept-settings trial-external-etcd kubeadm-objects render-kubelet
+include find-kubeadm render-manifests kept-settings kubeadm-objects render-kubelet
 
-# The action ends where something is lost that the plan does not name: somebody has set it since.
+# Fail if a setting is lost that the plan does not name: someone has set it since the plan was made.
 tell_lost_settings() {
-    local differences server object unnamed
-    differences=$place/differences
-    server=$url
-    { configuration=$(cluster_configuration "$server") && (compare_all); } >"$differences" 2>"$place/said" ||
-        { say "not tried: what the upgrade takes away in the API: $(last_line "$(cat "$place/said")")" && return; }
-    grep -q '^lost ' "$differences" || return 0
+    local differences="$place/differences" output="$place/kubeadm-output" server="$url" object unnamed phase
+    { load_configuration && (compare_objects); } >"$differences" 2>"$output" ||
+        { say "Not tried: which settings of add-ons the upgrade overwrites: $(tail -n 1 "$output")" && return; }
+    # a kubeadm of another version also reports its own changes
+    grep -q '^lost ' "$differences" && ! grep -q '^other-version ' "$differences" || return 0
     find_kubeadm "$version"
-    # shellcheck disable=SC2016 # it is the shell inside that sees its variables
-    on_copy 'env -u KUBECONFIG "$@" </dev/null' "$kubeadm" upgrade apply phase addon all "$version" >"$place/said" 2>&1 ||
-        fail "kubeadm $version cannot upgrade the add-ons: $(tail -n 3 "$place/said" | tr '\n' ' ')" \
+    phase=$(add_on_phase)
+    [ -n "$phase" ] && has_add_on_phases "$kubeadm" || return 0
+    # shellcheck disable=SC2016 # the inner shell expands these variables
+    on_copy 'env -u KUBECONFIG "$@" </dev/null' "$kubeadm" upgrade apply phase addon "$phase" "$version" >"$output" 2>&1 ||
+        fail "kubeadm $version cannot upgrade the add-ons: $(tail -n 3 "$output" | tr '\n' ' ')" \
             "fix what it names, then apply again; nothing was changed"
-    give_objects_back >/dev/null
+    restore_kept_objects >/dev/null
     unnamed=$(sed -n 's,^lost \([^/]*/[^/]*\)/.*,\1,p' "$differences" | sort -u | while read -r object; do
         request "$object"
         printf '%s\n' "$answer" | settings | awk -v object="$object" -v names="$lost_names" '
@@ -28,6 +29,6 @@ tell_lost_settings() {
             }
         ' - "$differences"
     done | sort -u | head -n 20)
-    [ -z "$unnamed" ] || fail "kubeadm $version would take away what the plan does not name: $(echo "$unnamed" | tr '\n' ' ')" \
-        "somebody has set that since: end this run with 'kubectl upgrade-cp abort' and plan again; nothing was changed"
+    [ -z "$unnamed" ] || fail "kubeadm $version would overwrite settings that the plan does not name: $(echo "$unnamed" | tr '\n' ' ')" \
+        "someone has set them since: end this run with 'kubectl upgrade-cp abort' and plan again; nothing was changed"
 }

@@ -1,0 +1,94 @@
+"""Decides which differences between static pod manifests and kubeadm's rendering an upgrade keeps as manual edits."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from kubectl_upgrade.checks.removed import refused_flags
+from kubectl_upgrade.model.configuration import Difference, Rendered
+from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.kept_settings import KEPT, manifest_setting
+from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION
+from kubectl_upgrade.model.names import MANIFESTS_FOLDER
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.rules.replacements import replaced_flags
+
+_ANY_VERSION = (Version(0, 0, 0), Version(2, 0, 0))
+
+
+class ManifestEdits(NamedTuple):
+    """How one manifest differs from what kubeadm would write."""
+
+    component: str
+    kept: tuple[Difference, ...]
+    overwritten: tuple[Difference, ...]
+
+
+def kept_manifest_edits(facts: Facts, target: Version) -> dict[str, tuple[str, ...]]:
+    """Control plane → the names of the edits that a plan keeps there."""
+    return {
+        node.name: tuple(
+            manifest_setting(edits.component, one.what)
+            for edits in manifest_edits(facts, host, target)
+            for one in edits.kept
+        )
+        for node in facts.control_planes
+        if isinstance(host := facts.hosts.get(node.name), HostFacts)
+    }
+
+
+def manifest_edits(facts: Facts, host: HostFacts, target: Version) -> Iterator[ManifestEdits]:
+    """Sort the differences on one control plane into those that are kept and those that are overwritten.
+
+    A difference is kept, unless
+    - kubeadm-config or a newer patch sets that very setting: the operator wants it rolled out;
+    - the target would not start with it;
+    - it may be kubeadm's own change, because the installed kubeadm is of another minor than the manifests.
+    """
+    rendered = host.rendered
+    if isinstance(rendered, Unknown):
+        return
+    for component, found in sorted(rendered.differences.items()):
+        differences = [one for one in found if _is_reported(one, rendered)]
+        unwanted = _configured(facts, component) | _unusable_flags(facts, host, component, target)
+        only_additions = component in rendered.newer_patches or not rendered.same_minor
+        is_script = any(one.what in {"command", "words"} for one in differences)
+        kept = tuple(
+            one
+            for one in differences
+            if re.fullmatch(KEPT, manifest_setting(component, one.what))
+            and one.what not in unwanted
+            and not (only_additions and one.later is not None)
+            and not (is_script and one.what.startswith("-"))
+        )
+        yield ManifestEdits(component, kept, tuple(one for one in differences if one not in kept))
+
+
+def _is_reported(difference: Difference, rendered: Rendered) -> bool:
+    if difference.what == f"--{EMULATED_VERSION}" and difference.later is None:
+        return False  # left by an aborted upgrade in two steps; the next plan removes it
+    if difference.what == "image":
+        return rendered.comparable  # during an upgrade, images are expected to change
+    return rendered.same_minor or difference.now is not None
+
+
+def _configured(facts: Facts, component: str) -> set[str]:
+    config = facts.kubeadm_config
+    flags = {f"--{flag}" for one in config.given if one.component == component for flag in one.flags}
+    return flags.union(config.extra_parts.get(component, ()))
+
+
+def _unusable_flags(facts: Facts, host: HostFacts, component: str, target: Version) -> set[str]:
+    """Flags of the manifest with which the target would not start, or which may conflict with their successors."""
+    on_node = () if isinstance(host.flags, Unknown) else host.flags
+    own = [one for one in on_node if one.component == component and one.place.startswith(MANIFESTS_FOLDER)]
+    found = {flag for given in own for flag in refused_flags(given, target)}
+    exact = isinstance(host.rendered, Rendered) and host.rendered.same_minor
+    configured = _configured(facts, component)
+    for rule in replaced_flags(*_ANY_VERSION):
+        if rule.component == component and (f"--{rule.by}" in configured or not exact):
+            found.add(rule.flag)
+    return {f"--{flag}" for flag in found}

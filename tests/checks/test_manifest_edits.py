@@ -1,0 +1,104 @@
+"""Which manual edits of static pod manifests a plan keeps."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from kubectl_upgrade.checks.manifest_edits import kept_manifest_edits
+from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
+from kubectl_upgrade.model.configuration import Difference, Rendered, component_flags
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.model.versions import Version
+from tests.checks.conftest import findings_of, results_of, with_host
+from tests.sample_facts import sample_facts
+
+CHECK = "manifests-as-rendered"
+RUNNING, TARGET = Version.parse("v1.36.3"), Version.parse("v1.37.3")
+CONFIGURATION = """\
+kubernetesVersion: v1.36.3
+apiServer:
+  extraArgs: [{name: audit-log-maxage, value: "30"}]
+  extraEnvs: [{name: TZ, value: UTC}]
+  extraVolumes: [{name: audit, hostPath: /var/log, mountPath: /audit}]
+etcd: {local: {extraArgs: [{name: corrupt-check-time, value: 1h}]}}
+"""
+
+
+def added(what, now="1"):
+    return Difference(what=what, now=now, later=None)
+
+
+def changed(what):
+    return Difference(what=what, now="1", later="2")
+
+
+def removed(what):
+    return Difference(what=what, now=None, later="2")
+
+
+def facts_with(*differences, component="kube-apiserver", **rendered):
+    words = [(one.what, one.now) for one in differences if one.what.startswith("--") and one.now]
+    flags = component_flags(component, f"/etc/kubernetes/manifests/{component}.yaml", words)
+    found = Rendered(kubeadm=RUNNING, cluster=RUNNING, manifests=RUNNING, differences={component: differences})
+    config = kubeadm_config({"data": {"ClusterConfiguration": CONFIGURATION}})
+    facts = replace(sample_facts(version=str(RUNNING)), kubeadm_config=config)
+    return with_host(facts, "cp1", rendered=replace(found, **rendered), flags=(flags,))
+
+
+def kept(facts, target=TARGET):
+    return [name.partition("/")[2] for name in kept_manifest_edits(facts, target)["cp1"]]
+
+
+def test_added_changed_and_removed_settings_are_kept():
+    facts = facts_with(added("env SSL_CERT_FILE"), changed("volume ca-certs"), removed("--allow-privileged"))
+    assert kept(facts) == ["env:SSL_CERT_FILE", "volume:ca-certs", "--allow-privileged"]
+    (finding,) = findings_of(facts, CHECK, TARGET)
+    assert (finding.level.value, finding.node) == ("info", "cp1")
+
+
+@pytest.mark.parametrize(
+    "difference",
+    [
+        changed("image"),
+        changed("--audit-log-maxage"),
+        removed("env TZ"),
+        removed("volume audit"),
+        removed("mount /audit"),
+        added("--cloud-provider"),
+        added("--feature-gates", "SidecarContainers=true"),
+        added("--feature-gates", "HostnameOverride=false"),
+        added("--enable-admission-plugins", "JobValidation"),
+        added("mount /with space&more"),
+    ],
+    ids=lambda one: one.what,
+)
+def test_what_is_not_kept_is_a_warning(difference):
+    facts = facts_with(difference, added("--v"))
+    assert kept(facts) == ["--v"]
+    assert [one.level.value for one in findings_of(facts, CHECK, TARGET)] == ["info", "warn"]
+
+
+def test_a_flag_is_not_kept_beside_its_successor():
+    """An aborted run has replaced it in kubeadm-config, and etcd 3.6 refuses the two together."""
+    old = (added("--experimental-corrupt-check-time"), added("--experimental-memory-mlock"))
+    assert kept(facts_with(*old, component="etcd"), Version.parse("v1.36.4")) == ["--experimental-memory-mlock"]
+
+
+@pytest.mark.parametrize("unsure", [{"newer_patches": ("kube-apiserver",)}, {"kubeadm": TARGET}])
+def test_only_additions_are_kept_where_kubeadm_may_want_the_change(unsure):
+    facts = facts_with(added("--v"), changed("livenessProbe"), **unsure)
+    assert kept(facts) == ["--v"]
+    assert findings_of(facts, CHECK, TARGET)[1].diff == ("- livenessProbe: 1", "+ livenessProbe: 2")
+
+
+def test_flags_of_a_wrapped_command_are_not_kept():
+    assert kept(facts_with(changed("command"), removed("--secure-port"), added("env A"))) == ["env:A"]
+
+
+def test_manifests_that_cannot_be_compared_block():
+    facts = with_host(facts_with(skipped="no such version"), "cp2", rendered=Unknown("no such version"))
+    (found,) = results_of(facts, CHECK, TARGET)
+    assert found.startswith("blocker cp1, cp2: manual edits of static pod manifests would be lost unnoticed")
+    assert found.endswith("no such version")
