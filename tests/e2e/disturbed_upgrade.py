@@ -12,6 +12,7 @@ from pathlib import Path
 from subprocess import Popen
 
 from kubectl_upgrade.engine.history import JournalState
+from kubectl_upgrade.world.bundle import Bundle
 from kubectl_upgrade.world.state import FolderState
 from tests.e2e.operator import TO, WAIVER, Operator, edit, stage
 from tests.lab import faults
@@ -58,7 +59,7 @@ def packages(lab: Lab, node: str) -> dict[str, str]:
     return {**installed, "held": " ".join(sorted(held))}
 
 
-def assert_upgraded(lab: Lab) -> None:
+def assert_upgraded(lab: Lab, *, installed_bundle: bool = False) -> None:
     """Check that every node is at TO, and that nothing is left of a run."""
     nodes = lab.api.get("/api/v1/nodes")["items"]
     found = {n["metadata"]["name"]: n["status"]["nodeInfo"]["kubeletVersion"] for n in nodes}
@@ -67,15 +68,17 @@ def assert_upgraded(lab: Lab) -> None:
     images = {pod["spec"]["containers"][0]["image"].rpartition(":")[2] for pod in pods}
     assert images == {TO, ETCD}
     assert {packages(lab, node.name)["kubelet"] for node in lab.nodes} == {PACKAGE}
-    assert_clean(lab)
+    assert_clean(lab, installed_bundle=installed_bundle)
 
 
-def assert_clean(lab: Lab) -> None:
-    """Check that no cordon, mark or file of a run is left."""
+def assert_clean(lab: Lab, *, installed_bundle: bool = False) -> None:
+    """Check that no cordon, mark or file of a run is left. A bundle that an administrator has installed stays."""
     nodes = lab.api.get("/api/v1/nodes")["items"]
     assert not any(n["spec"].get("unschedulable") or "upgrade-cp" in str(n["metadata"]) for n in nodes)
     for node in lab.nodes:
-        assert lab.run(node.name, "ls -d /var/lib/upgrade-cp* 2>/dev/null || true").out == "", node.name
+        left = lab.run(node.name, "ls -d /var/lib/upgrade-cp* /var/lib/upgrade-cp/* 2>/dev/null || true").out.split()
+        bundle = ["/var/lib/upgrade-cp", f"/var/lib/upgrade-cp/{Bundle.lasting().name}"] if installed_bundle else []
+        assert left == bundle, f"{node.name}: {left}"
 
 
 def in_restart(lab: Lab, apply: Popen[str], node: str) -> None:

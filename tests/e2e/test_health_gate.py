@@ -100,7 +100,7 @@ def test_a_broken_cni_stops_the_run_while_the_workload_still_serves(tmp_path: Pa
         assert summary[-1].strip() == "Deployment default/canary (redeployed during the run)"
         assert ready(lab, "shop") == 4
         assert lab.api.ask("GET", BASELINE_PATH)[0] == 404
-        assert_upgraded(lab)
+        assert_upgraded(lab, installed_bundle=True)
 
 
 def test_a_single_node_is_not_stopped_by_pods_that_wait_for_it(tmp_path: Path) -> None:
