@@ -241,9 +241,9 @@ def _answer(host: HostFacts, endpoint: str) -> str:
     return paths.reason if isinstance(paths, Unknown) else paths.endpoint or "it was not asked"
 
 
-_APISERVER = "`crictl ps -a --name kube-apiserver` and `crictl logs` show why; repair its API server, then plan again"
+_APISERVER = "see why in /var/log/pods/kube-system_kube-apiserver-*/; repair the API server, then plan again"
 _ETCD = (
-    "`crictl ps -a --name etcd` and `crictl logs` show what is wrong with kubeadm's etcd. If etcd runs as a service "
+    "the logs in /var/log/pods/kube-system_etcd-*/ show what is wrong with kubeadm's etcd. If etcd runs as a service "
     "instead, kubeadm-config must have etcd.external with its endpoints and certificates, in place of etcd.local"
 )
 

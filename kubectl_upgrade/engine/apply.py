@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from datetime import datetime, timedelta
 
 from kubectl_upgrade.engine import lock
@@ -228,7 +228,7 @@ async def _run_plan(run: Run, held: lock.Holder, ready: ReadyPlan, limits: Limit
         if fresh and not run.history.nodes_begun():
             await _clean_up_unchanged(run)
         raise
-    await _note_neighbours(run)
+    await _note_neighbours(run, examined)
     run.watch(Note("all steps are done; removing the lock and the files of this run on the nodes"))
     await announce_ending(run, "done")
     await clean_up(run)
@@ -268,10 +268,11 @@ def _note_drained(run: Run) -> None:
         run.watch(Note(f"cordoned and drained until you apply again or abort: {some_of(drained)}"))
 
 
-async def _note_neighbours(run: Run) -> None:
-    """Record network, storage and cloud controllers. If they may not be listed, nothing is recorded."""
+async def _note_neighbours(run: Run, examined: Examined) -> None:
+    """Record what the run has not upgraded. Nothing is recorded if the API refuses to list the add-ons."""
     with suppress(ApiError):
         found = await retry_api(run.world.clock, lambda: read_neighbours(run.world.cluster), LOOK_SECONDS)
+        found = replace(found, serving_certificates=examined.serving_certificates)
         await run.history.record("neighbours", "", **asdict(found))
 
 

@@ -12,6 +12,7 @@ from kubectl_upgrade.engine.history import History, JournalState
 from kubectl_upgrade.engine.past_actions import preparing_units, settled_targets, steps_by_units
 from kubectl_upgrade.engine.pod_test import is_baseline_stage
 from kubectl_upgrade.engine.retry import LOOK_SECONDS, retry_api
+from kubectl_upgrade.facts.certificates import unrenewed_serving_certificates
 from kubectl_upgrade.facts.config_maps import read_replaced_objects
 from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
@@ -52,6 +53,8 @@ class Examined:
     """names of nodes that the run has only prepared, according to what it left on them"""
     settled: tuple[str, ...]
     """finished targets (`hop/stage/target`), according to the nodes"""
+    serving_certificates: tuple[str, ...] = ()
+    """as in Neighbours"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -118,6 +121,7 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
         begun=begun,
         prepared=found.prepared - begun,
         settled=found.settled,
+        serving_certificates=unrenewed_serving_certificates(facts),
     )
 
 

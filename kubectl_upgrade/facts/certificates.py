@@ -5,10 +5,13 @@ from __future__ import annotations
 import ssl
 from collections.abc import Sequence
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from hashlib import sha256
 
 from kubectl_upgrade.facts.forbidden import if_there
+from kubectl_upgrade.model.certificates import Certificates
 from kubectl_upgrade.model.errors import PreflightError
+from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.world import Cluster, Json
 
@@ -66,3 +69,14 @@ def _request(raw: Json) -> _Request | None:
         made=str(raw["metadata"].get("creationTimestamp", "")),
         answered=bool(status.get("certificate")) or bool(status.get("conditions")),
     )
+
+
+def unrenewed_serving_certificates(facts: Facts) -> tuple[str, ...]:
+    """One line for the summary of a run; none if every kubelet that was asked rotates its serving certificate."""
+    found = ((name, host.certificates) for name, host in facts.hosts.items() if isinstance(host, HostFacts))
+    ends = [(one.serving_ends, name) for name, one in found if isinstance(one, Certificates) and one.serving_ends]
+    if not ends:
+        return ()
+    seconds, node = min(ends)
+    date = datetime.fromtimestamp(seconds, UTC).date()
+    return (f"serving certificates are never renewed; earliest expiry date: {date} ({node})",)

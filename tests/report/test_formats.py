@@ -81,6 +81,7 @@ def test_a_report_names_cluster_people_and_times(interrupted_run):
         assert "storage (CSI)" in text
     data = json.loads(json_of(report))
     assert data["waivers"][0]["reason"] == "Q1"
+    assert data["neighbours"]["serving_certificates"][0].startswith("serving certificates are never renewed; earliest")
     assert data["neighbours"]["network"] == ["calico/node:v3.30.2 (DaemonSet kube-system/calico-node)"]
     assert data["backups"]
 
