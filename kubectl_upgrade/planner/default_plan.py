@@ -116,7 +116,7 @@ def _rollback_hops(plan: Plan) -> tuple[Hop, ...]:
     hop, names = plan.hops[0], [node.name for node in plan.control_planes]
     # the plan does not pin the etcd version in the backups: assume the one that kubeadm installs
     images = images_with(hop.to)
-    etcd_before = images.etcd if images else ""
+    etcd_before = images.etcd if images and plan.cluster_configuration.etcd == "stacked" else ""
     for step in hop.steps_of(AllowEtcdDowngrade):
         etcd_before = etcd_before if etcd_before.startswith(f"{step.line}.") else f"{step.line}.0"
     order = RollbackOrder(

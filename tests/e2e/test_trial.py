@@ -186,7 +186,7 @@ def test_images_of_cri_o_are_tried(lab):
 def test_alpha_features_do_not_go_together_with_that(lab, change, said):
     with config_map(lab, "kubeadm-config", "ClusterConfiguration", change):
         code, told = try_control_plane(lab, "emulated=1.36")
-    assert (code, "could not go back safely" in told, said in told) == (1, True, True), told
+    assert (code, "could not be rolled back safely" in told, said in told) == (1, True, True), told
 
 
 @pytest.mark.parametrize("fault", CONTROL_PLANE)

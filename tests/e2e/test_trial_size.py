@@ -127,4 +127,4 @@ def test_an_etcd_with_a_quota_below_its_data_is_named(lab):
     """Somebody has raised the quota in the manifest alone, which kubeadm writes anew."""
     assert metric(lab, "etcd_mvcc_db_total_size_in_bytes") >= DATA
     code, told = try_control_plane(lab)
-    assert (code, "takes no write" in told, "database space exceeded" in told) == (1, True, True), told
+    assert (code, "rejects writes" in told, "database space exceeded" in told) == (1, True, True), told

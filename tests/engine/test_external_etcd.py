@@ -10,6 +10,7 @@ from kubectl_upgrade.model.errors import PlanError, PreflightError, StepError
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
+from kubectl_upgrade.planner.default_plan import default_plan
 from kubectl_upgrade.planner.options import Maintenance, Options
 from kubectl_upgrade.simulation.restarts import reboot
 from kubectl_upgrade.simulation.sample import from_plan, sample
@@ -51,6 +52,7 @@ async def test_an_upgrade_is_rolled_back_without_touching_etcd(options):
     stages = [stage.stage for stage in rollback.hops[0].stages]
     assert "trial" in stages
     assert not [stage for stage in stages if "etcd" in stage]
+    assert [stage.stage for stage in default_plan(rollback).plan.hops[0].stages if "etcd" in stage.stage] == []
     await operator.apply(rollback)
     assert await state_of(operator.model) == before
 

@@ -175,5 +175,5 @@ def test_any_other_refusal_is_a_failure(node):
     node.machine.must("sed -i 's/Bearer admin/Bearer plain/' /usr/local/bin/curl")
     done = node.machine.act("restore-objects", BACKUP)
     assert done.code == 1
-    assert "Failed: putting configmaps/kubeadm-config back: " in done.text
+    assert "Failed: restoring configmaps/kubeadm-config: " in done.text
     assert "403" in done.text

@@ -34,6 +34,7 @@ class Edit:
     stage: str = ""
     hops: int = 1
     etcd_moves: bool = False
+    etcd_on_workers: bool = False
     rollback: bool = False
     two_steps: bool = False
     by_kubeadm: bool = False
@@ -52,6 +53,8 @@ def test_an_unsafe_edit_is_refused_with_its_line(edit: Edit, three: str) -> None
     if edit.rollback or edit.two_steps:
         name = "rollback" if edit.rollback else "two-steps"
         text = (DATA / f"{name}-by-kubeadm.yaml" if edit.by_kubeadm else PLANS / f"{name}.yaml").read_text()
+    if edit.etcd_on_workers:
+        text = text.replace("- name: workers\n", "- name: workers\n  etcdMembers: true\n")
     text = _apply_edit(_with_etcd_moves(text) if edit.etcd_moves else text, edit)
     with pytest.raises(PlanError) as refused:
         load_checked(text.encode(), "p.yaml")

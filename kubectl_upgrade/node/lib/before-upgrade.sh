@@ -57,7 +57,7 @@ extract_control_plane() {
         case ${file##*/} in etcd.yaml | kube-apiserver.yaml | kube-controller-manager.yaml | kube-scheduler.yaml) ;; *) rm "$file" ;; esac
     done
     _require_same_etcd
-    [ -z "$pin" ] || sed -i "s#\(image: .*etcd:\)[^\"' ]*#\1${pin#etcd=}#" "$before$etcd_manifest" ||
+    [ -z "$pin" ] || set_manifest_tag etcd "${pin#etcd=}" "$before$etcd_manifest" ||
         fail "cannot set etcd's image in the manifest from $backup_dir" "free up disk space on this node, then apply again"
 }
 

@@ -33,10 +33,10 @@ find_member() {
     member=
     why="no $etcd_manifest on this node"
     [ -e "$etcd_manifest" ] || return 1
-    etcd_url=$(sed -n 's/^ *- --advertise-client-urls=\([^,]*\).*/\1/p' "$etcd_manifest" | head -n 1)
+    etcd_url=$(manifest_flag etcd advertise-client-urls | cut -d , -f 1)
     why="no --advertise-client-urls in $etcd_manifest"
     [ -n "$etcd_url" ] || return 1
-    user=$(sed -n 's/^ *runAsUser: *\([0-9]\{1,10\}\)$/\1/p' "$etcd_manifest" | head -n 1)
+    user=$(manifest_value etcd user)
     for process in $(etcd_processes); do
         advertised=$(etcd_option "$process" advertise-client-urls)
         [ "${advertised%%,*}" = "$etcd_url" ] || continue

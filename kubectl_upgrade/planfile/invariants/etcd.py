@@ -69,7 +69,7 @@ def etcd_services_stop_one_at_a_time(resolved: ResolvedPlan) -> Iterator[Problem
         if pools and stage.stage.most_unavailable(len(pools[0].nodes)) > 1:
             for index, step in stage.steps(InstallUpdates, RebootNode):
                 message = f"{step.NAME} on several nodes of {pools[0].name} at once, which run etcd members"
-                yield Problem(stage.at(index), message, "set maxUnavailable to 1")
+                yield Problem(stage.at(index), message, 'set maxUnavailable to "1"')
 
 
 def wait_etcd_counts_all(resolved: ResolvedPlan) -> Iterator[Problem]:

@@ -5,6 +5,7 @@
 # hops: 2 to add a second hop to the plan, and to edit that one
 # Other plans to edit:
 # etcd_moves: true for minor.yaml with stages that move etcd members to 3.6.6
+# etcd_on_workers: true for minor.yaml with a pool that runs etcd members
 # rollback: true for plans/rollback.yaml
 # two_steps: true for plans/two-steps.yaml
 # by_kubeadm: true for these two as they were when kubeadm replaced one static pod after the other
@@ -235,7 +236,15 @@ steps_stand_where_they_belong:
   old: 'targets: cluster'
   new: 'targets: machineDeployments'
 
-backups_are_of_members:
+etcd_services_stop_one_at_a_time:
+- message: reboot-node on several nodes of workers at once, which run etcd members
+  line: 'do: reboot-node'
+  etcd_on_workers: true
+  stage: workers
+  old: "maxUnavailable: 10%\n    steps:\n"
+  new: "maxUnavailable: 100%\n    steps:\n    - {do: reboot-node, with: {when: always}}\n"
+
+backups_are_of_control_planes:
 - message: backup-etcd on w2, which has no etcd
   line: 'do: backup-etcd'
   stage: workers
