@@ -114,7 +114,7 @@ unsupported: features=[StorageVersionAPI]
 def test_the_trial_names_alpha_features(node, log):
     node.write("/trial/kube-apiserver/log", log)
     libraries = "lib=/srv/lib; . $lib/action.sh; . $lib/trial-findings.sh"
-    done = node.run(f"UPGRADE_CP_KEEP={KEEP}; place=/trial; version=v1.37.3; {libraries}; tell_alpha")
+    done = node.run(f"UPGRADE_CP_KEEP={KEEP}; place=/trial; version=v1.37.3; {libraries}; fail_if_alpha")
     assert ("resource.k8s.io/v1alpha3" in done.text) == (log is ALPHA)
     assert ("features=[StorageVersionAPI]" in done.text) == (log is ALPHA)
     assert (done.code == 0) == (log is not ALPHA)
