@@ -48,6 +48,7 @@ from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.planner.order import Order
 from kubectl_upgrade.planner.pod_test import with_pod_test
 from kubectl_upgrade.planner.renewal import Renewal, RenewalOrder, renewal_of
+from kubectl_upgrade.planner.repository_key import with_key_refresh
 from kubectl_upgrade.planner.workers import left_out_of
 from kubectl_upgrade.rules.replacements import needed_replacements
 
@@ -177,7 +178,7 @@ def assembled(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, ...])
             for waiver in sorted(options.waivers, key=lambda waiver: waiver.check)
         ),
         availability=PROBE if options.availability_probe and hops else None,
-        hops=with_hooks(with_pod_test(hops, len(facts.linux)), options.hooks or {}),
+        hops=with_hooks(with_key_refresh(with_pod_test(hops, len(facts.linux)), facts), options.hooks or {}),
     )
 
 

@@ -40,7 +40,8 @@ left=$(pending_updates | cut -d ' ' -f 2 | tr '\n' ' ')
 [ -n "$left" ] || all_installed
 # only a hold excuses a missing update: a package manager can exit with 0 without installing it
 for name in $left; do
-    printf '%s\n' "$updates" | grep -q '^held ' && ! printf '%s\n' "$updates" | grep -q "^update $name " ||
+    if printf '%s\n' "$updates" | grep -q "^update $name " || ! printf '%s\n' "$updates" | grep -q '^held '; then
         fail "$family did not install the update of $name" "read its output in $manager_output on this node, then make a new plan"
+    fi
 done
 say "all updates are installed except these, which were put on hold since they were fetched: $left"

@@ -1,0 +1,31 @@
+"""Adds the stage that refreshes the signing key of the Kubernetes repository."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from kubectl_upgrade.checks.base import systems
+from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.system import Offers
+from kubectl_upgrade.planfile.plan import Hop, Stage, planned
+from kubectl_upgrade.planner.base_order import at_once
+from kubectl_upgrade.steps.maintenance import FetchUpdates
+from kubectl_upgrade.steps.programs import FetchPackages
+from kubectl_upgrade.steps.repository_key import RefreshRepositoryKey
+
+
+def with_key_refresh(hops: tuple[Hop, ...], facts: Facts) -> tuple[Hop, ...]:
+    """Start with the refresh if the plan downloads packages and a node needs it.
+
+    The stage has all nodes, because workers that were not probed probably have the same key.
+    """
+    lines = [
+        key.line
+        for _, host, system in systems(facts)
+        if isinstance(host.offers, Offers) and (key := host.offers.key) and key.needs_refresh(system.clock)
+    ]
+    if not lines or not any(stage.steps_of(FetchPackages, FetchUpdates) for hop in hops for stage in hop.stages):
+        return hops
+    step = RefreshRepositoryKey(line=max(lines, key=lambda line: int(line.removeprefix("v1."))))
+    stage = Stage(stage=step.NAME, targets="all", parallel=True, at_once=at_once(len(facts.linux)), steps=planned(step))
+    return (replace(hops[0], stages=(stage, *hops[0].stages)), *hops[1:])

@@ -1,0 +1,46 @@
+"""Which plans refresh the signing key of the repository."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from kubectl_upgrade.model.repository_key import SigningKey
+from kubectl_upgrade.planfile.invariants import check
+from kubectl_upgrade.planfile.write import write
+from kubectl_upgrade.planner.make_plan import make_plan
+from kubectl_upgrade.planner.options import Maintenance, Options
+from kubectl_upgrade.planner.repository_key import with_key_refresh
+from kubectl_upgrade.simulation.sample import sample
+from tests.checks.conftest import TARGET
+from tests.checks.test_repository_key import EXPIRED, EXPIRING, EXTENDED, OTHER, with_key
+from tests.engine.conftest import Operator
+
+
+@pytest.mark.parametrize("published", [(), (EXTENDED,), (EXPIRED,), (OTHER,)])
+def test_a_valid_key_is_not_refreshed(published: tuple[SigningKey, ...]) -> None:
+    assert "refresh-repository-key" not in write(make_plan(with_key(EXTENDED, *published), TARGET, (), Options()))
+
+
+@pytest.mark.parametrize("published", [EXPIRING, EXTENDED], ids=["not extended yet", "extended"])
+def test_plans_that_download_packages_start_with_the_refresh(published: SigningKey) -> None:
+    facts = with_key(EXPIRING, published)
+    current = facts.kubeadm_config.kubernetes_version
+    reboot = Options(stays=True, maintenance=Maintenance(reboot="always"))
+    updates = replace(reboot, maintenance=Maintenance(reboot="always", updates="all"))
+    for plan in (make_plan(facts, TARGET, (), Options()), make_plan(facts, current, (), updates)):
+        first = plan.hops[0].stages[0]
+        assert (first.stage, first.targets, first.is_harmless) == ("refresh-repository-key", "all", True)
+        assert "line: v1.35" in write(plan)
+        assert check(plan) == []
+    assert "refresh-repository-key" not in write(make_plan(facts, current, (), reboot))
+
+
+async def test_a_plan_with_the_refresh_can_be_applied() -> None:
+    operator = Operator(sample(workers=1))
+    plan = await operator.plan("v1.35.4")
+    plan = replace(plan, hops=with_key_refresh(plan.hops, with_key(EXPIRED, EXTENDED)))
+    await operator.apply(plan)
+    assert plan.hops[0].stages[0].stage == "refresh-repository-key"
+    assert {node.packages["kubelet"] for node in operator.model.nodes.values()} == {TARGET}
