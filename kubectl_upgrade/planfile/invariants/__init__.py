@@ -66,7 +66,9 @@ from kubectl_upgrade.planfile.invariants.versions import (
     hops_are_single_minors,
     hops_lead_to_the_target,
     kubelets_keep_up,
+    rollback_steps_name_the_target,
     steps_name_the_hop,
+    steps_reach_the_target,
 )
 from kubectl_upgrade.planfile.invariants.waivers import ignored_errors_are_waived, waivers_are_allowed
 from kubectl_upgrade.planfile.plan import Plan
@@ -77,6 +79,7 @@ _ALWAYS = (
     addresses_are_real,
     etcd_is_of_one_kind,
     hops_lead_to_the_target,
+    steps_reach_the_target,
     names_are_unique_in_stages,
     targets_exist,
     steps_stand_where_they_belong,
@@ -127,6 +130,7 @@ _OF_UPGRADES = (
 _OF_ROLLBACKS = (
     etcd_is_told_before_it_goes_back,
     rollbacks_have_one_hop,
+    rollback_steps_name_the_target,
     every_control_plane_is_restored,
     kubelets_are_rolled_back_first,
     objects_are_restored_before_their_readers,

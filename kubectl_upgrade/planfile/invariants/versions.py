@@ -1,4 +1,4 @@
-"""Versions go up one minor at a time, and every hop starts where the one before ended."""
+"""Versions increase by one minor at a time, each hop starts where the previous one ends, and the steps reach `to`."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from itertools import pairwise
 
 from kubectl_upgrade.documents.codec import camel
 from kubectl_upgrade.documents.problem import Problem, Where
+from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.versions import (
     APISERVERS_MAY_DIFFER,
     CONTROLLER_MAY_LAG,
@@ -22,6 +23,14 @@ from kubectl_upgrade.steps.control_plane import ReplaceControlPlane, ReplaceEtcd
 from kubectl_upgrade.steps.etcd import PullEtcd
 from kubectl_upgrade.steps.programs import InstallKubelet
 from kubectl_upgrade.steps.released import MoveEtcd
+from kubectl_upgrade.steps.waits import WaitControlPlane
+
+# the names of components in `Step.CHANGES` → their names for operators
+_CONTROL_PLANE = {
+    "apiserver": "kube-apiserver",
+    "controllerManager": "kube-controller-manager",
+    "scheduler": "kube-scheduler",
+}
 
 
 def hops_lead_to_the_target(resolved: ResolvedPlan) -> Iterator[Problem]:
@@ -30,7 +39,7 @@ def hops_lead_to_the_target(resolved: ResolvedPlan) -> Iterator[Problem]:
     if not hops:
         if cluster.from_ != cluster.to:
             message = f"no hop leads from {cluster.from_} to {cluster.to}"
-            yield Problem(("hops",), message, "clear what preflight says, then plan again")
+            yield Problem(("hops",), message, "fix the blockers under preflight, then plan again")
         return
     if hops[0].from_ != cluster.from_:
         yield Problem(("hops", 0, "from"), f"the first hop starts at {hops[0].from_}, the cluster at {cluster.from_}")
@@ -39,6 +48,56 @@ def hops_lead_to_the_target(resolved: ResolvedPlan) -> Iterator[Problem]:
             yield Problem(("hops", index, "from"), f"{after.from_} is not {before.to}, where the hop before ends")
     if hops[-1].to != cluster.to:
         yield Problem(("hops", len(hops) - 1, "to"), f"the last hop ends at {hops[-1].to}, cluster.to is {cluster.to}")
+
+
+def steps_reach_the_target(resolved: ResolvedPlan) -> Iterator[Problem]:
+    """After the last step, every control plane runs cluster.to with its kubelet, and so does every worker that the last
+    hop starts to upgrade or to roll back. Other workers may be left for another plan.
+    """
+    for hop in resolved.hops[-1:]:
+        if hop.hop.is_maintenance:
+            return
+        versions = _final_versions(resolved, hop)
+        for component in (*_CONTROL_PLANE.values(), "kubelet"):
+            wrong = [(node, found) for (node, name), found in versions.items() if name == component]
+            wrong = [(node, found) for node, found in wrong if not hop.hop.is_reached(found)]
+            if wrong:
+                nodes = some_of([node for node, _ in wrong])
+                message = f"the steps leave {component} at {wrong[0][1]} on {nodes}, so they do not reach {hop.hop.to}"
+                yield Problem((*hop.where, "to"), message, "restore the steps that were changed, or plan again")
+
+
+def _final_versions(resolved: ResolvedPlan, hop: ResolvedHop) -> dict[tuple[str, str], Version]:
+    """(node, component) → its version after this hop, for control planes and for the workers that the hop changes."""
+    versions: dict[tuple[str, str], Version] = {}
+    for node in resolved.plan.control_planes:
+        running = node.versions.apiserver, node.versions.controller_manager, node.versions.scheduler
+        versions |= {(node.name, name): one for name, one in zip(_CONTROL_PLANE.values(), running, strict=True)}
+        versions[node.name, "kubelet"] = hop.kubelets[node.name]
+    for stage in hop.stages:
+        for _, step in stage.steps(Step):
+            version = getattr(step, "version", None)
+            if not isinstance(version, Version) or step.HARMLESS:
+                continue
+            for worker in stage.workers:
+                versions.setdefault((worker.name, "kubelet"), hop.kubelets[worker.name])
+            for name in (_CONTROL_PLANE.get(pin, pin) for pin in step.CHANGES):
+                versions |= {(node.name, name): version for node in stage.targets if (node.name, name) in versions}
+    return versions
+
+
+def rollback_steps_name_the_target(resolved: ResolvedPlan) -> Iterator[Problem]:
+    """A rollback installs, restores and waits for the version that it returns to. Only until the first control plane is
+    restored may it wait for control planes at the newer version.
+    """
+    restored = False
+    for stage in resolved.stages:
+        for index, step in stage.steps(Step):
+            restored = restored or ("apiserver" in step.CHANGES and bool(stage.control_planes))
+            is_newer = getattr(step, "version", None) == stage.hop.from_
+            if is_newer and (restored or not isinstance(step, WaitControlPlane)):
+                message = f"{step.NAME} names {stage.hop.from_}, but this rollback returns to {stage.hop.to}"
+                yield Problem(stage.at(index, "with", "version"), message, f"set it to {stage.hop.to}")
 
 
 def hops_are_single_minors(resolved: ResolvedPlan) -> Iterator[Problem]:
@@ -53,7 +112,7 @@ def hops_are_single_minors(resolved: ResolvedPlan) -> Iterator[Problem]:
             yield Problem(("hops", index, "to"), f"{hop.to} is not above {hop.from_}")
         elif hop.to.minors_above(hop.from_) > 1 and not (there and hop.to == resolved.plan.cluster.to):
             message = f"from {hop.from_} to {hop.to} is {hop.to.minors_above(hop.from_)} minors"
-            yield Problem(("hops", index, "to"), message, "one minor to a hop")
+            yield Problem(("hops", index, "to"), message, "add a hop for each minor")
 
 
 def _control_planes_are_there(plan: Plan) -> bool:

@@ -1077,3 +1077,33 @@ renewals_stand_alone:
   stage: first-control-plane
   old: "    - {do: unmark-node}\n"
   new: "    - {do: renew-certificates}\n    - {do: unmark-node}\n"
+
+steps_reach_the_target:
+- message: the steps leave kubelet at v1.37.3 on w1, w2, w3, so they do not reach v1.36.3
+  line: 'to: v1.36.3'
+  rollback: true
+  old: 'replace-kubelet, with: {version: v1.36.3'
+  new: 'replace-kubelet, with: {version: v1.37.3'
+- message: the steps leave kube-apiserver at v1.37.3 on cp1, cp2, cp3
+  line: 'to: v1.36.3'
+  rollback: true
+  stage: everywhere
+  old: 'restore-control-plane, with: {version: v1.36.3'
+  new: 'restore-control-plane, with: {version: v1.37.3'
+- message: the steps leave kubelet at v1.34.4 on cp3, so they do not reach v1.35.4
+  line: 'to: v1.35.4'
+  stage: control-plane-kubelets
+  old: 'targets: [cp1, cp2, cp3]'
+  new: 'targets: [cp1, cp2]'
+
+rollback_steps_name_the_target:
+- message: install-kubeadm names v1.37.3, but this rollback returns to v1.36.3
+  line: 'do: install-kubeadm'
+  rollback: true
+  old: 'install-kubeadm, with: {version: v1.36.3'
+  new: 'install-kubeadm, with: {version: v1.37.3'
+- message: wait-control-plane names v1.37.3, but this rollback returns to v1.36.3
+  line: 'do: wait-control-plane'
+  rollback: true
+  old: 'wait-control-plane, with: {version: v1.36.3'
+  new: 'wait-control-plane, with: {version: v1.37.3'
