@@ -179,6 +179,9 @@ def _beside(node: str, components: Mapping[str, Version], apiserver: Version) ->
             yield Finding(Level.BLOCKER, problem, node=node, fix=f"bring {component} to {apiserver} first")
 
 
+_OWN_API_SERVER = "this is safe while that kubelet uses its own node's API server, which has the same version"
+
+
 def _across(facts: Facts, context: CheckContext, oldest: Version, newest: Version) -> Iterator[Finding]:
     if newest.minors_above(oldest) > APISERVERS_MAY_DIFFER:
         message = f"API servers are at {oldest} and {newest}, more than one minor apart"
@@ -195,10 +198,13 @@ def _across(facts: Facts, context: CheckContext, oldest: Version, newest: Versio
             message = f"its next restart starts kubelet {on_disk}, newer than an API server at {oldest}"
             fix = "an upgrade or a rollback replaces it; else install the version that runs there"
             yield Finding(Level.WARN, message, one.name, fix)
+    # control planes whose kubelet was upgraded together with their API server
+    apiservers = {pod.node: image_version(pod.image) for pod in facts.static_pods if pod.component == "kube-apiserver"}
+    in_step = {one.name for one in facts.control_planes if apiservers.get(one.name) == one.kubelet}
     for node, component, version, may_lag in found:
         if version.minors_above(oldest) > 0:
             message = f"{component} {version} is newer than an API server at {oldest}, until this upgrade is done"
-            yield Finding(Level.WARN, message, node=node)
+            yield Finding(Level.WARN, message, node=node, fix=_OWN_API_SERVER if node in in_step else "")
         # only the next version counts: the plan upgrades kubelets before they lag too far behind later ones
         following = max(newest, next_stop(oldest, context.target))
         problem = lag_problem(component, version, max(following, version), may_lag)

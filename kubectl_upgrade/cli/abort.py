@@ -12,6 +12,7 @@ from kubectl_upgrade.cli.connection import Connection, connected, who
 from kubectl_upgrade.cli.output import tell
 from kubectl_upgrade.cli.plan_file import load_plan
 from kubectl_upgrade.cli.signals import wait_for
+from kubectl_upgrade.engine.first_answer import demand_answer_soon
 
 
 @connected
@@ -34,13 +35,13 @@ def abort(
             "--without",
             metavar="NODE",
             autocompletion=nodes,
-            help="Skip this node, which ssh cannot reach any more; repeat for more.",
+            help="Skip this node, which ssh cannot reach any more; repeatable.",
         ),
     ] = None,
 ) -> None:
     """End a stopped run and remove what it left on the cluster: cordons, labels, fences and its lock.
 
-    Nodes keep their current versions. The last lines say which these are, and which commands lead on from there.
+    Nodes keep their current versions. The output lists them, and the commands to continue or roll back.
     """
     from kubectl_upgrade.cli.progress import PlainProgress
     from kubectl_upgrade.engine.abort import abort as end
@@ -49,5 +50,10 @@ def abort(
     plan = load_plan(file) if file is not None else None
     world = connection.world()
     apply_options = ApplyOptions(who=who(), watch=PlainProgress(world.clock, verbose=False), stop=Stop())
-    wait_for(world, end(world, apply_options, frozenset(without or ()), run=wanted, plan=plan))
+
+    async def work() -> None:
+        await demand_answer_soon(world)
+        await end(world, apply_options, frozenset(without or ()), run=wanted, plan=plan)
+
+    wait_for(world, work())
     tell("the run has ended")

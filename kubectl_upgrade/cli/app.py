@@ -1,4 +1,4 @@
-"""The command line program: the list of its commands, and command lines as kubectl's users type them."""
+"""The command line: the list of commands, and the spellings that kubectl users expect to work."""
 
 from __future__ import annotations
 
@@ -8,41 +8,49 @@ from importlib import import_module
 from typing import Annotated, Any
 
 import typer
-from typer._click.core import Context
 from typer._click.exceptions import NoSuchOption, UsageError
-from typer._click.formatting import HelpFormatter
 from typer.core import TyperCommand, TyperGroup
 
 from kubectl_upgrade import __version__
+from kubectl_upgrade.cli.topics import write_flags
 
 PROG = "kubectl upgrade-cp"
 _PROGRAM_FLAGS = {"--version", "--help", "-h"}
 
-# Command → its line in `--help`. `plan` is the function `plan` in cli/plan.py, which is imported when the command runs.
-COMMANDS = {
-    "plan": "Write an upgrade plan for the cluster.",
-    "check": "Check whether the cluster can be upgraded.",
-    "explain": "Explain a check, a step or a stage.",
-    "show": "Show what a plan runs on each node.",
-    "diff": "Compare two plans, or a plan with its cluster.",
-    "validate": "Validate a plan file and print its digest.",
-    "prepare": "Download and test everything in advance.",
-    "apply": "Run a plan, or continue it after a stop.",
-    "status": "Show what a run is doing.",
-    "abort": "End a stopped run and clean up after it.",
-    "rollback": "Write a plan that undoes an upgrade.",
-    "backups": "List or delete the backups on control planes.",
-    "rehearse": "Run a plan on a simulated cluster.",
-    "report": "Print a run's report: HTML, Markdown, JSON.",
-    "runs": "List, show or delete records of runs.",
-    "config": "Print your settings and their sources.",
-    "host-keys": "Confirm the nodes' unknown ssh host keys.",
-    "rbac": "Print the API permissions that it needs.",
-    "bundle": "Print an installer for its scripts on nodes.",
-    "completion": "Install shell completion for this plugin.",
-    "options": "List the kubectl flags that work here, too.",
+# Group → command → its line in `--help`. `plan` is the function `plan` in cli/plan.py, which is imported when it runs.
+_GROUPS = {
+    "Plan and review": {
+        "check": "Check whether the cluster can be upgraded.",
+        "plan": "Write an upgrade plan for the cluster.",
+        "show": "Show a plan's summary, risks and steps.",
+        "validate": "Validate a plan file and print its digest.",
+        "diff": "Compare two plans, or a plan with its cluster.",
+        "rehearse": "Run a plan on a simulated cluster.",
+        "explain": "Explain a check, a step or a stage.",
+    },
+    "Upgrade": {
+        "prepare": "Download and test everything in advance.",
+        "apply": "Run a plan, or continue it after a stop.",
+        "status": "Show what a run is doing.",
+        "abort": "End a stopped run and clean up after it.",
+    },
+    "After an upgrade": {
+        "report": "Print a run's report as Markdown, HTML or JSON.",
+        "runs": "List, show or delete the records of runs.",
+        "rollback": "Write a plan that undoes an upgrade.",
+        "backups": "List or delete the backups on control planes.",
+    },
+    "Setup": {
+        "config": "Print your settings and their sources.",
+        "host-keys": "Confirm the nodes' unknown ssh host keys.",
+        "rbac": "Print the RBAC roles that this plugin needs.",
+        "bundle": "Print an installer for the scripts that run on nodes.",
+        "completion": "Install shell completion for this plugin.",
+        "options": "List the connection flags and rarely needed flags.",
+    },
 }
-# command → its file, where that has another name
+COMMANDS = {name: line for commands in _GROUPS.values() for name, line in commands.items()}
+# command → its file, if that has a different name
 _FILES = {"rbac": "permissions", "bundle": "permissions", "options": "connection"}
 
 
@@ -56,18 +64,25 @@ class _Commands(TyperGroup):
         name, outline, rest = super().resolve_command(ctx, args)
         return name, outline and command(str(name)), rest
 
+    def format_options(self, ctx: Any, formatter: Any) -> None:
+        width = max(map(len, COMMANDS))
+        for group, commands in _GROUPS.items():
+            with formatter.section(group):
+                formatter.write_dl([(name.ljust(width), line) for name, line in commands.items()])
+        write_flags(self.get_params(ctx), ctx, formatter)
+
 
 app = typer.Typer(
     cls=_Commands,
     help="""Upgrade a kubeadm cluster from a plan file that a person has reviewed.
 
     \b
-      kubectl upgrade-cp plan -o p.yaml    write a plan; changes nothing in the cluster
-      kubectl upgrade-cp show p.yaml       review what would run on each node
-      kubectl upgrade-cp apply p.yaml      run the plan, or continue it after a stop
+      kubectl upgrade-cp plan -o p.yaml    write a plan; changes nothing
+      kubectl upgrade-cp show p.yaml       review it
+      kubectl upgrade-cp apply p.yaml      run it, or continue after a stop
     """,
-    epilog="Exit codes: 0 success, 1 a bug, 2 wrong usage, 3 plan invalid or outdated, 4 a check blocks, "
-    "5 a step failed or still runs, 6 no access, 7 locked by another run, 8 stopped on request, 130 interrupted.",
+    epilog="Exit codes: 0 success, 1 a bug, 2 wrong usage, 3 invalid or stale plan, 4 a check blocks, "
+    "5 a step failed or is still running, 6 no access, 7 locked by another run, 8 stopped on request, 130 interrupted.",
     no_args_is_help=True,
     add_completion=False,
     # rich's tables cut off long flags in a terminal of 80 columns
@@ -126,9 +141,11 @@ def _root(
 _FILE_FLAG = re.compile(r"(?:--filename|-f)(?:=(?P<file>.+))?")
 # https://pkg.go.dev/strconv#ParseBool
 _BOOLEANS = dict.fromkeys(("1", "t", "T", "TRUE", "true", "True"), True)
-# flags whose value may be missing, with the value that they have then
-_BARE = {"--os-updates": "security"}
 _BOOLEANS |= dict.fromkeys(("0", "f", "F", "FALSE", "false", "False"), False)
+# flags whose value is optional → their value if it is left out
+_BARE = {"--os-updates": "security"}
+# what may follow such a flag without being its value: nothing, another flag, or the argument VERSION
+_NO_VALUE = re.compile(r"$|-|v?[0-9]|latest-patch$")
 _LIBRARY_WORDS = {
     "Value error, ": "",
     "Input should be a valid integer, unable to parse string as an integer": "a whole number is expected",
@@ -141,22 +158,15 @@ _INSTEAD = {
 }
 
 
-class _Help(HelpFormatter):
-    """Leaves out Python's names of types: `PLAN <list[Path]>` → `PLAN`."""
-
-    def write_dl(self, rows: Sequence[tuple[str, str]], col_max: int = 30, col_spacing: int = 2) -> None:
-        named = [(re.sub(r" <(str|path|list\[\w+\])>$", "", name), text) for name, text in rows]
-        super().write_dl(named, col_max, col_spacing)
-
-
-class _Context(Context):
-    formatter_class = _Help
-
-
 class Command(TyperCommand):
     """A command that also accepts `-f PLAN`, and explains what to use instead of a wrong flag."""
 
-    context_class = _Context
+    def format_options(self, ctx: Any, formatter: Any) -> None:
+        write_flags(self.get_params(ctx), ctx, formatter)
+
+    def collect_usage_pieces(self, ctx: Any) -> list[str]:
+        shown = (parameter for parameter in self.params if not getattr(parameter, "hidden", False))
+        return ["[OPTIONS]", *(piece for parameter in shown for piece in parameter.get_usage_pieces(ctx))]
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         if any(parameter.metavar == "PLAN" for parameter in self.params):
@@ -194,8 +204,8 @@ def without_file_flag(words: Sequence[str]) -> Iterator[str]:
 
 
 def as_pflag(words: Sequence[str], flags: Sequence[Any]) -> Iterator[str]:
-    """Accept kubectl's spelling: `--watch=true` → `--watch`, `-v=6` → `-v 6`. The last value of a switch counts. A flag
-    whose value may be missing has it after `=` only.
+    """Accept kubectl's spelling: `--watch=true` → `--watch`, `-v=6` → `-v 6`. The last value of a switch wins. A flag
+    with an optional value gets its default if none follows.
     """
     switches = {name: min(flag.opts) for flag in flags if getattr(flag, "is_flag", False) for name in flag.opts}
     short = {name for flag in flags for name in flag.opts if re.match("-[^-]", name)}
@@ -210,7 +220,7 @@ def as_pflag(words: Sequence[str], flags: Sequence[Any]) -> Iterator[str]:
             wanted += [name] if _BOOLEANS[value] else []
         elif sign and name in short:
             wanted += [name, value]
-        elif word in _BARE:
+        elif word in _BARE and _NO_VALUE.match("".join(words[at + 1 : at + 2])):
             wanted.append(f"{word}={_BARE[word]}")
         else:
             wanted.append(word)

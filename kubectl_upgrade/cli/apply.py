@@ -48,7 +48,7 @@ def apply(
             "--take-over",
             metavar="RUN",
             autocompletion=runs,
-            help="Continue this run, which was started on another machine or whose state folder is lost.",
+            help="Continue this run, which was started on another machine or whose state directory is lost.",
         ),
     ] = "",
     pause_after: Annotated[
@@ -63,7 +63,7 @@ def apply(
             "--only",
             metavar="NODE",
             autocompletion=workers,
-            help="Of all workers and MachineDeployments, upgrade only this one for now; repeat for more. "
+            help="Upgrade only this worker or MachineDeployment for now; repeatable. "
             "A MachineDeployment is called namespace:name.",
         ),
     ] = None,
@@ -72,8 +72,8 @@ def apply(
         typer.Option(
             "--ignore-workload",
             metavar="NAME",
-            help="For the rest of the run, continue although this workload is less healthy than before; repeat for "
-            "more. NAME is as in the error message, such as shop/web.",
+            help="For the rest of the run, continue although this workload is less healthy than before; "
+            "repeatable. NAME is as in the error message, such as shop/web.",
         ),
     ] = None,
     backup_to: Annotated[
@@ -90,7 +90,8 @@ def apply(
     """Check the cluster again, then run exactly the steps of the plan. After a stop, run it again to continue.
 
     Ctrl-C stops after the running step and never kills what runs on a node. Use --take-over to continue a run that was
-    started on another machine, or whose state folder is lost; its old client can then change nothing any more.
+    started on another machine, or whose state directory is lost. The previous client can then no longer change
+    anything.
     """
     from kubectl_upgrade.cli.progress import watching
     from kubectl_upgrade.engine.run import ApplyOptions, Stop
@@ -153,7 +154,7 @@ def _workload_names(typed: Iterable[str]) -> frozenset[str]:
 
 
 def _backup_folder(plan: Plan, path: Path | None) -> BackupFolder | None:
-    """The folder for --backup-to. Raises UsageError if it is not writable, or if the plan makes no backups."""
+    """The directory for --backup-to. Raises UsageError if it is not writable, or if the plan makes no backups."""
     from kubectl_upgrade.engine.backups import backs_up
     from kubectl_upgrade.world.backup_folder import BackupFolder
 

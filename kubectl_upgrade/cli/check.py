@@ -49,9 +49,7 @@ def check(
     connection: Connection,
     version: ToVersion = "",
     to: To = "",
-    output: Annotated[
-        Output, typer.Option("--output", "-o", help="table for people, json or yaml for programs.")
-    ] = Output.TABLE,
+    output: Annotated[Output, typer.Option("--output", "-o", help="Output format.")] = Output.TABLE,
     waive: Waive = None,
     waive_until: WaiveUntil = "",
     force: Force = False,
@@ -59,7 +57,7 @@ def check(
 ) -> None:
     """Run the checks of an upgrade and print their results. Writes no plan and changes nothing.
 
-    Exits 4 if a check blocks the upgrade, and 6 if none does but some could not see everything.
+    Exits 4 if a check blocks the upgrade, and 6 if none does but some could not read everything.
     `kubectl upgrade-cp explain CHECK` explains a check.
     """
     requested = requested_version(to, version)
@@ -77,16 +75,16 @@ def check(
     blocking = len(blockers(checked.check_results))
     if blocking:
         raise PreflightError(
-            f"{blocking} finding(s) block the upgrade to {checked.target}",
-            fix="fix what they name; `kubectl upgrade-cp explain CHECK` says whether and how a check can be waived",
+            f"the upgrade to {checked.target} has {several(blocking, 'blocker')}",
+            fix="fix the cause; `kubectl upgrade-cp explain CHECK` says whether and how a check can be waived",
         )
     if checked.no_stop is not None:
         raise checked.no_stop
     unsure = {one.check for one in checked.check_results if one.result == "unknown"}
     if unsure:
         raise AccessError(
-            f"nothing blocks the upgrade to {checked.target} as far as it was seen, but {several(len(unsure), 'check')}"
-            " could not see everything",
+            f"nothing blocks the upgrade to {checked.target} so far, but {several(len(unsure), 'check')}"
+            " could not read everything",
             fix="see the lines with `?`: make these nodes or objects readable, then check again",
         )
 
@@ -96,6 +94,7 @@ async def checked_upgrade(
 ) -> CheckedUpgrade:
     """Inspect the cluster, choose the versions and run the checks."""
     await demand_answer(world)
+    tell("checking the cluster and its nodes; this changes nothing")
     from kubectl_upgrade.engine.planning import check_upgrade
 
     return await check_upgrade(world, requested, options, probe_workers=probe_workers.value)

@@ -47,7 +47,7 @@ def completion(
     *,
     folder: Annotated[
         Path | None,
-        typer.Option("--to", metavar="DIR", help="A folder on PATH.  [default: this plugin's folder]"),
+        typer.Option("--to", metavar="DIR", help="A directory on PATH.  [default: this plugin's directory]"),
     ] = None,
 ) -> None:
     """Install completion of `kubectl upgrade-cp` with the Tab key.
@@ -70,7 +70,7 @@ def completion(
         file.chmod(0o755)
     except OSError as error:
         raise UsageError(
-            f"{file} cannot be written: {error.strerror}", fix="name another folder on PATH: --to DIR"
+            f"{file} cannot be written: {error.strerror}", fix="name another directory on PATH: --to DIR"
         ) from error
     tell(f"wrote {file}; try: kubectl upgrade-cp <TAB>")
     if str(folder) not in os.environ.get("PATH", "").split(os.pathsep):
@@ -80,13 +80,13 @@ def completion(
 def _plugin_folder() -> Path:
     found = shutil.which("kubectl-upgrade_cp")
     if found is None:
-        raise UsageError("kubectl-upgrade_cp is not on PATH", fix="name a folder on PATH: --to DIR")
+        raise UsageError("kubectl-upgrade_cp is not on PATH", fix="name a directory on PATH: --to DIR")
     return Path(found).parent
 
 
 # https://pkg.go.dev/github.com/spf13/cobra#ShellCompDirective
 _NO_SPACE, _NO_FILES = 2, 4
-# metavar → cobra's answer, with which the shell lists files of these types, any file, or folders itself
+# metavar → cobra's answer, with which the shell lists files of these types, any file, or directories itself
 _FILES = {"PLAN": ["yaml", "yml", ":8"], "NEWER": ["yaml", "yml", ":8"], "FILE": [":0"], "DIR": [":16"]}
 
 
@@ -167,7 +167,7 @@ def runs(ctx: typer.Context) -> list[tuple[str, str]]:
 
 
 def kept_runs() -> list[tuple[str, str]]:
-    """All runs in this machine's state folder, the newest first."""
+    """All runs in this machine's state directory, the newest first."""
     from kubectl_upgrade.world.state import default_root
     from kubectl_upgrade.world.stored_runs import stored_runs
 

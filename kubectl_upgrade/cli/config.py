@@ -218,7 +218,7 @@ def _entries(path: Path) -> Iterator[tuple[str, str]]:
     if not is_ours(path.stat()):
         raise UsageError(f"{path}: other users can write to it", fix=f"check its owner, then run: chmod go-w {path}")
     try:
-        data = read_yaml(path.read_bytes() or b"{}").data
+        data = read_yaml(path.read_bytes() or b"{}", own=True).data
     except DocumentError as error:
         line, column = error.position
         raise UsageError(f"{path}:{line}:{column}: {error.message}", fix=error.fix) from error

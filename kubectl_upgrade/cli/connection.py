@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Annotated, Any, TypeAlias, get_type_hints
 
 import typer
 
+from kubectl_upgrade.cli import topics
 from kubectl_upgrade.cli.config import Settings, config_path
 from kubectl_upgrade.cli.output import tell
 from kubectl_upgrade.cli.suggested import remember
@@ -27,7 +28,7 @@ if TYPE_CHECKING:
     from kubectl_upgrade.world.kubeconfig import KubernetesOptions
     from kubectl_upgrade.world.ssh_options import SshOptions
 
-_EPILOG = "kubectl's other connection flags work, too: `kubectl upgrade-cp options` lists them."
+_EPILOG = "More flags, such as kubectl's connection flags and --ssh-user: `kubectl upgrade-cp options`."
 _PROBE_SECONDS = 5.0
 # as in kubectl, -v prints the requests to the API server from this level on
 _REQUESTS_LEVEL = 6
@@ -60,7 +61,9 @@ def _from_kubeconfig(kind: Any, ctx: typer.Context) -> list[str]:
 
 def _flag(*names: str, metavar: str | None = None, text: str, **more: Any) -> Any:
     """A flag that `options` lists instead of `--help`, as in kubectl."""
-    return typer.Option(*names, metavar=metavar, help=text, hidden=True, show_default=False, **more)
+    return typer.Option(
+        *names, metavar=metavar, help=text, hidden=True, show_default=False, rich_help_panel=topics.CONNECTION, **more
+    )
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -75,7 +78,7 @@ class KubectlFlags:
         typer.Option(
             "--kubeconfig",
             metavar="FILE",
-            help="kubeconfig instead of $KUBECONFIG or ~/.kube/config.",
+            help="Use this kubeconfig instead of $KUBECONFIG or ~/.kube/config.",
             show_default=False,
         ),
     ] = ""
@@ -119,11 +122,11 @@ class KubectlFlags:
     as_user: Annotated[str, _flag("--as", metavar="USER", text="Impersonate this user.")] = ""
     as_uid: Annotated[str, _flag("--as-uid", metavar="UID", text="UID to impersonate, with --as.")] = ""
     as_group: Annotated[
-        list[str] | None, _flag("--as-group", metavar="GROUP", text="Group to impersonate, with --as; repeat for more.")
+        list[str] | None, _flag("--as-group", metavar="GROUP", text="Group to impersonate, with --as; repeatable.")
     ] = None
     as_user_extra: Annotated[
         list[str] | None,
-        _flag("--as-user-extra", metavar="KEY=VALUE", text="Extra field to impersonate, with --as; repeat for more."),
+        _flag("--as-user-extra", metavar="KEY=VALUE", text="Extra field to impersonate, with --as; repeatable."),
     ] = None
     request_timeout: Annotated[
         str | None,
@@ -171,14 +174,14 @@ class KubectlFlags:
 
 
 class Become(Enum):
-    """Programs that give the ssh user root's rights."""
+    """Commands that give the ssh user root permissions."""
 
     SUDO = "sudo"
     DOAS = "doas"
 
 
 class ScriptSource(Enum):
-    """How scripts get to nodes: sent when they are needed, or installed beforehand."""
+    """Whether the scripts are uploaded to nodes on demand, or installed in advance."""
 
     BROUGHT = "brought"
     INSTALLED = "installed"
@@ -191,14 +194,8 @@ class SshTo(Enum):
     NAME = "name"
 
 
-HooksFlag: TypeAlias = Annotated[
-    Path | None,
-    typer.Option(
-        "--hooks",
-        metavar="DIR",
-        help="Folder with your own scripts around each drain.  [default: ~/.config/upgrade-cp/hooks]",
-    ),
-]
+_HOOKS = "Directory with your hooks, which run around each drain.  [default: ~/.config/upgrade-cp/hooks]"
+HooksFlag: TypeAlias = Annotated[Path | None, typer.Option("--hooks", metavar="DIR", help=_HOOKS)]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -206,31 +203,71 @@ class Connection(KubectlFlags):
     """Flags of every command that contacts a cluster. The annotation of a field defines its flag."""
 
     ssh_user: Annotated[
-        str | None, typer.Option("--ssh-user", metavar="USER", help="Log in to nodes as this user.")
+        str | None,
+        typer.Option(
+            "--ssh-user",
+            metavar="USER",
+            help="Log in to nodes as this user.",
+            rich_help_panel=topics.NODES,
+            hidden=True,
+        ),
     ] = None
     ssh_become: Annotated[
         Become | None,
-        typer.Option("--ssh-become", help="Become root with this program, without a password.  [default: sudo]"),
+        typer.Option(
+            "--ssh-become",
+            help="Become root with this command, without a password.  [default: sudo]",
+            rich_help_panel=topics.NODES,
+            hidden=True,
+        ),
     ] = None
     ssh_bundle: Annotated[
         ScriptSource | None,
         typer.Option(
-            "--ssh-bundle", help="Send scripts to nodes, or use installed ones (see `bundle`).  [default: brought]"
+            "--ssh-bundle",
+            help="Upload the scripts, or use installed ones (see `bundle`).  [default: brought]",
+            rich_help_panel=topics.NODES,
+            hidden=True,
         ),
     ] = None
     ssh_config: Annotated[
-        Path | None, typer.Option("--ssh-config", metavar="FILE", help="ssh configuration instead of ~/.ssh/config.")
+        Path | None,
+        typer.Option(
+            "--ssh-config",
+            metavar="FILE",
+            help="ssh configuration instead of ~/.ssh/config.",
+            rich_help_panel=topics.NODES,
+            hidden=True,
+        ),
     ] = None
     ssh_jump: Annotated[
         str | None,
-        typer.Option("--ssh-jump", metavar="HOST", help="Jump host on the way to nodes: [USER@]HOST[:PORT]."),
+        typer.Option(
+            "--ssh-jump",
+            metavar="HOST",
+            help="Jump host for reaching the nodes: [USER@]HOST[:PORT].",
+            rich_help_panel=topics.NODES,
+            hidden=True,
+        ),
     ] = None
     ssh_to: Annotated[
         SshTo | None,
-        typer.Option("--ssh-to", help="Connect to a node's InternalIP or to its name.  [default: address]"),
+        typer.Option(
+            "--ssh-to",
+            help="Connect to a node's InternalIP or to its name.  [default: address]",
+            rich_help_panel=topics.NODES,
+            hidden=True,
+        ),
     ] = None
     ssh_connections: Annotated[
-        str | None, typer.Option("--ssh-connections", metavar="N", help="Number of ssh clients at once.  [default: 32]")
+        str | None,
+        typer.Option(
+            "--ssh-connections",
+            metavar="N",
+            help="Number of ssh clients at once.  [default: 32]",
+            rich_help_panel=topics.NODES,
+            hidden=True,
+        ),
     ] = None
 
     binaries_url: Annotated[
@@ -239,9 +276,13 @@ class Connection(KubectlFlags):
             "--binaries-url",
             metavar="URL",
             help="Mirror for nodes with plain binaries, with {version} and {arch} in it.  [default: dl.k8s.io]",
+            rich_help_panel=topics.NODES,
+            hidden=True,
         ),
     ] = None
-    hooks: HooksFlag = None
+    hooks: Annotated[
+        Path | None, typer.Option("--hooks", metavar="DIR", help=_HOOKS, rich_help_panel=topics.NODES, hidden=True)
+    ] = None
 
     def world(self) -> World:
         """The real World, from flags, environment variables and the settings file. Contacts nothing yet."""
@@ -347,13 +388,13 @@ class HarmlessFormatter(logging.Formatter):
 
 
 def options() -> None:
-    """List kubectl's connection flags. Every command that contacts a cluster accepts them."""
+    """List the flags that `--help` leaves out. Every command that contacts a cluster accepts the connection flags."""
     from kubectl_upgrade.cli.app import command
 
-    context: Any = typer.Context(command("status"))
-    hidden = [flag for flag in context.command.params if flag.hidden]
+    context: Any = typer.Context(command("plan"))
+    hidden = [flag for flag in context.command.params if flag.hidden and flag.param_type_name == "option"]
     for flag in hidden:
         flag.hidden = False  # typer prints no help for hidden flags
     formatter = context.make_formatter()
-    formatter.write_dl([flag.get_help_record(context) for flag in hidden])
+    topics.write_flags(hidden, context, formatter)
     typer.echo(formatter.getvalue(), nl=False)

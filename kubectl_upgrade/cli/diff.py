@@ -12,6 +12,7 @@ from kubectl_upgrade.cli.connection import Connection, connected
 from kubectl_upgrade.cli.output import Output, OutputFlag, tell, write_data
 from kubectl_upgrade.cli.plan_file import PlanFile, load_plan
 from kubectl_upgrade.cli.signals import wait_for
+from kubectl_upgrade.engine.first_answer import demand_answer_soon
 from kubectl_upgrade.model.errors import AccessError, UsageError
 from kubectl_upgrade.model.text import harmless
 
@@ -67,6 +68,7 @@ async def drifted(world: World, plan: Plan) -> list[str]:
     from kubectl_upgrade.engine.examine import compare
     from kubectl_upgrade.engine.retry import LOOK_SECONDS, retry_api
 
+    await demand_answer_soon(world)
     held = await retry_api(world.clock, lambda: lock.holder(world.cluster), LOOK_SECONDS)
     if held is not None:
         tell(f"run {held.run[:8]} is upgrading this cluster; its own changes are not listed")

@@ -124,7 +124,7 @@ def _waive(check: Check) -> str:
     if Level.BLOCKER not in check.levels:
         return "nothing to waive"
     if check.mandatory:
-        return "not possible: fix what it names"
+        return "not possible: fix the cause"
     some = " (some of its findings cannot be waived)" if check.partly_mandatory else ""
     return f"--waive '{check.name}=REASON@until=YYYY-MM-DD' with plan or check{some}"
 
@@ -159,7 +159,7 @@ def kind(step: type[Step]) -> str:
     """Whether a step waits, does no harm to its node, or changes something."""
     if step.WAITS:
         return "a wait: changes nothing and runs again on every resume"
-    return "harmless: does not disturb its node, so it runs on many nodes at once" if step.HARMLESS else "a change"
+    return "non-disruptive: it may run on many nodes at a time" if step.HARMLESS else "a change"
 
 
 def actions_run(step: type[Step]) -> tuple[str, ...]:

@@ -53,7 +53,7 @@ def check_faults(model: ModelCluster, planned: list[Fault], *, hooks: bool) -> N
         if in_hook and not hooks:
             raise UsageError(
                 f"--fault {fault.kind}: this plan runs no hooks",
-                fix="put your scripts into their folder, plan again, and rehearse that plan",
+                fix="put your scripts into the hooks directory, plan again, and rehearse that plan",
             )
         if fault.node and fault.node not in model.nodes:
             raise UsageError(
@@ -68,7 +68,7 @@ def check_faults(model: ModelCluster, planned: list[Fault], *, hooks: bool) -> N
 
 class Faults:
     """The faults of one rehearsal. Those that name no call of their own wait for the first step: before it, they would
-    only hit the look at the cluster.
+    only hit the initial checks.
     """
 
     def __init__(self, model: ModelCluster, planned: Sequence[Fault]) -> None:
@@ -89,7 +89,7 @@ class Faults:
 
 
 def tell_faults(model: ModelCluster, faults: Sequence[str]) -> list[str]:
-    """Print when each fault happened. Return those that never did, though they were not left to chance."""
+    """Print when each fault happened. Return those that never did, except random ones."""
     missed = []
     for words in faults:
         found = parsed([words])

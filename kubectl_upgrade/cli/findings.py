@@ -55,15 +55,22 @@ def finding_lines(
 
 
 def _joined(found: Iterable[tuple[FindingText, list[str]]]) -> Iterator[tuple[FindingText, list[str]]]:
-    """Join what several checks do not know for the same reason: a node that does not answer concerns most of them."""
+    """Print each cause once. An unreachable node affects most checks: they share a line, which refers to the finding
+    that names the cause.
+    """
     unknown: dict[tuple[str, ...], list[FindingText]] = {}
+    known: list[tuple[FindingText, list[str]]] = []
     for said, nodes in found:
         if said.result == "unknown":
             unknown.setdefault((said.message, *nodes), []).append(said)
         else:
-            yield said, nodes
-    for (_, *nodes), same in unknown.items():
-        yield same[0]._replace(check=some_of([said.check for said in same])), nodes
+            known.append((said, nodes))
+    yield from known
+    for (message, *nodes), same in unknown.items():
+        cause = message.partition(": ")[2]
+        causes = (said.check for said, on in known if cause and cause in said.message and set(nodes) <= set(on))
+        first = next((same[0]._replace(message=f"not checked, see {check}", fix="") for check in causes), same[0])
+        yield first._replace(check=some_of([said.check for said in same])), nodes
 
 
 def _text(said: FindingText, nodes: Sequence[str]) -> str:

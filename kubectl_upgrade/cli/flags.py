@@ -5,11 +5,13 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 from datetime import UTC, date, datetime
+from difflib import get_close_matches
 from enum import Enum
 from typing import TYPE_CHECKING, Annotated, TypeAlias, get_args
 
 import typer
 
+from kubectl_upgrade.cli import topics
 from kubectl_upgrade.cli.completion import nodes, targets, waivable
 from kubectl_upgrade.cli.config import seconds
 from kubectl_upgrade.model.errors import UsageError
@@ -32,12 +34,11 @@ To: TypeAlias = Annotated[
         help="v1.35.4, v1.35 (its newest patch) or latest-patch (of the current minor). Default: the newest patch of "
         "the next minor. Versions come from the package repositories of the control planes.",
         show_default=False,
+        rich_help_panel=topics.VERSION,
     ),
 ]
 
-ToVersion: TypeAlias = Annotated[
-    str, typer.Argument(metavar="VERSION", autocompletion=targets, help="The same as --to.", show_default=False)
-]
+ToVersion: TypeAlias = Annotated[str, typer.Argument(metavar="VERSION", autocompletion=targets, hidden=True)]
 
 
 def requested_version(to: str, version: str = "") -> RequestedVersion:
@@ -49,7 +50,8 @@ def requested_version(to: str, version: str = "") -> RequestedVersion:
     try:
         return RequestedVersion.parse(to or version)
     except ValueError as error:
-        raise UsageError(f"--to: {error}", fix="such as --to v1.35.4, --to v1.35 or --to latest-patch") from error
+        where = "--to" if to else "the argument VERSION"
+        raise UsageError(f"{where}: {error}", fix="such as --to v1.35.4, --to v1.35 or --to latest-patch") from error
 
 
 class ProbeWorkers(Enum):
@@ -63,7 +65,12 @@ class ProbeWorkers(Enum):
 
 ProbeWorkersFlag: TypeAlias = Annotated[
     ProbeWorkers,
-    typer.Option("--probe-workers", help="Workers to check over ssh. auto: all up to 200, else some of each pool."),
+    typer.Option(
+        "--probe-workers",
+        help="Workers to check over ssh. auto: all up to 200, else some of each pool.",
+        rich_help_panel=topics.RARE,
+        hidden=True,
+    ),
 ]
 
 Waive: TypeAlias = Annotated[
@@ -72,7 +79,8 @@ Waive: TypeAlias = Annotated[
         "--waive",
         metavar="CHECK=REASON[@until=DATE]",
         autocompletion=waivable,
-        help="Accept the findings of a check until DATE; repeat for more.",
+        help="Accept the findings of a check until DATE; repeatable.",
+        rich_help_panel=topics.WAIVERS,
     ),
 ]
 WaiveUntil: TypeAlias = Annotated[
@@ -80,13 +88,20 @@ WaiveUntil: TypeAlias = Annotated[
     typer.Option(
         "--waive-until",
         metavar="DATE",
-        help="Last day of --force and of each --waive without a date, such as 2027-01-31.",
+        help="Expiry date of --force and of each --waive that has none, such as 2027-01-31.",
         show_default=False,
+        rich_help_panel=topics.RARE,
+        hidden=True,
     ),
 ]
 Force: TypeAlias = Annotated[
     bool,
-    typer.Option("--force", help="Accept nodes that are marked as being upgraded (waives no-upgrade-in-process)."),
+    typer.Option(
+        "--force",
+        help="Accept nodes that are marked as being upgraded (waives no-upgrade-in-process).",
+        rich_help_panel=topics.RARE,
+        hidden=True,
+    ),
 ]
 _UNTIL = "@until="
 _FORCED = "no-upgrade-in-process"
@@ -105,7 +120,7 @@ def waivers_of(words: list[str] | None, until: str, *, force: bool) -> tuple[Wai
     endless = [name for name, day in days.items() if not day]
     if endless:
         raise UsageError(
-            f"a waiver needs a last day: {', '.join(endless)}",
+            f"a waiver needs an expiry date: {', '.join(endless)}",
             fix="--waive CHECK=REASON@until=YYYY-MM-DD, or --waive-until YYYY-MM-DD for all",
         )
     if not reasons:
@@ -119,10 +134,14 @@ def _reason(word: str, name: str, reason: str) -> str:
     from kubectl_upgrade.checks import CHECKS
 
     check = CHECKS.get(name)
-    if check is None or check.mandatory or not reason.strip():
-        names = ", ".join(key for key, known in CHECKS.items() if known.waivable)
-        why = "needs a reason" if check is not None and not check.mandatory else "names no check that may be waived"
-        raise UsageError(f"--waive {word!r} {why}", fix=f"--waive CHECK=REASON@until=DATE, CHECK one of: {names}")
+    if check is None or check.mandatory:
+        names = [key for key, known in CHECKS.items() if known.waivable]
+        close = get_close_matches(name, names, n=1) if check is None else []
+        why = f"there is no check {name!r}" if check is None else f"the check {name} cannot be waived"
+        fix = f"did you mean {close[0]}?" if close else f"these checks can be waived: {', '.join(names)}"
+        raise UsageError(f"--waive: {why}", fix=fix)
+    if not reason.strip():
+        raise UsageError(f"--waive {word!r} needs a reason", fix=f"--waive '{name}=REASON@until=YYYY-MM-DD'")
     if visible(reason) != reason:
         raise UsageError(
             f"--waive {word!r}: the reason is too long, or has invisible characters", fix="use a short, plain text"
@@ -167,28 +186,53 @@ class WorkerFlags:
     """Which workers are upgraded, how many at once, and when. A field's annotation defines its flag."""
 
     max_unavailable: Annotated[
-        str, typer.Option("--max-unavailable", metavar="N|P%", help="How many workers of a pool to upgrade at once.")
+        str,
+        typer.Option(
+            "--max-unavailable",
+            metavar="N|P%",
+            help="How many workers of a pool to upgrade at a time.",
+            rich_help_panel=topics.WORKERS,
+        ),
     ] = "10%"
     max_failures: Annotated[
         int,
         typer.Option(
-            "--max-failures", min=0, max=10000, metavar="N", help="Stop when more than N workers of a pool have failed."
+            "--max-failures",
+            min=0,
+            max=10000,
+            metavar="N",
+            help="Stop when more than N workers of a pool have failed.",
+            rich_help_panel=topics.WORKERS,
         ),
     ] = 0
     canary: Annotated[
         int,
         typer.Option(
-            "--canary", min=0, max=10000, metavar="N", help="Upgrade N workers of each pool first, one at a time."
+            "--canary",
+            min=0,
+            max=10000,
+            metavar="N",
+            help="Upgrade N workers of each pool first, one at a time.",
+            rich_help_panel=topics.WORKERS,
         ),
     ] = 0
     soak: Annotated[
         int | None,
         typer.Option(
-            "--soak", parser=whole_seconds, metavar="TIME", help="Wait this long after the canaries, such as 10m."
+            "--soak",
+            parser=whole_seconds,
+            metavar="TIME",
+            help="Wait this long after the canaries, such as 10m.",
+            rich_help_panel=topics.WORKERS,
         ),
     ] = None
     pause_after_canary: Annotated[
-        bool, typer.Option("--pause-after-canary", help="Stop after the canaries; the next `apply` continues.")
+        bool,
+        typer.Option(
+            "--pause-after-canary",
+            help="Stop after the canaries; the next `apply` continues.",
+            rich_help_panel=topics.WORKERS,
+        ),
     ] = False
     select: Annotated[
         list[str] | None,
@@ -196,7 +240,8 @@ class WorkerFlags:
             "--select",
             metavar="NODE|LABELS",
             autocompletion=nodes,
-            help="Upgrade only these workers: a name, or labels; repeat for more.",
+            help="Upgrade only these workers: a node name or a label selector; repeatable.",
+            rich_help_panel=topics.WORKERS,
         ),
     ] = None
     exclude: Annotated[
@@ -205,7 +250,8 @@ class WorkerFlags:
             "--exclude",
             metavar="NODE|LABELS",
             autocompletion=nodes,
-            help="Do not upgrade these workers: a name, or labels; repeat for more.",
+            help="Do not upgrade these workers: a node name or a label selector; repeatable.",
+            rich_help_panel=topics.WORKERS,
         ),
     ] = None
     drain_timeout: Annotated[
@@ -215,11 +261,16 @@ class WorkerFlags:
             parser=whole_seconds,
             metavar="TIME",
             help="Time limit for the drain of one node, such as 900 or 15m.",
+            rich_help_panel=topics.DRAINS,
         ),
     ] = 900
     on_drain_timeout: Annotated[
         OnDrainTimeout,
-        typer.Option("--on-drain-timeout", help="Stop the run, or skip that worker and continue."),
+        typer.Option(
+            "--on-drain-timeout",
+            help="When a drain times out: stop the run, or skip that worker.",
+            rich_help_panel=topics.DRAINS,
+        ),
     ] = OnDrainTimeout.STOP
     drain_limit: Annotated[
         int | None,
@@ -228,10 +279,18 @@ class WorkerFlags:
             parser=whole_seconds,
             metavar="TIME",
             help="Time limit for all drains of a pool in one apply.",
+            rich_help_panel=topics.RARE,
+            hidden=True,
         ),
     ] = None
     window: Annotated[
-        str, typer.Option("--window", metavar="WINDOW", help="Start workers only in these hours, " + _WINDOW_FIX)
+        str,
+        typer.Option(
+            "--window",
+            metavar="WINDOW",
+            help="Maintenance window for workers, " + _WINDOW_FIX,
+            rich_help_panel=topics.WORKERS,
+        ),
     ] = ""
 
     def pool_options(self) -> PoolOptions:
@@ -261,7 +320,7 @@ class WorkerFlags:
             )
         if re.fullmatch(r"[1-9][0-9]{0,3}|[1-9][0-9]?%|100%", chosen) is None:
             raise UsageError(
-                f"--max-unavailable {chosen!r} is neither a number up to 9999 nor a share up to 100%",
+                f"--max-unavailable {chosen!r} is neither a number up to 9999 nor a percentage up to 100%",
                 fix="such as 2 or 10%",
             )
         return chosen
@@ -271,7 +330,9 @@ def window_of(text: str) -> Window:
     """Parse `[DAYS] FROM-TO ZONE`. Raises UsageError if it is invalid."""
     match = _WINDOW.fullmatch(text.strip())
     if match is None:
-        raise UsageError(f"--window {text!r} is not valid", fix=_WINDOW_FIX)
+        hours = re.search(r"[0-9:]+-[0-9:]+(?P<rest>.*)", text.strip())
+        what = "has no time zone" if hours and not hours["rest"] else "is not in the form [DAYS] FROM-TO ZONE"
+        raise UsageError(f"--window {text!r} {what}", fix=_WINDOW_FIX)
     for name, kind in (("from", TimeOfDay), ("to", TimeOfDay), ("zone", TimeZone)):
         pattern = get_args(kind)[1]
         if re.fullmatch(pattern.regex, match[name]) is None:

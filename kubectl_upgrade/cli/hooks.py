@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
 
+from kubectl_upgrade.cli import topics
 from kubectl_upgrade.cli.output import tell
 from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.model.text import harmless
@@ -16,7 +17,9 @@ if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan
     from kubectl_upgrade.world.hooks import HooksFolder
 
-NoHooks: TypeAlias = Annotated[bool, typer.Option("--no-hooks", help="Plan without your own scripts around drains.")]
+NoHooks: TypeAlias = Annotated[
+    bool, typer.Option("--no-hooks", help="Do not run your hooks around drains.", rich_help_panel=topics.DRAINS)
+]
 
 
 def tell_hooks(plan: Plan, hooks: Mapping[str, str] | None) -> None:

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 # real seconds between two redraws, also in a rehearsal
 _REDRAW_SECONDS = 0.25
 _MINUTE = 60
-# lines that are not about running targets, and the least number of lines for those
+# lines that are not about running targets, and the minimum number of lines for those
 _OTHER_LINES, _LEAST_TARGET_LINES = 8, 3
 _NARROW = 60
 # a step is shown as late after this multiple of its expected time

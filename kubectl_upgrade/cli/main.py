@@ -56,7 +56,7 @@ def _main() -> None:
             _drop_stdout()
             tell("error: cannot write the whole output: no space is left\n   -> free some space, then run it again")
             sys.exit(UsageError.exit_code)
-        tell(f"error: this is a bug in upgrade-cp; it has killed nothing on the nodes. Details: {keep_traceback()}")
+        tell(f"error: this is a bug in upgrade-cp; nothing on the nodes was killed. Details: {keep_traceback()}")
         tell("   -> please report it with that file; it is safe to run `apply` again, which continues where it stopped")
         # exit code 1 of `diff` means that something differs
         sys.exit(BUG_IN_DIFF if "diff" in sys.argv else 1)
@@ -68,7 +68,7 @@ def _drop_stdout() -> None:
 
 
 def keep_traceback() -> Path:
-    """Write the traceback to a private file, in the state folder or among the temporary files. Returns its path."""
+    """Write the traceback to a private file, in the state directory or among the temporary files. Returns its path."""
     import traceback
     from datetime import UTC, datetime
     from pathlib import Path

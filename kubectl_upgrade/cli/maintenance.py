@@ -7,6 +7,7 @@ from typing import Annotated, TypeAlias
 
 import typer
 
+from kubectl_upgrade.cli import topics
 from kubectl_upgrade.cli.config import Settings, config_path
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.planner.options import Maintenance
@@ -32,18 +33,20 @@ OsUpdatesFlag: TypeAlias = Annotated[
     OsUpdates | None,
     typer.Option(
         "--os-updates",
-        help="Install updates of the operating system while nodes are drained: `--os-updates` for security, or "
-        "`--os-updates=all`. Without a VERSION, Kubernetes stays as it is.",
+        help="Install operating system updates while nodes are drained; security updates if no value is given. "
+        "Without --to, Kubernetes is not upgraded.",
         show_default=False,
+        rich_help_panel=topics.MAINTENANCE,
     ),
 ]
 RebootFlag: TypeAlias = Annotated[
     Reboot | None,
     typer.Option(
         "--reboot",
-        help="Reboot drained nodes. Default: those that need it after --os-updates. Without a VERSION, Kubernetes "
-        "stays as it is.",
+        help="Reboot drained nodes. Default: those that need it after --os-updates. Without --to, Kubernetes "
+        "is not upgraded.",
         show_default=False,
+        rich_help_panel=topics.MAINTENANCE,
     ),
 ]
 
@@ -51,7 +54,7 @@ RebootFlag: TypeAlias = Annotated[
 def maintenance_of(os_updates: OsUpdates | None, reboot: Reboot | None) -> Maintenance | None:
     """What a plan does to nodes, by the flags and the settings. None if that is nothing.
 
-    The setting `reboot` only counts beside updates. UsageError for flags that would do nothing.
+    The setting `reboot` only applies together with updates. UsageError for flags that would do nothing.
     """
     settings = Settings(config_path())
     take = settings.chosen("osUpdates", os_updates and os_updates.value).value

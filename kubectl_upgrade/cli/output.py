@@ -60,9 +60,7 @@ class Output(Enum):
     YAML = "yaml"
 
 
-OutputFlag: TypeAlias = Annotated[
-    Output, typer.Option("--output", "-o", help="text for people, json or yaml for programs.")
-]
+OutputFlag: TypeAlias = Annotated[Output, typer.Option("--output", "-o", help="Output format.")]
 
 
 def as_text(data: object, form: str) -> str:

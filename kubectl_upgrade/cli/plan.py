@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from kubectl_upgrade.cli import topics
 from kubectl_upgrade.cli.check import checked_upgrade
 from kubectl_upgrade.cli.connection import Connection, connected, grouped
 from kubectl_upgrade.cli.findings import print_check_results
@@ -30,6 +31,7 @@ from kubectl_upgrade.cli.output import tell
 from kubectl_upgrade.cli.plan_file import STDIN, need_folder, replace_file
 from kubectl_upgrade.cli.signals import wait_for
 from kubectl_upgrade.model.errors import PlanError, PreflightError, UsageError
+from kubectl_upgrade.model.text import several
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.options import Options
 
@@ -47,16 +49,16 @@ def plan(
     to: To = "",
     output: Annotated[
         Path | None,
-        typer.Option(
-            "--output", "-o", metavar="FILE", help="Write the plan to FILE. An error leaves an older FILE as it was."
-        ),
+        typer.Option("--output", "-o", metavar="FILE", help="Write the plan to FILE instead of stdout."),
     ] = None,
     via: Annotated[
         list[str] | None,
         typer.Option(
             "--via",
             metavar="VERSION",
-            help="Release of a minor on the way. Default: the newest that all control planes can install.",
+            help="Patch version for an intermediate minor; repeatable. Default: the newest that all control planes "
+            "can install.",
+            rich_help_panel=topics.VERSION,
         ),
     ] = None,
     waive: Waive = None,
@@ -66,43 +68,62 @@ def plan(
         bool,
         typer.Option(
             "--restart-once/--no-restart-once",
-            help="Replace a control plane together with its kubelet, in one restart; otherwise kubeadm restarts one "
-            "program after the other.",
+            help="Replace the components of a control plane and its kubelet in a single restart. Otherwise kubeadm "
+            "restarts them one at a time.",
+            rich_help_panel=topics.CONTROL_PLANES,
         ),
     ] = True,
     no_kubelet_via_endpoint: Annotated[
         bool,
         typer.Option(
             "--no-kubelet-via-endpoint",
-            help="With --no-restart-once: keep a control plane's kubelet on its own API server while kubeadm replaces "
-            "that. Slower.",
+            help="With --no-restart-once: keep a control plane's kubelet connected to the local API server while "
+            "kubeadm replaces it. This is slower.",
+            rich_help_panel=topics.RARE,
+            hidden=True,
         ),
     ] = False,
     no_trial: Annotated[
         bool,
-        typer.Option("--no-trial", help="Do not test the new version on a copy of the data first."),
+        typer.Option(
+            "--no-trial",
+            help="Do not test the new version on a copy of the data first.",
+            rich_help_panel=topics.CONTROL_PLANES,
+        ),
     ] = False,
     two_step: Annotated[
         bool,
         typer.Option(
             "--two-step",
-            help="Let new control planes behave as the old minor, then pause; the next `apply` makes it final.",
+            help="Let the new control planes emulate the current minor, then pause. The next `apply` completes the "
+            "upgrade.",
+            rich_help_panel=topics.CONTROL_PLANES,
         ),
     ] = False,
     reconfigure: Annotated[
         bool,
         typer.Option(
             "--reconfigure",
-            help="No upgrade: give all nodes what kubeadm-config and kubelet-config say by now.",
+            help="Roll out the current kubeadm-config and kubelet-config, without an upgrade.",
+            rich_help_panel=topics.MAINTENANCE,
         ),
     ] = False,
     renew_certificates: Annotated[
         bool,
-        typer.Option("--renew-certificates", help="No upgrade: renew all certificates that kubeadm manages."),
+        typer.Option(
+            "--renew-certificates",
+            help="Renew the certificates that kubeadm manages, without an upgrade.",
+            rich_help_panel=topics.MAINTENANCE,
+        ),
     ] = False,
     no_availability_probe: Annotated[
         bool,
-        typer.Option("--no-availability-probe", help="Do not measure the availability of the API during the upgrade."),
+        typer.Option(
+            "--no-availability-probe",
+            help="Do not measure the availability of the API during the upgrade.",
+            rich_help_panel=topics.RARE,
+            hidden=True,
+        ),
     ] = False,
     os_updates: OsUpdatesFlag = None,
     reboot: RebootFlag = None,
@@ -112,13 +133,32 @@ def plan(
     """Check the cluster and write its upgrade plan to stdout or to -o FILE. Changes nothing in the cluster.
 
     Exits 4 if a check blocks the upgrade. You can then read the plan, but `apply` refuses it.
-    """
+
+    \b
+    Examples:
+      # Upgrade to the newest patch version of the next minor
+      kubectl upgrade-cp plan -o p.yaml
+
+    \b
+      # Upgrade one worker first, wait 10 minutes, then a quarter at a time
+      kubectl upgrade-cp plan --to v1.37.3 -o p.yaml \\
+        --canary 1 --soak 10m --max-unavailable 25%
+
+    \b
+      # Install security updates and reboot; Kubernetes stays at its version
+      kubectl upgrade-cp plan --os-updates security -o p.yaml
+
+    \b
+      # Accept a blocker until a date
+      kubectl upgrade-cp plan -o p.yaml \\
+        --waive 'cgroup-v1=migration is planned@until=YYYY-MM-DD'
+    """  # noqa: D301 - click needs the character \b
     requested = requested_version(to, version)
     renews = reconfigure or renew_certificates
     if renews and (to or version):
         raise UsageError(
-            f"an upgrade to {to or version} gives all nodes their new settings and certificates anyway",
-            fix="leave --reconfigure and --renew-certificates out; or leave the version out, to stay at it",
+            f"an upgrade to {to or version} already rolls out the configuration and renews the certificates",
+            fix="remove --reconfigure and --renew-certificates, or remove the version to stay at the current one",
         )
     options = Options(
         waivers=waivers_of(waive, waive_until, force=force),
@@ -140,7 +180,7 @@ def plan(
         via=tuple(_version("--via", text) for text in via or []),
     )
     if options.stays and (via or two_step):
-        raise UsageError("--via and --two-step are about an upgrade, and no version was named", fix="add --to VERSION")
+        raise UsageError("--via and --two-step need a target version", fix="add --to VERSION")
     if output == STDIN:  # `-` is stdout here
         output = None
     if output is not None:
@@ -155,15 +195,15 @@ def plan(
     print_check_results(checked.check_results)
     made = plan_upgrade(checked)
     if reconfigure and not made.hops and not blockers(checked.check_results):
-        tell("all nodes have what kubeadm-config and kubelet-config say")
+        tell("all nodes already match kubeadm-config and kubelet-config")
     text = write_plan(made, output)
     tell_hooks(made, checked.options.hooks)
     stops = [str(check_result) for check_result in blockers(checked.check_results)] or _refusals(made, text)
     if stops:
         raise PreflightError(
-            f"{len(stops)} finding(s) block the upgrade (above); the plan was written for reading only",
-            fix="fix what they name, or waive it with --waive CHECK=REASON@until=DATE where that is allowed, then plan "
-            "again; `kubectl upgrade-cp explain CHECK` says more",
+            f"{several(len(stops), 'blocker')} (see above); the plan was written, but `apply` will refuse it",
+            fix="fix the cause, or use --waive CHECK=REASON@until=DATE where that is allowed, then plan again; "
+            "`kubectl upgrade-cp explain CHECK` has the details",
         )
 
 
@@ -214,7 +254,7 @@ def tell_plan(made: Plan) -> None:
         tell("the plan has no steps, because a check blocks (above)")
     elif not made.hops:
         from_, to = made.cluster.from_, made.cluster.to
-        tell("nothing to do" if from_ == to else f"nothing to do on the way from {from_} to {to}")
+        tell("nothing to do" if from_ == to else f"nothing to do between {from_} and {to}")
     way = f"{made.cluster.from_} -> {made.cluster.to}"
     if made.is_maintenance:
         way = f"maintenance, Kubernetes stays at {made.cluster.to}"

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan
     from kubectl_upgrade.world import Clock
 
-# a wait is printed after this time, and then again and again at this interval
+# a wait is printed after this time, and then repeated at this interval
 _WAIT_SECONDS = 30.0
 # an API outage is printed after this time: a load balancer needs some seconds to notice a stopped server
 _SILENT_SECONDS = 5.0

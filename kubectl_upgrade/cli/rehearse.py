@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 import typer
 
 from kubectl_upgrade.cli.output import ProgressFlag, ProgressForm, tell, tell_error
-from kubectl_upgrade.cli.plan_file import load_plan
+from kubectl_upgrade.cli.plan_file import STDIN, load_plan
 from kubectl_upgrade.model.errors import StepError, UpgradeError, UsageError, WindowClosedError
 
 if TYPE_CHECKING:
@@ -54,8 +54,8 @@ def rehearse(
             "--fault",
             metavar="KIND[,key=value...]",
             help="Simulate a fault: client-kill, ssh-cut, node-reboot, node-stays-away, kubeadm-killed, action-fails, "
-            "hook-fails, api-unreachable, with node=, action=, phase=, call=, nth=, times=, seconds=; repeat for more. "
-            "Without call=, it waits for the first step.",
+            "hook-fails, api-unreachable, with node=, action=, phase=, call=, nth=, times=, seconds=; repeatable. "
+            "Without call=, the fault fires once the first step has started.",
         ),
     ] = None,
     progress: ProgressFlag = ProgressForm.AUTO,
@@ -67,8 +67,9 @@ def rehearse(
 ) -> None:
     """Run a plan on a simulated copy of its cluster, with realistic durations. Contacts no real cluster.
 
-    The times on the left are simulated. If a fault ends an apply, the next apply is simulated, too.
-    With a PLAN, all of this goes to stdout if that is a file or a pipe.
+    The workloads are invented, and the times on the left are simulated.
+    If a fault ends an apply, the next apply is simulated, too.
+    With a PLAN, the output goes to stdout if that is a file or a pipe.
     """
     from kubectl_upgrade.cli.faults import check_faults, parsed, tell_faults
     from kubectl_upgrade.cli.progress import watching
@@ -79,7 +80,7 @@ def rehearse(
     planned = parsed(faults or [])
     show = partial(watching, form=progress, verbose=verbose or v, ticks=False)
     if report is not None and not report.parent.is_dir():
-        raise UsageError(f"--report: there is no folder {report.parent}", fix="create it, or name another file")
+        raise UsageError(f"--report: there is no directory {report.parent}", fix="create it, or name another file")
     if file is None and progress is ProgressForm.JSON:
         raise UsageError(
             "--progress json needs a PLAN: without one, the sample's plan goes to stdout", fix="add a PLAN"
@@ -98,6 +99,7 @@ def rehearse(
             work = _sample(model, planned, show)
         else:
             tell("REHEARSAL on a simulated copy of the plan's cluster: no real cluster is changed")
+            tell("Only the nodes and versions come from the plan. Pods and PodDisruptionBudgets are invented.")
             work = _apply(model, fitted(plan, model), planned, show)
         try:
             loop.run(work, seed=seed, pace=pace)
@@ -111,13 +113,23 @@ def rehearse(
         if report is not None:
             _write_report(model, report)
         if not missed:
-            following = f"apply {quote(str(file))}" if file is not None else "plan -o p.yaml   # of your cluster"
-            tell(f"\n{REHEARSAL}. Next:\n  kubectl upgrade-cp {following}")
+            tell(f"\n{REHEARSAL}. Next:")
+            for words in _next_commands(file, plan):
+                tell(f"  kubectl upgrade-cp {words}")
     if missed:
         raise UsageError(
-            f"{REHEARSAL}. It went well without --fault {' and '.join(missed)}, which never happened",
-            fix="name a node and an action that `kubectl upgrade-cp show PLAN` has together",
+            f"{REHEARSAL}. The run succeeded, but --fault {' and '.join(missed)} never fired",
+            fix="name a node and one of its steps; `kubectl upgrade-cp show PLAN --text` lists them",
         )
+
+
+def _next_commands(file: Path | None, plan: Plan | None) -> tuple[str, ...]:
+    from kubectl_upgrade.planfile.plan import digest
+
+    if plan is None:
+        return ("plan -o p.yaml   # for your own cluster",)
+    name = "PLAN" if file == STDIN else quote(str(file))
+    return f"prepare {name}", f"apply {name} --digest {digest(plan)}"
 
 
 def _write_report(model: ModelCluster, file: Path) -> None:
@@ -181,7 +193,10 @@ async def _apply(model: ModelCluster, plan: Plan, planned: list[Fault], show: Sh
         except ClientKilled:
             tell("the client was killed; rehearsing the next apply")
         except UpgradeError as error:
-            tell_error(error)
+            if last is not None and str(error) == str(last):
+                tell("error: the same as in the previous apply")
+            else:
+                tell_error(error)
             tell("rehearsing the next apply")
             last = error
             if isinstance(error, WindowClosedError):
@@ -191,7 +206,7 @@ async def _apply(model: ModelCluster, plan: Plan, planned: list[Fault], show: Sh
         else:
             tell_rehearsed(plan, history)
             return
-    raise last or StepError("the client was killed again and again", fix="rehearse with fewer `times=`")
+    raise last or StepError("the client was killed in every apply", fix="rehearse with fewer `times=`")
 
 
 def _pauses(plan: Plan) -> int:

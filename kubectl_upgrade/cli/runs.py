@@ -69,11 +69,11 @@ def runs(
     elif found:
         write_table([("RUN", "LAST AT", "CLUSTER", "TO", "STATE"), *map(_row, found)])
     else:
-        tell(f"there are no runs in {default_root()}; other users and machines have their own folders")
+        tell(f"there are no runs in {default_root()}; other users and machines have their own directories")
 
 
 def _show(run: StoredRun, output: Output) -> None:
-    """Print the run's folder, the output of failed steps that is kept there, and its report."""
+    """Print the run's directory, the output of failed steps that is kept there, and its report."""
     from kubectl_upgrade.cli.report import Form, written
 
     if output is not Output.TEXT:

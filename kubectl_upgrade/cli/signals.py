@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from kubectl_upgrade.cli.output import tell
 from kubectl_upgrade.model.errors import StoppedError, UpgradeError
+from kubectl_upgrade.model.text import duration
 from kubectl_upgrade.world.pending import Wait, open_waits
 
 if TYPE_CHECKING:
@@ -25,7 +26,7 @@ _INTERRUPTED = 130  # the exit code of a shell after Ctrl-C
 # a wait is printed after this time, so that no command is silent for longer than three seconds
 _LATE_SECONDS = 2.0
 _LOOK_SECONDS = 0.5
-# seconds until the next message, if it is a new one or the same again
+# seconds until the next message, for a new wait and for the same one
 _NEWS_SECONDS, _AGAIN_SECONDS = 10.0, 30.0
 
 
@@ -82,27 +83,30 @@ async def _wait_for(world: World, work: Coroutine[Any, Any, T], stop: Stop | Non
 
 
 async def _tell_waits() -> None:
-    """Print what a command waits for, since when and until when. Runs until it is cancelled."""
+    """Print what a command is waiting for, and when it will give up. Runs until it is cancelled."""
     said, at = "", float("-inf")
     while True:
         await asyncio.sleep(_LOOK_SECONDS)
         now = time.monotonic()
         late = [wait for wait in open_waits() if now - wait.late >= _LATE_SECONDS]
         if not late:
+            said = "" if now - at >= _AGAIN_SECONDS else said
             continue
-        what = late[0].what
-        if now - at < (_NEWS_SECONDS if what != said else _AGAIN_SECONDS) or (what == said and not late[0].ends):
-            continue
-        tell(_line(late, now))
-        said, at = what, now
+        first = late[0]
+        if first.what != said and now - at >= _NEWS_SECONDS:
+            tell(_line(late, now))
+            said, at = first.what, now
+        elif first.what == said and first.ends and now - at >= _AGAIN_SECONDS:
+            tell(f"still waiting; timeout in {duration(max(0.0, first.ends - now))}")
+            at = now
 
 
 def _line(late: list[Wait], now: float) -> str:
     """A message about the oldest wait, with the number of the others."""
     first, others = late[0], len({wait.what for wait in late}) - 1
-    also = f", and {others} more to wait for" if others else ""
-    ends = f" until {_time_of_day(first.ends - now)}" if first.ends else ""
-    return f"{first.what}{also}; trying since {_time_of_day(first.began - now)}{ends} UTC"
+    also = f", and for {others} more" if others else ""
+    ends = f", timeout at {_time_of_day(first.ends - now)}" if first.ends else ""
+    return f"{first.what}{also} (since {_time_of_day(first.began - now)}{ends} UTC)"
 
 
 def _time_of_day(seconds: float) -> str:

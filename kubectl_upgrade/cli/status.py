@@ -35,7 +35,7 @@ def status(
     *,
     connection: Connection,
     output: Annotated[
-        Output, typer.Option("--output", "-o", help="text for people; yaml, or json with one object per line.")
+        Output, typer.Option("--output", "-o", help="Output format. json prints one object per line.")
     ] = Output.TEXT,
     watch: Annotated[bool, typer.Option("--watch", "-w", help="Print each change until the run ends.")] = False,
 ) -> None:
@@ -95,7 +95,7 @@ def _lines(found: Status) -> Iterator[str]:
 
 
 def _first_step(found: FirstStep) -> str:
-    told = f"first of two: control planes run {found.runs} and behave as {found.behaves_as}"
+    told = f"first of two: control planes run {found.runs} and emulate {found.behaves_as}"
     if not found.since:
         return f"{told}; a new plan makes that final"
     return (

@@ -7,7 +7,7 @@ from shutil import get_terminal_size
 from typing import TYPE_CHECKING
 
 from kubectl_upgrade.cli.output import tell
-from kubectl_upgrade.model.text import duration, several, some_of
+from kubectl_upgrade.model.text import duration, natural, several, some_of
 
 if TYPE_CHECKING:
     from kubectl_upgrade.engine.history import History
@@ -42,7 +42,7 @@ def tell_summary(plan: Plan, history: History) -> None:
         tell("(for example, kube_version of kubespray or versions.kubernetes of KubeOne).")
     tell("\nNext:")
     tell(f"  kubectl get nodes   # all Ready at {plan.cluster.to}?")
-    tell(f"  kubectl upgrade-cp report {run} -o html > {run}.html   # for the record")
+    tell(f"  kubectl upgrade-cp report {run} -o html > {run}.html   # keep a record of the run")
     for line in ("", *result_lines(plan, history)):
         tell(line)
 
@@ -63,7 +63,9 @@ def result_lines(plan: Plan, history: History) -> Iterator[str]:
     from kubectl_upgrade.planfile.targets import node_targets
 
     verb = {"upgrade": "Upgraded", "rollback": "Rolled back", "maintenance": "Maintained"}[plan.purpose]
-    nodes = several(len(history.nodes_done(plan) & {target.name for target in node_targets(plan)}), "node")
+    planned = {target.name for target in node_targets(plan)}
+    finished = len(history.nodes_done(plan) & planned)
+    nodes = (f"{finished} of " if finished < len(planned) else "") + several(len(planned), "node")
     rollouts = f" and {several(len(plan.managed), 'group')} of Machines" if plan.managed else ""
     done = f"{verb} {nodes}{rollouts} in {duration(history.total_seconds)}."
     if history.health is None:
@@ -78,7 +80,7 @@ def result_lines(plan: Plan, history: History) -> Iterator[str]:
 
 
 def _tell_run(plan: Plan, history: History, run: str, where: str) -> None:
-    """Print the times of the nodes, the availability of the API, and what is left on the cluster."""
+    """Print the times of the nodes, the availability of the API, and what remains on the cluster."""
     from kubectl_upgrade.engine.backups import kept_backups
     from kubectl_upgrade.report.figures import availability_lines, availability_of, times_of
 
@@ -111,7 +113,7 @@ def time_lines(times: dict[str, NodeTimes], width: int) -> Iterator[str]:
     columns = _COLUMNS[: max(1, (width - first) // _CELL)]
     yield ""
     yield f"{'seconds':<{first}}" + "".join(f"{column:>{_CELL}}" for column in columns)
-    for name in (name for name in times if name in slowest):
+    for name in sorted(slowest, key=natural):
         yield f"{name:<{first}}" + "".join(f"{getattr(times[name], column):>{_CELL}.1f}" for column in columns)
     if len(times) > _LISTED_NODES:
         mean = sum(node.total for node in times.values()) / len(times)

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from math import inf
 from typing import Any, TypeAlias
+from unicodedata import category
 
 import yaml
 from yaml import safe_dump
@@ -32,6 +33,8 @@ _VERSION = (1, 2)
 _SAVE = "save it as UTF-8"
 # Tabs and single carriage returns do not look the same in all viewers. CRLF is allowed: git writes it on Windows.
 _UNSEEN = re.compile(rf"[{UNSEEN}](?<!\n)(?<!\r(?=\n))")
+# a line up to the `#` that starts its comment
+_COMMENT = re.compile(r"""(?:"(?:[^"\\]|\\.)*"|'[^']*'|[^"'])*?(?<!\S)#""")
 
 
 class DocumentError(Exception):
@@ -63,14 +66,15 @@ class Document:
         return (f"{name}:{line}:{column}: {problem.told(root)}" for (line, column), problem in placed)
 
 
-def read_yaml(data: bytes, *, anchors: bool = False) -> Document:
+def read_yaml(data: bytes, *, anchors: bool = False, own: bool = False) -> Document:
     """Parse one document. DocumentError for anything but plain mappings, lists and scalars.
 
     `anchors`: a value may be named, and repeated by its name. A plan's reviewer should see each value where it counts.
+    `own`: the user wrote this file and nobody reviews it, so its comments may hold any text, such as joined emoji.
     """
     if len(data) > MAX_BYTES:
         raise DocumentError((1, 1), f"the file has {len(data)} bytes; a plan has at most {MAX_BYTES}")
-    text = _text(data)
+    text = _text(data, own=own)
     composer = _Composer(text, anchors)
     try:
         return composer.document()
@@ -90,7 +94,7 @@ def _pasted(text: str) -> str:
     return "type plain spaces for its no-break spaces (U+00A0)" if "\N{NO-BREAK SPACE}" in text else ""
 
 
-def _text(data: bytes) -> str:
+def _text(data: bytes, *, own: bool) -> str:
     encoding = encoding_of(data)
     try:
         text = data.decode(encoding)
@@ -99,16 +103,22 @@ def _text(data: bytes) -> str:
         raise DocumentError(position, f"the file is not {encoding.removesuffix('-sig').upper()}", _SAVE) from error
     if "\0" in text[:4]:
         raise DocumentError((1, 1), "the file is UTF-16 or UTF-32 without a byte order mark", _SAVE)
-    unseen = _UNSEEN.search(text)
+    unseen = next((found for found in _UNSEEN.finditer(text) if not (own and _is_in_comment(found))), None)
     if unseen:
         start = text.rfind("\n", 0, unseen.start())
         position = (text.count("\n", 0, unseen.start()) + 1, unseen.start() - start)
         raise DocumentError(
             position,
-            f"the character U+{ord(unseen[0]):04X} cannot be seen, or hides what can",
+            f"invisible character U+{ord(unseen[0]):04X} is not allowed",
             "indent with spaces" if unseen[0] == "\t" else "remove it",
         )
     return text
+
+
+def _is_in_comment(character: re.Match[str]) -> bool:
+    """Is this a tab or a formatting character after the `#` of a comment? Line separators would end the comment."""
+    line = character.string[character.string.rfind("\n", 0, character.start()) + 1 : character.start()]
+    return (character[0] == "\t" or category(character[0]) == "Cf") and _COMMENT.match(line) is not None
 
 
 @dataclass(slots=True)
@@ -135,12 +145,12 @@ class _Composer:
         if not isinstance(start, yaml.DocumentStartEvent):
             raise DocumentError((1, 1), "the file is empty")
         if start.tags or start.version not in {None, _VERSION}:
-            raise DocumentError(_position(start), "directives other than %YAML 1.2 are not read", "remove them")
+            raise DocumentError(_position(start), "directives other than %YAML 1.2 are not supported", "remove them")
         data = self.value(self.next(), ())
         self.next()
         following = self.next()
         if not isinstance(following, yaml.StreamEndEvent):
-            raise DocumentError(_position(following), "a second document begins here", "keep one plan to a file")
+            raise DocumentError(_position(following), "a second document begins here", "use one file for each plan")
         return Document(data, self.positions)
 
     def value(self, event: Any, where: Where) -> Plain:
@@ -181,9 +191,11 @@ class _Composer:
 
     def admit(self, event: Any, where: Where) -> None:
         if event.anchor is not None and not self.may_be_named(event):
-            raise DocumentError(_position(event), "anchors and aliases are not read", "write the value out in full")
+            raise DocumentError(
+                _position(event), "anchors and aliases are not supported", "write the value out in full"
+            )
         if not isinstance(event, yaml.AliasEvent) and event.tag is not None:
-            raise DocumentError(_position(event), "tags are not read", "remove it; put text in quotes")
+            raise DocumentError(_position(event), "tags are not supported", "remove it; put text in quotes")
         if len(where) > MAX_DEPTH:
             raise DocumentError(_position(event), f"more than {MAX_DEPTH} levels of nesting")
         if len(self.positions) >= MAX_VALUES:
@@ -240,7 +252,7 @@ def resolve(text: str) -> Scalar:
     if kind in _WORDS:
         return _WORDS[kind]
     if len(text) > _DIGITS:
-        raise ValueError("a number of so many digits")
+        raise ValueError("a number with too many digits")
     if kind == "float":
         return float(text.lower().replace(".inf", "inf").replace(".nan", "nan"))
     return int(match[kind], _BASES[kind])

@@ -1,7 +1,7 @@
 """A command's first request to the API server.
 
-Commands send it before they load checks, steps and planner: that takes longer than a server takes to refuse a
-connection. So this module imports none of them.
+Commands send it before they import the checks, the steps and the planner, because importing those takes longer than a
+refused connection does. This module therefore imports none of them.
 """
 
 from __future__ import annotations
@@ -11,21 +11,27 @@ from kubectl_upgrade.model.errors import AccessError, ApiError
 from kubectl_upgrade.model.names import NAMESPACE
 from kubectl_upgrade.world import World
 
-# how long `status` tries: an upgrade may be restarting the API server
+# how long commands about a run keep trying: a run on another machine may be restarting the API server
 STATUS_SECONDS = 10
 
 
 async def demand_answer(world: World) -> None:
-    """ApiError if the API server does not answer, or refuses this identity."""
+    """Raise ApiError if the API server does not answer, or rejects these credentials."""
     await world.cluster.get(NAMESPACE)
 
 
-async def demand_answer_or_run(world: World) -> None:
-    """The same, unless this machine knows an unfinished run: then its nodes can be asked instead."""
-    if await world.state.unfinished():
-        return
-    try:
+async def demand_answer_soon(world: World) -> None:
+    """Like `demand_answer`, but retry for a few seconds. Does nothing if this machine has an unfinished run: that run
+    may be the reason for the outage, and the command decides how long to wait.
+    """
+    if not await world.state.unfinished():
         await retry_api(world.clock, lambda: demand_answer(world), STATUS_SECONDS)
+
+
+async def demand_answer_or_run(world: World) -> None:
+    """Like `demand_answer_soon`, for `status`, which can also ask the nodes if it knows them."""
+    try:
+        await demand_answer_soon(world)
     except ApiError as error:
         if not unanswered(error) and not error.starting:
             raise
@@ -33,7 +39,7 @@ async def demand_answer_or_run(world: World) -> None:
 
 
 def unknown_nodes(api: str, runs: int) -> AccessError:
-    """`api`: why it does not answer. `runs`: how many unfinished ones this machine knows."""
+    """`api`: why the API server does not answer. `runs`: how many unfinished runs this machine knows."""
     return AccessError(
         f"{api}; and this machine knows {runs or 'no'} unfinished runs",
         fix="give the run's plan, so that its nodes can be asked: kubectl upgrade-cp status PLAN",

@@ -30,7 +30,9 @@ from kubectl_upgrade.report.operating_system import NODE_COLUMNS, PACKAGE_COLUMN
 from kubectl_upgrade.report.run_report import Apply, RunReport, TargetReport
 from kubectl_upgrade.report.timeline import LEGEND, NOTES, timeline
 
-_NOT_ENDED = " says whether this run is still at work. If it is not, run apply again: it continues where it stopped."
+_NOT_ENDED = (
+    " says whether this run is still in progress. If it is not, run apply again: it continues where it stopped."
+)
 
 
 def html_of(report: RunReport) -> str:
@@ -69,7 +71,7 @@ def _rehearsal(report: RunReport) -> Element | None:
 
 def _header(report: RunReport) -> Element:
     way = " → ".join(map(str, report.plan.way))
-    began = f"Begun {begun(report.applies[0])}" if report.applies else ""
+    began = f"Started {begun(report.applies[0])}" if report.applies else ""
     return tag(
         "header",
         tag("p", tag("span", report.state, class_=f"state {report.state}"), tag("span", way, class_="way")),
@@ -84,7 +86,7 @@ def _figures(report: RunReport) -> Element:
     left = interruptions(report)
     requests, failed = (sum(getattr(m, what) for m in report.measured) for what in ("requests", "failed"))
     figures = (
-        ("At work", duration(report.seconds), _span(report)),
+        ("Run time", duration(report.seconds), _span(report)),
         (
             "Nodes done",
             f"{done} of {planned}",
@@ -140,7 +142,7 @@ def _sections(report: RunReport) -> Iterator[Element]:
         legend = (tag("li", tag("i", class_=f"key {kind}"), words) for kind, words in LEGEND)
         yield tag(
             "section",
-            tag("h2", "Time line"),
+            tag("h2", "Timeline"),
             tag("ul", *legend, class_="legend"),
             *timeline(report),
             tag("p", NOTES, class_="quiet small"),
@@ -181,7 +183,7 @@ def _stages(report: RunReport) -> Element:
         rows.append(
             (tag("th", f"{hop}/", tag("wbr"), name, scope="row"), done, _number(clock(stage.began)), _number(took))
         )
-    return _table(("Stage", "Targets done", "Began", "Took"), rows)
+    return _table(("Stage", "Targets done", "Started", "Took"), rows)
 
 
 def _apply(report: RunReport, apply: Apply) -> Element:
@@ -199,7 +201,7 @@ def _steps(target: TargetReport) -> Element:
         step = tag("th", work.step, scope="row")
         rows.append((step, tag("td", work.stage, class_="quiet"), _number(clock(work.began)), _number(took), how))
     summary = tag("summary", tag("b", target.name), tag("span", f" {target.result}, {duration(target.seconds)}"))
-    return tag("details", summary, _table(("Step", "Stage", "Began", "Took", ""), rows))
+    return tag("details", summary, _table(("Step", "Stage", "Started", "Took", ""), rows))
 
 
 def _number(text: str) -> Element:

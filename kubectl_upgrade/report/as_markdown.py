@@ -63,7 +63,7 @@ def _lines(report: RunReport) -> Iterator[str]:
     if report.rehearsal:
         yield f"**{REHEARSAL}**\n"
     yield f"- {' to '.join(map(str, report.plan.way))}, run `{report.run[:8]}`, plan `{report.digest}`"
-    yield f"- {done} of {planned} nodes done, {duration(report.seconds)} at work"
+    yield f"- {done} of {planned} nodes done, run time {duration(report.seconds)}"
     yield f"- API: {api_availability(report)}"
     for target in needing_attention(report):
         yield f"- **{plain(target.name)} {target.result}**: {plain(target.why)}"
@@ -85,10 +85,10 @@ def _lines(report: RunReport) -> Iterator[str]:
             yield f"\n{plain(names)}:\n"
             yield from table(PACKAGE_COLUMNS, updates)
     yield "\n## Planned and done\n"
-    yield from table(("stage", "done", "planned", "began"), _stages(report))
+    yield from table(("stage", "done", "planned", "started"), _stages(report))
     yield "\n## Nodes\n"
     rows = ((one.name, one.result, duration(one.seconds)) for one in report.targets)
-    yield from table(("node", "result", "at work"), rows)
+    yield from table(("node", "result", "time"), rows)
 
 
 def review_markdown(review: Review, stages: Iterable[StageReview], file: str) -> str:

@@ -1,4 +1,4 @@
-"""What all reports say of a run: its figures, and texts that are the same in every format."""
+"""The figures of a run, and the texts that are the same in every report format."""
 
 from __future__ import annotations
 
@@ -107,7 +107,10 @@ def availability_lines(found: dict[str, Availability]) -> Iterator[str]:
         yield f"{kind + ' of the API':<18}{seen.requests:>6}, failed {seen.failed}, longest gap {seen.gap:.1f} s"
     if found:
         twice = any(seen.twice for seen in found.values())
-        yield f"no request failed twice in a row: {'no' if twice else 'yes'}"
+        if twice:
+            yield "Some requests failed twice in a row, so clients that retry once saw errors."
+        else:
+            yield "No request failed twice in a row, so clients that retry once saw no errors."
 
 
 def _sum(parts: list[dict[str, float]]) -> Availability:
@@ -123,7 +126,7 @@ def ended(report: RunReport, apply: Apply) -> str:
     """How an apply ended. The last one may still be running."""
     if apply.how != "open":
         return apply.how
-    return "at work, or cut off" if apply is report.applies[-1] else "cut off"
+    return "running, or cut off" if apply is report.applies[-1] else "cut off"
 
 
 def clock(at: datetime | None) -> str:
@@ -158,7 +161,7 @@ def headline(report: RunReport) -> str:
     if report.state == "aborted":
         return f"The {what} was aborted"
     if report.state == "withdrawn":
-        return f"The {what} was not begun: nothing was touched"
+        return f"The {what} was not started: nothing was changed"
     return f"The {what} has not finished"
 
 
@@ -231,5 +234,5 @@ def needing_attention(report: RunReport) -> list[TargetReport]:
 
 
 def _half_done(target: TargetReport) -> bool:
-    """Whether a step of the target has begun and not ended. Between two stages, a node is in order."""
+    """Whether a step of the target has begun and not ended. Between two stages, a node is consistent."""
     return any(work.how == "open" for work in target.works[-1:]) and target.result != "done"

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from kubectl_upgrade.model.text import duration, some_of
 from kubectl_upgrade.report.run_report import RunReport, TargetReport
 
-NODE_COLUMNS = ("node", "kernel", "was away", "left to do")
+NODE_COLUMNS = ("node", "kernel", "downtime", "left to do")
 PACKAGE_COLUMNS = ("package", "from", "to")
 
 

@@ -19,11 +19,12 @@ LEGEND = (
     ("rest", "packages and kubelet"),
     ("waits", "waits"),
     ("failed", "failed, or no answer"),
+    ("less", "etcd member down"),
 )
 
 NOTES = (
-    "A dotted line stands for the time between two applies. The etcd row shows healthy members; a member counts as "
-    "away while its node is upgraded. Where the API row is empty, the API was not measured."
+    "A dotted line marks the time between two applies. The etcd row shows healthy members; a member counts as "
+    "down while its node is upgraded. Where the API row is empty, the API was not measured."
 )
 
 # show so many nodes; fold the others
@@ -57,7 +58,7 @@ def _table_timeline(axis: Axis, rows: Sequence[Element]) -> Element:
             texts.append(tag("text", mark.text, x=f"{mark.x:.2f}%", y=12))
             last = mark.x
     scale = tag("svg", *texts, class_="scale", height=16, width="100%", aria_hidden="true")
-    head = tag("tr", tag("th", "", scope="col"), tag("td", scale), tag("th", "At work", scope="col", class_="number"))
+    head = tag("tr", tag("th", "", scope="col"), tag("td", scale), tag("th", "Total", scope="col", class_="number"))
     return tag("table", tag("thead", head), tag("tbody", *rows), class_="timeline")
 
 
@@ -117,7 +118,8 @@ def _etcd(report: RunReport, axis: Axis) -> Element | None:
     for (at, count), end in zip(report.etcd, ends, strict=True):
         kind = "well" if count == members else "less"
         marks.append(_bar(axis, at, end, kind, f"{count} of {members} members", part=count / members))
-    return _row("etcd", f"etcd: at least {least} of {members} members", marks, axis, f"{least} to {members}")
+    healthy = f"{least}\N{EN DASH}{members} healthy" if least < members else f"{members} healthy"
+    return _row("etcd", f"etcd: at least {least} of {members} members", marks, axis, healthy)
 
 
 @dataclass(frozen=True, slots=True)

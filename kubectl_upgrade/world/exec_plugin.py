@@ -111,7 +111,7 @@ class ExecPlugin:
         )
         self._running = process
         said = _copy_errors(process)
-        with process, waiting(f"no answer yet from the credential plugin {self._command}", limit):
+        with process, waiting(f"waiting for the credential plugin {self._command}", limit):
             try:
                 answer, _ = process.communicate(timeout=limit)
             except subprocess.TimeoutExpired:

@@ -220,7 +220,7 @@ class KubernetesCluster(Cluster):
         host, began = credentials.kubeconfig.url, perf_counter()
         limit = self._options.request_timeout_seconds or None
         # the availability probe does not retry, and the user need not hear of its waits
-        told = waiting(f"no answer yet from {host}", limit) if self._options.retry else nullcontext()
+        told = waiting(f"waiting for {host}", limit) if self._options.retry else nullcontext()
         try:
             client = self._client_for(credential)
             with told:

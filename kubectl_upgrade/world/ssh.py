@@ -95,7 +95,7 @@ class Ssh:
         passes: what runs on the node then continues. AccessError when the shell's exit code is not 0.
         """
         text = " ".join(_word(word) for word in words)
-        what = f"no answer yet from {machine.name} ({machine.address}), asked over ssh"
+        what = f"waiting for {machine.name} ({machine.address}) over ssh"
         with waiting(what, limit_seconds, usual_seconds=usual_seconds):
             answer = await self._in_thread(
                 machine, lambda destination: self._ask_session(machine, destination, text, program, limit_seconds)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import shlex
 import subprocess
 import sys
 from pathlib import Path
@@ -49,6 +50,23 @@ def test_help_names_every_command_and_the_exit_codes() -> None:
     assert all(f" {command} " in out for command in commands)
     assert "Exit codes" in out
     assert "kubectl upgrade-cp" in out
+
+
+def test_help_groups_commands_and_flags_by_topic() -> None:
+    def headings(*words: str) -> list[str]:
+        return re.findall(r"^(\w[\w ]+):$", CliRunner().invoke(app, words).stdout, re.MULTILINE)
+
+    assert headings("--help") == ["Plan and review", "Upgrade", "After an upgrade", "Setup", "Options"]
+    assert headings("plan", "--help")[:3] == ["Target version", "Control planes", "Workers"]
+    assert headings("options") == ["Connection to the API server", "Access to the nodes", "Rarely needed flags of plan"]
+
+
+def test_the_examples_in_the_help_are_accepted() -> None:
+    page = CliRunner().invoke(app, ["plan", "--help"]).stdout.replace("\\\n", "").replace("YYYY-MM-DD", "2999-01-01")
+    examples = re.findall(r"^    kubectl upgrade-cp (plan .*)", page, re.MULTILINE)
+    assert len(examples) > 3
+    for example in examples:
+        assert "there is no such file" in _run(*shlex.split(example), "--kubeconfig", "/nowhere", code=6).stderr
 
 
 def test_help_names_every_flag_in_80_columns() -> None:
@@ -118,10 +136,18 @@ def test_a_refused_connection_is_reported_before_the_checks_are_loaded(tmp_path:
         (("check", "-o", "xml"), 2, "'xml' is not one of"),
         (("check", "--kubeconfig", "/nowhere"), 6, "there is no such file"),
         (("plan", "--to", "v1.35.4", "--max-unavailable", "0%"), 2, "would never upgrade a worker"),
-        (("plan", "--to", "v1.35.4", "--max-unavailable", "101%"), 2, "neither a number up to 9999 nor a share up to"),
-        (("plan", "--to", "v1.35.4", "--waive", "nodes-ready=please"), 2, "names no check that may be waived"),
+        (
+            ("plan", "--to", "v1.35.4", "--max-unavailable", "101%"),
+            2,
+            "neither a number up to 9999 nor a percentage up to",
+        ),
+        (("plan", "--to", "v1.35.4", "--waive", "nodes-ready=please"), 2, "the check nodes-ready cannot be waived"),
+        (("plan", "--waive", "cgroup=soon"), 2, "there is no check 'cgroup' -> did you mean cgroup-v1?"),
+        (("plan", "newest"), 2, "the argument VERSION: 'newest' is neither"),
+        (("plan", "--os-updates", "al"), 2, "Invalid value for '--os-updates'"),
+        (("plan", "--os-updates", "all", "--kubeconfig", "/nowhere"), 6, "there is no such file"),
         (("plan", "--to", "v1.35.4", "--waive", "cgroup-v1="), 2, "needs a reason"),
-        (("plan", "--to", "v1.35.4", "--waive", "cgroup-v1=soon"), 2, "a waiver needs a last day: cgroup-v1"),
+        (("plan", "--to", "v1.35.4", "--waive", "cgroup-v1=soon"), 2, "a waiver needs an expiry date: cgroup-v1"),
         (("plan", "--to", "v1.35.4", "--kubeconfig", "/nowhere"), 6, "there is no such file"),
         (("apply", "nowhere.yaml"), 2, "cannot be read"),
         (("status", "nowhere.yaml"), 2, "cannot be read"),
@@ -130,7 +156,7 @@ def test_a_refused_connection_is_reported_before_the_checks_are_loaded(tmp_path:
         (("rehearse", "--pace", "0", "--fault", "ssh-cut,node=cp9"), 2, "such as node=cp1, cp2, cp3, w1, w2, w3"),
         (("rehearse", "--fault", "node-reboot"), 2, "node-reboot needs a node"),
         (("rehearse", "--fault", "action-fails,action=drain"), 2, "there is no action drain"),
-        (("rehearse", "--report", "/nowhere/r.html"), 2, "there is no folder /nowhere"),
+        (("rehearse", "--report", "/nowhere/r.html"), 2, "there is no directory /nowhere"),
         (("rehearse", "--fault", "hook-fails"), 2, "this plan runs no hooks"),
         (("rehearse", "--fault", "client-kill,action=before-drain"), 2, "client-kill: this plan runs no hooks"),
         (("rehearse", "--fault", "meteor"), 2, "no fault is called 'meteor'"),
@@ -180,7 +206,7 @@ def rehearsed(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, str]:
 
 def test_a_simulated_run_that_never_succeeds_fails() -> None:
     done = _run("rehearse", "--pace", "0", "--fault", "client-kill,action=kubeadm-apply,times=99", code=5)
-    assert "the client was killed again and again" in done.stderr
+    assert "the client was killed in every apply" in done.stderr
 
 
 def test_rehearse_plans_and_applies_a_sample(rehearsed: tuple[Path, str]) -> None:
@@ -217,7 +243,7 @@ def test_rehearse_shows_what_faults_do(rehearsed: tuple[Path, str]) -> None:
     assert "ended at v1.37.3; all locks, labels, cordons and files of this run are gone" in message
     assert f"fault {faults[1]}: happened before kubeadm-node kube-apiserver on cp2" in message
     assert f"fault {faults[3]}: never happened" in message
-    assert f"It went well without --fault {faults[3]}, which never happened" in done.stderr
+    assert f"The run succeeded, but --fault {faults[3]} never fired" in done.stderr
 
 
 def test_a_fault_without_a_place_waits_for_the_first_step(rehearsed: tuple[Path, str]) -> None:
@@ -285,7 +311,10 @@ def test_kubelets_that_no_stage_upgrades_are_reported(rehearsed: tuple[Path, str
         (("--waive", "cgroup-v1=soon@until=2020-01-01", "--waive-until", "2999-01-01"), "is in the past"),
         (("--waive", "cgroup-v1=soon@until=", "--waive-until", "2999-01-01"), "'' is not a date"),
         (("--waive", "cgroup-v1=@until=2999-01-01"), "needs a reason"),
-        (("--waive", "cgroup-v1=soon@until=2999-01-01", "--force"), "a waiver needs a last day: no-upgrade-in-process"),
+        (
+            ("--waive", "cgroup-v1=soon@until=2999-01-01", "--force"),
+            "a waiver needs an expiry date: no-upgrade-in-process",
+        ),
         (("--waive-until", "soon"), "'soon' is not a date"),
         (("--drain-timeout", "0"), "--drain-timeout"),
     ],

@@ -49,7 +49,7 @@ def test_explain_shows_how_to_waive_a_check(explained: Callable[[str], str]) -> 
 
 def test_explain_says_whether_a_check_can_block_and_be_waived(explained: Callable[[str], str]) -> None:
     text = explained("nodes-ready")
-    assert "waive not possible: fix what it names" in text
+    assert "waive not possible: fix the cause" in text
     assert "stops `plan` and `check` (exit 4), and every `apply`" in text
     assert "stops nothing: its findings are only reported" in explained("kubelets-via-endpoint")
 

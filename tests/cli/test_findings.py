@@ -31,7 +31,7 @@ RESULTS = [
     ),
 ]
 BLOCKS = "BLOCKS  nodes-reachable: cp1: refused"
-UNKNOWN = "     ?  etcd-quota, clock-skew: cp1: no facts of this node: refused"
+UNKNOWN = "     ?  etcd-quota, clock-skew: cp1: not checked, see nodes-reachable"
 WARNS = "  WARN  swap: on w1, w2, w3, w4, w5, w6 and 2 more: swaps (swapoff -a)"
 PASSED = "    ok  2 checks"
 
@@ -40,6 +40,12 @@ def test_equal_findings_share_a_line_and_the_worst_comes_first_in_a_file() -> No
     file = io.StringIO()
     print_check_results(RESULTS, file)
     assert file.getvalue().splitlines() == [BLOCKS, WARNS, UNKNOWN, PASSED]
+
+
+def test_a_cause_that_no_other_finding_names_is_printed() -> None:
+    file = io.StringIO()
+    print_check_results(RESULTS[-2:], file)
+    assert file.getvalue().endswith("cp1: no facts of this node: refused\n")
 
 
 def test_findings_that_differ_only_in_their_node_are_equal() -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -131,7 +132,11 @@ def test_a_simulated_run_is_marked_as_one(tmp_path):
     page = tmp_path / "r.html"
     output = " ".join(_run("rehearse", "--pace", "0", str(PLAN), "--report", str(page))[0].split())
     assert output.startswith("REHEARSAL on a simulated copy of the plan's cluster")
-    assert output.endswith(f"{REHEARSAL}. Next: kubectl upgrade-cp apply {PLAN}")
+    assert "Pods and PodDisruptionBudgets are invented" in output[:200]
+    apply = f"kubectl upgrade-cp apply {PLAN} --digest {digest(load_checked(PLAN.read_bytes(), 'p'))}"
+    assert output.endswith(f"{REHEARSAL}. Next: kubectl upgrade-cp prepare {PLAN} {apply}")
+    assert re.findall(r"(\w+)(?: [0-9.]+){6}", output) == ["cluster", "cp1", "cp2", "cp3", "w1", "w2", "w3"]
+    assert "etcd member down" in page.read_text()
     assert "none recognised" not in output
     assert f'<p class="rehearsal">{REHEARSAL}</p>' in page.read_text()
     assert "<td>only simulated</td>" in page.read_text()  # its backups

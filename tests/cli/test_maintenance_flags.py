@@ -20,7 +20,9 @@ def settings(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path / "upgrade-cp" / "config.yaml"
 
 
-def test_a_bare_flag_leaves_the_next_word_alone() -> None:
+def test_the_value_of_os_updates_is_optional() -> None:
+    assert list(as_pflag(["--os-updates", "all"], ())) == ["--os-updates", "all"]
+    assert list(as_pflag(["--os-updates"], ())) == ["--os-updates=security"]
     assert list(as_pflag(["--os-updates", "v1.37"], ())) == ["--os-updates=security", "v1.37"]
     assert list(as_pflag(["--os-updates=all"], ())) == ["--os-updates=all"]
 

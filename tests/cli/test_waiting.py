@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import re
 import signal
 import subprocess
@@ -12,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from kubectl_upgrade.cli.signals import wait_for
+from kubectl_upgrade.engine.first_answer import STATUS_SECONDS
 from kubectl_upgrade.engine.retry import retry_api, retry_ssh
 from kubectl_upgrade.model.errors import AccessError
 from kubectl_upgrade.world import Machine, RealClock, World
@@ -22,7 +24,7 @@ from kubectl_upgrade.world.ssh import Ssh
 from kubectl_upgrade.world.ssh_options import SshOptions
 from kubectl_upgrade.world.state import FolderState
 from tests.cli.program import PROGRAM
-from tests.world.api_server import kubeconfig, serving
+from tests.world.api_server import closed_url, kubeconfig, serving
 from tests.world.conftest import stub
 
 __all__ = ["stub"]  # a fixture
@@ -31,6 +33,7 @@ from collections.abc import Awaitable, Callable
 
 _TIME = r"\d\d:\d\d:\d\d"
 CLOCK = RealClock()
+PLAN = Path(__file__).parents[2] / "plans" / "single-control-plane.yaml"
 
 
 def printed_lines(
@@ -56,12 +59,12 @@ def test_a_server_that_never_answers_is_reported(tmp_path, capsys) -> None:
             tmp_path, lambda world: world.cluster.get("/version"), capsys, api.url, request_timeout_seconds=3.0
         )
         assert len(lines) == 1
-        assert re.fullmatch(f"no answer yet from {api.url}; trying since {_TIME} until {_TIME} UTC", lines[0])
+        assert re.fullmatch(rf"waiting for {api.url} \(since {_TIME}, timeout at {_TIME} UTC\)", lines[0])
 
 
 def test_a_refusing_server_is_reported_with_the_time_of_the_last_try(tmp_path, capsys) -> None:
     (line,) = printed_lines(tmp_path, lambda world: retry_api(CLOCK, lambda: world.cluster.get("/version"), 3), capsys)
-    assert line.startswith("cannot reach https://127.0.0.1:1: connection refused; trying since ")
+    assert line.startswith("cannot reach https://127.0.0.1:1: connection refused (since ")
 
 
 def test_a_silent_server_is_given_up_after_the_last_try(tmp_path, capsys) -> None:
@@ -86,7 +89,7 @@ def test_a_node_that_never_answers_is_reported(tmp_path, capsys, stub) -> None:
         await asyncio.gather(*(world.nodes.call(machine, "looking", [], b"true", 3) for machine in machines))
 
     (line,) = printed_lines(tmp_path, ask, capsys)
-    assert line.startswith("no answer yet from w1 (192.0.2.1), asked over ssh, and 1 more to wait for; trying since ")
+    assert line.startswith("waiting for w1 (192.0.2.1) over ssh, and for 1 more (since ")
 
 
 def test_further_tries_to_reach_a_node_are_reported(tmp_path, capsys, stub) -> None:
@@ -104,6 +107,16 @@ def test_a_long_request_is_not_reported_as_late(tmp_path, capsys, stub) -> None:
     assert printed_lines(tmp_path, lambda world: world.nodes.call(machine, "waiting", [], b"", 3, 3), capsys) == []
 
 
+@pytest.mark.parametrize("words", [("abort",), ("status",), ("diff", str(PLAN))], ids=lambda words: words[0])
+def test_without_a_known_run_a_closed_port_fails_within_seconds(words, tmp_path) -> None:
+    argv = [PROGRAM, *words, "--kubeconfig", kubeconfig(tmp_path, closed_url(), {"token": "t"})]
+    environment = os.environ | {"XDG_STATE_HOME": str(tmp_path)}
+    done = subprocess.run(argv, env=environment, capture_output=True, text=True, check=False, timeout=120)
+    assert done.returncode == 6
+    since, until = (time.strptime(found, "%H:%M:%S") for found in re.findall(_TIME, done.stderr))
+    assert (time.mktime(until) - time.mktime(since)) % 86400 <= STATUS_SECONDS + 1
+
+
 def test_ctrl_c_ends_a_waiting_command_at_once(tmp_path) -> None:
     """No open request delays the end of the process."""
     with serving() as api:
@@ -111,7 +124,7 @@ def test_ctrl_c_ends_a_waiting_command_at_once(tmp_path) -> None:
         argv = [PROGRAM, "check", "--request-timeout", "100s", "--kubeconfig"]
         argv.append(kubeconfig(tmp_path, api.url, {"token": "t"}))
         with subprocess.Popen(argv, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as command:
-            assert command.stderr.readline().startswith("no answer yet from ")
+            assert command.stderr.readline().startswith("waiting for ")
             command.send_signal(signal.SIGINT)
             began = time.monotonic()
             out, err = command.communicate(timeout=90)

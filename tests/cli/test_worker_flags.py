@@ -30,7 +30,8 @@ def test_a_window_can_be_written_in_several_ways(text: str, days: tuple[Day, ...
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("22:00-04:00", "is not valid"),
+        ("22:00-04:00", "has no time zone"),
+        ("at night", "is not in the form"),
         ("22-04 UTC", "'22' is not a time such as 22:00"),
         ("22:00-24:00 UTC", "'24:00' is not a time"),
         ("22:00-22:00 UTC", "opens and closes at the same time"),

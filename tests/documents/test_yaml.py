@@ -53,8 +53,8 @@ REFUSED = {
     "broken": (b"a: [1\nb: 2\n", (2, 2), "broken"),
     "unbalanced": (b"a: 1\n}\n", (2, 1), "broken"),
     "surrogate": (b'a: "\\ud800"\n', (1, 7), "broken"),
-    "number of 20 digits": (b"a: 12345678901234567890\n", (1, 4), "so many digits"),
-    "5000 digits": (b"a: " + b"1" * 5000 + b"\n", (1, 4), "so many digits"),
+    "number of 20 digits": (b"a: 12345678901234567890\n", (1, 4), "too many digits"),
+    "5000 digits": (b"a: " + b"1" * 5000 + b"\n", (1, 4), "too many digits"),
     "too deep": (b"[" * (MAX_DEPTH + 2), (1, MAX_DEPTH + 2), "nesting"),
     "far too deep": (b"[" * 900, (1, MAX_DEPTH + 2), "levels"),
     "long text": (b"a: " + b"x" * (MAX_SCALAR + 1), (1, 4), "characters"),
@@ -199,3 +199,14 @@ def test_texts_that_yaml_would_misread_need_quotes(text: str) -> None:
 def test_ordinary_texts_need_no_quotes(text: str) -> None:
     assert stays_text(text)
     assert yaml.safe_load(f"{{a: {text}}}") == {"a": text}
+
+
+def test_comments_in_the_users_own_file_may_hold_joined_emoji() -> None:
+    scientist = "\U0001f468\u200d\U0001f52c"
+    commented = f"# {scientist}\nuser: 'a # b' # it's\t{scientist}\n".encode()
+    assert read_yaml(commented, own=True).data == {"user": "a # b"}
+    with pytest.raises(DocumentError, match=r"invisible character U\+200D is not allowed"):
+        read_yaml(commented)
+    for text in ("user: a\u200db # c", "user: 'a #\u200d'", "user: a#\u200d", "# a\u2028user: b"):
+        with pytest.raises(DocumentError, match="invisible character"):
+            read_yaml(text.encode(), own=True)

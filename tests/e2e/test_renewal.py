@@ -70,7 +70,7 @@ def planned(operator: Operator, file: Path, *flags: str, code: int = 0) -> str:
 
 def test_new_settings_reach_every_node_although_the_client_dies(cluster: Lab, tmp_path: Path) -> None:
     operator, plan = Operator(cluster, tmp_path / "state"), tmp_path / "p.yaml"
-    assert "all nodes have what kubeadm-config and kubelet-config say" in planned(operator, plan, "--reconfigure")
+    assert "all nodes already match kubeadm-config and kubelet-config" in planned(operator, plan, "--reconfigure")
     set_argument(cluster, "event-ttl", "2h")
     edit(
         cluster,
@@ -95,7 +95,7 @@ def test_new_settings_reach_every_node_although_the_client_dies(cluster: Lab, tm
     nodes = cluster.api.get("/api/v1/nodes")["items"]
     found = {node["metadata"]["name"]: node["status"]["capacity"]["pods"] for node in nodes}
     assert found == dict.fromkeys((*CONTROL_PLANES, "w1"), "123")
-    assert "all nodes have what kubeadm-config and kubelet-config say" in planned(operator, plan, "--reconfigure")
+    assert "all nodes already match kubeadm-config and kubelet-config" in planned(operator, plan, "--reconfigure")
 
 
 def test_a_wrong_argument_stops_in_the_trial(cluster: Lab, tmp_path: Path) -> None:

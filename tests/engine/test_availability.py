@@ -36,7 +36,7 @@ async def test_three_control_planes_have_no_outage(operator: Operator) -> None:
         assert seen.requests > 300
         assert (seen.failed, seen.twice) == (0, False)
         assert 1 <= seen.gap < 2
-    assert list(availability_lines(found))[-1] == "no request failed twice in a row: yes"
+    assert list(availability_lines(found))[-1].startswith("No request failed twice in a row")
 
 
 @pytest.mark.parametrize(("one_restart", "least", "most"), [(True, 5, 30), (False, 50, 250)])
@@ -49,7 +49,7 @@ async def test_the_outage_of_a_single_control_plane_is_counted(least: int, most:
     lines = list(availability_lines(found))
     assert lines[0].startswith("reads of the API ")
     assert f"failed {found['reads'].failed}, longest gap" in lines[0]
-    assert lines[-1] == "no request failed twice in a row: no"
+    assert lines[-1].startswith("Some requests failed twice in a row")
 
 
 async def test_only_a_plan_with_a_probe_measures_availability(operator: Operator) -> None:

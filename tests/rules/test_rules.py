@@ -90,7 +90,7 @@ GOOD = 'minor: "1.34"\ncgroupV1: supported\n'
             '3:17: etcd.minimum: "3.5" is not a release',
         ),
         (f"{GOOD}notes: []\n", "3:8: notes: 0 items, but only 1 to "),
-        (f"{GOOD}etcd: *x\n", "3:7: anchors and aliases are not read"),
+        (f"{GOOD}etcd: *x\n", "3:7: anchors and aliases are not supported"),
     ],
 )
 def test_every_problem_of_a_file_has_its_line(text: str, problem: str) -> None:

@@ -1,0 +1,36 @@
+"""The layout of `--help`: flags are grouped by topic, and rarely needed ones are left to `options`."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from typing import Any
+
+# A flag names its topic in `rich_help_panel`. Flags without one are listed under OTHER.
+VERSION = "Target version"
+CONTROL_PLANES = "Control planes"
+WORKERS = "Workers"
+DRAINS = "Drains"
+MAINTENANCE = "Maintenance"
+WAIVERS = "Waivers"
+OTHER = "Options"
+CONNECTION = "Connection to the API server"
+NODES = "Access to the nodes"
+RARE = "Rarely needed flags of plan"
+
+_ARGUMENTS = "Arguments"
+_ORDER = (_ARGUMENTS, VERSION, CONTROL_PLANES, WORKERS, DRAINS, MAINTENANCE, WAIVERS, OTHER, CONNECTION, NODES, RARE)
+_PYTHON_TYPE = re.compile(r" <(str|path|list\[\w+\])>$")
+
+
+def write_flags(parameters: Iterable[Any], context: Any, formatter: Any) -> None:
+    """Write one section for each topic. Hidden parameters are left out."""
+    sections: dict[str, list[tuple[str, str]]] = {topic: [] for topic in _ORDER}
+    for parameter in parameters:
+        if record := parameter.get_help_record(context):
+            topic = _ARGUMENTS if parameter.param_type_name == "argument" else parameter.rich_help_panel or OTHER
+            sections[topic].append((_PYTHON_TYPE.sub("", record[0]), record[1]))
+    for topic, rows in sections.items():
+        if rows:
+            with formatter.section(topic):
+                formatter.write_dl(rows)
