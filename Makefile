@@ -97,10 +97,10 @@ examples: dev  ## Write plans/ anew from the planner
 	UPDATE_PLANS=1 $(BIN)/pytest -q tests/planner/test_examples.py
 
 docs: dev  ## Write anew the pages of docs/ that are made from the code
-	$(BIN)/python -m docs.checks_page
-	$(BIN)/python -m docs.steps_page
-	$(BIN)/python -m docs.plan_page
-	$(BIN)/python -m docs.rules_page
+	$(BIN)/python -m tools.checks_page
+	$(BIN)/python -m tools.steps_page
+	$(BIN)/python -m tools.plan_page
+	$(BIN)/python -m tools.rules_page
 
 .PHONY: site dist lock
 site: dev  ## The documentation as a site, in site/; a broken link is an error
@@ -129,4 +129,4 @@ minor: dev  ## Draft what a new Kubernetes minor needs: make minor MINOR=1.38 (G
 	$(BIN)/python -m release.minor $(MINOR)
 
 recording: dev  ## Record docs/demo.svg from the real demo
-	$(BIN)/python docs/record_demo.py
+	$(BIN)/python -m tools.record_demo

@@ -1,10 +1,8 @@
 # The documentation's site: `make site` writes it to site/.
 site_name: kubectl upgrade-cp
 site_description: Upgrade kubeadm clusters from a plan file that a person has reviewed
-repo_url: https://github.com/kubectl-upgrade-cp/kubectl-upgrade-cp
-edit_uri: edit/main/docs/
-hooks: [docs/repository_links.py]
-exclude_docs: "*.py"
+repo_url: !ENV [REPOSITORY_URL, null]
+hooks: [tools/repository_links.py]
 validation:
   omitted_files: warn
   links: {anchors: warn, not_found: warn, unrecognized_links: warn, absolute_links: warn}

@@ -1,5 +1,6 @@
-# Checks each plan of a pull request, and posts its review as a comment. It needs no access to any cluster. Put it into
-# .github/workflows, with a COMMIT that you have read. A pull request from a fork is only checked.
+# Checks each plan of a pull request, and posts its review as a comment. It needs no access to any cluster. Copy it to
+# .github/workflows. Replace GIT_URL with your clone of kubectl upgrade-cp, and COMMIT with a commit that you have read.
+# A pull request from a fork is checked, but gets no comment.
 name: upgrade plans
 on:
   pull_request: {paths: ['**.upgrade.yaml']}
@@ -14,8 +15,8 @@ jobs:
     steps:
     - uses: actions/checkout@v4
       with: {fetch-depth: 0}
-    - run: pipx install git+https://github.com/kubectl-upgrade-cp/kubectl-upgrade-cp@COMMIT
-    - name: Judge and tell
+    - run: pipx install git+GIT_URL@COMMIT
+    - name: Validate and review
       run: |
         set -o pipefail
         git diff --name-only --diff-filter=d -z "$BASE"... -- '*.upgrade.yaml' > plans
@@ -23,8 +24,8 @@ jobs:
         while IFS= read -r -d '' plan; do
           kubectl-upgrade_cp show -o markdown "$plan"
           if git show "$BASE:$plan" > reviewed.yaml 2> /dev/null; then
-            printf '\nChanged since it was reviewed last:\n\n'
-            # indented, no text of the plan can leave its block
+            printf '\nChanges since the last review:\n\n'
+            # indented, so that no text from the plan can escape the code block
             { kubectl-upgrade_cp diff reviewed.yaml "$plan" || [ $? -eq 1 ]; } | sed 's/^/    /'
           fi
         done < plans > review.md

@@ -4,23 +4,23 @@ metadata:
   name: upgrade-cp
 spec:
   version: v$version
-  homepage: https://github.com/kubectl-upgrade-cp/kubectl-upgrade-cp
+  homepage: $repository
   shortDescription: Upgrade kubeadm clusters from a reviewed plan
   description: |
-    Looks at a kubeadm cluster and writes a plan of its upgrade as YAML: what
-    the checks found, and every step on every node. A person reviews the file.
-    The plugin then does exactly what it says, refuses it when a control plane has
-    changed since, and goes on where it stopped after any interruption.
-    Control planes, etcd, kubelets and workers, over ssh.
+    Inspects a kubeadm cluster and writes an upgrade plan as YAML, with the
+    findings of its checks and every step on every node. After you have reviewed
+    the plan, the plugin runs exactly those steps over ssh: on control planes,
+    etcd, kubelets and workers. It refuses the plan if a control plane has
+    changed, and continues where it stopped after any interruption.
   caveats: |
-    Every node is reached by ssh, as root or as a user with sudo without a
-    password, and its host key has to be known.
+    Needs ssh access to every node, as root or as a user with passwordless sudo.
+    The host keys of the nodes must be known.
   platforms:
   - selector:
       matchLabels:
         os: $os
         arch: $arch
-    uri: https://github.com/kubectl-upgrade-cp/kubectl-upgrade-cp/releases/download/v$version/$archive
+    uri: $repository/releases/download/v$version/$archive
     sha256: $sha256
     bin: kubectl-upgrade_cp
     files:

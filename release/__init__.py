@@ -1,1 +1,1 @@
-"""Builds a release with `make dist`: a program that needs no Python, its archive, and the manifest for krew."""
+"""Builds a release with `make dist`: a standalone binary, its archive, and the manifest for krew."""

@@ -1,4 +1,4 @@
-"""Packs the built program into a reproducible archive: the same files always give the same bytes."""
+"""Packs the standalone binary into a reproducible archive: the same files always give the same bytes."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def pack(folder: Path, archive: Path, moment: int) -> str:
 
 
 def glibc(folder: Path) -> tuple[int, ...]:
-    """The glibc version that the folder's programs and libraries need, or () if they need none."""
+    """The glibc version that the directory's binaries and libraries need, or () if they need none."""
     versions = {version for file in folder.rglob("*") if file.is_file() for version in _glibc_of(file.read_bytes())}
     return max(versions, default=())
 

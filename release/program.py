@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 
-# PyInstaller's bootloader sets LD_LIBRARY_PATH to the program's own libraries. ssh, kubectl and credential plugins must
+# PyInstaller's bootloader sets LD_LIBRARY_PATH to the bundled libraries. ssh, kubectl and credential plugins must
 # not load those: https://pyinstaller.org/en/stable/runtime-information.html
 _before = os.environ.pop("LD_LIBRARY_PATH_ORIG", None)
 os.environ.pop("LD_LIBRARY_PATH", None)

@@ -1,4 +1,4 @@
-# PyInstaller's configuration. It builds a folder that needs no Python and contains no symbolic links.
+# PyInstaller's configuration. It builds a directory that needs no Python and contains no symbolic links.
 import re
 import sys
 import sysconfig
@@ -23,7 +23,7 @@ program = Analysis(
     module_collection_mode={"kubectl_upgrade": "pyz+py"},
 )
 
-# The licences of all packages have to be distributed with the program.
+# The licences of all packages have to be distributed with the binary.
 inside = packages_distributions()
 names = {name for module, *_ in program.pure for name in inside.get(module.partition(".")[0], ())}
 licence = re.compile(r"(LICEN[CS]E|COPYING|NOTICE|AUTHORS)[^/]*$", re.IGNORECASE)

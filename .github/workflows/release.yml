@@ -4,6 +4,8 @@ on:
   push: {tags: ["v*"]}
 permissions:
   contents: read
+env:
+  REPOSITORY_URL: ${{ github.server_url }}/${{ github.repository }}
 jobs:
   build:
     strategy:

@@ -42,7 +42,7 @@ def tell_summary(plan: Plan, history: History) -> None:
         tell("(for example, kube_version of kubespray or versions.kubernetes of KubeOne).")
     tell("\nNext:")
     tell(f"  kubectl get nodes   # all Ready at {plan.cluster.to}?")
-    tell(f"  kubectl upgrade-cp report {run} -o html > {run}.html   # keep a record of the run")
+    tell(f"  kubectl upgrade-cp report {run} -o html > {run}.html   # the run's report")
     for line in ("", *result_lines(plan, history)):
         tell(line)
 

@@ -63,7 +63,7 @@ class Apply:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Outage:
-    """A time in which the API did not answer."""
+    """A period in which the API was unavailable."""
 
     kind: Literal["reads", "writes"]
     since: datetime
@@ -134,7 +134,7 @@ class RunReport:
     measured: list[Measured] = field(default_factory=list)
     outages: list[Outage] = field(default_factory=list)
     etcd: list[tuple[datetime, int]] = field(default_factory=list)
-    """time → number of healthy members from then on. A member counts as away while its control plane is upgraded."""
+    """time → number of healthy members from then on. A member counts as down while its control plane is upgraded."""
 
     backups: list[str] = field(default_factory=list)
     """lines that say where the backups are"""
@@ -298,7 +298,7 @@ def _etcd(plan: Plan, report: RunReport) -> Iterator[tuple[datetime, int]]:
     members = len(plan.control_planes)
     known = 0
     works = [work for target in report.targets if target.role == "control plane" for work in target.works]
-    # there, kubeadm finds every static pod as it should be
+    # after a single restart, kubeadm finds the static pods up to date
     replaced = {(work.stage, work.target) for work in works if work.step in _REPLACES}
     for work in sorted(works, key=lambda work: work.began):
         if work.step in _BY_KUBEADM and (work.stage, work.target) in replaced:

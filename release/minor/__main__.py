@@ -15,7 +15,7 @@ RULES = Path(__file__).parents[2] / "kubectl_upgrade/rules"
 
 
 def main(minor: str) -> None:
-    """Write the minor's rules and its folder for the lab. Existing files stay as they are."""
+    """Write the minor's rules and its directory for the lab. Existing files are kept."""
     if not re.fullmatch(r"1\.[0-9]+", minor):
         raise MinorError(f"MINOR={minor!r} is not a minor version; type for example: make minor MINOR=1.38")
     before = f"1.{int(minor[2:]) - 1}"

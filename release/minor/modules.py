@@ -26,7 +26,7 @@ def newest(minor: str) -> Version:
 
 
 def fetch(modules: dict[str, str]) -> dict[str, Path]:
-    """Download modules at these versions. Returns the folder of each."""
+    """Download modules at these versions. Returns the directory of each."""
     wanted = [f"{module}@{version}" for module, version in modules.items()]
     answer = subprocess.run(["go", "mod", "download", *wanted], capture_output=True, text=True, check=False)
     cache = Path(go("env", "GOMODCACHE").strip())

@@ -29,7 +29,7 @@ class Source:
     etcd: str
     """its etcd, such as `v3.7.3`"""
     modules: dict[str, Path]
-    """the folder of each Go module"""
+    """the directory of each Go module"""
 
     @classmethod
     def of(cls, version: Version) -> Source:

@@ -10,7 +10,6 @@ from pathlib import Path
 
 import pytest
 
-from docs.checks_page import PUBLISHED, page
 from kubectl_upgrade import checks
 from kubectl_upgrade.checks import CHECKS
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
@@ -23,6 +22,7 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.checks.conftest import held_to_declaration
 from tests.sample_facts import sample_facts
+from tools.checks_page import PUBLISHED, page
 
 
 def test_the_published_page_is_current() -> None:

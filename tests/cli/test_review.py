@@ -191,7 +191,9 @@ def test_an_empty_list_of_runs_is_explained(tmp_path: Path, monkeypatch: pytest.
 def test_the_documented_workflow_reviews_changed_plans(tmp_path: Path) -> None:
     """Runs the workflow's own commands in a repository with one changed plan and one new one."""
     workflow = yaml.safe_load((ROOT / "docs" / "review-workflow.yaml").read_text())
-    (script,) = (step["run"] for step in workflow["jobs"]["review"]["steps"] if step.get("name") == "Judge and tell")
+    (script,) = (
+        step["run"] for step in workflow["jobs"]["review"]["steps"] if step.get("name") == "Validate and review"
+    )
     environment = {
         "PATH": f"{Path(sys.executable).parent}:/usr/bin:/bin",
         "HOME": str(tmp_path),
@@ -213,7 +215,7 @@ def test_the_documented_workflow_reviews_changed_plans(tmp_path: Path) -> None:
     review = (tmp_path / "review.md").read_text()
     assert review.count("### Upgrade of ") == 2
     assert "\n    v1.37/workers (w1, w2, w3): maxUnavailable: 10% -> 50%\n" in review
-    assert review.count("Changed since it was reviewed last") == 1
+    assert review.count("Changes since the last review") == 1
     shell(f"git rm -q ./*.upgrade.yaml && {commit}")
     shell(script)
     assert not (tmp_path / "review.md").read_text()

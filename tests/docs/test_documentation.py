@@ -9,11 +9,11 @@ from types import ModuleType
 
 import pytest
 
-from docs import plan_page, rules_page, steps_page
 from kubectl_upgrade.cli.app import COMMANDS, command
 from kubectl_upgrade.rules import known_minors
 from kubectl_upgrade.steps import STEPS
 from tests.cli.program import run_program
+from tools import plan_page, rules_page, steps_page
 
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"
@@ -78,6 +78,13 @@ def test_commands_have_the_documented_flags() -> None:
             assert flags <= known[name], f"{page.name}: {found[0].strip()}"
             seen += len(flags)
     assert seen > 30
+
+
+def test_no_file_claims_an_address_of_the_project() -> None:
+    """A release supplies it: see release/address.py."""
+    patterns = ("docs/*.md", "docs/*.yaml", "plans/*", "schemas/*", "krew/template.yaml", "mkdocs.yml")
+    files = [file for pattern in patterns for file in ROOT.glob(pattern)]
+    assert [file.name for file in files if "kubectl-upgrade-cp/kubectl-upgrade-cp" in file.read_text()] == []
 
 
 def test_there_is_output_to_check() -> None:

@@ -82,6 +82,13 @@ def test_the_manifest_follows_the_rules(archives: list[Path]) -> None:
     assert list(_violations(yaml.safe_load(manifest(archives)), archives)) == []
 
 
+def test_only_a_release_supplies_the_address(archives: list[Path], monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("REPOSITORY_URL", raising=False)
+    assert set(re.findall(r"https://([^/\s]+)", manifest(archives))) == {"unpublished.invalid"}
+    monkeypatch.setenv("REPOSITORY_URL", "https://example.org/ops/upgrade-cp/")
+    assert "uri: https://example.org/ops/upgrade-cp/releases/download/v" in manifest(archives)
+
+
 @pytest.mark.parametrize(
     ("fault", "change"),
     [

@@ -1,4 +1,4 @@
-"""The site begins with the README. Links out of docs/ lead to where the repository is published."""  # noqa: INP001
+"""mkdocs hooks: the README is the site's first page, and links out of docs/ point to the repository if it has a URL."""
 
 from __future__ import annotations
 
@@ -23,11 +23,13 @@ def on_files(files: Files, config: MkDocsConfig, **_: object) -> None:
 
 
 def on_page_markdown(markdown: str, page: Any, config: MkDocsConfig, **_: object) -> str:
-    """Called by mkdocs for each page; a warning of its logger ends a strict build."""
+    """Called by mkdocs for each page; a warning from its logger fails a strict build."""
 
     def published(link: re.Match[str]) -> str:
         if not (_ROOT / link["path"]).exists():
-            _LOG.warning("%s links to ../%s, which is not there", page.file.src_uri, link["path"])
-        return f"]({config.repo_url}/blob/main/{link['path']}"
+            _LOG.warning("%s links to ../%s, which does not exist", page.file.src_uri, link["path"])
+        if not config.repo_url:
+            return link["text"]
+        return f"[{link['text']}]({config.repo_url}/blob/main/{link['path']}{link['anchor']})"
 
-    return re.sub(r"\]\(\.\./(?P<path>[^)#]+)", published, markdown)
+    return re.sub(r"\[(?P<text>[^][]*)\]\(\.\./(?P<path>[^)#]+)(?P<anchor>[^)]*)\)", published, markdown)

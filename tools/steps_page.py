@@ -10,7 +10,7 @@ from kubectl_upgrade.cli.explain import actions_run, kind, values
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Step
 
-PUBLISHED = Path(__file__).with_name("steps.md")
+PUBLISHED = Path(__file__).parents[1] / "docs/steps.md"
 _HEAD = """\
 # Steps
 
@@ -39,11 +39,11 @@ def _undo(step: type[Step]) -> str:
 def _section(name: str, step: type[Step]) -> Iterator[str]:
     yield f"## {name}"
     yield inspect.cleandoc(step.__doc__ or "")
-    lines = [f"Is {kind(step)}."]
+    lines = [f"Kind: {kind(step)}."]
     if actions := actions_run(step):
-        lines.append(f"Runs on the node {_files('actions', actions)}.")
+        lines.append(f"Script on the node: {_files('actions', actions)}.")
     if step.READS:
-        lines.append(f"Reads from nodes {_files('facts', step.READS)}.")
+        lines.append(f"Facts that it reads from nodes: {_files('facts', step.READS)}.")
     if step.CHANGES:
         lines.append(f"Changes values that the plan pins: {', '.join(sorted(step.CHANGES))}.")
     yield "\n".join(f"- {line}" for line in lines)

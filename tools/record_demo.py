@@ -1,4 +1,4 @@
-"""Run the demo in a terminal and write what it shows, at the moments it shows it, to docs/demo.svg."""  # noqa: INP001
+"""Runs the demo in a terminal and records it as an animation in docs/demo.svg."""
 
 from __future__ import annotations
 
@@ -21,10 +21,10 @@ ARGUMENTS = ("rehearse", "--pace", "15")
 COLUMNS, ROWS = 110, 32
 # Seconds
 LENGTH = 26.0  # of the whole recording
-WAIT = 1.5  # a longer one is cut to this
-STEP = 0.6  # between two pictures at least
-HOLD = 4.5  # at least, on the last one
-QUIET = 0.02  # after which a picture is whole
+WAIT = 1.5  # longer pauses are shortened to this
+STEP = 0.6  # minimum time between two frames
+HOLD = 4.5  # minimum time for the last frame
+QUIET = 0.02  # a frame is complete after this much silence
 # Pixels
 FONT, ROW, CELL = 13, 18, 8  # CELL: the widest of the usual fonts
 MARGIN, TITLE = 16, 34
@@ -66,7 +66,7 @@ text {{
 
 
 def record() -> list[tuple[float, list[str]]]:
-    """Each picture that the demo showed, as markup row by row, and the seconds from the first one to it."""
+    """Each frame of the demo: its time in seconds since the first frame, and its rows as markup."""
     ours, its = pty.openpty()
     termios.tcsetwinsize(its, (ROWS, COLUMNS))
     command = (ROOT / ".venv/bin/kubectl-upgrade_cp", *ARGUMENTS)
@@ -77,27 +77,27 @@ def record() -> list[tuple[float, list[str]]]:
     with subprocess.Popen(command, stdin=its, stdout=its, stderr=its, env=environment) as demo:  # noqa: S603 - our own
         os.close(its)
         began = last = time.monotonic()
-        with contextlib.suppress(OSError):  # how Linux says that nobody has the other side open any more
+        with contextlib.suppress(OSError):  # Linux raises EIO when the terminal's other side is closed
             while True:
                 quiet = not select.select([ours], [], [], QUIET)[0]
                 if not quiet:
                     stream.feed(os.read(ours, 1 << 16))
-                elif time.monotonic() - last >= STEP:  # never half a picture
+                elif time.monotonic() - last >= STEP:  # never record a partial frame
                     last = time.monotonic()
                     rows = _rows(screen)
-                    if not pictures and not any(rows):  # it has not said anything yet
+                    if not pictures and not any(rows):  # no output yet
                         began = last
                         continue
                     pictures.append((last - began, rows))
         pictures.append((time.monotonic() - began, _rows(screen)))
     os.close(ours)
     if demo.returncode:
-        raise SystemExit(f"the demo ended with {demo.returncode}; nothing is recorded")
+        raise SystemExit(f"the demo exited with {demo.returncode}; nothing is recorded")
     return pictures
 
 
 def _rows(screen: pyte.Screen) -> list[str]:
-    """What stands on the screen."""
+    """The rows on the screen."""
     rows = []
     for number in range(ROWS):
         cells = [screen.buffer[number][column] for column in range(COLUMNS)]
@@ -114,7 +114,7 @@ def _run(colour: str, text: str, *, bold: bool) -> str:
 
 
 def moments(pictures: list[tuple[float, list[str]]]) -> list[tuple[float, list[str]]]:
-    """What differs from the picture before, not too often, and the seconds from the recording's start to it."""
+    """The frames that differ from their predecessor, at a limited rate, with their times in the recording."""
     kept: list[tuple[float, list[str]]] = []
     last = now = 0.0
     for moment, rows in pictures:
@@ -132,7 +132,7 @@ def moments(pictures: list[tuple[float, list[str]]]) -> list[tuple[float, list[s
 
 
 def svg(pictures: list[tuple[float, list[str]]]) -> str:
-    """A film: one picture below the other, of which the window shows one."""
+    """The animation: all frames are stacked vertically, and the viewport shows one at a time."""
     turns = {f"{moment / LENGTH:.1%}".removesuffix("%"): number for number, (moment, _) in enumerate(pictures)}
     turns = {"0.0": 0, **turns}
     texts = (

@@ -10,7 +10,7 @@ from kubectl_upgrade.checks import CHECKS
 from kubectl_upgrade.planfile.schema import schema
 from kubectl_upgrade.steps import STEPS
 
-PUBLISHED = Path(__file__).with_name("plan-reference.md")
+PUBLISHED = Path(__file__).parents[1] / "docs/plan-reference.md"
 _HEAD = """\
 # Plan reference
 

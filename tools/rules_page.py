@@ -9,13 +9,13 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import known_minors, rules_for
 from kubectl_upgrade.rules.rule_types import Rules
 
-PUBLISHED = Path(__file__).with_name("rules.md")
+PUBLISHED = Path(__file__).parents[1] / "docs/rules.md"
 _HEAD = """\
 # Rules of each minor
 
 `make docs` generates this page from [kubectl_upgrade/rules](../kubectl_upgrade/rules), which has a file for each minor
-that you can upgrade to. The [checks](checks.md) apply these rules to your cluster and say what to fix. This page is for
-reading ahead. Every line links to its source.
+that you can upgrade to. The [checks](checks.md) apply these rules to your cluster and say what to fix. Use this page
+to plan ahead. Every line links to its source.
 """
 
 
@@ -34,10 +34,10 @@ def _needs(rules: Rules) -> Iterator[str]:
     if rules.cgroup_v1 == "refused":
         yield "The kubelet does not start on cgroup v1 unless `failCgroupV1: false` is set."
     if etcd := rules.etcd:
-        better = f", better {etcd.better.bare}" if etcd.better else ""
+        better = f", preferably {etcd.better.bare}" if etcd.better else ""
         yield f"**etcd** {etcd.minimum.bare} or later first{better}: {etcd.why} ([source]({etcd.source}))."
     if kernel := rules.kernel:
-        what = "refuses" if kernel.kubeadm == "refuses" else "warns of"
+        what = "refuses" if kernel.kubeadm == "refuses" else "warns about"
         yield f"**Linux** {kernel.minimum}: kubeadm {what} older ones ([source]({kernel.source}))."
     if containerd := rules.containerd.recommended:
         lines = ", ".join(line.minimum.bare for line in containerd.lines)
@@ -46,8 +46,8 @@ def _needs(rules: Rules) -> Iterator[str]:
         below = losing.below.bare
         yield f"containerd below {below} works; a later minor will refuse it ([source]({losing.source}))."
     for first in rules.created_first:
-        what = f"New API servers create {first.resource} before they get ready"
-        yield f"{what}: no webhook may refuse them ([source]({first.source}))."
+        what = f"New API servers create {first.resource} before they become ready"
+        yield f"{what}: no webhook may reject them ([source]({first.source}))."
     if last := rules.last_id:
         refuses = "the kubelet does not start if /etc/subuid gives it a range with the last ID, 4294967295"
         yield f"Since {last.since} {refuses} ([source]({last.source}))."
@@ -72,12 +72,12 @@ def _removes(rules: Rules) -> Iterator[str]:
         of = f" of {', '.join(gate.components)}" if gate.components else ""
         lines.setdefault((f"Removed feature gates{of}", f"[source]({gate.source})"), []).append(f"`{gate.gate}`")
     for locked in rules.locked_gates:
-        what = f"Feature gates that are {'on' if locked.value else 'off'} for good"
+        what = f"Feature gates locked to {'true' if locked.value else 'false'}"
         lines.setdefault((what, f"[source]({locked.source})"), []).append(f"`{locked.gate}`")
     for plugin in rules.removed_admission_plugins:
         lines.setdefault(("Removed admission plugins", f"[source]({plugin.source})"), []).append(f"`{plugin.plugin}`")
     for api in rules.removed_apis:
-        stored = f"delete all {' and '.join(api.stored)} before; " if api.stored else ""
+        stored = f"delete all {' and '.join(api.stored)} first; " if api.stored else ""
         lines.setdefault(("Removed APIs", f"{stored}[source]({api.source})"), []).append(f"`{api.group_version}`")
     yield from (f"{what}: {', '.join(names)}. {rest[0].upper()}{rest[1:]}." for (what, rest), names in lines.items())
 

@@ -8,22 +8,23 @@ from pathlib import Path
 from kubectl_upgrade.checks import CHECKS
 from kubectl_upgrade.checks.base import Check, Level
 
-PUBLISHED = Path(__file__).with_name("checks.md")
+PUBLISHED = Path(__file__).parents[1] / "docs/checks.md"
 _HEAD = """\
 # Checks
 
 `make docs` generates this page from the code. `kubectl upgrade-cp explain CHECK` prints the same for one check.
 
-Checks only read: on nodes as root, over ssh. Do nodes answer, are they Ready, and have they room? Are packages and
-images offered? Is etcd healthy? Do certificates last? Does anything use what the new version removes? Can drains end?
+Checks only read, from the API and over ssh as root on the nodes. They verify that nodes are reachable, Ready and have
+free space, that packages and images are available, that etcd is healthy and no certificate is about to expire, that
+nothing uses a feature that the new version removes, and that drains can complete.
 
 `plan`, `check` and `apply` run every check in this order. A *blocker* stops the upgrade: `plan` and `check` exit 4, and
 `apply` refuses to start. *warn* and *info* are only reported. Accept a blocker that may be waived with
 `plan --waive 'CHECK=REASON@until=YYYY-MM-DD'`. The waiver is written to the plan, where the reviewer sees it, and lets
 kubeadm ignore the preflight errors that are named here. Some blockers stop `apply` only *before the first change*;
-later they are reported, because a half-done upgrade would be worse.
+later they are reported, because a partial upgrade would be worse.
 
-A check that could not see everything is marked `?`, and `unknown` in JSON, with the missing fact. If nothing
+A check that could not read everything is marked `?`, and `unknown` in JSON, with the missing fact. If nothing
 blocks and something is unknown, `check` exits 6.
 
 | Check | Levels | May be waived | Stops `apply` | Requires |
