@@ -60,11 +60,12 @@ def _packages(_: ModelCluster, node: Node) -> list[str]:
     if node.family == "binary":
         plain = (f"installed {program} {node.packages[program].bare}" for program in ("kubeadm", "kubelet"))
         return ["family binary", "repository none", *plain]
+    installed = {**node.packages, "kubelet": node.kubelet_package} if node.kubelet_package else node.packages
     return [
         f"family {node.family}",
         f"repository {node.repository}",
         *(f"held {package}" for package in sorted(node.held)),
-        *(f"installed {package} {version.bare}-{DEB_REVISION}" for package, version in sorted(node.packages.items())),
+        *(f"installed {package} {version.bare}-{DEB_REVISION}" for package, version in sorted(installed.items())),
     ]
 
 

@@ -164,6 +164,10 @@ class Unfinished:
     kubelet: Version
     fail_cgroup_v1: bool
     kubeadm_flags: tuple[str, ...]
+    started: bool = False
+    """the kubelet was started with the new files"""
+    certificates: bool = False
+    """the new files include certificates"""
 
     @classmethod
     def of(cls, node: Node) -> Unfinished:
@@ -280,6 +284,8 @@ class Node:
     """run8-version.partial: those that are being written, or were cut off by a reboot"""
     unfinished: Unfinished | None = None
     """what the kubelet puts back when it starts, unless the action that replaces it lives"""
+    kubelet_package: Version | None = None
+    """what the package manager reports while one restart has replaced only the binary"""
     kept_server: bool = False
     """has the run saved the server in kubelet.conf, to restore it later?"""
     pod_network_faults: dict[str, str] = field(default_factory=dict)
@@ -296,6 +302,8 @@ class Node:
             for component, manifest in before.manifests.items():
                 self.static_pods[component].manifest = manifest
             self.packages["kubelet"] = before.kubelet
+            if self.kubelet_package == before.kubelet:
+                self.kubelet_package = None
             self.kubelet.fail_cgroup_v1 = before.fail_cgroup_v1
             self.kubelet.kubeadm_flags = list(before.kubeadm_flags)
 

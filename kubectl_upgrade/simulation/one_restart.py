@@ -1,9 +1,10 @@
-"""Replaces a control plane or a worker's kubelet in one restart. If a program does not come up, all is put back."""
+"""Replaces a control plane or a worker's kubelet in one restart. If a component fails, the node is reverted."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from datetime import timedelta
 from hashlib import sha256
 
@@ -28,6 +29,8 @@ from kubectl_upgrade.simulation.restarts import replace_static_pod, start_kubele
 _ENDED_AFTER, _KUBELET_ENDED_AFTER = 4, 0.5
 # a program that does not come up is given up
 _GIVEN_UP_AFTER = 30
+# how long the components of an interrupted attempt, and new ones after a trial, get to become ready
+_RECOVERY_TIMEOUT, _READY_TIMEOUT = 30, 60
 
 
 async def replace_control_plane(action: Action, version: str, patches: str, family: str, *emulated: str) -> None:
@@ -132,10 +135,39 @@ def _with_tag(manifest: Manifest, tag: str) -> Manifest:
 
 
 async def _finish_earlier(action: Action) -> None:
-    """An earlier attempt that was killed has left new files behind: put the old ones back."""
-    if action.node.unfinished is not None:
-        async with action.phase("earlier"):
+    """Recover from an interrupted attempt: keep its new components if they are ready, else restore the old ones."""
+    earlier = action.node.unfinished
+    if earlier is None:
+        return
+    async with action.phase("earlier"):
+        action.say("an earlier attempt was interrupted")
+        if earlier.started and await _becomes(lambda: _is_ready(action), _RECOVERY_TIMEOUT):
+            _close_exchange(action)
+        else:
             await _restart(action, list(action.node.static_pods), put_back=True)
+
+
+async def _becomes(condition: Callable[[], bool], seconds: int) -> bool:
+    for _ in range(seconds):
+        if condition():
+            return True
+        await asyncio.sleep(1)
+    return condition()
+
+
+def _is_ready(action: Action) -> bool:
+    node = action.node
+    return node.kubelet.active and all(map(node.running, node.static_pods)) and _has_quorum(action)
+
+
+def _has_quorum(action: Action) -> bool:
+    return not action.node.etcd_member or bool(action.cluster.etcd_members_up())
+
+
+def _close_exchange(action: Action) -> None:
+    closed, action.node.unfinished = action.node.unfinished, None
+    if closed is not None and closed.certificates:
+        action.node.certificates_made = action.cluster.now
 
 
 async def _exchange(
@@ -158,10 +190,11 @@ async def _exchange(
     async with action.phase("exchange"):
         if "etcd" in restarted:
             await demand_quorum(action, "restart this control plane")
-        node.unfinished = Unfinished.of(node)
+        node.unfinished = before = Unfinished.of(node)
         for name in changed:
             node.static_pods[name].manifest = manifests[name]
         if kubelet is not None:
+            node.kubelet_package = node.kubelet_package or node.packages["kubelet"]
             node.packages["kubelet"] = kubelet
             # what a control plane goes back to, its backup has
             if kubelet > node.kubelet.version or not node.control_plane:
@@ -169,13 +202,16 @@ async def _exchange(
                 node.kubelet.kubeadm_flags += _returned_flags(node, kubelet)
     async with action.phase("restart"):
         refusal = await _restart(action, restarted)
+        node.unfinished = replace(before, started=True, certificates=certificates is not False)
     if refusal is not None:
         await action.takes(_GIVEN_UP_AFTER)
         await _restart(action, list(node.static_pods), put_back=True)
         raise ActionFailedError(REFUSED, f"kubelet does not stay up: {refusal}. This node runs what it ran before")
-    node.unfinished = None
-    if certificates is not False:
-        node.certificates_made = action.cluster.now
+    if "etcd" in restarted and not await _becomes(lambda: _has_quorum(action), _READY_TIMEOUT):
+        # The old components would have no quorum either, so the exchange stays open.
+        silent = [other.name for other in action.cluster.control_planes if not (other.up and other.running("etcd"))]
+        raise ActionFailedError(REFUSED, f"Failed: etcd has no quorum: no answer from {' '.join(silent)}")
+    _close_exchange(action)
     keep_manifests(node)
     action.say(f"{node.packages['kubelet']} is ready")
 

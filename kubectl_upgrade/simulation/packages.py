@@ -90,6 +90,7 @@ async def install_kubelet(action: Action, version: str, *rollback: str) -> None:
     async with action.phase("install"):
         node.stepped_back = False
         await _install(action, wanted, *(package for package in ("kubelet", "kubectl") if package in node.packages))
+        node.kubelet_package = None
 
 
 async def _install(action: Action, version: Version, *packages: str) -> None:

@@ -5,20 +5,25 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
-from tests.traces.trace import FOLDER, append, load_all
+from kubectl_upgrade.simulation.releases import RELEASES
+from tests.traces.trace import FOLDER, MISSING, append, load_all
 from tests.traces.unproved import unrecorded
 
 
 def collect(source: Path, target: Path = FOLDER) -> list[str]:
-    """Import one successful run of each action that lacks a recording. Returns those actions."""
+    """Import one successful run of each action that lacks a recording, and take it off that list. Returns them."""
     missing = set(unrecorded(load_all(target)))
     imported = []
     # The duration of a run on a busy machine says little.
     for trace in sorted(load_all(source), key=lambda trace: trace.load):
-        if trace.action in missing and trace.exit_code == 0 and trace.after:
+        simulated = trace.cluster_before.rpartition(".")[0] in RELEASES
+        if trace.action in missing and trace.exit_code == 0 and trace.after and simulated:
             append(target / "collected.jsonl", trace)
             missing.remove(trace.action)
             imported.append(trace.action)
+    if (listed := target / MISSING.name).exists():
+        lines = listed.read_text().splitlines(keepends=True)
+        listed.write_text("".join(line for line in lines if line.partition(":")[0] not in imported))
     return imported
 
 

@@ -11,9 +11,11 @@ from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.model.system import Host, Packages
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.simulation.action import Action
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault
-from kubectl_upgrade.simulation.node import Node
+from kubectl_upgrade.simulation.node import Node, Unit
+from kubectl_upgrade.simulation.rollback import current_state
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Fence, Machine
@@ -37,16 +39,15 @@ class Replayed:
 
 async def replay(trace: Trace) -> Replayed:
     """Run the action in simulated time, with the same failure: a reboot in the middle, an error, or no API server."""
-    model = sample(3, 3)
+    model = sample(3, 3, trace.cluster_before or "v1.34.4")
     model.configuration.fail_cgroup_v1 = False
-    if trace.cluster_before:
-        model.configuration.version = Version.parse(trace.cluster_before)
-        model.publish_configuration()
+    model.publish_configuration()
     if trace.action == "move-etcd":
         # set by the step pin-etcd, which is no action on a node
         model.configuration.etcd_tag = trace.args[1]
     node = model.nodes[trace.node]
     _prepare_node(model, node, facts(trace.before))
+    _restore_hidden_state(node, trace)
     if trace.cluster_before:
         _add_fault(model, trace)
     else:  # the missing API server is the failure
@@ -83,6 +84,7 @@ def _prepare_node(model: ModelCluster, node: Node, before: HostFacts) -> None:
     if isinstance(before.kubeadm, Kubeadm):
         node.admin_conf = before.kubeadm.admin_conf
         node.patches = before.kubeadm.patches
+        _set_kubelet(node, before.kubeadm.kubelet or node.packages["kubelet"])
     if isinstance(before.endpoint, EndpointSeen):
         via = before.endpoint.kubelet == before.endpoint.endpoint
         node.kubelet.conf_via_endpoint = node.kubelet.via_endpoint = node.kept_server = via
@@ -93,6 +95,13 @@ def _prepare_node(model: ModelCluster, node: Node, before: HostFacts) -> None:
             static = node.static_pods[component]
             static.image = static.manifest_image = image
             model.show_static_pod(node, component)
+
+
+def _set_kubelet(node: Node, binary: Version) -> None:
+    """One restart replaces the binary before its package."""
+    if binary != node.packages["kubelet"]:
+        node.kubelet_package, node.packages["kubelet"] = node.packages["kubelet"], binary
+    node.kubelet.version = node.kubelet.reported = binary
 
 
 def _apply_record(node: Node, record: RunRecord) -> None:
@@ -106,6 +115,26 @@ def _apply_record(node: Node, record: RunRecord) -> None:
     node.kept_server = node.kept_server or names["kubelet-via-endpoint"] > names["kubelet-via-own-apiserver"]
     if names["kubeadm-apply"] or names["kubeadm-node"]:
         node.kubelet.kubeadm_flags.clear()
+
+
+def _restore_hidden_state(node: Node, trace: Trace) -> None:
+    """Set what only the action's arguments and outcome show: a backup, or fetched updates."""
+    if trace.action.startswith("restore-"):
+        after = facts(trace.after).manifests
+        tag = (
+            after.images["kube-apiserver"].rpartition(":")[2]
+            if isinstance(after, ManifestFiles)
+            else trace.cluster_after
+        )
+        earlier = sample(3, 3, trace.args[1] if trace.action in {"restore-control-plane", "restore-manifests"} else tag)
+        earlier.configuration.fail_cgroup_v1 = False
+        node.saved_states[trace.args[0]] = current_state(
+            Action(
+                earlier, earlier.nodes[node.name], Unit(name=UNIT, action="backup-etcd", args=(), boot_id="", started=0)
+            )
+        )
+    if trace.action == "install-updates":
+        node.fetched_updates = node.updates
 
 
 def _bare(version: str) -> Version:

@@ -11,11 +11,13 @@ import pytest
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Machine
+from tests.engine.conftest import Operator
+from tests.engine.test_rollback import rollback_plan
 from tests.traces.collect import collect
 from tests.traces.replay import FENCE, UNIT, differences, replay
-from tests.traces.trace import Trace, append, load, load_all
+from tests.traces.trace import MISSING, RECORDED, Trace, append, load, load_all
 from tests.traces.tracing import TracingNodes
-from tests.traces.unproved import unproved
+from tests.traces.unproved import unproved, unrecorded
 
 RECORDINGS = load_all()
 # how much faster or slower than the lab a real machine may be
@@ -58,6 +60,38 @@ async def test_a_recording_replays_and_a_changed_one_does_not(tmp_path: Path) ->
     false = replace(trace, after={**trace.after, "packages": trace.after["packages"].replace("v1.35", "v1.36")})
     assert differences(false, await replay(false)) != []
     assert differences(replace(trace, exit_code=1), await replay(trace)) == ["exit 0, not 1"]
+
+
+def test_every_modelled_action_has_a_recording() -> None:
+    """Record a new one as docs/internals.md describes. The list of exceptions may only shrink."""
+    excused = [line.partition(":")[0] for line in MISSING.read_text().splitlines() if not line.startswith("#")]
+    assert unrecorded(RECORDINGS) == excused
+
+
+async def test_the_actions_of_a_rollback_can_be_replayed() -> None:
+    """A replay has to recreate what earlier actions left on the node, such as a backup."""
+    operator = Operator(sample(1, 1, "v1.36.3"))
+    await operator.apply(await operator.plan("v1.37.3"))
+    await operator.apply(await rollback_plan(operator))
+    for record in operator.model.trace:
+        before, after = (
+            {name: facts[name].text for name in RECORDED if name in facts and not facts[name].exit_code}
+            for facts in (record.before, record.after)
+        )
+        if record.action.startswith("restore-"):
+            trace = Trace(
+                node=record.node,
+                control_plane=True,
+                action=record.action,
+                args=tuple(record.args),
+                exit_code=0,
+                seconds=0,
+                cluster_before="v1.37.3",
+                cluster_after="",
+                before=before,
+                after=after,
+            )
+            assert differences(trace, await replay(trace)) == [], record.action
 
 
 def test_what_no_recording_has_shown_is_listed() -> None:
