@@ -63,7 +63,7 @@ def test_nothing_is_stopped_if_a_listening_component_is_not_found(node):
     node.program("ss", """#!/bin/sh\necho 'LISTEN *:10259 users:(("kube-scheduler",pid=7,fd=3))'""")
     node.program("systemctl", '#!/bin/sh\n[ "$1" = show ] || echo "$*" >>/calls')
     node.write(f"/next{MANIFEST}", manifest("kube-scheduler", "--v=2"))
-    done = node.run(f"{LIBRARIES}; replace_by /next")
+    done = node.run(f"{LIBRARIES}; replace_files /next")
     assert done.code == 1
     assert "kube-scheduler is listening on this node, but not in the container of its static pod" in done.text
     assert node.must("find /etc/kubernetes /calls -name '*upgrade-cp*' -o -name calls 2>/dev/null; true") == ""

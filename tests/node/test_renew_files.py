@@ -91,7 +91,7 @@ def test_a_kubelet_that_exits_after_healthz_gets_its_settings_back(worker: Machi
         UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh; . $lib/one-restart.sh
         _serves_healthz() {{ true; }}
         mkdir -p /new/var/lib/kubelet && echo 'maxPods: 200' | cat {SETTINGS} - >/new{SETTINGS}
-        replace_by /new
+        replace_files /new
     """
     done = worker.run(script)
     assert done.code == 1

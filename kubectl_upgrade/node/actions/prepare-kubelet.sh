@@ -15,7 +15,7 @@ version=$1 with_patches=$2 family=$3 ignored=$4
 
 [ -z "$(local_components)" ] || fail "this node is a control plane" "let replace-control-plane bring its kubelet"
 echo "$*" | keep prepare-kubelet || exit 1
-finish_earlier_exchange
+recover_exchange
 find_kubeadm "$version"
 name_runtime "$version"
 set -- upgrade node

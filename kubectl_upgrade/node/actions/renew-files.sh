@@ -36,14 +36,14 @@ files=$*
 kubeadm=kubeadm
 version=$(kubeadm version -o short 2>&1 </dev/null) ||
     fail "kubeadm on this node does not print its version: $version" "install kubeadm on this node, then apply again"
-finish_earlier_exchange
+recover_exchange
 begin_next
 [ -z "$reviewed" ] || write_manifests "$version" "$next$manifests"
 ! is_named kubelet || renew_kubelet_settings "$with_patches"
 ! is_named names || renew_names "$version"
 ! is_named certificates || { before=$(expiry_dates) && renew_certificates; }
 end_next
-replace_by "$next"
+replace_files "$next"
 ! is_named certificates || expiry_dates | while read -r name date; do
     say "$name ends on $date; before: $(printf '%s\n' "$before" | sed -n "s,^$name ,,p")"
 done

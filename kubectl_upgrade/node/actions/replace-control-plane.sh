@@ -23,7 +23,7 @@ try_again_if_changed() {
     /bin/sh "${0%/*}/try-control-plane.sh" "$version" ${emulated:+"emulated=$emulated"} || exit 1
 }
 
-finish_earlier_exchange
+recover_exchange
 find_kubeadm "$version"
 if [ -n "$emulated" ]; then
     write_next "$version" "$with_patches"
@@ -32,6 +32,6 @@ else
     add_kubelet "$version" "$family" "$next"
 fi
 try_again_if_changed
-if [ -n "$emulated" ]; then replace_by "$next"; else replace_by "$next" "$version"; fi
+if [ -n "$emulated" ]; then replace_files "$next"; else replace_files "$next" "$version"; fi
 # Install the package of the kubelet that is already running.
 [ -n "$emulated" ] || /bin/sh "${0%/*}/$family-install-kubelet.sh" "${version#v}"

@@ -7,7 +7,7 @@ lib=${0%/*}/../lib
 include one-restart
 
 argument TAG "$1" '3\.[0-9]{1,3}\.[0-9]{1,3}-[0-9]{1,3}'
-finish_earlier_exchange
+recover_exchange
 current=$(manifest_tag etcd)
 ! older "$1" "$current" || fail "etcd on this node is already at $current" "make a new plan"
 next=$UPGRADE_CP_KEEP/next
@@ -16,4 +16,4 @@ next=$UPGRADE_CP_KEEP/next
 [ "$1" = "$current" ] || set_manifest_tag etcd "$1" "$next$manifests/etcd.yaml" ||
     fail "cannot set the image of the container etcd in a copy of $manifests/etcd.yaml; nothing was changed" \
         "check that this container has an image of its own and that the disk has free space, then apply again"
-replace_by "$next"
+replace_files "$next"

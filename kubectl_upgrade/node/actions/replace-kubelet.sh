@@ -8,7 +8,7 @@ lib=${0%/*}/../lib
 include one-restart kubelet-sources
 
 argument VERSION "$1" "v$version_pattern"
-[ ! -e "$exchange/open" ] || finish_earlier_exchange
+[ ! -e "$exchange/open" ] || recover_exchange
 reason=
 if [ "$(cat "$exchange/prepared" 2>/dev/null)" != "$1" ]; then
     reason="an earlier attempt has put everything back"
@@ -23,4 +23,4 @@ if [ -n "$reason" ]; then
     /bin/sh "${0%/*}/prepare-kubelet.sh" $prepared || exit 1
 fi
 rm -f "$exchange/prepared"
-replace_by_prepared "$1"
+replace_staged_files "$1"

@@ -11,10 +11,10 @@ argument VERSION "$2" "v$version_pattern"
 argument FAMILY "$3" '[a-z]+'
 version=$2 family=$3
 
-finish_earlier_exchange
+recover_exchange
 extract_control_plane "$1" "${4-}" 'var/lib/kubelet/*.yaml' 'var/lib/kubelet/*.env'
 add_kubelet "$version" "$family" "$before"
-replace_by "$before" "$version"
+replace_files "$before" "$version"
 name_runtime "$version"
 # Bring the package manager's records in line with the kubelet that is already running.
 /bin/sh "${0%/*}/$family-install-kubelet.sh" "${version#v}" back

@@ -18,7 +18,7 @@ for further; do
     esac
 done
 
-finish_earlier_exchange
+recover_exchange
 extract_control_plane "$backup" "$pin"
-replace_by "$before"
+replace_files "$before"
 name_runtime "$version"

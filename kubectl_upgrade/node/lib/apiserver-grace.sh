@@ -31,7 +31,7 @@ find_apiserver() {
     elif [ "$(_grace_period)" != 30 ]; then
         reason="its manifest sets terminationGracePeriodSeconds"
     else
-        apiserver_start=$(begin_of "$apiserver_pid")
+        apiserver_start=$(process_start "$apiserver_pid")
         [ -z "$apiserver_start" ] || return 0
         reason="it has exited"
     fi
@@ -57,12 +57,12 @@ _shutdown_delay() {
 # stop_apiserver PID SECONDS: stop it while no kubelet runs. It gets its shutdown delay, and then SECONDS or its whole grace period.
 stop_apiserver() {
     local started delay
-    started=$(begin_of "$1")
+    started=$(process_start "$1")
     delay=$(_shutdown_delay "$1")
     [ "$delay" = 0 ] || say "waiting for the API server's --shutdown-delay-duration of $delay s"
     if find_apiserver "$1"; then shorten_grace "$2" & fi
     kill -TERM "$1" 2>/dev/null || return 0
-    gone "$1" "$started" $((delay + $(_grace_period))) || kill -KILL "$1" 2>/dev/null
+    await_exit "$1" "$started" $((delay + $(_grace_period))) || kill -KILL "$1" 2>/dev/null
 }
 
 # shorten_grace SECONDS: send the second SIGTERM when the API server's port has been closed for SECONDS.
@@ -70,7 +70,7 @@ shorten_grace() {
     local closed listeners
     closed=0
     while sleep 1; do
-        [ "$(begin_of "$apiserver_pid")" = "$apiserver_start" ] || return 0
+        [ "$(process_start "$apiserver_pid")" = "$apiserver_start" ] || return 0
         if ! listeners=$(pids_listening kube-apiserver "$apiserver_port") || printf '%s\n' "$listeners" | grep -qx "$apiserver_pid"; then
             closed=0
         else

@@ -74,9 +74,9 @@ unidentified_component() {
 stop_component() {
     local pid started
     for pid in $(pids_of "$1"); do
-        started=$(begin_of "$pid")
+        started=$(process_start "$pid")
         kill -TERM "$pid" 2>/dev/null || continue
-        gone "$pid" "$started" "$2" || { kill -TERM "$pid" 2>/dev/null && gone "$pid" "$started" 3; } ||
+        await_exit "$pid" "$started" "$2" || { kill -TERM "$pid" 2>/dev/null && await_exit "$pid" "$started" 3; } ||
             kill -KILL "$pid" 2>/dev/null
     done
 }

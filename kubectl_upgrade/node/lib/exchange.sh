@@ -22,20 +22,20 @@ _stage_files() {
         ! cmp -s "$1$path" "$path" || continue
         # Replace the target of a symbolic link, and keep the link.
         [ -h "$1$path" ] || path=$(readlink -f "$path")
-        new=$(coming "$path")
+        new=$(staged_path "$path")
         echo "$([ -e "$path" ] && echo replaced || echo added) $path" >>"$exchange/files"
         cp -a "$1${found#.}" "$new" || return
     done
     # One call for all files: each call waits for the disk.
-    exchanged | while IFS= read -r path; do coming "$path"; done | tr '\n' '\0' | xargs -r0 sync -d &&
+    exchanged_paths | while IFS= read -r path; do staged_path "$path"; done | tr '\n' '\0' | xargs -r0 sync -d &&
         flush "$exchange/files" && sync_folders "$exchange"
 }
 
 _save_old_files() {
     local path
-    exchanged | while IFS= read -r path; do
-        rm -f "$(former "$path")"
-        [ ! -e "$path" ] || ln -P "$path" "$(former "$path")" || cp -a "$path" "$(former "$path")" || exit
+    exchanged_paths | while IFS= read -r path; do
+        rm -f "$(saved_path "$path")"
+        [ ! -e "$path" ] || ln -P "$path" "$(saved_path "$path")" || cp -a "$path" "$(saved_path "$path")" || exit
     done && sync_folders "$exchange"
 }
 
@@ -49,17 +49,17 @@ open_exchange() {
 ExecStartPre=+/bin/sh -c '[ ! -e $exchange/put-back.sh ] || exec /bin/sh $exchange/put-back.sh'
 GUARD
         fail "cannot save the old files or write $guard; nothing was changed" "free some disk space on this node, then apply again"
-    echo "$boot $$ $(begin_of $$)" | keep exchange/open || exit 1
+    echo "$boot $$ $(process_start $$)" | keep exchange/open || exit 1
 }
 
 exchange_files() {
     local path
-    exchanged | while IFS= read -r path; do mv -T "$(coming "$path")" "$path" || exit; done && sync_folders "$exchange"
+    exchanged_paths | while IFS= read -r path; do mv -T "$(staged_path "$path")" "$path" || exit; done && sync_folders "$exchange"
 }
 
 all_exchanged() {
     local path
-    exchanged | while IFS= read -r path; do [ ! -e "$(coming "$path")" ] || exit; done
+    exchanged_paths | while IFS= read -r path; do [ ! -e "$(staged_path "$path")" ] || exit; done
 }
 
 # keep_after_power_cut PATH: only an action may restore the old file, because the choice needs more than the kubelet's hook knows.
@@ -74,6 +74,6 @@ close_exchange() {
 }
 
 # Print the paths of the exchange.
-exchanged() {
+exchanged_paths() {
     cut -d ' ' -f 2- "$exchange/files"
 }

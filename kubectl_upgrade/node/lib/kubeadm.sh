@@ -83,7 +83,7 @@ apiserver_stays() {
 # beside FUNCTION ARGS…: run it in the background while kubeadm runs.
 beside() {
     "$@" &
-    helpers="$helpers $!:$(begin_of "$!")"
+    helpers="$helpers $!:$(process_start "$!")"
 }
 
 # Stop the helpers that still run. A PID may have been reused, so the start time is compared too.
@@ -91,7 +91,7 @@ end_helpers() {
     local helper begun
     for helper in $helpers; do
         begun=${helper#*:}
-        if [ -n "$begun" ] && [ "$(begin_of "${helper%:*}")" = "$begun" ]; then
+        if [ -n "$begun" ] && [ "$(process_start "${helper%:*}")" = "$begun" ]; then
             kill "${helper%:*}"
         fi
     done

@@ -14,7 +14,7 @@ node_version() {
 }
 
 # Recover from an interrupted attempt. Its new files stay if all are in place and the components are ready.
-finish_earlier_exchange() {
+recover_exchange() {
     local restarting stopped_at why
     adopt_suspension
     if [ ! -e "$exchange/open" ]; then
@@ -31,16 +31,16 @@ finish_earlier_exchange() {
     close_exchange
 }
 
-# replace_by DIRECTORY [VERSION]: replace the node's files by those in DIRECTORY, which is laid out like /. A kubelet of VERSION
+# replace_files DIRECTORY [VERSION]: replace the node's files by those in DIRECTORY, which is laid out like /. A kubelet of VERSION
 # runs afterwards, even if it was already on the disk and had not been started.
-replace_by() {
+replace_files() {
     prepare_exchange "$1"
     rm -rf "$1"
-    replace_by_prepared "${2-}"
+    replace_staged_files "${2-}"
 }
 
-# replace_by_prepared [VERSION]: the same, with the files that prepare_exchange has staged.
-replace_by_prepared() {
+# replace_staged_files [VERSION]: the same, with the files that prepare_exchange has staged.
+replace_staged_files() {
     local running
     if [ -s "$exchange/files" ] || { [ -n "${1-}" ] && running=$(running_kubelet) && [ "$running" != "Kubernetes $1" ]; }; then
         _restart_with_new_files
@@ -94,12 +94,12 @@ _abandon() {
 # etcd it does not answer, and the kubelet would wait for it before starting the new etcd.
 _components_to_restart() {
     local kubelet running next component
-    kubelet=$(exchanged | grep '/kubelet$')
-    if [ -n "$kubelet" ]; then kubelet=$(coming "$kubelet"); else kubelet=$(kubelet_program); fi
+    kubelet=$(exchanged_paths | grep '/kubelet$')
+    if [ -n "$kubelet" ]; then kubelet=$(staged_path "$kubelet"); else kubelet=$(kubelet_program); fi
     next=$("$kubelet" --version </dev/null | cut -d . -f 1,2)
     running=$(running_kubelet) || running=$("$(kubelet_program)" --version </dev/null)
     for component in $(local_components); do
-        if [ "$next" != "${running%.*}" ] || exchanged | grep -q '\.crt$' || _manifest_changes "$component" ||
+        if [ "$next" != "${running%.*}" ] || exchanged_paths | grep -q '\.crt$' || _manifest_changes "$component" ||
             { [ "$component" = kube-apiserver ] && _manifest_changes etcd; }; then
             echo "$component"
         fi
@@ -108,7 +108,7 @@ _components_to_restart() {
 
 # _manifest_changes COMPONENT: the exchange lists paths with their symbolic links resolved.
 _manifest_changes() {
-    exchanged | grep -Fxq -e "$manifests/$1.yaml" -e "$(readlink -m "$manifests/$1.yaml")"
+    exchanged_paths | grep -Fxq -e "$manifests/$1.yaml" -e "$(readlink -m "$manifests/$1.yaml")"
 }
 
 # Print five times the seconds that the trial needed with this data, but at least a minute.
@@ -124,8 +124,8 @@ _protect_etcd_data() {
     local path new_minor
     old_etcd_minor=$(manifest_tag etcd | cut -d . -f 1,2)
     path=$(readlink -m "$manifests/etcd.yaml")
-    [ -e "$(coming "$path")" ] && [ "$(manifest_image etcd "$(coming "$path")")" != "$(manifest_image etcd)" ] || return 0
-    new_minor=$(manifest_tag etcd "$(coming "$path")" | cut -d . -f 1,2)
+    [ -e "$(staged_path "$path")" ] && [ "$(manifest_image etcd "$(staged_path "$path")")" != "$(manifest_image etcd)" ] || return 0
+    new_minor=$(manifest_tag etcd "$(staged_path "$path")" | cut -d . -f 1,2)
     [ "${new_minor:-unknown}" != "$old_etcd_minor" ] || return 0
     if older "$new_minor" "$old_etcd_minor"; then
         await_member
@@ -173,7 +173,7 @@ _cancel_for_quorum() {
 }
 
 # _fail_if_quorum_lost FAILURE: the old components would have no quorum either, so the new ones stay and serve as soon as the other
-# members are back. The exchange stays open for finish_earlier_exchange, or is undone if the kubelet restarts before that.
+# members are back. The exchange stays open for recover_exchange, or is undone if the kubelet restarts before that.
 _fail_if_quorum_lost() {
     local missing
     case $1 in "etcd is not ready"* | "kube-apiserver is not ready"*) ;; *) return ;; esac

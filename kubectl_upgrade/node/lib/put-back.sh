@@ -8,34 +8,34 @@
 guard=/etc/systemd/system/kubelet.service.d/99-upgrade-cp.conf
 
 # Print when a process started, in ticks since the boot. Pids are reused; pid and start together are not.
-begin_of() {
+process_start() {
     sed 's/.*) //' "/proc/$1/stat" 2>/dev/null | cut -d ' ' -f 20
 }
 
-# gone PID START SECONDS: wait for the process to exit; return 1 after SECONDS.
-gone() {
+# await_exit PID START SECONDS: wait for the process to exit; return 1 after SECONDS.
+await_exit() {
     local left
     left=$(($3 * 5))
-    while [ "$(begin_of "$1")" = "$2" ]; do
+    while [ "$(process_start "$1")" = "$2" ]; do
         [ "$left" -gt 0 ] || return 1
         left=$((left - 1))
         sleep 0.2
     done
 }
 
-is_at_work() {
+owner_is_running() {
     local boot pid begun
     read -r boot pid begun <"$1/open" && [ "$boot" = "$(cat /proc/sys/kernel/random/boot_id)" ] &&
-        [ -n "$begun" ] && [ "$(begin_of "$pid")" = "$begun" ]
+        [ -n "$begun" ] && [ "$(process_start "$pid")" = "$begun" ]
 }
 
-# former PATH: print where the old file is saved.
-former() {
+# saved_path PATH: print where the old file is saved.
+saved_path() {
     echo "${1%/*}/.upgrade-cp-old-${1##*/}"
 }
 
-# coming PATH: print where the new file is staged.
-coming() {
+# staged_path PATH: print where the new file is staged.
+staged_path() {
     echo "${1%/*}/.upgrade-cp-new-${1##*/}"
 }
 
@@ -46,7 +46,7 @@ undo_exchange() {
         case $how in
             # If a file was not replaced yet, both names are hard links to it, which mv refuses.
             replaced | "${2-}")
-                old=$(former "$path")
+                old=$(saved_path "$path")
                 if [ "$old" -ef "$path" ]; then rm "$old"; elif [ -e "$old" ]; then mv -T "$old" "$path"; fi
                 ;;
             added) rm -f "$path" ;;
@@ -65,7 +65,7 @@ sync_folders() {
 forget_exchange() {
     local path
     [ ! -e "$1/files" ] || cut -d ' ' -f 2- "$1/files" |
-        while IFS= read -r path; do rm -f "$(coming "$path")" "$(former "$path")"; done
+        while IFS= read -r path; do rm -f "$(staged_path "$path")" "$(saved_path "$path")"; done
     if [ -e "$guard" ]; then
         rm -f "$guard"
         rmdir --ignore-fail-on-non-empty "${guard%/*}"
@@ -83,7 +83,7 @@ case $0 in
             forget_exchange "$folder"
             exit 0
         fi
-        if [ ! -e "$folder/open" ] || is_at_work "$folder"; then exit 0; fi
+        if [ ! -e "$folder/open" ] || owner_is_running "$folder"; then exit 0; fi
         undo_exchange "$folder" && rm "$folder/open" && sync -d "$folder" && echo "restored the files that an interrupted upgrade had replaced"
         ;;
 esac

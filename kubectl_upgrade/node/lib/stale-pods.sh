@@ -32,7 +32,7 @@ note_mounted_credentials() {
         # only a container's main process gets the signal
         parent=$(sed -n 's/^PPid:[[:space:]]*//p' "/proc/$pid/status" 2>/dev/null)
         [ "$(readlink "/proc/$pid/ns/mnt")" = "$(readlink "/proc/$parent/ns/mnt")" ] ||
-            echo "$pid $(begin_of "$pid") $container $(sha256sum "$file")"
+            echo "$pid $(process_start "$pid") $container $(sha256sum "$file")"
     done >>"$mounted"
 }
 
@@ -40,10 +40,10 @@ note_mounted_credentials() {
 restart_stale_pods() (
     [ -e "$mounted" ] || exit 0
     while read -r pid begun container hash file; do
-        if [ "$(begin_of "$pid")" != "$begun" ] || [ "$(sha256sum <"$file")" = "$hash  -" ]; then continue; fi
+        if [ "$(process_start "$pid")" != "$begun" ] || [ "$(sha256sum <"$file")" = "$hash  -" ]; then continue; fi
         say "restarting the static pod's container $container, which mounts the renewed $file"
         kill -TERM "$pid" 2>/dev/null
-        gone "$pid" "$begun" 30 || kill -KILL "$pid" 2>/dev/null
+        await_exit "$pid" "$begun" 30 || kill -KILL "$pid" 2>/dev/null
     done <"$mounted"
     rm -f "$mounted"
 )

@@ -40,7 +40,7 @@ adopt_suspension() (
 )
 
 _claim() {
-    echo "$(cat /proc/sys/kernel/random/boot_id) $$ $(begin_of $$)" >"$suspension/open"
+    echo "$(cat /proc/sys/kernel/random/boot_id) $$ $(process_start $$)" >"$suspension/open"
 }
 
 # Every ready API server lists its address in this EndpointSlice, also with external etcd.

@@ -51,7 +51,7 @@ resume_when_abandoned() {
         flock 7
         [ -e "$suspension/open" ] || return 0
         # a reboot kills the action before the API server
-        if is_at_work "$suspension" || [ "$(systemctl is-system-running 2>&1 </dev/null)" = stopping ]; then
+        if owner_is_running "$suspension" || [ "$(systemctl is-system-running 2>&1 </dev/null)" = stopping ]; then
             deadline=
         else
             now=$(cut -d . -f 1 /proc/uptime)
