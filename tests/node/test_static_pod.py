@@ -53,6 +53,7 @@ POD = {
 PARTS = [
     f"image {ETCD}",
     *(f"word {word}" for word in WORDS),
+    "env image",
     "user 0",
     "grace 45",
     "annotation example.com/url https://10.0.0.1:2379",

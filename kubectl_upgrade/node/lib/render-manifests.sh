@@ -71,7 +71,7 @@ read_configuration() {
 
 # Print systemd's proxy variables if this control plane uses a proxy. kubeadm copies them from its environment into manifests.
 proxies() {
-    ! grep -Eqis "name[\"']?: *[\"']?[a-z_]*_proxy" "$manifests/kube-apiserver.yaml" ||
+    ! manifest_value kube-apiserver env | grep -qi '_proxy$' ||
         timeout 3 systemctl show-environment 2>/dev/null </dev/null | grep -iE '^[a-z_]*_proxy=' | sed "s/=[$]'\(.*\)'\$/=\1/"
 }
 

@@ -6,6 +6,7 @@ manifests=/etc/kubernetes/manifests
 # static_pod FILE CONTAINER: print one line for each part of the pod and of that container:
 #   image IMAGE
 #   word TEXT                an element of command or args
+#   env NAME
 #   user UID                 runAsUser of the container, or else of the pod
 #   grace SECONDS            terminationGracePeriodSeconds
 #   annotation NAME TEXT
@@ -148,6 +149,7 @@ _parse_manifest() {
             show("image", get(container "/image"))
             for (i = 1; (p = container "/command/" i) in found; i++) show("word", found[p])
             for (i = 1; (p = container "/args/" i) in found; i++) show("word", found[p])
+            for (i = 1; (p = container "/env/" i) in found; i++) show("env", get(p "/name"))
             user = get(container "/securityContext/runAsUser")
             show("user", user == "" ? get("/spec/securityContext/runAsUser") : user)
             show("grace", get("/spec/terminationGracePeriodSeconds"))
