@@ -12,6 +12,7 @@ from typing import Any, cast
 
 from ruamel.yaml import YAML
 
+from tests.lab import binaries
 from tests.lab.lab import Lab
 
 # the upgrade that most clusters need today, tested with every change
@@ -78,7 +79,8 @@ class Operator:
         impersonated = ("--as", self.user) if self.user else ()
         login = ("--ssh-user", self.login, "--ssh-bundle", "installed") if self.login else ()
         lab = ("--kubeconfig", str(self.lab.kubeconfig), "--ssh-config", str(self.lab.ssh_config))
-        return (*lab, *impersonated, *login)
+        mirror = ("--binaries-url", binaries.MIRROR) if self.lab.spec.packages == "binary" else ()
+        return (*lab, *impersonated, *login, *mirror)
 
 
 def edit(plan: Path, change: Callable[[Any], None]) -> Path:
