@@ -12,6 +12,7 @@ from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.etcd import Etcd, EtcdMember
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm, Kubelet, ManifestFiles, StaticPod
 from kubectl_upgrade.model.kubeadm_config import AddOns, Corefile, CorefilePlugin, KubeadmConfig
+from kubectl_upgrade.model.kubelet_config import KubeletConfig
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.records import RunRecord
@@ -131,6 +132,7 @@ def _host(  # noqa: PLR0913, PLR0917 - each describes the node
         ),
         run=RunRecord(run="", epoch=0, owner="", units=()),
         kubelet=Kubelet(active=True, restarts=0, healthy=True, last_lines=()),
+        kubelet_config=KubeletConfig(),
         kubelet_config_access=True,
         system=System(
             clock=1_700_000_000.5,

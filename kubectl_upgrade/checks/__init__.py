@@ -58,6 +58,7 @@ _ALL = (
     nodes.nodes_ready,
     nodes.kubelet_steady,
     nodes.hostnames,
+    kubelets.kubelet_config_file,
     kubelets.kubelet_state,
     kubelets.subordinate_ids,
     hosts.swap,

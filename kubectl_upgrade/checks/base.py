@@ -158,6 +158,11 @@ class CheckContext:
     reboots: bool = False
     """the plan reboots nodes, at least where that is needed"""
 
+    @property
+    def regenerates_kubelet_config(self) -> bool:
+        """Whether kubeadm writes the config.yaml of each kubelet in this plan."""
+        return self.reconfigures or not self.stays
+
     def drained(self, nodes: Sequence[NodeObject]) -> tuple[NodeObject, ...]:
         """The nodes that will be drained, in that order."""
         chosen = [node for node in nodes if node.name not in self.left_out]

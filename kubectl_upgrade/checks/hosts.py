@@ -7,9 +7,11 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, systems
+from kubectl_upgrade.checks.kubelets import next_setting
 from kubectl_upgrade.model.clocks import TOKEN_SECONDS, ClockOffset, agreed_offset, skew
 from kubectl_upgrade.model.etcd import Etcd
 from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.kubelet_config import CONFIG_MAP, KubeletConfig
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.system import BACKUPS_FOLDER, KUBEADM_FOLDER, PACKAGES_FOLDER, Host, System
 from kubectl_upgrade.model.text import some_of
@@ -19,8 +21,8 @@ from kubectl_upgrade.rules import rules_between, rules_for
 from kubectl_upgrade.rules.rule_types import KernelRule
 
 
-@Check(levels=(Level.BLOCKER,), reads=("fail_swap_on", "nodes"), on_nodes=("host", "system"))
-def swap(facts: Facts, _: CheckContext) -> Iterator[Finding]:
+@Check(levels=(Level.BLOCKER,), reads=("fail_swap_on", "nodes"), on_nodes=("host", "kubelet_config", "system"))
+def swap(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Kubelets can restart on nodes with swap.
 
     A kubelet does not start if swap is on and failSwapOn is true, its default
@@ -28,26 +30,25 @@ def swap(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     ran, that shows only when the upgrade restarts it. The same happens if `failSwapOn: false` is only in the node's own
     /var/lib/kubelet/config.yaml: kubeadm overwrites that file from the ConfigMap kubelet-config.
     """
-    for node, _host, system in systems(facts):
-        if system.swaps and facts.fail_swap_on and not swap_stays_allowed(system, system.swap_allowed):
-            if "config" in system.swap_allowed:
-                why = "failSwapOn: false stands in its own config.yaml only, which kubeadm writes anew"
+    for node, host, system in systems(facts):
+        setting = next_setting(host, context, "failSwapOn", facts.fail_swap_on)
+        if system.swaps and setting.value != "false":
+            config = host.kubelet_config
+            if setting.source == CONFIG_MAP and isinstance(config, KubeletConfig) and _allows_swap(config):
+                why = f"`failSwapOn: false` is only in {config.path}, which kubeadm overwrites"
             else:
-                why = "its kubelet does not start with that (failSwapOn)"
+                why = "the kubelet does not start with swap (failSwapOn)"
             yield Finding(
                 Level.BLOCKER,
                 f"swap is on ({', '.join(system.swaps)}): {why}",
                 node.name,
-                "`swapoff -a` there and take it out of /etc/fstab; or failSwapOn: false in the ConfigMap"
-                " kube-system/kubelet-config",
+                f"run `swapoff -a` on the node and remove swap from /etc/fstab, or set failSwapOn to false in "
+                f"{setting.source}",
             )
 
 
-def swap_stays_allowed(system: System, allowed: Sequence[str]) -> bool:
-    """Whether swap stays allowed after the upgrade: by a flag, which overrides the configuration, or by a patch that
-    kubeadm applies. `allowed`: where the node's files allow it.
-    """
-    return system.kubelet_flags.get("fail-swap-on") in {"false", "False", "FALSE", "f", "F", "0"} or "patch" in allowed
+def _allows_swap(config: KubeletConfig) -> bool:
+    return config.values.get("failSwapOn") == "false"
 
 
 # etcd warns about differences from here on (server/etcdserver/api/rafthttp/probing_status.go)
@@ -144,8 +145,8 @@ def _full_disks(node: NodeObject, host: HostFacts, system: System, hops: int, mo
                 Level.BLOCKER,
                 f"the file system {mount} has {free[mount]} MiB free, the upgrade needs {needed} ({parts})",
                 node.name,
-                "free space there: delete unused images (crictl rmi --prune), old backups of kubeadm (in tmp of"
-                f" {KUBEADM_FOLDER}) and of this tool (`kubectl upgrade-cp backups prune`), and logs",
+                "free up space there: delete unused container images, old backups of kubeadm (/etc/kubernetes/tmp)"
+                " and of this tool (`kubectl upgrade-cp backups prune`), and logs",
             )
 
 
@@ -188,7 +189,7 @@ def failed_units(facts: Facts, _: CheckContext) -> Iterator[Finding]:
 @Check(
     levels=(Level.BLOCKER,),
     reads=("fail_cgroup_v1",),
-    on_nodes=("host",),
+    on_nodes=("host", "kubelet_config"),
     kubeadm_errors=("SystemVerification",),
     only_before=False,
     partly_mandatory=True,
@@ -204,16 +205,15 @@ def cgroup_v1(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     rules = rules_for(context.target)
     if rules is None or rules.cgroup_v1 != "refused":
         return
-    for name, answer in facts.hosts.items():
-        host = answer if isinstance(answer, Unknown) else answer.host
-        if not isinstance(host, Host) or host.cgroup != "v1":
+    for name, host in facts.hosts.items():
+        if isinstance(host, Unknown) or not isinstance(host.host, Host) or host.host.cgroup != "v1":
             continue
-        starts = host.cgroup_v1_allowed or not facts.fail_cgroup_v1
+        setting = next_setting(host, context, "failCgroupV1", facts.fail_cgroup_v1)
+        starts = setting.value == "false"
         if starts:
-            where = "kubeadm's patches there" if host.cgroup_v1_allowed else "kubelet-config"
-            fix = f"move the node to cgroup v2, or waive this: failCgroupV1 is false in {where} already"
+            fix = f"move the node to cgroup v2, or waive this: failCgroupV1 is already false in {setting.source}"
         else:
-            fix = "move the node to cgroup v2, or set failCgroupV1: false in ConfigMap kubelet-config and waive this"
+            fix = f"move the node to cgroup v2, or set failCgroupV1 to false in {setting.source} and waive this"
         message = f"runs on cgroup v1, which kubelet {context.target.line} refuses"
         yield Finding(Level.BLOCKER, message, name, fix, waivable=starts)
 

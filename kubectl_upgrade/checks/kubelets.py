@@ -1,60 +1,84 @@
-"""Checks of what a new kubelet finds on its node and does not start with."""
+"""Checks that each kubelet starts with its node's configuration and state files."""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 
-from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on, systems
-from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering, finding_on, systems
+from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.kubelet_config import CONFIG_MAP, KUBEADM_CONFIG_FILE, KubeletConfig, ManagerState, Setting
 from kubectl_upgrade.model.shrinking import shrinking_in_reconfiguration, shrinking_in_upgrade
-from kubectl_upgrade.model.system import ManagerState, System
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.rules import rules_for
 
 _CHANGE = "https://kubernetes.io/docs/tasks/administer-cluster/cpu-management-policies/#changing-the-cpu-manager-policy"
-# resource → policy of a kubelet that is told none (pkg/kubelet/apis/config/v1beta1/defaults.go)
+# resource → the kubelet's default policy (pkg/kubelet/apis/config/v1beta1/defaults.go)
 _DEFAULTS = {"cpu": "none", "memory": "None"}
+_PATCH = "/etc/kubernetes/patches/kubeletconfiguration.yaml"
+
+
+def next_setting(host: HostFacts, context: CheckContext, name: str, in_config_map: str | bool) -> Setting:  # noqa: FBT001
+    """The setting with which this node's kubelet restarts in the plan. `in_config_map`: its value in kubelet-config,
+    which is all that is known of a node that could not be read.
+    """
+    value = str(in_config_map).lower() if isinstance(in_config_map, bool) else in_config_map
+    if isinstance(host.kubelet_config, Unknown):
+        return Setting(value, CONFIG_MAP)
+    return host.kubelet_config.setting(name, value, regenerated=context.regenerates_kubelet_config)
+
+
+@Check(
+    levels=(Level.INFO,), reads=("nodes",), on_nodes=("host", "kubelet_config"), only_upgrades=True, reconfigures=True
+)
+def kubelet_config_file(facts: Facts, _: CheckContext) -> Iterator[Finding]:
+    """Lists kubelets that do not read the configuration file that kubeadm writes.
+
+    Some installers start the kubelet with a --config file of their own. The ConfigMap kubelet-config and kubeadm's
+    patches then have no effect on it. An upgrade leaves that file unchanged, and the checks and the trial of the new
+    kubelet use it instead of kubeadm's.
+    """
+    by_path = defaultdict[str, list[str]](list)
+    for node, host in answering(facts):
+        if isinstance(host.kubelet_config, KubeletConfig) and not host.kubelet_config.from_kubeadm:
+            by_path[host.kubelet_config.path].append(node.name)
+    for path, names in by_path.items():
+        message = f"the kubelet reads {path} instead of kubeadm's {KUBEADM_CONFIG_FILE}; that file stays unchanged"
+        yield finding_on(names, Level.INFO, message)
 
 
 @Check(
     levels=(Level.BLOCKER,),
     reads=("kubelet_values", "nodes"),
-    on_nodes=("host", "system"),
+    on_nodes=("host", "kubelet_config"),
     only_upgrades=True,
     reconfigures=True,
 )
 def kubelet_state(facts: Facts, context: CheckContext) -> Iterator[Finding]:
-    """Kubelets are given the policies of which their state files are.
+    """Each kubelet's CPU and memory manager policies match its state files.
 
-    A kubelet ends when it starts if its configuration names another policy for processors or memory than its state
-    files (https://github.com/gardener/gardener/issues/9265). Somebody sets cpuManagerPolicy in kubelet-config, for new
-    nodes: an upgrade or `plan --reconfigure` rolls it out to all others, and none of their kubelets comes back.
+    A kubelet exits at startup if its configuration names a different policy than its state file
+    (https://github.com/gardener/gardener/issues/9265). If cpuManagerPolicy was set in kubelet-config for new nodes, an
+    upgrade or `plan --reconfigure` rolls it out to all existing nodes, and none of their kubelets comes back.
     """
-    alike = defaultdict[tuple[ManagerState, str], list[str]](list)
-    for node, _host, system in systems(facts):
-        for state in system.managers:
-            policy = _policy(facts, system, state)
+    alike = defaultdict[tuple[ManagerState, str, str], list[str]](list)
+    for node, host in answering(facts):
+        for state in () if isinstance(host.kubelet_config, Unknown) else host.kubelet_config.managers:
+            field = f"{state.resource}ManagerPolicy"
+            setting = next_setting(host, context, field, facts.kubelet_values.get(field, ""))
+            policy = setting.value or _DEFAULTS[state.resource]
             if policy != state.policy:
-                alike[state, policy].append(node.name)
-    change = "a reconfiguration" if context.reconfigures else "an upgrade"
-    for (state, policy), names in alike.items():
+                alike[state, policy, setting.source].append(node.name)
+    for (state, policy, source), names in alike.items():
         field = f"{state.resource}ManagerPolicy"
         yield finding_on(
             names,
             Level.BLOCKER,
-            f"{state.file} is of the policy {state.policy}, and {change} sets {field}: {policy}: the kubelet would "
-            "not start",
-            f"write `{field}: {state.policy}` into /etc/kubernetes/patches/kubeletconfiguration.yaml there; or change "
-            f"the policy first, which takes a drain and the deletion of that file: {_CHANGE}",
+            f"{state.file} has the policy {state.policy}, but the kubelet would get {field}: {policy} from {source}, "
+            "and would not start",
+            f"set `{field}: {state.policy}` in {_PATCH if source == CONFIG_MAP else source} on the node; or change the "
+            f"policy first, which requires draining the node and deleting the state file: {_CHANGE}",
         )
-
-
-def _policy(facts: Facts, system: System, state: ManagerState) -> str:
-    """The policy after an upgrade. A flag wins over the configuration, and a patch over kubelet-config."""
-    flag = system.kubelet_flags.get(f"{state.resource}-manager-policy")
-    told = facts.kubelet_values.get(f"{state.resource}ManagerPolicy")
-    return flag or state.patched or told or _DEFAULTS[state.resource]
 
 
 @Check(

@@ -10,6 +10,7 @@ from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.system import Host, System
 from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import KUBELET_MAY_LAG, Version, lag_problem
 
 
@@ -83,7 +84,7 @@ def _how_bad(kubelet: Kubelet) -> Level:
 _FLAG = "hostname-override"
 
 
-@Check(levels=(Level.BLOCKER,), reads=("nodes",), on_nodes=("host", "system"))
+@Check(levels=(Level.BLOCKER,), reads=("nodes",), on_nodes=("host", "kubelet_config", "system"))
 def hostnames(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     """After a restart every kubelet still uses the name of its Node.
 
@@ -95,7 +96,9 @@ def hostnames(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     for node, host, system in systems(facts):
         if system.kubelet_seconds is None or not isinstance(host.host, Host):
             continue  # kubelet-steady reports that it does not run
-        given = system.kubelet_flags.get(_FLAG)
+        if isinstance(host.kubelet_config, Unknown):
+            continue
+        given = host.kubelet_config.hostname_override
         # like the kubelet, ignore case and surrounding white space
         name = (given or host.host.hostname).strip().lower()
         if name != node.name:

@@ -6,17 +6,17 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering, finding_on
-from kubectl_upgrade.checks.hosts import swap_stays_allowed
+from kubectl_upgrade.checks.kubelets import next_setting
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.system import Reboot, System
+from kubectl_upgrade.model.system import Reboot
 from kubectl_upgrade.model.text import some_of
 
 
 @Check(
     levels=(Level.BLOCKER, Level.WARN, Level.INFO),
     reads=("fail_swap_on", "nodes"),
-    on_nodes=("host", "reboot", "system"),
+    on_nodes=("host", "kubelet_config", "reboot"),
     only_reboots=True,
 )
 def survives_reboot(facts: Facts, context: CheckContext) -> Iterator[Finding]:
@@ -41,8 +41,7 @@ def _problems(
     """Level, message and fix of each problem."""
     for unit in reboot.off:
         yield Level.BLOCKER, f"{unit} does not start at boot", f"`systemctl enable {unit}` there"
-    allowed = not isinstance(host.system, System) or swap_stays_allowed(host.system, reboot.swap_allowed)
-    if reboot.swaps and facts.fail_swap_on and not allowed:
+    if reboot.swaps and next_setting(host, context, "failSwapOn", facts.fail_swap_on).value != "false":
         message = f"a reboot turns on swap ({some_of(reboot.swaps)}), and the kubelet does not start with that"
         yield Level.BLOCKER, message, "take it out of /etc/fstab, or `systemctl mask` its unit"
     for mount in reboot.by_hand:

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, diff_of, finding_on
 from kubectl_upgrade.checks.configuration import HAS_ADD_ON_PHASES
-from kubectl_upgrade.model.configuration import Difference, Rendered
+from kubectl_upgrade.model.configuration import Difference, KubeletSettings, Rendered
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.reconfiguration import compared, new_add_ons, new_manifests, new_names, new_settings
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
@@ -32,7 +32,7 @@ _MAY_STAY = frozenset({"--service-account-issuer"})
 @Check(
     levels=(Level.BLOCKER, Level.WARN, Level.INFO),
     reads=("kubeadm_config", "kubelet_config_changed", "nodes"),
-    on_nodes=("certificates", "kubeadm", "kubeadm_objects", "kubelet_settings", "rendered"),
+    on_nodes=("certificates", "kubeadm", "kubeadm_objects", "kubelet_config", "kubelet_settings", "rendered"),
     mandatory=True,
 )
 def reconfiguration(facts: Facts, context: CheckContext) -> Iterator[Finding]:
@@ -46,6 +46,7 @@ def reconfiguration(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         return
     yield from _not_compared(facts)
     yield from _fixed(facts)
+    yield from _unread(facts)
     manifests = defaultdict[tuple[str, tuple[Difference, ...]], list[str]](list)
     for node, component, differences in new_manifests(facts):
         manifests[component, differences].append(node)
@@ -74,6 +75,25 @@ def _told(nodes: Sequence[str], what: str, configuration: str, differences: Sequ
         f"to keep what goes, put it into {configuration} or kubeadm's patches, then plan again" if lost else "",
         diff=diff_of(differences),
     )
+
+
+def _unread(facts: Facts) -> Iterator[Finding]:
+    """Changes of kubelet-config that cannot reach a kubelet, because it does not read kubeadm's file."""
+    alike = defaultdict[tuple[str, tuple[Difference, ...]], list[str]](list)
+    for name, host in facts.hosts.items():
+        if isinstance(host, HostFacts) and isinstance(host.kubelet_settings, KubeletSettings):
+            path = "another file" if isinstance(host.kubelet_config, Unknown) else host.kubelet_config.path
+            if host.kubelet_settings.unread:
+                alike[path, host.kubelet_settings.unread].append(name)
+    for (path, differences), nodes in alike.items():
+        yield finding_on(
+            nodes,
+            Level.BLOCKER,
+            f"the kubelet cannot be reconfigured: it reads {path}, which kubeadm does not write",
+            "make this change with the tool that manages that file, or revert it: kubectl -n kube-system edit cm "
+            "kubelet-config",
+            diff=diff_of(differences),
+        )
 
 
 def _not_compared(facts: Facts) -> Iterator[Finding]:

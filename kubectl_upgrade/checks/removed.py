@@ -6,10 +6,12 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain, islice, product
 
-from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering
+from kubectl_upgrade.checks.kubelets import next_setting
 from kubectl_upgrade.model.apiserver import Apiserver
 from kubectl_upgrade.model.configuration import ComponentFlags
 from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.names import MANIFESTS_FOLDER
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.system import Host
 from kubectl_upgrade.model.text import some_of
@@ -196,7 +198,7 @@ def removed_admission_plugins(facts: Facts, context: CheckContext) -> Iterator[F
 @Check(
     levels=(Level.WARN,),
     reads=("kubeadm_config", "kubelet_values", "nodes", "static_pods", "configured"),
-    on_nodes=("host", "flags"),
+    on_nodes=("host", "flags", "kubelet_config"),
     only_upgrades=True,
 )
 def upgrade_notes(facts: Facts, context: CheckContext) -> Iterator[Finding]:
@@ -217,12 +219,16 @@ def _concerns(note: Note, facts: Facts, context: CheckContext) -> bool:
         return len(context.drained(facts.nodes)) < len(facts.nodes)
     if note.setting:
         name, _, value = note.setting.partition(": ")
-        return facts.kubelet_values.get(name) == value
+        configured = facts.kubelet_values.get(name, "")
+        return any(next_setting(host, context, name, configured).value == value for _, host in answering(facts))
     if note.systems:
         hosts = (answer.host for answer in facts.hosts.values() if isinstance(answer, HostFacts))
         return any(isinstance(host, Host) and host.os_id in note.systems for host in hosts)
-    given = (place.given for place in _places(facts, context))
-    return any(it.component == note.component and note.flag in it.flags for it in given)
+    places = [place for place in _places(facts, context) if place.given.component == note.component]
+    # a flag that names a directory has no effect while that directory is empty on every node
+    on_nodes = [it for _, given in _on_nodes(facts) for it in given if it.place.startswith(MANIFESTS_FOLDER)]
+    empty = {note.flag in it.empty_directories for it in on_nodes if note.flag in it.flags}
+    return empty != {True} and any(note.flag in place.given.flags for place in places)
 
 
 _LOWEST_VERSION = Version(0, 0, 0)

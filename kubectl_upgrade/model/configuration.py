@@ -29,6 +29,8 @@ class ComponentFlags:
     """feature gates that are set to false"""
     plugins: tuple[str, ...] = ()
     """admission plugins, enabled or disabled"""
+    empty_directories: tuple[str, ...] = ()
+    """flags in a manifest that name a directory which is empty or missing on the node"""
 
     def without(self, other: ComponentFlags) -> ComponentFlags:
         """Return a copy without the names that `other` sets, too."""
@@ -81,7 +83,9 @@ class KubeletSettings:
     """The kubelet's configuration on one node (kubelet-settings.sh)."""
 
     differences: Maybe[tuple[Difference, ...]]
-    """between config.yaml and what kubeadm would write: `kubelet/maxPods`"""
+    """between config.yaml and what kubeadm would write: `kubelet/maxPods`; none if the kubelet reads another file"""
+    unread: tuple[Difference, ...] = ()
+    """what kubeadm would change in config.yaml to no effect, because the kubelet reads another file"""
     shrinking: tuple[str, ...] = ()
     """fields among these differences after whose change the node may hold fewer pods: `maxPods`"""
     changed: float = 0

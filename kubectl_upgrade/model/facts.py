@@ -20,6 +20,7 @@ from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.etcd import Etcd, EtcdEndpoint, EtcdService, etcd_version
 from kubectl_upgrade.model.inventory import ReplacedObjects
 from kubectl_upgrade.model.kubeadm_config import AddOns, KubeadmConfig, behaves_as
+from kubectl_upgrade.model.kubelet_config import KubeletConfig
 from kubectl_upgrade.model.machines import Machines
 from kubectl_upgrade.model.names import KUBERNETES_PACKAGES, MANIFESTS_FOLDER
 from kubectl_upgrade.model.nodes import Budget, MovingPod, NodeObject
@@ -152,6 +153,7 @@ class HostFacts:
     """logs, containers and disks as text for people"""
     flags: Maybe[tuple[ComponentFlags, ...]] = NOT_ASKED
     """flags of the kubelet and of kubeadm's static pods, and kubeadm patches that set some"""
+    kubelet_config: Maybe[KubeletConfig] = NOT_ASKED
     kubelet_config_access: Maybe[bool] = NOT_ASKED
     """RBAC lets this kubelet read the ConfigMap kube-system/kubelet-config"""
     system: Maybe[System] = NOT_ASKED

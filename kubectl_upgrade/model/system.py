@@ -27,8 +27,6 @@ class Host:
     cgroup: Literal["v1", "v2"]
     host_key: str
     """SHA256 fingerprint of the ed25519 host key; of the first host key if there is no such one"""
-    cgroup_v1_allowed: bool = False
-    """whether kubeadm's patches on this node set failCgroupV1: false"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -53,16 +51,8 @@ class System:
     """the folder in which kubeadm and kubelet are installed"""
     swaps: tuple[str, ...] = ()
     """swap devices and files in use"""
-    swap_allowed: tuple[Literal["config", "patch"], ...] = ()
-    """where the node sets failSwapOn: false: in the kubelet's configuration, or in kubeadm's patches for it. Read only
-    when there is swap"""
     kubelet_seconds: int | None = None
     """since the kubelet started; None when it does not run"""
-    kubelet_flags: Mapping[str, str] = field(default_factory=dict)
-    """some flags of the running kubelet, if they are set: hostname-override, fail-swap-on, cpu-manager-policy and
-    memory-manager-policy
-    """
-    managers: tuple[ManagerState, ...] = ()
     subordinate_ids: tuple[int, int] | None = None
     """the first ID that the kubelet may give to pods with `hostUsers: false`, and how many; None for its default"""
     dpkg: bool = True
@@ -76,21 +66,6 @@ class System:
     """binaries that steps may call and that are not installed"""
     noexec_mount: str = ""
     """the mount point of PACKAGES_FOLDER if it has the option noexec"""
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ManagerState:
-    """What the kubelet has written down about a resource that it manages, in `/var/lib/kubelet/cpu_manager_state`."""
-
-    resource: Literal["cpu", "memory"]
-    policy: str
-    """`none` or `static`"""
-    patched: str = ""
-    """the policy in kubeadm's patches on the node; empty when they have none"""
-
-    @property
-    def file(self) -> str:
-        return f"/var/lib/kubelet/{self.resource}_manager_state"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -201,8 +176,6 @@ class Reboot:
     """units of the kubelet and the container runtime that do not start at boot"""
     swaps: tuple[str, ...] = ()
     """swap that is turned on at boot"""
-    swap_allowed: tuple[Literal["config", "patch"], ...] = ()
-    """as in System"""
     by_hand: tuple[str, ...] = ()
     """file systems of Kubernetes that were mounted by hand"""
     unset: tuple[str, ...] = ()

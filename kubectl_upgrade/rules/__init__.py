@@ -86,13 +86,7 @@ def needed_images(config: KubeadmConfig, version: Version) -> tuple[str, ...]:
     own = (*CONTROL_PLANE_COMPONENTS, *([] if config.proxy_disabled else ["kube-proxy"]))
     found = [f"{repository}/{name}:{version}" for name in own]
     found += [f"{_repositories(config)[name]}:{tag}" for name, tag in _tags(config, version).items() if tag]
-    return tuple(map(_fully_qualified, found))
-
-
-def _fully_qualified(image: str) -> str:
-    """Like container runtimes, treat a first part that is not a host name as a namespace of Docker Hub."""
-    first = image.partition("/")[0]
-    return image if "." in first or ":" in first or first == "localhost" else f"docker.io/{image}"
+    return tuple(found)
 
 
 def unknown_images(config: KubeadmConfig, version: Version) -> tuple[str, ...]:

@@ -182,15 +182,26 @@ _DEFAULTS = {
 
 
 def flags(cluster: ModelCluster, node: Node) -> list[str]:
-    """Simulates flags.sh: the flags of the kubelet and of static pods."""
-    lines = [_flag_line("kubelet", f"--{name}=f", _UNIT) for name in ("bootstrap-kubeconfig", "kubeconfig", "config")]
-    lines += [_flag_line("kubelet", flag, file) for file, flags in node.kubelet.files().items() for flag in flags]
-    lines += [f"gate kubelet {gate} {_CONFIG}" for gate in node.kubelet.gates]
+    """Simulates flags.sh: the kubelet's flags and files, and the manifests of static pods."""
+    lines = kubelet_files(cluster, node)
     for component in COMPONENTS:
         if component in node.static_pods:
-            given = [*_flags_of(cluster, component), *node.static_pods[component].by_hand]
-            lines += [_flag_line(component, word, f"{_MANIFESTS}/{component}.yaml") for word in given]
+            pod = node.static_pods[component]
+            manifest = _manifest(component, pod.manifest_image, [*_flags_of(cluster, component), *pod.by_hand])
+            lines.append(f"manifest {manifest} {_MANIFESTS}/{component}.yaml")
     return lines
+
+
+def kubelet_files(_: ModelCluster, node: Node) -> list[str]:
+    """Simulates kubelet-config.sh."""
+    kubelet = node.kubelet
+    given = {_UNIT: [f"--{name}=f" for name in ("bootstrap-kubeconfig", "kubeconfig", "config")], **kubelet.files()}
+    config = {"failCgroupV1": kubelet.fail_cgroup_v1, "featureGates": dict.fromkeys(kubelet.gates, True)}
+    return [
+        "from-kubeadm yes",
+        *(_flag_line(flag, file) for file, flags in given.items() for flag in flags),
+        f"config {b64encode(_json(config).encode()).decode()} {_CONFIG}",
+    ]
 
 
 def _flags_of(cluster: ModelCluster, component: str) -> list[str]:
@@ -199,10 +210,9 @@ def _flags_of(cluster: ModelCluster, component: str) -> list[str]:
     return [*_DEFAULTS[component], *(f"--{name}={value}" for name, value in extra.items())]
 
 
-def _flag_line(component: str, flag: str, file: str) -> str:
+def _flag_line(flag: str, file: str) -> str:
     name, _, value = flag.removeprefix("--").partition("=")
-    told = name == "feature-gates" or name.endswith("able-admission-plugins")
-    return f"flag {component} {name} {value if told and value else '-'} {file}"
+    return f"kubelet-flag {name} {value if name == 'feature-gates' and value else '-'} {file}"
 
 
 def _id(node: Node) -> int:

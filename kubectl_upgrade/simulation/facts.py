@@ -255,6 +255,7 @@ FACTS: dict[str, Callable[..., list[str]]] = {
     "endpoint": control_plane_facts.endpoint,
     "certificates": _certificates,
     "flags": control_plane_facts.flags,
+    "kubelet-config": control_plane_facts.kubelet_files,
     "run": _run,
     "kubelet-config-access": _kubelet_config_access,
     "external-etcd": control_plane_facts.external_etcd,
@@ -280,6 +281,7 @@ _NOT_RECORDED = frozenset(
     {
         "boot",
         "flags",
+        "kubelet-config",
         "identity",
         "components",
         "certificates",

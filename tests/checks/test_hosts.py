@@ -15,7 +15,7 @@ from kubectl_upgrade.checks.hosts import ClockOffset, agreed_offset, skew
 from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.model.etcd import Etcd
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.system import Host
+from kubectl_upgrade.model.kubelet_config import KubeletConfig, Setting
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.sample import sample
@@ -33,7 +33,7 @@ from tests.sample_facts import sample_facts
         ("disk-room", {"rooms": ()}, ("warn", "is not known: df did not answer")),
         ("failed-units", {"failed_units": ("containerd.service",)}, ("warn", "containerd.service has failed")),
         ("failed-units", {"failed_units": ("apt-daily.service",)}, ("info", "apt-daily.service has failed")),
-        ("swap", {"swaps": ("/dev/sda2", "/swapfile")}, ("blocker", "swap is on (/dev/sda2, /swapfile): its kubelet")),
+        ("swap", {"swaps": ("/dev/sda2", "/swapfile")}, ("blocker", "swap is on (/dev/sda2, /swapfile): the kubelet")),
     ],
 )
 @pytest.mark.parametrize("node", ["cp2", "w1"])
@@ -92,23 +92,38 @@ def test_a_worker_needs_no_space_for_etcd() -> None:
     assert found(facts, "disk-room") == []
 
 
+ALLOWED = {"failSwapOn": "false"}
+OWN_FILE = KubeletConfig(path="/etc/kubernetes/kubelet-config.yaml", from_kubeadm=False)
+
+
 @pytest.mark.parametrize(
-    ("changes", "fails", "expected"),
+    ("config", "fails", "expected"),
     [
-        ({"swaps": ()}, True, ""),
-        ({}, False, ""),
-        ({"kubelet_flags": {"fail-swap-on": "false"}}, True, ""),
-        ({"kubelet_flags": {"fail-swap-on": "true"}}, True, "does not start"),
-        ({"swap_allowed": ("patch",)}, True, ""),
-        ({"swap_allowed": ("config",)}, True, "which kubeadm writes anew"),
-        ({}, True, "does not start"),
+        (KubeletConfig(), False, ""),
+        (KubeletConfig(), True, "does not start"),
+        (KubeletConfig(overrides={"failSwapOn": Setting("false", "/etc/default/kubelet")}), True, ""),
+        (KubeletConfig(overrides={"failSwapOn": Setting("true", "/etc/default/kubelet")}), False, "does not start"),
+        (KubeletConfig(patches={"failSwapOn": Setting("false", "/patch")}), True, ""),
+        (KubeletConfig(patches={"failSwapOn": Setting("", "/patch")}), False, "does not start"),
+        (KubeletConfig(values=ALLOWED), True, "which kubeadm overwrites"),
+        (replace(OWN_FILE, values=ALLOWED), True, ""),
+        (OWN_FILE, False, "does not start"),
+        (Unknown("not valid YAML"), True, "does not start"),
     ],
 )
-def test_swap_that_the_kubelet_will_refuse_is_reported(changes: dict[str, Any], *, fails: bool, expected: str) -> None:
-    facts = replace(sample_facts(), fail_swap_on=fails)
-    problems = found(with_system(facts, "w1", **{"swaps": ("/swapfile",), **changes}), "swap")
+def test_swap_that_the_kubelet_will_refuse_is_reported(config: Any, *, fails: bool, expected: str) -> None:
+    facts = with_host(replace(sample_facts(), fail_swap_on=fails), "w1", kubelet_config=config)
+    assert found(facts, "swap") == []
+    problems = found(with_system(facts, "w1", swaps=("/swapfile",)), "swap")
     assert bool(problems) == bool(expected)
     assert expected in "".join(message for _, message in problems)
+
+
+def test_a_maintenance_restarts_the_kubelet_with_its_present_file() -> None:
+    facts = with_system(replace(sample_facts(), fail_swap_on=False), "w1", swaps=("/swapfile",))
+    (finding,) = findings_of(facts, "swap", stays=True)
+    assert finding.fix.endswith("set failSwapOn to false in /var/lib/kubelet/config.yaml")
+    assert findings_of(with_host(facts, "w1", kubelet_config=KubeletConfig(values=ALLOWED)), "swap", stays=True) == []
 
 
 async def _gather(ahead: dict[str, float], here: float = 0) -> Facts:
@@ -204,10 +219,9 @@ def test_cgroup_v1_is_waivable_only_when_the_kubelet_would_start(
 
 def test_a_node_with_cgroup_v1_may_have_its_own_exception() -> None:
     facts = sample_facts(cgroup="v1")
-    for name, host in facts.hosts.items():
-        assert isinstance(host, HostFacts)
-        assert isinstance(host.host, Host)
-        facts = with_host(facts, name, host=replace(host.host, cgroup_v1_allowed=name != "w1"))
+    for name in ("cp1", "cp2", "cp3"):
+        facts = with_host(facts, name, kubelet_config=KubeletConfig(patches={"failCgroupV1": Setting("false", "/p")}))
+    facts = with_host(facts, "w2", kubelet_config=replace(OWN_FILE, values={"failCgroupV1": "false"}))
     found = blockers(run_checks(facts, CheckContext(Version.parse("v1.35.4")), {"cgroup-v1"}))
     assert [result.finding.node for result in found if result.finding] == ["w1"]
 

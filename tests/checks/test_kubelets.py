@@ -10,46 +10,60 @@ from kubectl_upgrade.checks import blockers, run_checks
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.facts.kubelet_config import fields
 from kubectl_upgrade.model.configuration import Difference, KubeletSettings
-from kubectl_upgrade.model.system import ManagerState
-from tests.checks.conftest import findings_of, results_of, with_system
+from kubectl_upgrade.model.kubelet_config import KubeletConfig, ManagerState, Setting
+from tests.checks.conftest import findings_of, results_of, with_host, with_system
 from tests.sample_facts import sample_facts
 
-NONE, STATIC = (ManagerState(resource="cpu", policy=policy) for policy in ("none", "static"))
-MEMORY = ManagerState(resource="memory", policy="None")
+STATE = "/var/lib/kubelet/cpu_manager_state"
+NONE, STATIC = (ManagerState(resource="cpu", policy=policy, file=STATE) for policy in ("none", "static"))
+MEMORY = ManagerState(resource="memory", policy="None", file="/var/lib/kubelet/memory_manager_state")
+OWN = "/etc/kubernetes/kubelet-config.yaml"
+CONFIG_MAP = "the ConfigMap kubelet-config"
+SET = {"cpuManagerPolicy": Setting("static", "/file")}
 
 
 @pytest.mark.parametrize(
-    ("state", "flag", "configured", "policy"),
+    ("state", "config", "configured", "gets"),
     [
-        (NONE, "", "", ""),
-        (MEMORY, "", "", ""),
-        (STATIC, "", "static", ""),
-        (NONE, "", "static", "static"),
-        (STATIC, "", "", "none"),
-        (replace(STATIC, patched="static"), "", "", ""),
-        (replace(NONE, patched="static"), "", "", "static"),
-        (STATIC, "static", "", ""),
-        (NONE, "", "none", ""),
+        (NONE, {}, "", ""),
+        (STATIC, {}, "static", ""),
+        (NONE, {}, "none", ""),
+        (NONE, {}, "static", f"static from {CONFIG_MAP}"),
+        (STATIC, {"values": {"cpuManagerPolicy": "static"}}, "", f"none from {CONFIG_MAP}"),
+        (STATIC, {"patches": SET}, "", ""),
+        (NONE, {"patches": SET}, "", "static from /file"),
+        (STATIC, {"overrides": SET}, "none", ""),
+        (STATIC, {"path": OWN, "from_kubeadm": False, "values": {"cpuManagerPolicy": "static"}}, "", ""),
+        (NONE, {"path": OWN, "from_kubeadm": False}, "static", ""),
+        (STATIC, {"path": OWN, "from_kubeadm": False}, "static", f"none from {OWN}"),
     ],
 )
-def test_a_state_file_of_another_policy_blocks(state: ManagerState, flag: str, configured: str, policy: str) -> None:
-    values = {"cpuManagerPolicy": configured} if configured else {}
-    flags = {"cpu-manager-policy": flag} if flag else {}
-    facts = replace(sample_facts(), kubelet_values=values)
+def test_a_state_file_of_another_policy_blocks(state, config, configured, gets):
+    facts = replace(sample_facts(), kubelet_values={"cpuManagerPolicy": configured} if configured else {})
     for node in ("w1", "w2"):
-        facts = with_system(facts, node, managers=(state, MEMORY), kubelet_flags=flags)
+        facts = with_host(facts, node, kubelet_config=KubeletConfig(managers=(state, MEMORY), **config))
     message = (
-        f"blocker w1, w2: /var/lib/kubelet/cpu_manager_state is of the policy {state.policy}, and an upgrade sets "
-        f"cpuManagerPolicy: {policy}: the kubelet would not start"
+        f"blocker w1, w2: {STATE} has the policy {state.policy}, but the kubelet would get cpuManagerPolicy: {gets}, "
+        "and would not start"
     )
-    assert results_of(facts, "kubelet-state") == ([message] if policy else [])
+    assert results_of(facts, "kubelet-state") == ([message] if gets else [])
 
 
 def test_the_memory_manager_has_a_state_of_its_own() -> None:
     facts = replace(sample_facts(), kubelet_values={"memoryManagerPolicy": "Static", "cpuManagerPolicy": "none"})
-    (finding,) = findings_of(with_system(facts, "w1", managers=(NONE, MEMORY)), "kubelet-state")
+    facts = with_host(facts, "w1", kubelet_config=KubeletConfig(managers=(NONE, MEMORY)))
+    (finding,) = findings_of(facts, "kubelet-state")
     assert finding.node == "w1"
-    assert finding.fix.startswith("write `memoryManagerPolicy: None` into /etc/kubernetes/patches/")
+    assert finding.fix.startswith("set `memoryManagerPolicy: None` in /etc/kubernetes/patches/")
+
+
+def test_a_configuration_file_that_is_not_kubeadms_is_named_once() -> None:
+    facts = sample_facts()
+    assert results_of(facts, "kubelet-config-file") == []
+    for node in ("cp1", "w1"):
+        facts = with_host(facts, node, kubelet_config=KubeletConfig(path=OWN, from_kubeadm=False))
+    message = f"the kubelet reads {OWN} instead of kubeadm's /var/lib/kubelet/config.yaml; that file stays unchanged"
+    assert results_of(facts, "kubelet-config-file") == [f"info cp1, w1: {message}"]
 
 
 def test_a_reserved_first_processor_is_a_setting() -> None:
@@ -90,7 +104,8 @@ def test_nodes_are_named_that_are_drained_only_for_their_new_settings() -> None:
 
 
 def test_a_reconfiguration_checks_the_state_files_too() -> None:
-    facts = with_system(replace(sample_facts(), kubelet_values={"cpuManagerPolicy": "static"}), "w1", managers=(NONE,))
+    facts = replace(sample_facts(), kubelet_values={"cpuManagerPolicy": "static"})
+    facts = with_host(facts, "w1", kubelet_config=KubeletConfig(managers=(NONE,)))
     context = CheckContext(facts.kubeadm_config.kubernetes_version, stays=True, reconfigures=True)
     (blocker,) = [one for one in blockers(run_checks(facts, context)) if one.check == "kubelet-state"]
-    assert "a reconfiguration sets cpuManagerPolicy: static" in str(blocker)
+    assert "would get cpuManagerPolicy: static" in str(blocker)

@@ -11,6 +11,7 @@ from kubectl_upgrade.checks import CHECKS, blockers, run_checks
 from kubectl_upgrade.checks.base import CheckContext, Level
 from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.model.facts import Facts, Kubelet
+from kubectl_upgrade.model.kubelet_config import KubeletConfig
 from kubectl_upgrade.model.system import Host
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
@@ -75,7 +76,8 @@ def test_a_kubelet_that_another_check_reports_is_not_repeated() -> None:
 def test_a_hostname_that_differs_from_the_node_blocks(
     hostname: str, flags: dict[str, str], since: int | None, expected: str
 ) -> None:
-    facts = with_system(sample_facts(), "w1", kubelet_flags=flags, kubelet_seconds=since)
+    facts = with_system(sample_facts(), "w1", kubelet_seconds=since)
+    facts = with_host(facts, "w1", kubelet_config=KubeletConfig(hostname_override=flags.get("hostname-override", "")))
     host = host_of(facts, "w1").host
     assert isinstance(host, Host)
     problems = found(with_host(facts, "w1", host=replace(host, hostname=hostname)), "hostnames")

@@ -10,9 +10,10 @@ import pytest
 from kubectl_upgrade.checks import run_checks
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.kubelet_config import KubeletConfig, Setting
 from kubectl_upgrade.model.system import Reboot, Update, Updates
 from kubectl_upgrade.model.versions import Version
-from tests.checks.conftest import results_of, with_host, with_system
+from tests.checks.conftest import results_of, with_host
 from tests.sample_facts import sample_facts
 
 HEALTHY = Reboot(boot_mib=200, kernel_mib=60)
@@ -36,7 +37,6 @@ def test_healthy_nodes_survive_a_reboot() -> None:
     [
         ({"off": ("containerd.service",)}, "blocker cp1: containerd.service does not start at boot"),
         ({"swaps": ("/dev/sda2",)}, "blocker cp1: a reboot turns on swap (/dev/sda2), and the kubelet does not start"),
-        ({"swaps": ("/dev/sda2",), "swap_allowed": ("config",)}, "blocker cp1: a reboot turns on swap (/dev/sda2)"),
         ({"by_hand": ("/var/lib/etcd",)}, "blocker cp1: /var/lib/etcd was mounted by hand, and is empty after"),
         ({"relabels": True}, "blocker cp1: SELinux will label every file at the next boot"),
         ({"boot_mib": 59}, "blocker cp1: /boot has 59 MiB free, and one more kernel needs 60"),
@@ -55,9 +55,8 @@ def test_what_does_not_survive_a_reboot_is_told(changes: dict[str, Any], expecte
     [
         ("w1", {"dynamic": ("10.0.0.14",)}),
         ("cp1", {"dynamic": ("192.0.2.7",)}),
-        ("cp1", {"swaps": ("/dev/sda2",), "swap_allowed": ("patch",)}),
     ],
-    ids=["workers may move", "another interface", "swap is allowed"],
+    ids=["workers may move", "another interface"],
 )
 def test_harmless_changes_are_not_told(node: str, changes: dict[str, Any]) -> None:
     assert results_of(rebooting(node=node, **changes), "survives-reboot") == []
@@ -66,7 +65,7 @@ def test_harmless_changes_are_not_told(node: str, changes: dict[str, Any]) -> No
 def test_swap_is_harmless_where_the_kubelet_starts_with_it() -> None:
     facts = rebooting(node="w1", swaps=("/dev/sda2",))
     assert results_of(replace(facts, fail_swap_on=False), "survives-reboot") == []
-    flagged = with_system(facts, "w1", kubelet_flags={"fail-swap-on": "false"})
+    flagged = with_host(facts, "w1", kubelet_config=KubeletConfig(overrides={"failSwapOn": Setting("false", "/f")}))
     assert results_of(flagged, "survives-reboot") == []
 
 

@@ -10,6 +10,7 @@ from kubectl_upgrade.checks.base import Finding
 from kubectl_upgrade.model.certificates import Certificates
 from kubectl_upgrade.model.configuration import Difference, KubeletSettings, Rendered
 from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.kubelet_config import KubeletConfig
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
 from tests.checks.conftest import findings_of, host_of, results_of, with_host
@@ -55,6 +56,19 @@ def test_each_difference_is_told_once_for_all_its_nodes() -> None:
     assert manifests.diff == ("- --profiling: true", "+ --profiling: false")
     assert kubelets.message == "w1, w2: config.yaml of the kubelet gets what kubelet-config says by now"
     assert kubelets.diff == ("- maxPods: 110", "+ maxPods: 200")
+
+
+def test_a_kubelet_that_reads_another_file_cannot_be_reconfigured() -> None:
+    config = KubeletConfig(path="/etc/kubelet.yaml", from_kubeadm=False)
+    settings = KubeletSettings(differences=(), runtime="")
+    facts = with_host(sample_facts(), "w1", kubelet_config=config, kubelet_settings=settings)
+    assert findings(facts) == []
+    unread = (Difference(what="kubelet/maxPods", now="110", later="55"),)
+    facts = with_host(facts, "w1", kubelet_settings=replace(settings, unread=unread))
+    assert results(facts) == [
+        "blocker w1: the kubelet cannot be reconfigured: it reads /etc/kubelet.yaml, which kubeadm does not write"
+    ]
+    assert findings(facts)[0].diff == ("- maxPods: 110", "+ maxPods: 55")
 
 
 def test_what_somebody_has_set_on_a_node_since_is_no_change() -> None:

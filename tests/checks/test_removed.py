@@ -392,6 +392,10 @@ def test_upgrade_notes_are_shown_only_where_they_apply() -> None:
     facts = replace(facts, kubeadm_config=replace(facts.kubeadm_config, given=(flag,)))
     (found,) = findings_of(facts, "upgrade-notes", "v1.36.8")
     assert found.message.startswith("since v1.36.0 kubeadm does not mount the folder of flex volumes")
+    in_use = replace(flag, place="/etc/kubernetes/manifests/kube-controller-manager.yaml")
+    facts = with_host(facts, "cp1", flags=(replace(in_use, empty_directories=flag.flags),))
+    assert findings_of(facts, "upgrade-notes", "v1.36.8") == [], "no flex volume driver is installed"
+    assert len(findings_of(with_host(facts, "cp2", flags=(in_use,)), "upgrade-notes", "v1.36.8")) == 1
 
     facts = sample_facts(version="v1.36.8")
     assert findings_of(facts, "upgrade-notes", "v1.37.3") == []

@@ -148,12 +148,12 @@ def test_an_empty_setting_resets_earlier_ones(ready: Machine) -> None:
         "[Service]\nEnvironment=A=--old\nEnvironment=\nEnvironmentFile = /old\nEnvironmentFile=\n"
         "ExecStart = /usr/bin/kubelet $A $KUBELET_EXTRA_ARGS --new\n"
     )
-    assert ready.must(". /srv/lib/kubelet-flags.sh; kubelet_words /unit") == "/unit\t--new\n"
+    assert ready.must(". /srv/lib/kubelet-args.sh; parse_unit /unit") == "/unit\t--new\n"
 
 
 def test_flags_are_split_as_systemd_does(ready: Machine) -> None:
     ready.file(EXTRA).write_text(r'''KUBELET_EXTRA_ARGS="--a=\"one two\" --b='$(touch /pwned)' --c=`x` ;"''' + "\n")
-    words = ready.must(f". /srv/lib/kubelet-flags.sh; kubelet_words {UNIT} {DROP_IN}").splitlines()
+    words = ready.must(f". /srv/lib/kubelet-args.sh; parse_unit {UNIT} {DROP_IN}").splitlines()
     assert [word.split("\t") for word in words] == [
         [DROP_IN, "--bootstrap-kubeconfig=/b"],
         [DROP_IN, "--kubeconfig=/k"],

@@ -61,11 +61,11 @@ SIDECAR = "  containers:\n  - args:\n    - --cloud-config=x\n    image: example.
 
 
 def ask(machine: Machine) -> dict[tuple[str, str], ComponentFlags] | Unknown:
-    """Flags by component and place. Their values never leave the node."""
+    """Flags by component and place. No value that may be a secret is kept."""
     machine.write("/fact", node.fact("flags"))
     done = machine.run("exec sh /fact")
-    assert "hunter2" not in done.text
     found = FACTS["flags"](FactOutput(done.code, done.text))
+    assert "hunter2" not in f"{done.text}{found}"
     if isinstance(found, Unknown):
         return found
     assert isinstance(found, tuple)
@@ -132,7 +132,8 @@ def test_a_configuration_without_gates_is_left_out(host: Machine, text: str) -> 
 
 
 def test_feature_gates_in_drop_ins_and_patches_are_read(host: Machine) -> None:
-    host.write(EXTRA, "KUBELET_EXTRA_ARGS=--config-dir /etc/kubelet.d\n")
+    host.write(EXTRA, f"KUBELET_EXTRA_ARGS=--config-dir /etc/kubelet.d --config {CONFIG}\n")
+    host.write(f"{PATCHES}/kubeletconfiguration2.json", '{"featureGates": {"D": false}}\n')
     host.write("/etc/kubelet.d/10.conf", "featureGates:\n  A: true\n")
     host.write(f"{PATCHES}/kubeletconfiguration.yaml", "featureGates:\n  B: true\n")
     host.write(f"{PATCHES}/kubeletconfiguration1+json.json", '[{"op": "add", "path": "/featureGates/C", "value": 1}]\n')
@@ -140,6 +141,7 @@ def test_feature_gates_in_drop_ins_and_patches_are_read(host: Machine) -> None:
     assert found["kubelet", "/etc/kubelet.d/10.conf"].gates == ("A",)
     assert found["kubelet", f"{PATCHES}/kubeletconfiguration.yaml"].gates == ("B",)
     assert found["kubelet", f"{PATCHES}/kubeletconfiguration1+json.json"].gates == ("C",)
+    assert found["kubelet", f"{PATCHES}/kubeletconfiguration2.json"].off == ("D",)
 
 
 @pytest.mark.parametrize("manifest", [APISERVER, APISERVER.replace("  containers:\n", SIDECAR)])
@@ -158,8 +160,9 @@ def test_flags_and_gates_of_a_manifest_are_read(host: Machine, manifest: str) ->
 def test_flags_in_patches_of_manifests_are_read(host: Machine) -> None:
     patch = f"{PATCHES}/kube-apiserver0+strategic.yaml"
     host.write(
-        patch, 'spec:\n  # --not-this\n  containers:\n  - args: ["--x=hunter2", --feature-gates=A=true,B=false]\n'
+        patch, 'spec:\n  # --not-this\n  containers:\n  - args: ["--x=hunter2", "--feature-gates=A=true,B=false"]\n'
     )
+    host.write(f"{patch}.bak", "args: [--y]\n")
     host.write(f"{PATCHES}/corednsdeployment.yaml", "args: [--y]\n")
     found = known(host)
     assert found["kube-apiserver", patch].flags == ("x", "feature-gates")
@@ -167,22 +170,33 @@ def test_flags_in_patches_of_manifests_are_read(host: Machine) -> None:
     assert set(found) == {("kubelet", DROP_IN), ("kubelet", FLAGS), ("kubelet", EXTRA), ("kube-apiserver", patch)}
 
 
+def test_a_command_in_flow_style_is_read(host: Machine) -> None:
+    host.write(MANIFEST, "spec: {containers: [{name: kube-apiserver, command: [k, --feature-gates, A=false]}]}")
+    assert known(host)["kube-apiserver", MANIFEST].off == ("A",)
+
+
 @pytest.mark.parametrize(
-    ("path", "text"),
+    ("path", "text", "reason"),
     [
-        (MANIFEST, APISERVER.replace("  - command:\n    - kube-apiserver\n", "  - command: [kube-apiserver, --x]\n")),
-        (MANIFEST, APISERVER.replace("    name: kube-apiserver\n", "    name: other\n")),
-        (f"{PATCHES}/kubeletconfiguration.json", '{"featureGates": {"A": true}}\n'),
+        (MANIFEST, APISERVER.replace("    name: kube-apiserver\n", "    name: other\n"), "has no container"),
+        (f"{PATCHES}/etcd.json", '{"hunter2": [}', "is not valid YAML or JSON"),
     ],
-    ids=["in one line", "no such container", "JSON"],
 )
-def test_unusual_files_are_unknown(host: Machine, path: str, text: str) -> None:
+def test_an_unreadable_file_is_named(host: Machine, path: str, text: str, reason: str) -> None:
     host.write(path, text)
     found = ask(host)
     assert isinstance(found, Unknown)
-    assert f"{path} is not written as kubeadm writes it" in found.reason
+    assert found.reason.startswith(f"{path} {reason}")
+
+
+def test_flags_that_name_an_empty_directory_are_marked(host: Machine) -> None:
+    host.write(MANIFEST, APISERVER.replace("--advertise-address=10.99.0.11", "--plugin-dir=/opt/volume-plugins/"))
+    host.must("mkdir -p /opt/volume-plugins")
+    assert known(host)["kube-apiserver", MANIFEST].empty_directories == ("plugin-dir",)
+    host.write("/opt/volume-plugins/vendor~driver/driver", "")
+    assert known(host)["kube-apiserver", MANIFEST].empty_directories == ()
 
 
 def test_flags_are_unknown_without_a_unit_for_the_kubelet(host: Machine) -> None:
     host.program("systemctl", "#!/bin/sh\n")
-    assert ask(host) == Unknown("systemd knows no unit kubelet on this node")
+    assert ask(host) == Unknown("systemd has no readable unit named kubelet on this node")

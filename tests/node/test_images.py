@@ -107,6 +107,14 @@ def test_registries_are_asked_as_containerd_does(containerd_node: Machine, regis
     assert not containerd_node.file("/pulled").exists()
 
 
+def test_a_short_name_is_looked_up_at_docker_hub(containerd_node: Machine, registry: str) -> None:
+    mirrored(containerd_node, f'server = "{registry}"\n', "docker.io")
+    containerd_node.file("/images").write_text("docker.io/kubesphere/etcd:3.5.27-0\n")
+    found = asked(containerd_node, "3.5.32-0", "3.5.27-0", repository="kubesphere/etcd")
+    assert found == {"3.5.32-0": ImageSeen("offered"), "3.5.27-0": ImageSeen("here")}
+    assert [path for _, path, _ in Registry.asked] == ["/v2/kubesphere/etcd/manifests/3.5.32-0?ns=docker.io"]
+
+
 def test_an_anonymous_token_is_fetched(containerd_node: Machine, registry: str) -> None:
     mirrored(containerd_node, f'server = "{registry}"\n')
     assert asked(containerd_node, "3.5.41-0") == {"3.5.41-0": ImageSeen("offered")}
@@ -117,7 +125,12 @@ def test_an_anonymous_token_is_fetched(containerd_node: Machine, registry: str) 
     [
         ("/etc/containerd/config.toml", '[plugins."io.containerd.grpc.v1.cri".registry.mirrors]\n', "absent"),
         ("/etc/containerd/config.toml", '  [plugins.cri.registry.mirrors."registry.example.com"]\n', "unknown"),
-        ("/var/lib/kubelet/kubeadm-flags.env", "--container-runtime-endpoint=unix:///run/crio/crio.sock", "unknown"),
+        (
+            "/var/lib/kubelet/kubeadm-flags.env",
+            "KUBELET_KUBEADM_ARGS=--container-runtime-endpoint=/crio.sock",
+            "unknown",
+        ),
+        ("/var/lib/kubelet/config.yaml", "imageServiceEndpoint: unix:///run/shim.sock", "unknown"),
     ],
 )
 def test_an_image_is_not_absent_while_other_mirrors_may_have_it(
@@ -174,7 +187,9 @@ def test_a_server_may_be_in_single_quotes(containerd_node: Machine, registry: st
 
 
 def test_docker_io_has_its_own_registry_address(containerd_node: Machine) -> None:
-    hosts = containerd_node.must(". /srv/lib/registry.sh; hosts=/dev/null; registry_hosts docker.io")
+    hosts = containerd_node.must(
+        "lib=/srv/lib; . $lib/include.sh; include registry; hosts=/dev/null; registry_hosts docker.io"
+    )
     assert hosts == "https://registry-1.docker.io/v2#docker.io\n"
 
 

@@ -35,7 +35,10 @@ def test_settings_of_a_kubelet_are_read(bare):
     assert isinstance(bare.fact("kubelet-settings"), Unknown)
     bare.write(CONFIG, "kind: K\nmaxPods: 200\nsyncFrequency: 0s\nserializeImagePulls: false\nevictionHard: {a: b}\n")
     bare.must(f"touch -d @1790000000 {CONFIG}")
-    bare.write("/var/lib/kubelet/kubeadm-flags.env", 'X="--container-runtime-endpoint=unix:///run/crio/crio.sock"\n')
+    bare.write(
+        "/var/lib/kubelet/kubeadm-flags.env",
+        'KUBELET_KUBEADM_ARGS="--container-runtime-endpoint=unix:///run/crio/crio.sock"\n',
+    )
     bare.write("/etc/kubernetes/patches/kubeletconfiguration+merge.yaml", "evictionHard: {a: b}\nmaxPods: 110\n")
     bare.program("kubeadm", KUBEADM)
     by = "in a file of 2026-09-21"

@@ -165,10 +165,7 @@ def test_a_worker_that_cannot_be_asked_says_so(node: Machine) -> None:
     )
     done = pull(node, "worker")
     assert done.code == 0
-    assert (
-        f"neither crictl nor ctr can pull here: the kubelet pulls {PROXY} {DNS} {PAUSE} when they are needed"
-        in done.text
-    )
+    assert f"as the kubelet does: the kubelet pulls {PROXY} {DNS} {PAUSE} when they are needed" in done.text
 
 
 def test_it_needs_the_new_kubeadm(node: Machine) -> None:
@@ -189,3 +186,12 @@ def test_it_needs_the_new_kubeadm(node: Machine) -> None:
 )
 def test_invalid_arguments_are_refused(node: Machine, words: tuple[str, ...]) -> None:
     assert node.act("pull-images", *(f"'{word}'" for word in words)).code == 2
+
+
+def test_images_are_pulled_through_the_kubelets_image_service(node: Machine) -> None:
+    node.write("/var/lib/kubelet/config.yaml", "imageServiceEndpoint: /run/shim.sock\n")
+    assert "the kubelet pulls" in pull(node, "worker").text
+    assert pulled(node) == []
+    node.program("crictl", CRICTL.replace('*" pull "*', '*"--image-endpoint unix:///run/shim.sock pull "*'))
+    assert pull(node, "control-plane").code == 0
+    assert len(pulled(node)) == 5

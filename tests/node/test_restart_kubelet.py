@@ -17,7 +17,7 @@ SYSTEMCTL = """\
 #!/bin/sh
 case "$*" in
     *ActiveState*) cat /unit/state ;;
-    *ExecStart*) ;;
+    *ExecStart* | *FragmentPath* | *DropInPaths*) ;;
     *MainPID*) cat /session 2>/dev/null ;;
     *NRestarts*) cat /unit/restarts; [ ! -e /unit/loops ] || echo $(($(cat /unit/restarts) + 1)) >/unit/restarts ;;
     *) echo "$*" >>/unit/calls; [ ! -e /unit/refuses ] ;;

@@ -7,6 +7,7 @@ import pytest
 from kubectl_upgrade import node
 from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.model.text import redacted
+from kubectl_upgrade.world import FactOutput
 from tests.node.conftest import Machine
 from tests.node.test_facts import MANIFEST
 
@@ -70,6 +71,7 @@ def test_no_fact_prints_a_secret(full_of_secrets: Machine, name: str) -> None:
     environment = f"HTTP_PROXY={URL} TOKEN={CANARY}"
     output = full_of_secrets.run(f"exec env {environment} sh /fact {ARGUMENTS.get(name, '')}").text
     assert CANARY not in redacted(output)
+    assert CANARY not in redacted(str(FACTS[name](FactOutput(0, output))))
 
 
 def test_the_repositorys_password_is_removed_from_apts_output(full_of_secrets: Machine) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from kubectl_upgrade.model.system import KeptFolder, ManagerState, System
+from kubectl_upgrade.model.system import KeptFolder, System
 from tests.node.conftest import Machine
 
 # PID is that of a sleeping process started beside it
@@ -78,20 +78,14 @@ def test_free_space_is_that_of_the_folders_own_file_system(bare: Machine) -> Non
     assert (room.mount, room.mib) == ("/var/lib/containerd", 3)
 
 
-def test_the_kubelets_flags_and_failed_units_are_read(bare: Machine) -> None:
+def test_the_kubelets_age_and_failed_units_are_read(bare: Machine) -> None:
     bare.write("/usr/bin/systemctl", SYSTEMCTL)
-    flags = "--hostname-override w9 --fail-swap-on=false --cpu-manager-policy static --v=2"
-    started = bare.start(f"echo $$ >/kubelet-pid; exec perl -e 'sleep 60' -- {flags}")
+    started = bare.start("echo $$ >/kubelet-pid; exec sleep 60")
     try:
         wait_for_file(bare, "/kubelet-pid")
         found = system(bare)
         assert found.failed_units == ("docker.service",)
         assert found.kubelet_seconds in range(10)
-        assert found.kubelet_flags == {
-            "hostname-override": "w9",
-            "fail-swap-on": "false",
-            "cpu-manager-policy": "static",
-        }
     finally:
         bare.power_off(started)
     assert system(bare).kubelet_seconds is None
@@ -141,19 +135,6 @@ def test_leftover_folders_of_runs_are_listed(bare: Machine) -> None:
     bare.write(f"/var/lib/upgrade-cp/keep-{'a' * 32}/holds", "kubelet\n")
     bare.write(f"/var/lib/upgrade-cp/keep-{'b' * 32}/holds", "")
     assert system(bare).kept == (KeptFolder(run="a" * 32, holds=True), KeptFolder(run="b" * 32, holds=False))
-
-
-def test_the_policies_of_state_files_are_read(bare: Machine) -> None:
-    bare.write("/var/lib/kubelet/cpu_manager_state", '{"policyName":"static","defaultCpuSet":"0-3","checksum":1}')
-    bare.write("/var/lib/kubelet/memory_manager_state", '{"policyName":"None","machineState":{},"checksum":4}')
-    cpu, memory = ManagerState(resource="cpu", policy="static"), ManagerState(resource="memory", policy="None")
-    assert system(bare).managers == (cpu, memory)
-    patch = "/etc/kubernetes/patches/kubeletconfiguration0+"
-    bare.write(f"{patch}merge.yaml", 'cpuManagerPolicyOptions: {}\ncpuManagerPolicy: "none"\n')
-    assert system(bare).managers == (replace(cpu, patched="none"), memory)
-    bare.must(f"rm {patch}*")
-    bare.write(f"{patch}json.json", '[{"op": "add", "path": "/memoryManagerPolicy", "value": "Static"}]')
-    assert system(bare).managers == (cpu, replace(memory, patched="Static"))
 
 
 def test_the_kubelets_range_of_user_ids_is_read(bare: Machine) -> None:

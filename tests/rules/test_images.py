@@ -26,13 +26,6 @@ def test_the_images_are_those_that_kubeadm_lists() -> None:
     assert unknown_images(config, TO) == ()
 
 
-def test_an_image_repository_without_a_host_is_on_docker_hub() -> None:
-    hosts = {"kubesphere": "docker.io/kubesphere", "localhost/k8s": "localhost/k8s", "mirror:5000": "mirror:5000"}
-    for repository, qualified in hosts.items():
-        config = replace(sample_facts().kubeadm_config, image_repository=repository)
-        assert {image.rpartition("/")[0] for image in needed_images(config, TO)} == {qualified}
-
-
 def test_images_follow_the_clusters_configuration() -> None:
     mirror = replace(sample_facts().kubeadm_config, image_repository="harbor.example.com/k8s")
     assert {image.rpartition(":")[0] for image in needed_images(mirror, TO)} >= {

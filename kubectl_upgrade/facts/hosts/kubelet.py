@@ -1,4 +1,4 @@
-"""A node's kubelet: its unit, its configuration and flags, and the API server that it uses."""
+"""A node's kubelet: its unit, how its configuration differs from kubeadm's, and the API server that it uses."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import yaml
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.facts.kubelet_capacity import shrinking_fields
 from kubectl_upgrade.facts.kubelet_config import fields
-from kubectl_upgrade.model.configuration import ComponentFlags, Difference, KubeletSettings, component_flags
+from kubectl_upgrade.model.configuration import Difference, KubeletSettings
 from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.facts import Kubelet
 from kubectl_upgrade.model.unknown import Unknown
@@ -39,6 +39,9 @@ def kubelet_settings(lines: Lines) -> KubeletSettings:
     """The configuration of a node's kubelet, field by field."""
     here, changed = _configuration(lines.one("config")), float(lines.one("changed"))
     unknown = " ".join(lines.all("unknown"))
+    if lines.all("instead"):
+        unread = () if unknown else _unread(here, _configuration(lines.one("instead")), lines.one("rendered"))
+        return KubeletSettings(differences=(), unread=unread, runtime=lines.one("runtime"))
     if unknown:
         return KubeletSettings(differences=Unknown(unknown), changed=changed, runtime=lines.one("runtime"))
     rendered = _configuration(lines.one("rendered"))
@@ -50,12 +53,19 @@ def kubelet_settings(lines: Lines) -> KubeletSettings:
     )
 
 
+def _unread(written: Mapping[str, str], read: Mapping[str, str], encoded: str) -> tuple[Difference, ...]:
+    """The changes that kubeadm would make to its own file, and that the file which the kubelet reads lacks."""
+    rendered = _configuration(encoded)
+    changed = {one.what for one in _differences(written or rendered, rendered, "")}
+    return tuple(one for one in _differences(read, rendered, "") if one.what in changed)
+
+
 def _configuration(encoded: str) -> dict[str, str]:
     try:
-        return fields(yaml.load(b64decode(encoded, validate=True), yaml.CSafeLoader))
+        return fields(yaml.load(b64decode(encoded, validate=True), yaml.CSafeLoader) or {})
     except yaml.YAMLError as error:
         # the parser's message might quote a secret
-        raise ValueError("the kubelet's config.yaml is no YAML") from error
+        raise ValueError("the kubelet's configuration is not valid YAML") from error
 
 
 def _day(seconds: float) -> str:
@@ -83,22 +93,6 @@ def kubelet_config_access(lines: Lines) -> bool:
     if code not in {"200", "401", "403"}:
         raise ValueError(f"HTTP {code}")
     return code == "200"
-
-
-@parser
-def flags(lines: Lines) -> tuple[ComponentFlags, ...]:
-    """The flags and feature gates of a node's kubelet and static pods, and the file that each comes from."""
-    words: dict[tuple[str, str], list[tuple[str, str]]] = {}
-    gates: dict[tuple[str, str], list[str]] = {}
-    for line in lines.all("flag"):
-        component, name, value, place = line.split(" ", 3)
-        words.setdefault((component, place), []).append((name, "" if value == "-" else value))
-    for line in lines.all("gate"):
-        component, gate, place = line.split(" ", 2)
-        gates.setdefault((component, place), []).append(gate)
-    if not any(component == "kubelet" for component, _ in words):
-        raise ValueError("no flag of the kubelet")
-    return tuple(component_flags(*where, words.get(where, ()), gates.get(where, ())) for where in {**words, **gates})
 
 
 @parser

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from functools import wraps
 from typing import TypeVar
@@ -10,6 +11,12 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.world import FactOutput
 
 T = TypeVar("T")
+# a file in base64, which may hold secrets
+_ENCODED = re.compile(r"(?<= )(?!/)[A-Za-z0-9+/]{16,}=*")
+
+
+class UnreadableError(ValueError):
+    """A file on the node cannot be parsed. The message names the file, and is all that the operator needs."""
 
 
 class Lines:
@@ -47,5 +54,7 @@ def read(output: FactOutput, build: Callable[[Lines], T]) -> T | Unknown:
         return Unknown(said[-500:] or f"the script ended with exit code {output.exit_code}")
     try:
         return build(Lines(output.text))
+    except UnreadableError as error:
+        return Unknown(str(error))
     except (ValueError, KeyError, TypeError, IndexError, AttributeError, RecursionError) as error:
-        return Unknown(f"not understood: {error}; it printed {output.text[:200]!r}")
+        return Unknown(f"not understood: {error}; it printed {_ENCODED.sub('…', output.text)[:200]!r}")

@@ -14,7 +14,6 @@ from kubectl_upgrade.model.system import (
     Boot,
     Host,
     KeptFolder,
-    ManagerState,
     PackageLock,
     Reboot,
     Room,
@@ -31,7 +30,6 @@ def host(lines: Lines) -> Host:
         os_id=lines.one("os-id"),
         os_version=lines.one("os-version"),
         cgroup=_cgroup(lines.one("cgroup")),
-        cgroup_v1_allowed=bool(lines.all("cgroup-v1-allowed")),
         host_key=lines.one("host-key"),
     )
 
@@ -71,10 +69,7 @@ def system(lines: Lines) -> System:
         rooms=tuple(map(_room, lines.all("room"))),
         programs=(*lines.all("programs"), PROGRAMS_FOLDER)[0],
         swaps=lines.all("swap"),
-        swap_allowed=tuple(map(_place, lines.all("swap-allowed"))),
         kubelet_seconds=int(since[0]) if since else None,
-        kubelet_flags=dict(line.partition(" ")[::2] for line in lines.all("flag")),
-        managers=tuple(map(_manager, lines.all("manager"))),
         subordinate_ids=next(map(_range, lines.all("subordinate-ids")), None),
         dpkg=lines.yes("dpkg"),
         broken=lines.all("broken"),
@@ -96,21 +91,6 @@ def _clock(text: str) -> float:
 def _room(line: str) -> Room:
     folder, kib, mount = line.split(" ", 2)
     return Room(folder=folder, mount=mount, mib=int(kib) // _KIB_IN_MIB)
-
-
-def _place(text: str) -> Literal["config", "patch"]:
-    if text == "config":
-        return "config"
-    if text == "patch":
-        return "patch"
-    raise ValueError(f"swap-allowed {text!r}")
-
-
-def _manager(line: str) -> ManagerState:
-    resource, policy, *patched = line.split(" ")
-    if resource not in {"cpu", "memory"}:
-        raise ValueError(f"a manager of {resource!r}")
-    return ManagerState(resource="cpu" if resource == "cpu" else "memory", policy=policy, patched="".join(patched[:1]))
 
 
 def _range(line: str) -> tuple[int, int]:
@@ -136,7 +116,6 @@ def reboot(lines: Lines) -> Reboot:
         reasons=lines.all("needed"),
         off=lines.all("off"),
         swaps=lines.all("swap"),
-        swap_allowed=tuple(map(_place, lines.all("swap-allowed"))),
         by_hand=lines.all("by-hand"),
         unset=lines.all("unset"),
         boot_mib=int(free) // _KIB_IN_MIB,

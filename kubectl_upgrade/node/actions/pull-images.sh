@@ -92,12 +92,17 @@ if [ -z "$missing" ]; then
     say "all images of $version are here"
     exit 0
 fi
+if has_image_service && [ "$client" != crictl ]; then
+    # ctr and kubeadm would bypass the service
+    [ "$role" = control-plane ] || client=none
+    fix="install crictl on this node, which can pull through the kubelet's image service $image_endpoint; or $fix"
+fi
 if [ "$role" = worker ] && [ "$client" = none ]; then
-    say "neither crictl nor ctr can pull here: the kubelet pulls$missing when they are needed"
+    say "no client on this node can pull as the kubelet does: the kubelet pulls$missing when they are needed"
     exit 0
 fi
 say "pulling$missing"
-if [ "$role" = worker ]; then
+if [ "$role" = worker ] || { has_image_service && [ "$client" = crictl ]; }; then
     for image in $missing; do
         pull "$image" && continue
         # a client of its own may lack the proxy or the credentials that the runtime has

@@ -1,20 +1,19 @@
 #!/bin/sh
-# Ask the kubelet of VERSION (v1.37.3) whether it would start with this node's flags and with the configuration that its kubeadm
-# would write. PATCHES is none or standard. Nothing of the node changes.
-# What cannot be tried here is said in a line `Not tried: …`, and is no failure.
+# Check that the kubelet of VERSION (v1.37.3) would start with this node's flags and configuration: the file that its kubeadm would
+# write, or the node's own if the kubelet does not read kubeadm's. PATCHES is none or standard. Nothing on the node changes.
+# A trial that cannot run here is reported in a line `Not tried: …`, and is not a failure.
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
-include find-kubeadm kubelet-flags render-kubelet kept-settings
+include find-kubeadm kubelet-config render-kubelet kept-settings
 
 argument VERSION "$1" "v$version_pattern"
 argument PATCHES "$2" 'none|standard'
 version=$1
 find_patches "$2"
-flags_of_kubeadm=/var/lib/kubelet/kubeadm-flags.env
-place=$UPGRADE_CP_KEEP/try-kubelet
+rendered=$UPGRADE_CP_KEEP/try-kubelet
 
-# Print the new kubelet: the one that was fetched, or the one that runs here already.
+# Print the path of the new kubelet: the downloaded one, or the installed one.
 new_kubelet() {
     local file
     for file in "$UPGRADE_CP_KEEP/kubelet-${version#v}"-* "$UPGRADE_CP_KEEP/binaries/kubelet" "$(kubelet_program)"; do
@@ -23,13 +22,11 @@ new_kubelet() {
     return 1
 }
 
-# Print the flags of this node's kubelet, each with its file and a tab before it, but those that say where things are: the
-# trial has places of its own. kubeadm takes --pod-infra-container-image out of its own file.
-flags() {
-    # shellcheck disable=SC2046 # a list of paths
-    kubelet_words $(unit_files) | awk -F '\t' -v own="$flags_of_kubeadm" '
+# Print the unit's arguments without the paths that the trial replaces. kubeadm removes --pod-infra-container-image from its own file.
+trial_args() {
+    kubelet_unit_args | awk -F '\t' -v own="$kubeadm_kubelet_flags" '
         skip { skip = 0; next }
-        # a kubelet may end when anybody opens its lock
+        # with --exit-on-lock-contention the running kubelet exits when another process opens its lock
         $2 ~ /^--lock-file(=|$)/ { print $1 "\t--lock-file=/tmp/lock"; skip = $2 !~ /=/; next }
         $2 ~ /^--(config|kubeconfig|bootstrap-kubeconfig|container-runtime-endpoint|root-dir|cert-dir)(=|$)/ {
             skip = $2 !~ /=/
@@ -40,26 +37,26 @@ flags() {
     '
 }
 
-# Start the kubelet in a network without anybody. It has no kubeconfig and no container runtime, and ends when it wants either:
-# it has accepted all its settings by then.
-start_kubelet() {
-    # shellcheck disable=SC2016 # it is the shell inside that sees its variables
+# Start the kubelet in an empty network namespace, without a kubeconfig or a container runtime. It exits when it needs either, and
+# has accepted all its settings by then.
+start_isolated_kubelet() {
+    # shellcheck disable=SC2016 # the inner shell expands these
     on_copy 'exec timeout 20 unshare --net "$@" --root-dir=/var/lib/kubelet --cert-dir=/tmp/certificates \
-        --container-runtime-endpoint=unix:///tmp/nobody.sock' "$kubelet" "$@" --config="$place" 2>&1 </dev/null
+        --container-runtime-endpoint=unix:///tmp/nobody.sock' "$kubelet" "$@" --config="$config" 2>&1 </dev/null
 }
 
-# where WORDS: the file or ConfigMap that holds the setting of which they speak
-where() {
+# source_of_error ERROR: print the file or ConfigMap that has the setting which the kubelet's error names.
+source_of_error() {
     local file key
-    file=$(printf '%s\n' "$found" | SAID=$1 awk -F '\t' '
+    file=$(printf '%s\n' "$args" | ERROR=$1 awk -F '\t' '
         {
             word = $2; sub(/^--/, "", word)
             name = word; sub(/=.*/, "", name)
-            if (length(name) > 4 && index(ENVIRON["SAID"], name)) { print $1; exit }
+            if (length(name) > 4 && index(ENVIRON["ERROR"], name)) { print $1; exit }
             count = split(substr(word, length(name) + 2), parts, ",")
             for (i = 1; i <= count; i++) {
                 sub(/=.*/, "", parts[i])
-                if (length(parts[i]) > 4 && index(ENVIRON["SAID"], parts[i])) { print $1; exit }
+                if (length(parts[i]) > 4 && index(ENVIRON["ERROR"], parts[i])) { print $1; exit }
             }
         }
     ')
@@ -67,36 +64,45 @@ where() {
         echo "$file on this node"
         return
     fi
-    key=$(sed -n 's/^ *\([A-Za-z]\{5,\}\):.*/\1/p' "$place" | SAID=$1 awk 'index(ENVIRON["SAID"], $0) { print; exit }')
-    file=$([ -z "$key" ] || grep -ls -e "$key" /etc/kubernetes/patches/kubeletconfiguration* 2>/dev/null | head -n 1)
+    key=$(sed -n 's/^ *\([A-Za-z]\{5,\}\):.*/\1/p' "$config" | ERROR=$1 awk 'index(ENVIRON["ERROR"], $0) { print; exit }')
+    if [ "$config" != "$rendered" ]; then
+        file="$config on this node"
+    elif [ -n "$key" ]; then
+        file=$(grep -ls -e "$key" /etc/kubernetes/patches/kubeletconfiguration*.json /etc/kubernetes/patches/kubeletconfiguration*.yaml |
+            head -n 1)
+    fi
     echo "${key:+$key in }${file:-the ConfigMap kubelet-config (kubectl -n kube-system edit cm kubelet-config)}"
 }
 
 find_kubeadm "$version"
 kubelet=$(new_kubelet) || { say "Not tried: the kubelet of $version was not fetched" && exit 0; }
-found=$(flags)
+args=$(trial_args)
 set --
 while IFS= read -r line; do
     [ -z "$line" ] || set -- "$@" "${line#*	}"
 done <<EOF
-$found
+$args
 EOF
-render_kubelet "$kubeadm" ${all_patches:+--patches "$all_patches"} >"$place"
+# kubeadm writes its file in an upgrade even if the kubelet does not read it, so this has to work in either case
+render_kubelet "$kubeadm" ${all_patches:+--patches "$all_patches"} >"$rendered"
 case $? in
     0) ;;
-    90) say "Not tried: this node cannot show /var/lib/kubelet to a second kubelet" && exit 0 ;;
-    *) fail "kubeadm $version cannot write this node's kubelet configuration: $(tr '\n' ' ' <"$place")" \
+    90) say "Not tried: this node cannot mount an overlay of /var/lib/kubelet for a second kubelet" && exit 0 ;;
+    *) fail "kubeadm $version cannot write this node's kubelet configuration: $(tr '\n' ' ' <"$rendered")" \
         "fix what it names, then apply again; nothing was changed" ;;
 esac
-said=$(start_kubelet "$@")
+config=$rendered tried=configuration
+kubelet_reads_kubeadm_config || { config=$(kubelet_flag config) && tried=$config; }
+output=$(start_isolated_kubelet "$@")
 code=$?
-last=$(printf '%s\n' "$said" | grep -E '^(E[0-9]{4}|Error|panic|F[0-9]{4})' | tail -n 1 | sed 's/^[EF][0-9]* [0-9:.]* *[0-9]* [^]]*] //; s/^"command failed" err=//')
-case $code$last in
+error=$(printf '%s\n' "$output" | grep -E '^(E[0-9]{4}|Error|panic|F[0-9]{4})' | tail -n 1 |
+    sed 's/^[EF][0-9]* [0-9:.]* *[0-9]* [^]]*] //; s/^"command failed" err=//')
+case $code$error in
     124* | *"no client provided"* | *nobody.sock*)
-        say "Tried: the kubelet of $version accepts this node's flags and configuration"
-        rm -f "$place"
+        say "Tried: the kubelet of $version accepts this node's flags and $tried"
+        rm -f "$rendered"
         exit 0
         ;;
 esac
-fail "the kubelet of $version would not start on this node: ${last:-$(printf '%s\n' "$said" | tail -n 2 | cut -c 1-400)}" \
-    "correct $(where "$last"), then apply again; nothing was changed"
+fail "the kubelet of $version would not start on this node: ${error:-$(printf '%s\n' "$output" | tail -n 2 | cut -c 1-400)}" \
+    "correct $(source_of_error "$error"), then apply again; nothing was changed"

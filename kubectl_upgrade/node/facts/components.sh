@@ -15,7 +15,7 @@ health() {
     fi
     address=$(sed -n 's/^ *- --bind-address=//p' "$manifest" | head -n 1)
     port=$(sed -n 's/^ *- --secure-port=//p' "$manifest" | head -n 1)
-    url=https://$(reachable "$address"):${port:-$2}
+    url=https://$(local_host "$address"):${port:-$2}
     # a scheduler may be healthy and schedule nothing; the controller manager and older schedulers have no /readyz
     said=$(answer "$url/readyz")
     case $said in *"not found"* | *orbidden*) said=$(answer "$url/healthz") ;; esac

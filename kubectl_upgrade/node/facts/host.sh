@@ -1,5 +1,5 @@
 #!/bin/sh
-# Who this machine is.
+# This machine's hostname, boot ID, operating system, cgroup version and ssh host key.
 
 os_release() {
     sed -n "s/^$1=[\"']\{0,1\}\([^\"']*\).*/\1/p" /etc/os-release | head -n 1
@@ -31,7 +31,5 @@ if [ "$(stat -f -c %T /sys/fs/cgroup)" = cgroup2fs ]; then
     echo "cgroup v2"
 else
     echo "cgroup v1"
-    # in the kubelet's own file kubeadm would replace it
-    ! grep -Eqs 'failCgroupV1"?: *false' /etc/kubernetes/patches/kubeletconfiguration* || echo "cgroup-v1-allowed patch"
 fi
 echo "host-key $key"

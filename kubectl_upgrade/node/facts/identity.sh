@@ -1,8 +1,8 @@
 #!/bin/sh
-# Whose node this machine is, by what its kubelet shows and trusts: the client certificate of kubelet.conf, as the base64 of
-# its DER form, or the user for whom the API server takes it, and a hash of each authority. Nothing of a key is printed.
+# Which node of which cluster this machine is: the kubelet's client certificate (DER in base64), or its user name according to the
+# API server, and a hash of each CA that it trusts. No key is printed.
 
-include certificates-folder kubeconfig
+include certificates-folder kubeconfig kubelet-config pem
 
 conf=/etc/kubernetes/kubelet.conf
 
@@ -11,32 +11,21 @@ refuse() {
     exit 1
 }
 
-# certificates of a PEM text on stdin, one a line; kubelet-client-current.pem has a key in it, too
-certificates() {
-    awk '
-        { sub(/\r$/, "") }
-        /^-----BEGIN CERTIFICATE-----/ { inside = 1; found = ""; next }
-        inside && /^-----END CERTIFICATE-----/ { print found }
-        /^-----/ { inside = 0 }
-        inside { found = found $0 }
-    '
-}
-
 [ -e "$conf" ] || refuse "no $conf on this node"
 if other_login "$conf"; then
     # kubeadm asks the API server, too (GetNodeName in cmd/kubeadm/app/util/config/cluster.go)
-    own=$(as_kubelet auth whoami --output='jsonpath=user {.status.userInfo.username}') ||
-        refuse "the API server does not say who logs in with $conf: $own"
+    user=$(as_kubelet auth whoami --output='jsonpath=user {.status.userInfo.username}') ||
+        refuse "the API server does not say who logs in with $conf: $user"
 else
-    own=$(kubeconfig_pem "$conf" client-certificate | certificates | head -n 1)
-    [ -n "$own" ] || refuse "no client certificate can be read in $conf"
-    own="kubelet $own"
+    user=$(kubeconfig_pem "$conf" client-certificate | first_certificate)
+    [ -n "$user" ] || refuse "no client certificate can be read in $conf"
+    user="kubelet $user"
 fi
-trusted=$(sed -n "s/^ *clientCAFile: *[\"']\{0,1\}\([^\"' ]*\).*/\1/p" /var/lib/kubelet/config.yaml 2>/dev/null | head -n 1)
-trusted=${trusted:-$(certificates_folder)/ca.crt}
-[ -r "$trusted" ] || refuse "no $trusted on this node"
-echo "$own"
-certificates <"$trusted" | while read -r authority; do
-    hash=$(printf '%s' "$authority" | base64 -d | sha256sum)
+ca=$(kubelet_path clientCAFile client-ca-file)
+ca=${ca:-$(certificates_folder)/ca.crt}
+[ -r "$ca" ] || refuse "no $ca on this node"
+echo "$user"
+pem_certificates <"$ca" | while read -r certificate; do
+    hash=$(printf '%s' "$certificate" | base64 -d | sha256sum)
     echo "authority sha256:${hash%% *}"
 done

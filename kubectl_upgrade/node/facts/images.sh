@@ -21,7 +21,7 @@ fits() {
 look_for() {
     if has_image "$1"; then
         echo "here $1"
-    elif registry_has "${1%:*}" "${1##*:}" "$answer_seconds"; then
+    elif registry_has "$(full_image_name "${1%:*}")" "${1##*:}" "$answer_seconds"; then
         echo "offered $1"
     else
         echo "${answer:-unknown} $1 ${said:-nobody was asked}"
@@ -35,7 +35,7 @@ for image; do
 done
 find_runtime
 # shellcheck disable=SC2034 # registry.sh reads it
-folders=$(hosts_folders)
+folders=$(hosts_directories)
 take_runtimes_proxies
 {
     for image; do look_for "$image" & done

@@ -1,20 +1,23 @@
 #!/bin/sh
-# How this node's kubelet is configured, and how the kubeadm that is installed here would configure it now.
+# kubeadm's config.yaml on this node, and what the installed kubeadm would write there now. `instead` is the file that the kubelet
+# reads, if that is another one.
 
-include container-runtime programs render-kubelet
+include container-runtime kubelet-config programs render-kubelet
 
-config=/var/lib/kubelet/config.yaml
+load_kubelet_flags
+config=$(kubelet_flag config)
 if [ ! -f "$config" ]; then
-    echo "no $config on this node" >&2
+    echo "the kubelet's configuration file $config does not exist" >&2
     exit 1
 fi
 patches=/etc/kubernetes/patches
 [ -d "$patches" ] || patches=
 if rendered=$(render_kubelet kubeadm ${patches:+--patches "$patches"}); then
-    rendered="rendered $(printf '%s\n' "$rendered" | base64 -w 0)"
+    echo "rendered $(printf '%s\n' "$rendered" | base64 -w 0)"
 else
-    rendered="unknown kubeadm does not say what it would write: $(printf '%s' "$rendered" | tr '\n' ' ')"
+    echo "unknown kubeadm does not say what it would write: $(printf '%s' "$rendered" | tr '\n' ' ')"
 fi
-# all at once: no value shall stand beside a reason why the others are not known
-printf '%s\n' "config $(base64 -w 0 "$config")" "changed $(stat -c %Y "$config")" "$rendered"
+echo "config $(base64 -w 0 "$kubeadm_kubelet_config" 2>/dev/null)"
+kubelet_reads_kubeadm_config || echo "instead $(base64 -w 0 "$config")"
+echo "changed $(stat -L -c %Y "$config")"
 echo "runtime $(runtime_endpoint)"

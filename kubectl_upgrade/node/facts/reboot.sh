@@ -1,7 +1,7 @@
 #!/bin/sh
 # Does this node need a reboot, would it come back as it is now, and who else might reboot it?
 
-include container-runtime swap-allowed kernels reboot-needed
+include container-runtime kernels reboot-needed
 
 # Sets `runtime` to the unit of the container runtime.
 find_runtime_unit() {
@@ -31,7 +31,6 @@ swaps() {
     [ "$(systemctl is-enabled swap.target 2>/dev/null </dev/null)" != masked ] || return 0
     awk '$1 !~ /^#/ && $3 == "swap" && $4 !~ /(^|,)noauto(,|$)/ { print "swap", $1 }' /etc/fstab 2>/dev/null
     printf '%s\n' "$units" | grep '^swap '
-    swap_allowed
 }
 
 # by-hand FOLDER: mounted there now, but neither by /etc/fstab nor by a unit

@@ -2,7 +2,7 @@
 # What of this machine an upgrade leans on: its clock, room on disk, swap, the package manager's order and its locks,
 # units that have failed, what older runs left. Few processes: a plan asks hundreds of nodes.
 
-include container-runtime programs swap-allowed file-locks
+include container-runtime programs file-locks
 
 # ticks_of PID: print when a process started, in ticks since the boot.
 ticks_of() {
@@ -63,34 +63,14 @@ image_folder() {
     esac
 }
 
-# swap DEVICE, and where this node allows it
+# swap DEVICE
 swaps() {
     local device
     [ -r /proc/swaps ] || return 0
     {
         read -r _
         while read -r device _; do echo "swap $device"; done
-    } </proc/swaps | grep . || return 0
-    swap_allowed
-}
-
-# manager NAME POLICY [PATCHED]: the policy of which a state file of the kubelet is, and the one that kubeadm's patches set.
-managers() {
-    local manager patched patch
-    for manager in cpu memory; do
-        state=
-        read -r state 2>/dev/null <"/var/lib/kubelet/${manager}_manager_state" || [ -n "$state" ] || continue
-        case $state in *'"policyName":"'*) ;; *) continue ;; esac
-        state=${state#*'"policyName":"'}
-        patched=
-        for patch in /etc/kubernetes/patches/kubeletconfiguration*; do
-            # in one line it does not matter which kind of patch it is
-            [ ! -f "$patch" ] || patched=$patched$(tr -d "\"'\n" <"$patch")
-        done
-        [ -z "$patched" ] ||
-            patched=$(echo "$patched" | sed -En "s/.*${manager}ManagerPolicy(,? *value)?: *([A-Za-z]+).*/ \2/p")
-        echo "manager $manager ${state%%'"'*}$patched"
-    done
+    } </proc/swaps
 }
 
 # subordinate-ids FIRST COUNT: from which this node's kubelet takes IDs for pods with hostUsers: false
@@ -99,18 +79,9 @@ subordinate_ids() {
     timeout 5 getsubids kubelet </dev/null 2>/dev/null | sed -n 's/^0: [^ ]* \([0-9]*\) \([0-9]*\)$/subordinate-ids \1 \2/p'
 }
 
-# Flags of the kubelet that runs, as they are now.
-kubelet_flags() {
-    tr '\0' '\n' <"/proc/$1/cmdline" 2>/dev/null | sed -n '
-        s/^--hostname-override=/flag hostname-override /p
-        s/^--fail-swap-on=/flag fail-swap-on /p
-        s/^--\(cpu\|memory\)-manager-policy=/flag \1-manager-policy /p
-        /^--hostname-override$/ { n; s/^/flag hostname-override /p; }
-        /^--\(cpu\|memory\)-manager-policy$/ { N; s/^--\(.*\)\n/flag \1 /p; }'
-}
-
 # failed UNIT, and how the kubelet is that runs
 units() {
+    local unit='' state='' pid=''
     local shown key value
     shown=$(timeout 10 systemctl show --property=Id,ActiveState,MainPID kubelet.service containerd.service \
         crio.service docker.service cri-docker.service apt-daily.service apt-daily-upgrade.service \
@@ -133,7 +104,6 @@ unit_seen() {
     [ "$state" != failed ] || echo "failed $unit"
     if [ "$unit" = kubelet.service ] && [ "${pid:-0}" -gt 0 ]; then
         age=$(age_of "$pid") && echo "kubelet-seconds $age"
-        kubelet_flags "$pid"
     fi
     unit='' state='' pid=''
 }
@@ -196,7 +166,6 @@ case $program in
 esac
 rooms /var/lib/upgrade-cp "$programs" "$(image_folder)" /etc/kubernetes /var/backups
 swaps
-managers
 subordinate_ids
 units
 # before the packages are looked at: who holds a lock may be in the middle of what only looks broken

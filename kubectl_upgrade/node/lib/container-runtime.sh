@@ -1,65 +1,83 @@
-# Which container runtime the kubelet of this node uses, and what images it has.
+# The container runtime that this node's kubelet uses, and its images.
 
-# Print the address of its socket, as the kubelet is told it; nothing when it is not told.
+include kubelet-config
+
+# Print the kubelet's runtime endpoint. kubeadm copies it from instance-config.yaml, which the kubelet itself does not read.
 runtime_endpoint() {
-    {
-        sed -n 's/.*--container-runtime-endpoint[= ]\([^" ]*\).*/\1/p' /var/lib/kubelet/kubeadm-flags.env
-        sed -n 's/^containerRuntimeEndpoint: *["'\'']\{0,1\}\([^"'\'' ]*\).*/\1/p' \
-            /var/lib/kubelet/instance-config.yaml /var/lib/kubelet/config.yaml
-    } 2>/dev/null | sed '/^$/d; s#^/#unix:///#' | head -n 1
+    local socket
+    socket=$(kubelet_setting containerRuntimeEndpoint container-runtime-endpoint)
+    [ -n "$socket" ] || socket=$(echo /var/lib/kubelet/instance-config.yaml | config_value containerRuntimeEndpoint)
+    printf '%s\n' "${socket:-/run/containerd/containerd.sock}" | sed 's#^/#unix:///#'
 }
 
-# Print containerd's configuration with all files that it imports.
+# Print containerd's configuration, including the files that it imports.
 containerd_settings() {
     timeout 5 containerd config dump 2>/dev/null </dev/null || cat /etc/containerd/config.toml 2>/dev/null
 }
 
-# Print the folders in which containerd looks for a registry's hosts.toml, the first one first.
-hosts_folders() {
+# Print the directories in which containerd looks for a registry's hosts.toml, in order.
+hosts_directories() {
     set -- "$(containerd_settings | sed -n "s/^ *config_path *= *[\"']\([^\"']\{1,\}\)[\"'].*/\1/p" | head -n 1)"
     printf '%s\n' "${1:-/etc/containerd/certs.d:/etc/docker/certs.d}" | tr ':' '\n'
 }
 
-# Sets `endpoint`, and `client` to the program that asks this runtime for images and pulls them: crictl, ctr or none.
+# Sets `endpoint`, `image_endpoint`, and `client`: the binary that lists and pulls images, which is crictl, ctr or none.
 find_runtime() {
+    local kubelet_flags
+    load_kubelet_flags
     endpoint=$(runtime_endpoint)
+    image_endpoint=$(kubelet_setting imageServiceEndpoint image-service-endpoint | sed 's#^/#unix:///#')
     case $endpoint in *[!A-Za-z0-9._:/-]*) endpoint= ;; esac
+    case $image_endpoint in '' | *[!A-Za-z0-9._:/-]*) image_endpoint=$endpoint ;; esac
     client=none
     if command -v crictl >/dev/null && [ -n "$endpoint" ]; then
         client=crictl
     elif command -v ctr >/dev/null; then
-        # cri-dockerd's images are not in containerd's namespace of Kubernetes
+        # cri-dockerd does not keep its images in containerd's namespace k8s.io
         case $endpoint in *containerd*) client=ctr ;; esac
     fi
 }
 
-# crictl or ctr, on that socket
+# Does the kubelet pull through another service than its runtime? Only crictl can reach that.
+has_image_service() {
+    [ "$(readlink -m "${image_endpoint#unix://}")" != "$(readlink -m "${endpoint#unix://}")" ]
+}
+
+# full_image_name IMAGE: complete a short name as containerd's CRI plugin does. ctr and registries accept only full names.
+full_image_name() {
+    case $1 in
+        */*) case ${1%%/*} in *.* | *:* | localhost) echo "$1" ;; *) echo "docker.io/$1" ;; esac ;;
+        *) echo "docker.io/$1" ;;
+    esac | sed 's,^docker\.io/\([^/]*\)$,docker.io/library/\1,'
+}
+
+# runtime ARGUMENT…: run crictl, or `ctr images`, on the kubelet's endpoints.
 runtime() {
     case $client in
-        crictl) timeout 900 crictl --runtime-endpoint "$endpoint" --image-endpoint "$endpoint" "$@" </dev/null ;;
+        crictl) timeout 900 crictl --runtime-endpoint "$endpoint" --image-endpoint "$image_endpoint" "$@" </dev/null ;;
         ctr) timeout 900 ctr --address "${endpoint#unix://}" --namespace k8s.io images "$@" </dev/null ;;
     esac
 }
 
-# has_image IMAGE: is it there? Unknown is no.
+# has_image IMAGE: is it known to be on this node?
 has_image() {
     case $client in
         crictl) runtime inspecti -q "$1" >/dev/null 2>&1 ;;
-        ctr) [ "$(runtime ls -q "name==$1" 2>/dev/null)" = "$1" ] ;;
+        ctr) set -- "$(full_image_name "$1")" && [ "$(runtime ls -q "name==$1" 2>/dev/null)" = "$1" ] ;;
         none) return 1 ;;
     esac
 }
 
-# pull IMAGE, with the runtime's own client; what it says lies in `said`.
+# pull IMAGE: pull it with `client`. Sets `said` to the file that has the output.
 pull() {
-    local folder
+    local hosts
     said=$UPGRADE_CP_KEEP/pull.out
     case $client in
         crictl) runtime pull "$1" ;;
         ctr)
-            # ctr knows nothing of the mirrors that the kubelet's pulls go to
-            folder=$(hosts_folders | while read -r folder; do [ ! -d "$folder" ] || echo "$folder"; done | head -n 1)
-            runtime pull ${folder:+--hosts-dir "$folder"} "$1"
+            # ctr does not use the CRI plugin's mirrors by itself
+            hosts=$(hosts_directories | while read -r hosts; do [ ! -d "$hosts" ] || echo "$hosts"; done | head -n 1)
+            runtime pull ${hosts:+--hosts-dir "$hosts"} "$(full_image_name "$1")"
             ;;
     esac >"$said" 2>&1
 }

@@ -21,6 +21,7 @@ find_image_files() {
 # show_image IMAGE FOLDER: mount its files there, to be read.
 show_image() {
     local top lower
+    set -- "$(full_image_name "$1")" "$2"
     if [ -z "$layers" ]; then
         runtime mount "$1" "$2"
         return

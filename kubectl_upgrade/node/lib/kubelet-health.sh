@@ -1,14 +1,13 @@
-# How the kubelet on this node is. Its healthz endpoint stands in its configuration, 127.0.0.1:10248 by default.
+# The health of this node's kubelet.
 
-kubelet_setting() {
-    sed -n "s/^$1: *[\"']\{0,1\}\([^\"' ]*\).*/\1/p" /var/lib/kubelet/config.yaml 2>/dev/null | head -n 1
-}
+include kubelet-config
 
-# Print ok, off where the configuration turns it off, or what came instead.
+# Print the answer of the kubelet's healthz endpoint: ok, an error, or off if its configuration disables it.
 kubelet_healthz() {
-    local address port
-    address=$(kubelet_setting healthzBindAddress)
-    port=$(kubelet_setting healthzPort)
+    local kubelet_flags="${kubelet_flags-}" address port
+    [ -n "$kubelet_flags" ] || load_kubelet_flags
+    address=$(kubelet_setting healthzBindAddress healthz-bind-address)
+    port=$(kubelet_setting healthzPort healthz-port)
     case ${address:=127.0.0.1} in *:*) address="[$address]" ;; esac
     if [ "${port:=10248}" = 0 ]; then
         echo off
@@ -18,7 +17,7 @@ kubelet_healthz() {
     fi
 }
 
-# Print systemd's word for the unit: active, activating, failed …
+# Print the unit's ActiveState: active, activating, failed …
 kubelet_state() {
     systemctl show kubelet --property=ActiveState --value </dev/null
 }
@@ -32,7 +31,7 @@ kubelet_log() {
     timeout 10 journalctl --unit=kubelet --lines="${1:-20}" --output=cat --no-pager </dev/null 2>&1 | cut -c 1-500
 }
 
-# Do state, healthz and restarts show a healthy kubelet that systemd has not restarted since `last` was read?
+# Do `state`, `healthz` and `restarts` show a healthy kubelet that systemd has not restarted since it counted `last` restarts?
 kubelet_looks_well() {
     case $healthz in ok | off) ;; *) return 1 ;; esac
     [ "$state" = active ] && [ "$restarts" = "${last:-$restarts}" ]
@@ -59,12 +58,12 @@ kubelet_is_initialized() (
     exit 1
 )
 
-# kubelet_holds GOOD: is one and the same kubelet healthy in GOOD checks, half a second apart, and initialized? Returns 1 at the
+# kubelet_holds GOOD: is the same kubelet process healthy in GOOD checks, half a second apart, and initialized? Returns 1 at the
 # first bad check. A kubelet that gives no sign of being initialized has to stay healthy for 30 s. Leaves the last check in state,
 # restarts and healthz.
 kubelet_holds() {
-    local good
-    good=0
+    local good=0 last kubelet_flags
+    load_kubelet_flags
     restarts=
     while :; do
         last=$restarts

@@ -1,9 +1,9 @@
-# The static pods that the kubelet of this node runs, in its own words.
+# The static pods that this node's kubelet runs, according to the kubelet itself.
 
 include certificates-folder kubelet-health
 
-# reachable ADDRESS: how to reach on this node what listens there, for a URL; nothing is everywhere.
-reachable() {
+# local_host BIND_ADDRESS: print the host part of a URL that reaches a server on this node.
+local_host() {
     case $1 in
         '' | 0.0.0.0 | ::) echo 127.0.0.1 ;;
         *:*) echo "[$1]" ;;
@@ -11,20 +11,20 @@ reachable() {
     esac
 }
 
-# Print the kubelet's pods as it lists them, then the HTTP code on a line of its own. It is asked with the API server's
-# credentials; on this very machine there is no other kubelet to meet.
+# Print the kubelet's list of pods, then the HTTP status on a line of its own. The request uses the API server's client
+# certificate. The serving certificate is not verified: it is usually self-signed, and the request stays on this node.
 kubelet_pods() {
-    local pki port
+    local pki port kubelet_flags
+    load_kubelet_flags
     pki=$(certificates_folder)
-    port=$(kubelet_setting port)
+    port=$(kubelet_setting port port)
     curl -q --silent --show-error --insecure --noproxy '*' --connect-timeout 3 --max-time 8 --write-out '\n%{http_code}' \
         --cert "$pki/apiserver-kubelet-client.crt" --key "$pki/apiserver-kubelet-client.key" \
-        "https://$(reachable "$(kubelet_setting address)"):${port:-10250}/pods" 2>&1 </dev/null
+        "https://$(local_host "$(kubelet_setting address address)"):${port:-10250}/pods" 2>&1 </dev/null
 }
 
-# Of such a list the static pods of the control plane, one line of JSON each. Their uids are hashes that the kubelet made;
-# those of pods from the API have dashes, whatever their labels and annotations say, and a quote within a text has a
-# backslash before it.
+# Filter that list for the control plane's static pods, one line of JSON each. Only static pods have a uid without dashes. Labels
+# and annotations cannot imitate one, because quotes inside a string are escaped.
 static_pods_of() {
     sed 's/{"metadata":{"name":/\n&/g' |
         grep '^{"metadata":{"name":"[a-z0-9.-]\{1,253\}","namespace":"kube-system","uid":"[0-9a-f]\{32\}",' |

@@ -1,5 +1,5 @@
 # Ask a registry for an image as this node's containerd would, with curl: nothing is pulled. `folders` holds what its
-# hosts_folders prints.
+# hosts_directories prints.
 
 include container-runtime
 
@@ -59,6 +59,7 @@ registry_hosts() {
 
 # Are there mirrors that are not read here? Those of containerd's older configuration, and of any other runtime.
 unread_mirrors() {
+    ! has_image_service || return 0
     case $endpoint in
         *containerd*) containerd_settings | grep -Eq "^ *\[.*registry\.mirrors\.[\"']" ;;
         *) return 0 ;;

@@ -44,7 +44,7 @@ sandbox_image() {
         [ "$client" != crictl ] || runtime info | sed -n 's/^ *"sandboxImage": *"\([^"]*\)".*/\1/p'
         case $endpoint in
             *crio*) timeout 5 crio status config </dev/null ;;
-            '' | *containerd*) containerd_settings ;;
+            *containerd*) containerd_settings ;;
         esac | sed -En "s/^[[:space:]]*(pause_image|sandbox_image|sandbox) *= *[\"']([^\"']*)[\"'].*/\2/p"
     } 2>/dev/null | grep -Ex -m 1 '[a-z0-9][A-Za-z0-9._/:@-]{0,254}'
 }
@@ -70,7 +70,7 @@ can_start_pod() {
     for tool in curl flock getent ip nsenter unshare; do
         command -v "$tool" >/dev/null || { why="$tool is not installed" && return 1; }
     done
-    manifests=$(kubelet_setting staticPodPath | grep -Ex '/[A-Za-z0-9._/-]+') ||
+    manifests=$(kubelet_path staticPodPath pod-manifest-path | grep -Ex '/[A-Za-z0-9._/-]+') ||
         { why="the kubelet has no staticPodPath" && return 1; }
     image=$(sandbox_image) || { why="the container runtime does not report its pause image" && return 1; }
     ! other_login /etc/kubernetes/kubelet.conf || { why="kubelet.conf has no client certificate" && return 1; }

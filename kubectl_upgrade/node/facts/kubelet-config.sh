@@ -1,0 +1,19 @@
+#!/bin/sh
+# What this node's kubelet reads when it starts: flags, configuration files, and the state files of its resource managers.
+
+include kubelet-files
+
+load_kubelet_flags
+config=$(kubelet_flag config)
+if [ ! -f "$config" ]; then
+    echo "the kubelet's configuration file $config does not exist" >&2
+    exit 1
+fi
+print_kubelet_files || exit 1
+printf '%s\n' "$kubelet_flags" | print_kubelet_flags
+root=$(kubelet_flag root-dir)
+for resource in cpu memory; do
+    file=${root:-/var/lib/kubelet}/${resource}_manager_state
+    policy=$(sed -n 's/.*"policyName":"\([A-Za-z]*\)".*/\1/p' "$file" 2>/dev/null)
+    [ -z "$policy" ] || echo "manager $resource $policy $file"
+done

@@ -1,0 +1,65 @@
+# The settings that this node's kubelet uses: its flags override its drop-ins (--config-dir), which override its --config file.
+# That file need not be kubeadm's. No other script may assume where a setting of the kubelet is.
+
+include kubelet-args
+
+# Sets `kubelet_flags`, so that the functions below do not ask systemd each time.
+load_kubelet_flags() {
+    kubelet_flags=$(kubelet_args | as_flags)
+}
+
+# kubelet_flag NAME: print the value of the last --NAME. Returns 1 if the kubelet does not have that flag.
+kubelet_flag() {
+    local kubelet_flags="${kubelet_flags-}" line_start='
+' rest
+    [ -n "$kubelet_flags" ] || load_kubelet_flags
+    rest=$line_start$kubelet_flags
+    case $rest in *"$line_start$1	"*) rest=${rest##*"$line_start$1	"} ;; *) return 1 ;; esac
+    printf '%s\n' "${rest%%	*}"
+}
+
+# Does the kubelet read the file that kubeadm writes?
+kubelet_reads_kubeadm_config() {
+    local file
+    file=$(kubelet_flag config)
+    [ "$file" = "$kubeadm_kubelet_config" ] || [ "$file" -ef "$kubeadm_kubelet_config" ]
+}
+
+# Print the paths of the kubelet's drop-ins, in the order in which it applies them.
+kubelet_drop_ins() {
+    local directory
+    directory=$(kubelet_flag config-dir)
+    [ -z "$directory" ] || find -H "$directory" -name '*.conf' ! -type d 2>/dev/null | LC_ALL=C sort
+}
+
+# config_value FIELD: print the last value of a field in the YAML or JSON files whose paths are on stdin. It must be a scalar without
+# blanks, and no other field of KubeletConfiguration may have the same name at any depth.
+config_value() {
+    awk -v field="$1" '
+        $0 != "" { while ((getline line < $0) > 0) {
+            sub(/(^|[ \t])#.*/, "", line)
+            gsub(/["\047 \t\r]/, "", line)
+            count = split(line, entry, /[,{}]/)
+            for (i = 1; i <= count; i++) if (index(entry[i], field ":") == 1) value = substr(entry[i], length(field) + 2)
+        } }
+        END { if (value !~ /^(null|~)?$/) print value }
+    '
+}
+
+# kubelet_setting FIELD [FLAG]: print the value of a field of KubeletConfiguration, or of the flag that overrides it; nothing if the
+# kubelet uses its default.
+kubelet_setting() {
+    local kubelet_flags="${kubelet_flags-}"
+    [ -n "$kubelet_flags" ] || load_kubelet_flags
+    kubelet_flag "${2-}" || { kubelet_flag config && kubelet_drop_ins; } | config_value "$1"
+}
+
+# kubelet_path FIELD FLAG: the same for a path. The kubelet resolves a relative one against the directory of its --config file.
+kubelet_path() {
+    local path
+    path=$(kubelet_setting "$1" "$2")
+    case $path in
+        '' | /*) printf '%s\n' "$path" ;;
+        *) printf '%s\n' "$(dirname "$(kubelet_flag config)")/$path" ;;
+    esac
+}
