@@ -129,7 +129,7 @@ async def kubelet_via_own_apiserver(action: Action) -> None:
     """Point the kubelet back at its own API server, if this run has changed that."""
     node = action.node
     if not node.kept_server:
-        action.say("nothing to put back: this run did not change which server the kubelet talks to")
+        action.say("nothing to restore: this run did not change which server the kubelet talks to")
         return
     async with action.phase("restart"):
         node.kubelet.conf_via_endpoint = False

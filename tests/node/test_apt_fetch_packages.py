@@ -255,7 +255,7 @@ def test_a_kubelet_that_does_not_stay_up_is_rolled_back(broken: Machine) -> None
             "Failed: kubelet v1.35.4 does not stay up: activating, 0 restarts, healthz: ok. Kubelet 1.34.4-1.1, "
             in (done.text)
         )
-        assert done.text.splitlines()[-1].endswith("then apply again: it installs v1.35.4 anew")
+        assert done.text.splitlines()[-1].endswith("then apply again to reinstall v1.35.4")
         assert broken.version("kubelet") == "installed 1.34.4-1.1"
         assert broken.version("kubectl") == "installed 1.35.4-1.1"
         assert broken.held() == {"kubeadm", "kubelet"}

@@ -320,7 +320,7 @@ def test_requests_for_deprecated_apis_are_read(bare: Machine) -> None:
     other = DeprecatedApi(group="a.b", version="v1beta1", resource="c", subresource="d", removed_release="1.36")
     assert bare.fact("deprecated-apis") == ApiUse(deprecated=(core, other), stored=("workloads.scheduling.k8s.io",))
     bare.program("curl", f"{answers}printf 403\n")
-    assert bare.fact("deprecated-apis") == Unknown("https://[fd00::5]:6443/metrics answered 403, curl ended with 0")
+    assert bare.fact("deprecated-apis") == Unknown("https://[fd00::5]:6443/metrics answered 403, curl exited with 0")
     bare.must("rm /usr/local/bin/curl")
     found = bare.fact("deprecated-apis")
     assert isinstance(found, Unknown)

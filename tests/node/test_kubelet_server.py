@@ -180,17 +180,17 @@ def test_an_unusual_kubeconfig_stays_unchanged(control_plane: Machine, text: str
 @pytest.mark.parametrize(
     ("prepare", "host", "message"),
     [
-        ("echo 192.0.2.1 >>/unit/addresses", "192.0.2.1", "192.0.2.1 is an address of this very node"),
-        ("echo '127.0.1.1 k8s.example' >>/etc/hosts", "k8s.example", "k8s.example is an address of this very node"),
+        ("echo 192.0.2.1 >>/unit/addresses", "192.0.2.1", "192.0.2.1 is an address of this node"),
+        ("echo '127.0.1.1 k8s.example' >>/etc/hosts", "k8s.example", "k8s.example is an address of this node"),
         (
             "echo '192.0.2.7 k8s.example' >>/etc/hosts && echo '10.99.0.11 k8s.example' >>/etc/hosts",
             "k8s.example",
-            "k8s.example is an address of this very node",
+            "k8s.example is an address of this node",
         ),
         (
             "true",
             "none.invalid",
-            "nobody can tell whether none.invalid is an address of this very node",
+            "it is unknown whether none.invalid is an address of this node",
         ),
         (": >/unit/ready", "192.0.2.1", f"{ENDPOINT} does not answer ready from here (curl: (7) Failed to connect)"),
         (f"sed -i s/10.99.0.11/192.0.2.1/ {CONF}", "192.0.2.1", f"the kubelet talks to {ENDPOINT} already"),
@@ -207,7 +207,7 @@ def test_nothing_changes_where_the_endpoint_does_not_help(
     assert (_conf(control_plane), _calls(control_plane)) == (before, [])
     back = _to_own(control_plane)
     assert back.code == 0
-    assert "nothing to put back" in back.text
+    assert "nothing to restore" in back.text
     assert (_conf(control_plane), _calls(control_plane)) == (before, [])
 
 
@@ -240,7 +240,7 @@ def test_a_server_written_by_kubeadm_stays(control_plane: Machine) -> None:
     _write(control_plane, CONF, "server: https://10.99.0.12:6443")
     done = _to_own(control_plane)
     assert done.code == 0
-    assert "kubelet.conf names https://10.99.0.12:6443 by now, which stays" in done.text
+    assert "kubelet.conf names https://10.99.0.12:6443 now, so it is left unchanged" in done.text
     assert "https://10.99.0.12:6443 is not ready yet" in done.text
     assert _calls(control_plane)[-1] == "restart kubelet https://10.99.0.12:6443"
     assert not control_plane.file(SAVED).exists()
@@ -308,7 +308,7 @@ def test_an_endpoint_that_cannot_be_asked_is_unknown(control_plane: Machine) -> 
     _write(control_plane, "/etc/kubernetes/admin.conf", "server: https://no-such-name.invalid:6443")
     unknown = control_plane.fact("endpoint")
     assert isinstance(unknown, Unknown)
-    assert unknown.reason.startswith("nobody can tell whether https://no-such-name.invalid:6443 is on this node")
+    assert unknown.reason.startswith("it is unknown whether https://no-such-name.invalid:6443 is on this node")
     control_plane.must("rm /etc/kubernetes/admin.conf")
     missing = control_plane.fact("endpoint")
     assert isinstance(missing, Unknown)

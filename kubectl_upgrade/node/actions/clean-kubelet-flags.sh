@@ -1,6 +1,6 @@
 #!/bin/sh
-# Remove each FLAG (pod-infra-container-image) from the flags that kubeadm wrote for this node's kubelet, as the kubeadm
-# of a skipped minor would have done. A copy of the file stays in the run's folder. The kubelet is not restarted.
+# Remove each FLAG (pod-infra-container-image) from kubeadm-flags.env, as the kubeadm of a skipped minor would have done. The run's
+# directory keeps a copy of the file. The kubelet is not restarted.
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
@@ -18,7 +18,7 @@ for flag; do
         continue
     fi
     [ -e "$kept_flags" ] || keep kubeadm-flags.env <"$flags_file" || exit 1
-    # read whole before anything is written
+    # read the whole file before writing to it
     rest=$(without_flag "$flag") && [ -n "$rest" ] || fail "cannot read $flags_file" "look at that file, then apply again"
     printf '%s\n' "$rest" | write_flags
     ! has_flag "$flag" || fail "--$flag is still in $flags_file, which is not as kubeadm writes it" \

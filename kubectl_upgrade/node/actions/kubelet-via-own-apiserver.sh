@@ -6,10 +6,10 @@ lib=${0%/*}/../lib
 include endpoint kubelet-health kubelet-server
 
 if [ ! -e "$kept" ]; then
-    say "nothing to put back: this run did not change which server the kubelet talks to"
+    say "nothing to restore: this run did not change which server the kubelet talks to"
     exit 0
 fi
-write_back
+restore_server
 server=$(server_of "$conf")
 said=$(ready_at "$server")
 [ "$said" = ok ] || say "$server is not ready yet ($said); the kubelet waits for it"
@@ -18,7 +18,7 @@ say "restarting the kubelet"
 if ! restart_kubelet; then
     kubelet_log
     fail "the kubelet did not get healthy: $state, $restarts restarts, healthz: $healthz" \
-        "read its last lines above and put the cause right on this node, then apply again"
+        "fix the cause shown in its log above, then apply again"
 fi
-forget
+forget_original_server
 say "the kubelet talks to $server"

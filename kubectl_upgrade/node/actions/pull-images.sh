@@ -1,8 +1,7 @@
 #!/bin/sh
-# Pull the images of VERSION (v1.35.4) from REPOSITORY before they are needed: with the ROLE control-plane all that this
-# kubeadm names, with the ROLE worker those of pods that may run there. ETCD is the tag that the cluster pins, none, or external.
-# Further arguments are what else it pins: etcd-repository=…, dns-repository=…, dns-tag=…; and dns=disabled or
-# proxy=disabled where kubeadm leaves that add-on alone.
+# Pull the images of VERSION (v1.35.4) from REPOSITORY in advance: all that kubeadm lists if ROLE is control-plane, and those of
+# add-ons if it is worker. ETCD is the pinned tag, none, or external. Further arguments are other settings of kubeadm-config:
+# etcd-repository=…, dns-repository=…, dns-tag=…, dns=disabled and proxy=disabled.
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
@@ -44,7 +43,7 @@ done
 config=$UPGRADE_CP_KEEP/images.yaml
 fix="make the registry reachable from this node's container runtime, or the image available, then apply again"
 
-# What decides which images kubeadm names; it asks nobody for anything.
+# Print the kubeadm configuration that determines the images. kubeadm needs no network access with it.
 configuration() {
     echo "apiVersion: $api"
     echo "kind: InitConfiguration"
@@ -64,7 +63,7 @@ configuration() {
     [ -z "$proxy_fields" ] || echo "proxy: {$proxy_fields}"
 }
 
-# By kubeadm, which asks the runtime as the kubelet does: with the runtime's own mirrors, proxies and credentials.
+# Pull through the CRI, with the runtime's own mirrors, proxies and credentials. Sets `said` like pull.
 pull_all() {
     said=$UPGRADE_CP_KEEP/pull.out
     timeout 1500 "$kubeadm" config images pull --config "$config" >"$said" 2>&1 </dev/null
@@ -74,11 +73,11 @@ find_kubeadm "$version"
 find_runtime
 api=$(configuration_version "$kubeadm")
 [ -n "$api" ] || fail "kubeadm $version does not say which configuration it reads" \
-    "run '$kubeadm config print init-defaults' on this node, put right what it names, then apply again"
+    "run '$kubeadm config print init-defaults' on this node, fix the error that it reports, then apply again"
 configuration | keep images.yaml || exit 1
 images=$("$kubeadm" config images list --config "$config" 2>&1 </dev/null) || {
     printf '%s\n' "$images" | tail -n 5
-    fail "kubeadm $version does not say which images it needs" "read its words above, then apply again"
+    fail "kubeadm $version does not say which images it needs" "fix the error above, then apply again"
 }
 images=$(printf '%s\n' "$images" | grep -Ex '[A-Za-z0-9._/:@-]+')
 # CoreDNS may move to any node when kubeadm upgrades it
@@ -105,7 +104,7 @@ say "pulling$missing"
 if [ "$role" = worker ] || { has_image_service && [ "$client" = crictl ]; }; then
     for image in $missing; do
         pull "$image" && continue
-        # a client of its own may lack the proxy or the credentials that the runtime has
+        # ctr may lack the runtime's proxy or credentials
         tail -n 3 "$said"
         say "$client cannot pull $image: trying through the runtime itself, all images of $version"
         pull_all && break

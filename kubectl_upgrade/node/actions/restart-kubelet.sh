@@ -1,8 +1,7 @@
 #!/bin/sh
-# Restart the kubelet, so that VERSION (v1.35.4) runs, and wait until it is healthy. Containers keep running. Only after
-# a change of the minor does the new kubelet replace the static pods, within seconds, because their uids change. If the
-# new kubelet fails, the former one is installed again, as long as FAMILY (apt) has kept it; the action fails all the
-# same.
+# Restart the kubelet so that VERSION (v1.35.4) runs, and wait until it is healthy. Containers keep running, except that a kubelet
+# of another minor recreates the static pods, because their uids change. If the new kubelet fails, the previous one is reinstalled
+# where FAMILY (apt) has kept it, and the action still fails.
 
 lib=${0%/*}/../lib
 . "$lib/action.sh"
@@ -14,9 +13,9 @@ argument FAMILY "$2" '[a-z]+'
 can_step_back=yes
 include_step_back "$2" || can_step_back=no
 
-# restart [back]: going back to the former kubelet is recovery, so the quorum guard does not apply.
+# restart [back]: returning to the previous kubelet is recovery, so the quorum guard does not apply.
 restart() {
-    systemctl daemon-reload || fail "systemctl daemon-reload" "read systemd's words above, then apply again"
+    systemctl daemon-reload || fail "systemctl daemon-reload" "fix the error that systemd reports above, then apply again"
     if kubelet_keeps_static_pods; then
         :
     elif [ "${1-}" = back ]; then
@@ -25,12 +24,12 @@ restart() {
         before_etcd_stops || refuse_for_quorum "restart the kubelet, which recreates the static pods"
     fi
     say "restarting the kubelet"
-    systemctl restart kubelet || fail "systemctl restart kubelet" "read systemd's words above, then apply again"
+    systemctl restart kubelet || fail "systemctl restart kubelet" "fix the error that systemd reports above, then apply again"
 }
 
 program=$(kubelet_program)
-! starts_one "$program" || fail "no kubelet runs, and $program, which starts it, does not say where it lies" \
-    "let the kubelet's unit on this node name the program itself, then apply again"
+! starts_one "$program" || fail "no kubelet runs, and $program, which starts it, does not show where its binary is" \
+    "let the kubelet's unit on this node start the kubelet binary directly, then apply again"
 said=$("$program" --version 2>&1)
 [ "$said" = "Kubernetes $1" ] || fail "the kubelet on disk is $said, not $1" \
     "install kubelet ${1#v} on this node as $program, then apply again"
@@ -46,17 +45,13 @@ fi
 kubelet_log
 why="kubelet $1 does not stay up: $state, $restarts restarts, healthz: $healthz"
 old=
-if [ "$can_step_back" = yes ]; then
-    step_back
-else
-    false
-fi || fail "$why" "read its last lines above and put the cause right on this node, then apply again"
+{ [ "$can_step_back" = yes ] && step_back; } || fail "$why" "fix the cause shown in its log above, then apply again"
 
 restart back
 if kubelet_stays_up 3; then
     fail "$why. Kubelet $old, which ran before, is installed again and healthy" \
-        "read the new one's last lines above and put the cause right on this node, then apply again: it installs $1 anew"
+        "fix the cause shown in the new kubelet's log above, then apply again to reinstall $1"
 fi
 kubelet_log
 fail "$why; nor does $old, which ran before and is installed again: $state, $restarts restarts, healthz: $healthz" \
-    "read their last lines above and put the cause right on this node, then apply again"
+    "fix the cause shown in their logs above, then apply again"

@@ -6,7 +6,7 @@ include own-apiserver
 server=$(own_apiserver) || exit 1
 answer=$(ask_apiserver kubelet.conf "$server/readyz" 8)
 code=$(printf '%s\n' "$answer" | tail -n 1)
-# of a long answer only the checks that failed matter; curl prints 000 when nobody answered
+# keep only the failed checks; curl prints 000 if there is no response
 body=$(printf '%s\n' "$answer" | sed '$d' | grep -v '^\[+\]' | tr '\n' ' ' | cut -c 1-500 | sed 's/ *$//')
 case $code in
     000) code=0 ;;

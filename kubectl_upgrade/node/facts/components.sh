@@ -1,10 +1,8 @@
 #!/bin/sh
-# The control plane on this node as its own parts see it: health of the controller manager and the scheduler, asked as the
-# kubelet's probes ask (on their own address, without credentials, with a certificate that they made for themselves), and
-# the static pods that this kubelet runs, asked of the kubelet itself with the API server's credentials. A mirror pod in
-# the API may still be an earlier kubelet's word.
+# The health of kube-controller-manager and kube-scheduler, requested as the kubelet's probes do, and the static pods that this
+# kubelet runs. The kubelet itself is asked, because a mirror pod in the API may be out of date.
 
-include kubelet-pods
+include kubelet-pods static-pod
 
 health() {
     local manifest address port url said
@@ -13,16 +11,16 @@ health() {
         echo "no $manifest on this node"
         return
     fi
-    address=$(sed -n 's/^ *- --bind-address=//p' "$manifest" | head -n 1)
-    port=$(sed -n 's/^ *- --secure-port=//p' "$manifest" | head -n 1)
+    address=$(manifest_flag "$1" bind-address)
+    port=$(manifest_flag "$1" secure-port)
     url=https://$(local_host "$address"):${port:-$2}
     # a scheduler may be healthy and schedule nothing; the controller manager and older schedulers have no /readyz
-    said=$(answer "$url/readyz")
-    case $said in *"not found"* | *orbidden*) said=$(answer "$url/healthz") ;; esac
+    said=$(probe "$url/readyz")
+    case $said in *"not found"* | *orbidden*) said=$(probe "$url/healthz") ;; esac
     echo "$said"
 }
 
-answer() {
+probe() {
     curl -q --silent --show-error --insecure --noproxy '*' --connect-timeout 3 --max-time 5 "$1" 2>&1 </dev/null |
         tr '\n' ' ' | cut -c 1-300 | sed 's/ *$//'
 }

@@ -1,21 +1,21 @@
 #!/bin/sh
-# Which deprecated APIs were requested of the API server on this node since it started: each counts for itself alone. And of
-# which of Kubernetes' own resources there are objects: `stored` and the labels of the series that counts them.
+# From the metrics of this node's API server: the deprecated APIs that were requested since it started (`api`), and the built-in
+# resources that have objects (`stored`). Each line has the labels of one series.
 
 include own-apiserver
 
 server=$(own_apiserver) || exit 1
-# megabytes on a big cluster: they go no further than this pipe
+# the metrics of a big cluster are megabytes long, so they are filtered in this pipe
 found=$({
     ask_apiserver admin.conf "$server/metrics" 20
-    # an answer that was cut off has a good code, too
+    # a truncated response has status 200, too
     printf '\nended %s\n' "$?"
 } | sed -n 's/^apiserver_requested_deprecated_apis{\(.*\)} [1-9].*/api \1/p; s/^[0-9][0-9][0-9]$/code &/p; s/^ended /&/p
     s/^apiserver_\(storage\|resource\)_objects{\(.*k8s\.io".*\)} [1-9].*/stored \2/p')
 code=$(printf '%s\n' "$found" | sed -n 's/^code //p' | tail -n 1)
 ended=$(printf '%s\n' "$found" | sed -n 's/^ended //p')
 if [ "$code $ended" != "200 0" ]; then
-    echo "$server/metrics answered ${code:-nothing}, curl ended with $ended" >&2
+    echo "$server/metrics answered ${code:-nothing}, curl exited with $ended" >&2
     exit 1
 fi
 printf '%s\n' "$found" | sed '/^ended /d'

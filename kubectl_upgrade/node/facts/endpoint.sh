@@ -11,13 +11,13 @@ server() {
 }
 
 kubelet=$(server /etc/kubernetes/kubelet.conf) || exit 1
-# kubeadm writes the controlPlaneEndpoint there, and the local address into all others of its files
+# kubeadm writes the controlPlaneEndpoint there, and the local address into its other kubeconfigs
 endpoint=$(server /etc/kubernetes/admin.conf) || exit 1
 own_address "$(host_of "$endpoint")"
 case $? in
     0) own=yes ;;
     1) own=no ;;
-    *) echo "nobody can tell whether $endpoint is on this node: no ip, or no address of that name" >&2 && exit 1 ;;
+    *) echo "it is unknown whether $endpoint is on this node: ip is not installed, or the name does not resolve" >&2 && exit 1 ;;
 esac
 echo "kubelet ${kubelet#https://}"
 echo "endpoint ${endpoint#https://}"

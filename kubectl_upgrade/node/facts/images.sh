@@ -1,6 +1,6 @@
 #!/bin/sh
-# What is known of IMAGE… (registry.k8s.io/etcd:3.5.32-0) on this node, each asked at the same time: whether it lies in the
-# runtime's store, or else in the registry, asked where the runtime would pull from. Nothing is pulled.
+# For each IMAGE (registry.k8s.io/etcd:3.5.32-0), concurrently: whether the container runtime has it, or else whether the registry
+# that the runtime would pull from has it. Nothing is pulled.
 
 include container-runtime registry
 
@@ -11,20 +11,20 @@ refuse() {
     exit 1
 }
 
-# A whole word of one line. Its length is limited here, because in a pattern grep needs much time for that.
+# fits TEXT PATTERN: the length is checked separately, because grep is slow with counted repetitions.
 fits() {
     case $1 in *[!A-Za-z0-9._:/-]*) return 1 ;; esac
     [ "${#1}" -le 256 ] && printf '%s' "$1" | grep -Exq -e "$2"
 }
 
-# One line, written at once: others write theirs.
+# Print one line with a single write, because the lookups run concurrently.
 look_for() {
     if has_image "$1"; then
         echo "here $1"
     elif registry_has "$(full_image_name "${1%:*}")" "${1##*:}" "$answer_seconds"; then
         echo "offered $1"
     else
-        echo "${answer:-unknown} $1 ${said:-nobody was asked}"
+        echo "${answer:-unknown} $1 ${said:-no registry was asked}"
     fi
 }
 
@@ -35,8 +35,8 @@ for image; do
 done
 find_runtime
 # shellcheck disable=SC2034 # registry.sh reads it
-folders=$(hosts_directories)
-take_runtimes_proxies
+hosts_roots=$(hosts_directories)
+export_runtime_proxies
 {
     for image; do look_for "$image" & done
     wait

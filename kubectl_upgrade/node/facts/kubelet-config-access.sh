@@ -1,5 +1,5 @@
 #!/bin/sh
-# May the kubelet of this node read the ConfigMap kubelet-config? kubeadm's `upgrade node` will, with these credentials.
+# Whether this node's kubelet may read the ConfigMap kubelet-config. `kubeadm upgrade node` reads it with the same credentials.
 
 include kubeconfig
 
@@ -26,7 +26,7 @@ ask() {
     curl_as "$conf" --connect-timeout 3 --max-time 8 --output /dev/null --write-out '%{http_code}' \
         "$server/api/v1/namespaces/kube-system/configmaps/kubelet-config"
 }
-# a load balancer cuts connections while it leaves out an API server that is slow for a moment
+# a load balancer may drop connections while it removes a slow API server
 for pause in 1 2 0; do
     answer=$(ask) && echo "code $answer" && exit 0
     sleep "$pause"

@@ -1,8 +1,8 @@
-# How a server in a kubeconfig looks from this node.
+# The API server that a kubeconfig names, as seen from this node.
 
 include certificates-folder
 
-# Print the server of a kubeconfig: of its one line `server:`, nothing when it has several or writes it in another form.
+# server_of KUBECONFIG: print its server. Prints nothing if it has several, or if the line has an unusual form.
 server_of() {
     [ "$(grep -c "server[\"']\{0,1\} *:" "$1")" = 1 ] || return 1
     sed -n "s|^ *\(- \)\{0,1\}server: *\([\"']\{0,1\}\)\(https://[][A-Za-z0-9.:-]*\)\2 *\(#.*\)\{0,1\}\$|\3|p" "$1"
@@ -17,20 +17,20 @@ addresses_of() {
     timeout 5 getent ahosts "$1" </dev/null | cut -d ' ' -f 1 | sort -u
 }
 
-# own_address HOST: is one of its addresses this very machine's? Returns 2 when nobody can tell.
+# own_address HOST: does it resolve to an address of this node? Returns 2 if that is unknown.
 own_address() {
     local addresses address
     command -v ip >/dev/null || return 2
     addresses=$(addresses_of "$1")
     [ -n "$addresses" ] || return 2
     for address in $addresses; do
-        # the kernel knows best: all of 127.0.0.0/8, and addresses that a load balancer keeps on this node
+        # the routing table also covers 127.0.0.0/8 and virtual IPs on this node
         case $(ip -o route get "$address" 2>/dev/null </dev/null) in "local "*) return 0 ;; esac
     done
     return 1
 }
 
-# Print ok when an API server answers ready at https://HOST:PORT, with this node's credentials; else what came instead.
+# ready_at URL: print the answer of that API server's /readyz: ok, or an error.
 ready_at() {
     local pki
     pki=$(certificates_folder)

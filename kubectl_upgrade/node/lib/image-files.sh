@@ -1,9 +1,9 @@
-# Show the files of a container image as a folder.
+# Mount the files of a container image.
 
 include container-runtime
 
-# Find out how this node's runtime shows them; return 1 when it cannot. `layers` is CRI-O's folder of them, and empty with
-# containerd, which mounts images itself.
+# Returns 1 if this node's runtime does not allow that. Sets `layers` to CRI-O's layer directory; it is empty with containerd, which
+# mounts images itself.
 find_image_files() {
     find_runtime
     layers=
@@ -18,7 +18,7 @@ find_image_files() {
     esac
 }
 
-# show_image IMAGE FOLDER: mount its files there, to be read.
+# show_image IMAGE DIRECTORY: mount the image there, read-only.
 show_image() {
     local top lower
     set -- "$(full_image_name "$1")" "$2"
@@ -34,7 +34,7 @@ show_image() {
     ')
     [ -n "$top" ] || { echo "CRI-O has no image $1" && return 1; }
     lower=$(cat "$layers/$top/lower" 2>/dev/null)
-    # the lower layers are links below this folder, so short that the options of many fit
+    # lower layers are short relative symlinks, so that many fit into the mount options
     if [ -n "$lower" ]; then
         (cd "$layers" && mount -t overlay overlay -o "ro,lowerdir=$top/diff:$lower" "$2")
     else
@@ -42,7 +42,7 @@ show_image() {
     fi
 }
 
-# forget_image FOLDER: containerd names a mount after its folder, and would show the same image there again.
+# forget_image DIRECTORY: containerd names a snapshot after its mount point, and would reuse it for the next image.
 forget_image() {
     local kind
     [ -z "$layers" ] || return 0

@@ -5,8 +5,7 @@ kubeconfig_value() {
     sed -n "s/^ *$2: *[\"']\{0,1\}\([^\"' ]*\).*/\1/p" "$1" 2>/dev/null | head -n 1
 }
 
-# kubeconfig_pem FILE NAME: print the PEM text that the kubeconfig embeds as NAME-data, else that of the file NAME. Where
-# it has both, every client uses what is embedded.
+# kubeconfig_pem FILE NAME: print the PEM that is embedded as NAME-data, or else the file that NAME points to, as client-go does.
 kubeconfig_pem() {
     local pem_data
     pem_data=$(kubeconfig_value "$1" "$2-data")
@@ -17,7 +16,7 @@ kubeconfig_pem() {
     fi 2>/dev/null
 }
 
-# other_login FILE: does this kubeconfig log in without a certificate, by a token or a credential plugin? curl cannot do that.
+# other_login FILE: does this kubeconfig authenticate with a token or a credential plugin? curl_as cannot use those.
 other_login() {
     ! grep -qs client-certificate "$1" && grep -Eqs '(^|[ {,-])(exec|token|tokenFile):' "$1"
 }
@@ -27,9 +26,8 @@ as_kubelet() {
     timeout 10 kubectl --kubeconfig=/etc/kubernetes/kubelet.conf --request-timeout=8s "$@" 2>&1 </dev/null
 }
 
-# curl_as FILE ARGUMENT…: run curl with the client certificate and the authority of a kubeconfig. They reach curl through
-# pipes: an embedded key is never written to a file. In place of a kubelet with another login, the administrator of that
-# control plane asks.
+# curl_as FILE ARGUMENT…: run curl with the client certificate and CA of a kubeconfig. They are passed through pipes, so that an
+# embedded key is never written to disk. Uses admin.conf if the kubeconfig has no client certificate.
 curl_as() {
     local kubeconfig="$1"
     shift

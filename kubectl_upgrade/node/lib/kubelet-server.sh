@@ -1,12 +1,12 @@
-# Which API server the kubelet of this node talks to.
-# The run's file `kubelet-server` has two lines: the former server, and the one that took its place.
+# Switch the API server that this node's kubelet uses.
+# The run's file `kubelet-server` has two lines: the original server, and its replacement.
 
 include endpoint kubelet-health
 
 conf=/etc/kubernetes/kubelet.conf
 kept=$UPGRADE_CP_KEEP/kubelet-server
 
-# write_server URL: a new file takes the old one's place, owner and mode; nothing but the address changes.
+# write_server URL: replace kubelet.conf atomically. Only the address changes; owner and mode stay.
 write_server() {
     local real new
     real=$(readlink -f "$conf")
@@ -18,12 +18,12 @@ write_server() {
         { print }
     ' "$real" >"$new" && flush "$new" && mv "$new" "$real" && flush "${real%/*}"; }; then
         rm -f "$new"
-        fail "cannot rewrite $real" "make room on the disk of this node, then apply again"
+        fail "cannot rewrite $real" "free up disk space on this node, then apply again"
     fi
 }
 
 # Restore the former server in kubelet.conf, unless kubeadm has already written the local address there.
-write_back() {
+restore_server() {
     local before ours now
     before=$(sed -n 1p "$kept")
     ours=$(sed -n 2p "$kept")
@@ -32,11 +32,11 @@ write_back() {
         write_server "$before"
         say "kubelet.conf names $before again"
     else
-        say "kubelet.conf names ${now:-something else} by now, which stays"
+        say "kubelet.conf names ${now:-another server} now, so it is left unchanged"
     fi
 }
 
-forget() {
+forget_original_server() {
     rm -f "$kept" && flush "$UPGRADE_CP_KEEP"
 }
 

@@ -1,8 +1,8 @@
-# What kubeadm makes a kubelet's settings from. A prepared worker may wait for days, and somebody may correct these meanwhile.
+# The inputs from which kubeadm generates a kubelet's configuration. They may change while a prepared worker waits for its upgrade.
 
 include kubeconfig
 
-# Print a line for this node's files, and one for kubelet-config if the API answers.
+# Print a hash of this node's inputs, and the resourceVersion of kubelet-config if the API answers.
 kubelet_sources() {
     local conf map
     find -L /etc/kubernetes/patches /var/lib/kubelet/kubeadm-flags.env -type f -exec sha256sum {} + 2>/dev/null | sort | sha256sum
@@ -15,7 +15,7 @@ kubelet_sources() {
     fi | sed -n 's/.*"resourceVersion": *"\([^"]*\)".*/kubelet-config \1/p'
 }
 
-# sources_changed FILE: are they others than those that it has?
+# sources_changed FILE: do the inputs differ from those recorded there?
 sources_changed() {
     [ ! -e "$1" ] || kubelet_sources | grep -Fxqv -f "$1"
 }

@@ -1,12 +1,11 @@
-# kubeadm before 1.34 reads the container runtime's socket from an annotation of its Node, and stops without it. A later kubeadm
-# has moved it into a file.
+# kubeadm before 1.34 reads the runtime endpoint from an annotation on the Node, and fails without it. Later versions move the
+# endpoint to instance-config.yaml.
 
 include endpoint kubeconfig container-runtime
 
-# name_runtime VERSION: let this node's Node name the socket again, if the kubeadm of VERSION looks for it there. When that fails,
-# kubeadm says what it misses.
+# name_runtime VERSION: restore the annotation if the kubeadm of VERSION needs it. Never fails: kubeadm reports what it lacks.
 name_runtime() {
-    local annotation answer node
+    local annotation server answer node
     if ! older "$1" v1.34 || [ ! -e /var/lib/kubelet/instance-config.yaml ]; then return 0; fi
     find_runtime
     annotation=kubeadm.alpha.kubernetes.io/cri-socket
@@ -24,7 +23,7 @@ name_runtime() {
     say "kubeadm $1 needs that: kubectl annotate node ${node:-NODE} $annotation=${endpoint:-unix://SOCKET}"
 }
 
-# as_this_node TYPE URL ARGUMENT…: send data of that type with the kubelet's credentials.
+# as_this_node CONTENT_TYPE URL CURL_ARGUMENT…: send a request with the kubelet's credentials.
 as_this_node() {
     local type="$1" url="$2"
     shift 2

@@ -1,47 +1,45 @@
-# Let the kubelet start changed static pods without delay. Such a pod has a new uid, and starts when its predecessor is
-# gone. The kubelet looks for that only every 10 to 15 s (pkg/kubelet/pod_workers.go, backOffPeriod), but at once when
-# the pod's mirror in the API changes.
+# Make the kubelet start changed static pods without delay. Such a pod has a new uid, and starts once its predecessor is gone. The
+# kubelet checks for that only every 10 to 15 s (backOffPeriod in pkg/kubelet/pod_workers.go), but immediately when the mirror pod
+# changes.
 
 include endpoint kubeconfig kubelet-pods
 
-# Names of static pods of the control plane that have not begun to start.
+# Print the names of the control plane's static pods that have no container yet.
 waiting_static_pods() {
     kubelet_pods | static_pods_of | grep -v '"containerStatuses":' | sed 's/^{"metadata":{"name":"\([^"]*\)".*/\1/'
 }
 
-# change_mirror SERVER POD VALUE: set an annotation of the mirror pod to a value in JSON. The kubelet's user may do so
-# through the pod's status, and only for pods of its own node.
-change_mirror() {
+# annotate_mirror_pod SERVER POD JSON_VALUE: a kubelet may annotate its own pods through their status subresource.
+annotate_mirror_pod() {
     curl_as /etc/kubernetes/kubelet.conf --connect-timeout 2 --max-time 4 --fail --output /dev/null --request PATCH \
         --header 'Content-Type: application/merge-patch+json' \
         --data "{\"metadata\":{\"annotations\":{\"upgrade-cp/nudged\":$3}}}" \
         "$1/api/v1/namespaces/kube-system/pods/$2/status"
 }
 
-# Change the mirrors of waiting pods each second, until this is killed; nothing depends on it. The annotation disappears
-# with the mirror, which the kubelet replaces next.
+# Annotate the mirrors of waiting pods every second until killed. A failure only costs time. The annotation disappears when the
+# kubelet replaces the mirror pod.
 nudge_kubelet() {
-    local told pod refusal
-    told=
+    local reported='' server pod refusal
     while sleep 1; do
         server=$(server_of /etc/kubernetes/kubelet.conf) || continue
         for pod in $(waiting_static_pods); do
             grep -Fxqs "$pod" "$UPGRADE_CP_KEEP/nudged" || echo "$pod" >>"$UPGRADE_CP_KEEP/nudged"
-            refusal=$(change_mirror "$server" "$pod" "\"$(cut -d ' ' -f 1 /proc/uptime)\"")
-            if [ -z "$told" ] && printf '%s' "$refusal" | grep -q 'error: 403'; then
-                told=yes
+            refusal=$(annotate_mirror_pod "$server" "$pod" "\"$(cut -d ' ' -f 1 /proc/uptime)\"")
+            if [ -z "$reported" ] && printf '%s' "$refusal" | grep -q 'error: 403'; then
+                reported=yes
                 say "the API refuses a change of the mirror pod $pod, so kubeadm takes longer on this node: $refusal"
             fi
         done
     done
 }
 
-# Remove the annotations that came too late and are on the new mirrors.
+# Remove annotations that arrived late and ended up on the new mirror pods.
 take_nudges_back() {
-    local pod
+    local server pod
     [ -e "$UPGRADE_CP_KEEP/nudged" ] && server=$(server_of /etc/kubernetes/kubelet.conf) || return 0
     while read -r pod; do
-        change_mirror "$server" "$pod" null >/dev/null
+        annotate_mirror_pod "$server" "$pod" null >/dev/null
     done <"$UPGRADE_CP_KEEP/nudged"
     rm -f "$UPGRADE_CP_KEEP/nudged"
 }

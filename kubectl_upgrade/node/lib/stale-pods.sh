@@ -1,6 +1,5 @@
-# Restart static pods that mount a certificate or kubeconfig which an action has renewed. kube-vip, for example, reads
-# admin.conf
-# only when it starts, and a mount of a single file keeps showing the old one after a rename.
+# Restart static pods that mount a certificate or kubeconfig which an action has renewed. kube-vip, for example, reads admin.conf
+# only at startup, and a single-file mount keeps showing the old file after a rename.
 
 include put-back
 
@@ -24,7 +23,7 @@ _mounted_credentials() {
     done
 }
 
-# Call before files change. What an interrupted attempt has noted stays.
+# Call before files change. The records of an interrupted attempt are kept.
 note_mounted_credentials() {
     local pid container file parent
     [ -e /etc/kubernetes/manifests/kube-apiserver.yaml ] || return 0

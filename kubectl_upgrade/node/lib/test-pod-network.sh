@@ -50,7 +50,7 @@ reaches_service() {
     return 1
 }
 
-# Look up the Service `kubernetes` by its full name, at the name servers of the pod.
+# Look up the Service `kubernetes` at the name servers of the pod. Sets `name` to its full name.
 resolves_name() {
     local resolver domain servers
     resolver=$(timeout 5 cat "/proc/$pod_pid/root/etc/resolv.conf" 2>/dev/null)
@@ -62,7 +62,7 @@ resolves_name() {
     fi
     name=kubernetes.default.svc.${domain%.}
     printf '%s\noptions timeout:1 attempts:1\n' "$servers" >"$UPGRADE_CP_KEEP/pod-resolv.conf"
-    # shellcheck disable=SC2016 # it is the shell inside that sees its variables
+    # shellcheck disable=SC2016 # the inner shell expands these
     in_pod_network unshare --mount /bin/sh -c 'mount --bind "$1" /etc/resolv.conf && exec getent -s dns hosts "$2."' \
         sh "$UPGRADE_CP_KEEP/pod-resolv.conf" "$name" >/dev/null 2>&1 && return 0
     why="no address for $name from $(printf '%s\n' "$servers" | one_line)"
