@@ -7,7 +7,7 @@ BIN := .venv/bin
 LAB := $(BIN)/python -m tests.lab
 PYTEST := $(BIN)/pytest -n auto --dist worksteal
 
-.PHONY: product dev test-root test-slow lab-cache crash-matrix chaos lives races mutation fuzz help demo test packages e2e e2e-full lab bench bench-plan bench-upgrade lint schema examples docs recording
+.PHONY: matrix matrix-quick product dev test-root test-slow lab-cache crash-matrix chaos lives races mutation fuzz help demo test packages e2e e2e-full lab bench bench-plan bench-upgrade lint schema examples docs recording
 .DEFAULT_GOAL := help
 
 help:  ## Show what can be made
@@ -31,6 +31,12 @@ test-slow: dev  ## Crashes, races and random faults by the hundred, simulated
 
 test-root: dev  ## Real package managers, ssh, kubectl and API servers here (root; after make packages lab-cache)
 	$(PYTEST) -m 'root and not lab and not full'
+
+matrix: dev  ## The node tests on Debian 13, with bash and gawk, with uutils and sudo-rs, and with dnf 5 (root; long)
+	$(BIN)/python -m tests.node.matrix $(ARGS)
+
+matrix-quick: dev  ## The part of the matrix that CI runs: some node tests with bash and gawk (root)
+	$(BIN)/python -m tests.node.matrix --quick
 
 packages: dev  ## Install the Debian packages that tests need (root)
 	$(LAB) packages
