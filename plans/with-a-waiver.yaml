@@ -23,7 +23,7 @@ preflight:
   result: waived
   nodes: [cp1, cp2, cp3, w1, w2, w3]
   message: "runs on cgroup v1, which kubelet v1.37 refuses"
-  fix: "move the node to cgroup v2, or waive this: failCgroupV1 is false in kubelet-config already"
+  fix: "move the node to cgroup v2, or waive this: failCgroupV1 is already false in the ConfigMap kubelet-config"
 - check: etcd-minimum
   result: warn
   nodes: [cp1, cp2, cp3]
@@ -180,6 +180,6 @@ pools:
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
-# pools=62f0a99a preflight=e60ed659 waivers=7306c7fc v1.37.3/prepare=1d83d346 v1.37.3/prepare-etcd=074aa39a
+# pools=62f0a99a preflight=675026f5 waivers=7306c7fc v1.37.3/prepare=1d83d346 v1.37.3/prepare-etcd=074aa39a
 # v1.37.3/backup=f2dc35f0 v1.37.3/trial=2c3eb8d3 v1.37.3/etcd-members=83b41218 v1.37.3/first-control-plane=dc07560d
 # v1.37.3/other-control-planes=9922c0dc v1.37.3/add-ons=e41b30b4 v1.37.3/workers=b9d75d49
