@@ -2,7 +2,7 @@
 
 include kubeconfig static-pod
 
-# Print its URL, from its manifest; return 1 after saying why there is none.
+# Print its URL according to its manifest. Returns 1 after printing an error.
 own_apiserver() {
     local arguments address port
     if [ ! -e "$manifests/kube-apiserver.yaml" ]; then
@@ -21,7 +21,7 @@ own_apiserver() {
 
 # ask_apiserver USER URL SECONDS: print the answer's body, then its HTTP code on a line of its own. USER is kubelet.conf
 # or admin.conf. The kubelet's user may read kubeadm-config, /readyz and /version; only an administrator /metrics.
-# apiserver-kubelet-client.crt has no such rights since kubeadm 1.33.12, 1.34.8, 1.35.5 and 1.36.1.
+# apiserver-kubelet-client.crt has lacked those permissions since kubeadm 1.33.12, 1.34.8, 1.35.5 and 1.36.1.
 ask_apiserver() {
     curl_as "/etc/kubernetes/$1" --connect-timeout 3 --max-time "$3" --write-out '\n%{http_code}' "$2"
 }
