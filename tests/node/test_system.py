@@ -5,7 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 
 from kubectl_upgrade.model.system import KeptFolder, System
+from tests.checks.conftest import findings_of, with_host
 from tests.node.conftest import Machine
+from tests.sample_facts import sample_facts
 
 # PID is that of a sleeping process started beside it
 SYSTEMCTL = """\
@@ -56,7 +58,10 @@ def test_a_healthy_machine_has_no_problems(bare: Machine) -> None:
     assert [room.folder for room in found.rooms] == folders
     assert all(room.mib > 0 for room in found.rooms)
     assert {room.mount for room in found.rooms} == {"/"}
-    assert found == replace(System(clock=found.clock), rooms=found.rooms, swaps=found.swaps)
+    assert found == replace(
+        System(clock=found.clock), rooms=found.rooms, swaps=found.swaps, missing_binaries=found.missing_binaries
+    )
+    assert set(found.missing_binaries) <= {"cpio", "rpm2cpio"}
 
 
 def test_the_image_folder_is_the_runtimes(bare: Machine) -> None:
@@ -142,3 +147,17 @@ def test_the_kubelets_range_of_user_ids_is_read(bare: Machine) -> None:
     assert system(bare).subordinate_ids is None, "a kubelet without a user of its own does not ask"
     bare.must("echo kubelet:x:990:990::/:/bin/false >>/etc/passwd")
     assert system(bare).subordinate_ids == (65536, 4294901760)
+
+
+def test_missing_binaries_are_named(bare: Machine) -> None:
+    bare.must("rm /usr/bin/tar /usr/bin/cmp /usr/bin/awk /usr/bin/findmnt")
+    assert set(system(bare).missing_binaries) - {"cpio", "rpm2cpio"} == {"tar", "cmp", "awk", "findmnt"}
+
+
+def test_noexec_is_found_until_the_advised_mount_lifts_it(bare: Machine) -> None:
+    bare.must("mount -t tmpfs -o noexec tmpfs /var/lib")
+    assert system(bare).noexec_mount == "/var/lib"
+    (finding,) = findings_of(with_host(sample_facts(), "w1", system=system(bare)), "noexec-mount")
+    bare.must(finding.fix.split("`")[1])
+    assert system(bare).noexec_mount == ""
+    bare.must("cp /usr/bin/dash /var/lib/upgrade-cp && /var/lib/upgrade-cp/dash -c :")

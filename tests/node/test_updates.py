@@ -249,6 +249,29 @@ def test_what_a_reboot_would_change_is_observed(bare: Machine) -> None:
     assert found.boot_mib > 0
 
 
+ON, OFF = "net.ipv4.ip_forward = 1\n", "net/ipv4/conf/all/forwarding=0\n"
+
+
+@pytest.mark.parametrize(
+    ("files", "lost"),
+    [
+        ({}, True),
+        ({"/etc/sysctl.conf": ON}, True),
+        ({"/run/sysctl.d/50-k8s.conf": ON}, True),
+        ({"/etc/sysctl.d/50-k8s.conf": ON, "/etc/sysctl.d/90-hardening.conf": OFF}, True),
+        ({"/etc/sysctl.d/50-k8s.conf": ON, "/usr/lib/sysctl.d/10-hardening.conf": OFF}, False),
+    ],
+    ids=["in no file", "in a file that systemd does not read", "in /run", "overridden", "set last"],
+)
+def test_forwarding_is_judged_by_what_a_boot_sets(bare: Machine, files: dict[str, str], *, lost: bool) -> None:
+    bare.must("rm -f /etc/sysctl.conf /etc/sysctl.d/*; echo 1 >/on; mount --bind /on /proc/sys/net/ipv4/ip_forward")
+    for path, text in files.items():
+        bare.write(path, text, 0o644)
+    found = bare.fact("reboot")
+    assert isinstance(found, Reboot)
+    assert ("net.ipv4.ip_forward=1" in found.unset) == lost
+
+
 # systemd ends the action soon after it was asked for a reboot
 SYSTEMCTL = """\
 #!/bin/sh

@@ -3,19 +3,18 @@
 
 include container-runtime kernels reboot-needed
 
-# Sets `runtime` to the unit of the container runtime.
-find_runtime_unit() {
+runtime_unit() {
     case $(runtime_endpoint) in
-        *crio*) runtime=crio.service ;;
-        *dockerd*) runtime=docker.service ;;
-        *) runtime=containerd.service ;;
+        *crio*) echo crio.service ;;
+        *dockerd*) echo docker.service ;;
+        *) echo containerd.service ;;
     esac
 }
 
-# off UNIT that does not start at boot; swap UNIT that does, but for those of /etc/fstab
+# off UNIT, if it does not start at boot; swap UNIT, if it does and is not from /etc/fstab
 units() {
     timeout 10 systemctl show --property=Id,UnitFileState,SourcePath,WantedBy,RequiredBy,TriggeredBy \
-        kubelet.service "$runtime" '*.swap' </dev/null 2>/dev/null | awk -v RS= -F '\n' '
+        kubelet.service "$(runtime_unit)" '*.swap' </dev/null 2>/dev/null | awk -v RS= -F '\n' '
         {
             split("", value)
             for (i = 1; i <= NF; i++) { at = index($i, "="); value[substr($i, 1, at - 1)] = substr($i, at + 1) }
@@ -33,11 +32,11 @@ swaps() {
     printf '%s\n' "$units" | grep '^swap '
 }
 
-# by-hand FOLDER: mounted there now, but neither by /etc/fstab nor by a unit
+# by-hand MOUNT: mounted now, but neither by /etc/fstab nor by a unit
 mounts() {
-    local folder mount
-    for folder in /var/lib/etcd /var/lib/kubelet /var/lib/containerd /var/lib/containers /var/lib/docker; do
-        [ ! -d "$folder" ] || findmnt --noheadings --output TARGET --target "$folder"
+    local directory mount
+    for directory in /var/lib/etcd /var/lib/kubelet /var/lib/containerd /var/lib/containers /var/lib/docker; do
+        [ ! -d "$directory" ] || findmnt --noheadings --output TARGET --target "$directory"
     done | sort -u | while read -r mount; do
         if [ "$mount" != / ] && ! findmnt --fstab --mountpoint "$mount" >/dev/null &&
             [ -z "$(systemctl show --property=FragmentPath --value "$mount" 2>/dev/null </dev/null)" ]; then
@@ -46,30 +45,34 @@ mounts() {
     done
 }
 
-# unset SETTING: in force now, but in no file that is read at boot
-settings() {
-    [ "$(cat /proc/sys/net/ipv4/ip_forward)" != 1 ] ||
-        grep -Eqs '^[[:space:]-]*net[./]ipv4[./]ip_forward[[:space:]]*=[[:space:]]*1' /etc/sysctl.conf /etc/sysctl.d/*.conf \
-            /usr/lib/sysctl.d/*.conf /usr/local/lib/sysctl.d/*.conf || echo "unset net.ipv4.ip_forward=1"
-    ! grep -qs '^br_netfilter ' /proc/modules ||
-        grep -Eqs '^[[:space:]]*br_netfilter' /etc/modules /etc/modules-load.d/*.conf /usr/lib/modules-load.d/*.conf \
-            /usr/local/lib/modules-load.d/*.conf || echo "unset the module br_netfilter"
+# boot_configuration DIRECTORY: print the lines that systemd will read at the next boot, in its order. /run is empty by then.
+boot_configuration() {
+    systemd-analyze --no-pager cat-config "$1" 2>/dev/null </dev/null | awk '/^# \/[^ ]*$/ { volatile = /^# \/run\// } !volatile'
 }
 
-# boot KIB NEEDED: free in /boot, and what one more kernel takes there
-boot_room() {
+# unset SETTING: in effect now, but not after a boot
+settings() {
+    # the last assignment wins, and the kernel has two names for this setting
+    [ "$(cat /proc/sys/net/ipv4/ip_forward)" != 1 ] || [ "$(boot_configuration sysctl.d | tr -d ' \t' | tr / . |
+        sed -En 's/^-?net\.ipv4\.(ip_forward|conf\.(all|\*)\.forwarding)=//p' | tail -n 1)" = 1 ] || echo "unset net.ipv4.ip_forward=1"
+    ! grep -qs '^br_netfilter ' /proc/modules || boot_configuration modules-load.d | grep -q '^[[:space:]]*br[_-]netfilter' ||
+        echo "unset the module br_netfilter"
+}
+
+# boot KIB NEEDED: free space in /boot, and what one more kernel needs
+boot_space() {
     echo "boot $(df -Pk /boot </dev/null | awk 'NR == 2 { print $4 }') $(($(kernel_bytes) / 1024))"
 }
 
-automatic_reboot() {
+apt_setting() {
     apt-config dump --format '%v%n' "$1" 2>/dev/null </dev/null | head -n 1
 }
 
-# rebooter NAME: what runs on this node, or is set up there, and reboots it by itself
+# rebooter NAME: a service that reboots this node by itself
 rebooters() {
     grep -hxsE 'kured|update-agent|locksmithd|rebootmgrd' /proc/[0-9]*/comm | sort -u | sed 's/^/rebooter /'
     if command -v unattended-upgrade >/dev/null; then
-        case $(automatic_reboot APT::Periodic::Unattended-Upgrade)/$(automatic_reboot Unattended-Upgrade::Automatic-Reboot) in
+        case $(apt_setting APT::Periodic::Unattended-Upgrade)/$(apt_setting Unattended-Upgrade::Automatic-Reboot) in
             0/* | /*) ;;
             */true | */yes | */on | */1) echo "rebooter unattended-upgrades" ;;
         esac
@@ -79,16 +82,15 @@ rebooters() {
         grep -qx enabled || echo "rebooter dnf-automatic"
 }
 
-boot_room
+boot_space
 reboot_reasons | sed 's/^/needed /'
-find_runtime_unit
 units=$(units)
 printf '%s\n' "$units" | grep '^off '
 swaps
 mounts
 settings
 [ ! -e /.autorelabel ] || echo "relabels yes"
-# addresses that DHCP has lent
+# addresses from DHCP
 ip -oneline address show scope global dynamic 2>/dev/null </dev/null | awk '{ sub("/.*", "", $4); print "dynamic", $4 }'
 rebooters
 exit 0

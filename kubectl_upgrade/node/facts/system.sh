@@ -1,53 +1,67 @@
 #!/bin/sh
-# What of this machine an upgrade leans on: its clock, room on disk, swap, the package manager's order and its locks,
-# units that have failed, what older runs left. Few processes: a plan asks hundreds of nodes.
+# Host state that an upgrade needs: binaries, clock, free space, swap, failed units, the package manager's locks and broken
+# packages, and leftovers of earlier runs. It starts few processes, because a plan asks hundreds of nodes.
 
 include container-runtime programs file-locks
 
-# ticks_of PID: print when a process started, in ticks since the boot.
-ticks_of() {
+# start_ticks PID: print when a process started, in ticks since the boot. There are always 100 per second.
+start_ticks() {
     local line
     read -r line 2>/dev/null <"/proc/$1/stat" || return 1
-    # the name in brackets may hold anything
+    # skip the name in parentheses, which may contain anything
     # shellcheck disable=SC2086 # a list of words
     set -- ${line##*) }
     echo "${20}"
 }
 
-# age_of PID: seconds; 100 ticks a second is what the kernel promises to programs
+# age_of PID: in seconds.
 age_of() {
-    local began
-    began=$(ticks_of "$1") && echo "$(((now - began) / 100))"
+    local started
+    started=$(start_ticks "$1") && echo "$(((now - started) / 100))"
 }
 
-# there FOLDER: set `place` to the folder, or to the nearest one above it that exists.
-there() {
-    place=$1
-    while [ ! -d "$place" ]; do
-        place=${place%/*}
-        place=${place:-/}
+# missing BINARY. The check required-binaries knows which nodes need which.
+missing_binaries() {
+    local binary
+    for binary in awk cmp cpio curl fallocate find findmnt flock grep ip mkfs.ext4 mount nsenter pgrep rpm2cpio sed ss tar \
+        unshare xargs; do
+        command -v "$binary" >/dev/null || echo "missing $binary"
     done
 }
 
-# FOLDER…: room FOLDER KIB MOUNT
-rooms() {
-    local wanted places folder free mount
-    wanted=$*
-    places=
-    for folder in $wanted; do
-        there "$folder"
-        places="$places $place"
+# find_existing DIRECTORY: set `existing` to it, or to its nearest parent that exists.
+find_existing() {
+    existing=$1
+    while [ ! -d "$existing" ]; do
+        existing=${existing%/*}
+        existing=${existing:-/}
+    done
+}
+
+# noexec MOUNT, if new binaries cannot be tested in this tool's directory. The last of stacked mounts is the one in effect.
+noexec_mount() {
+    find_existing /var/lib/upgrade-cp
+    findmnt --noheadings --raw --output TARGET,OPTIONS --target "$existing" 2>/dev/null </dev/null |
+        sed -En '$s/^([^ ]*) (.*,)?noexec(,.*)?$/noexec \1/p'
+}
+
+# free_space DIRECTORY…: print `room DIRECTORY KIB MOUNT` for each.
+free_space() {
+    local paths='' directory free mount
+    for directory; do
+        find_existing "$directory"
+        paths="$paths $existing"
     done
     # shellcheck disable=SC2086 # a list of words
-    timeout 10 df -Pk $places </dev/null | {
+    timeout 10 df -Pk $paths </dev/null | {
         read -r _
-        for folder in $wanted; do
-            read -r _ _ _ free _ mount && echo "room $folder $free $mount"
+        for directory; do
+            read -r _ _ _ free _ mount && echo "room $directory $free $mount"
         done
     }
 }
 
-# `root`, a top-level key of its configuration; what stands in brackets has keys of its own
+# The top-level key `root` of its configuration; tables may have one too.
 containerd_root() {
     local root
     root=$(sed -n '/^[[:space:]]*\[/q; s#^[[:space:]]*root[[:space:]]*=[[:space:]]*["'\'']\(/[A-Za-z0-9._/-]*\)["'\''].*#\1#p' \
@@ -55,7 +69,7 @@ containerd_root() {
     echo "${root:-/var/lib/containerd}"
 }
 
-image_folder() {
+image_directory() {
     case $(runtime_endpoint) in
         *crio*) echo /var/lib/containers ;;
         *dockerd*) echo /var/lib/docker ;;
@@ -73,65 +87,58 @@ swaps() {
     } </proc/swaps
 }
 
-# subordinate-ids FIRST COUNT: from which this node's kubelet takes IDs for pods with hostUsers: false
+# subordinate-ids FIRST COUNT: the IDs that the kubelet may give to pods with hostUsers: false
 subordinate_ids() {
     command -v getsubids >/dev/null && id kubelet >/dev/null 2>&1 || return 0
     timeout 5 getsubids kubelet </dev/null 2>/dev/null | sed -n 's/^0: [^ ]* \([0-9]*\) \([0-9]*\)$/subordinate-ids \1 \2/p'
 }
 
-# failed UNIT, and how the kubelet is that runs
+# failed UNIT; kubelet-seconds AGE, if the kubelet is running
 units() {
-    local unit='' state='' pid=''
-    local shown key value
-    shown=$(timeout 10 systemctl show --property=Id,ActiveState,MainPID kubelet.service containerd.service \
-        crio.service docker.service cri-docker.service apt-daily.service apt-daily-upgrade.service \
-        unattended-upgrades.service packagekit.service dnf-makecache.service </dev/null 2>/dev/null)
-    while IFS='=' read -r key value; do
+    local key value unit='' state='' pid=0 age
+    {
+        timeout 10 systemctl show --property=Id,ActiveState,MainPID kubelet.service containerd.service crio.service \
+            docker.service cri-docker.service apt-daily.service apt-daily-upgrade.service unattended-upgrades.service \
+            packagekit.service dnf-makecache.service </dev/null 2>/dev/null
+        echo
+    } | while IFS='=' read -r key value; do
         case $key in
             Id) unit=$value ;;
             ActiveState) state=$value ;;
             MainPID) pid=$value ;;
-            '') unit_seen ;;
+            '')
+                [ "$state" != failed ] || echo "failed $unit"
+                [ "$unit" != kubelet.service ] || ! age=$(age_of "$pid") || echo "kubelet-seconds $age"
+                unit='' state='' pid=0
+                ;;
         esac
-    done <<END
-$shown
-
-END
-}
-
-unit_seen() {
-    local age
-    [ "$state" != failed ] || echo "failed $unit"
-    if [ "$unit" = kubelet.service ] && [ "${pid:-0}" -gt 0 ]; then
-        age=$(age_of "$pid") && echo "kubelet-seconds $age"
-    fi
-    unit='' state='' pid=''
+    done
 }
 
 # lock FILE PID SECONDS PROGRAM, for each lock of a package manager that a process holds
 locks() {
     local file holder
-    # dnf and zypper write down who holds theirs
+    # dnf and zypper write the holder's pid to a file
     for file in /var/cache/dnf/metadata_lock.pid /var/lib/dnf/rpmdb_lock.pid /run/zypp.pid; do
         holder=
         read -r holder 2>/dev/null <"$file" || [ -n "$holder" ] || continue
-        lock_seen "$holder" "$file"
+        print_lock "$holder" "$file"
     done
     # shellcheck disable=SC2086,SC2154 # a list of files, from file-locks.sh
     lock_holders /var/lib/dpkg/lock-frontend /var/lib/dpkg/lock /var/lib/apt/lists/lock /var/cache/apt/archives/lock $rpm_locks |
-        while read -r holder file; do lock_seen "$holder" "$file"; done
+        while read -r holder file; do print_lock "$holder" "$file"; done
 }
 
-# lock_seen PID FILE
-lock_seen() {
+# print_lock PID FILE
+print_lock() {
     local program age
     read -r program 2>/dev/null <"/proc/$1/comm" && age=$(age_of "$1") && echo "lock $2 $1 $age $program"
 }
 
-# dpkg yes or no; broken PACKAGE STATE. Pending triggers are none: the next transaction runs them.
+# dpkg yes or no; broken PACKAGE STATE. Pending triggers do not count: the next transaction runs them.
 packages() {
     local journal
-    # an rpm that is there twice
+    # an interrupted rpm transaction leaves both versions installed
     ! command -v rpm >/dev/null || rpm -q --qf '%{NAME}\n' kubeadm kubelet kubectl 2>/dev/null | grep -v ' ' | sort | uniq -d |
         sed 's/.*/broken & installed-twice/'
     command -v dpkg-query >/dev/null || { echo "dpkg no" && return; }
@@ -143,20 +150,20 @@ packages() {
     done
 }
 
-# kept RUN, with the word `holds` when packages of this node were never put on hold again
+# kept RUN [holds]: a run's directory; `holds` if the run has not restored the package holds
 kept() {
-    local folder holds
-    for folder in /var/lib/upgrade-cp/keep-*/; do
-        case $folder in */keep-*[!0/]*/) ;; *) continue ;; esac # what `prepare` has brought is no leftover
-        [ -d "$folder" ] || continue
-        folder=${folder%/}
+    local directory holds
+    for directory in /var/lib/upgrade-cp/keep-*/; do
+        case $directory in */keep-*[!0/]*/) ;; *) continue ;; esac # the downloads of `prepare` are no leftover
+        [ -d "$directory" ] || continue
+        directory=${directory%/}
         holds=
-        [ ! -s "$folder/holds" ] || holds=' holds'
-        echo "kept ${folder##*/keep-}$holds"
+        [ ! -s "$directory/holds" ] || holds=' holds'
+        echo "kept ${directory##*/keep-}$holds"
     done
 }
 
-now=$(ticks_of $$) || exit 1
+now=$(start_ticks $$) || exit 1
 time=$(date +%s.%N) || exit 1
 echo "clock $time"
 program=$(kubelet_program)
@@ -164,11 +171,13 @@ case $program in
     /usr/* | '') programs=/usr ;;
     *) programs=${program%/*} && echo "programs $programs" ;;
 esac
-rooms /var/lib/upgrade-cp "$programs" "$(image_folder)" /etc/kubernetes /var/backups
+missing_binaries
+noexec_mount
+free_space /var/lib/upgrade-cp "$programs" "$(image_directory)" /etc/kubernetes /var/backups
 swaps
 subordinate_ids
 units
-# before the packages are looked at: who holds a lock may be in the middle of what only looks broken
+# locks first: packages look broken while the holder of a lock installs them
 locks
 packages
 kept
