@@ -20,6 +20,8 @@ KUBERNETES = "/etc/kubernetes"
 SYSTEM = "/api/v1/namespaces/kube-system"
 SYSTEM_APPS = "/apis/apps/v1/namespaces/kube-system"
 LIMIT = 300
+# the third address of the Service subnet, where kubeadm would use the tenth
+CLUSTER_DNS = "10.101.0.3"
 
 
 @dataclass(frozen=True)
@@ -73,11 +75,12 @@ class Layout:
         shutil.copy(binary, self._path(node, f"/usr/local/bin/{name}"))
 
     def _rename_dns_service(self) -> None:
-        """Replace the Service kube-dns with one named coredns, at the same address."""
+        """Replace the Service kube-dns with one named coredns, at CLUSTER_DNS."""
         old = self._api.get(f"{SYSTEM}/services/kube-dns")
         self._api.must("DELETE", f"{SYSTEM}/services/kube-dns")
         metadata = {"name": "coredns", "labels": old["metadata"]["labels"]}
-        self._api.must("POST", f"{SYSTEM}/services", {"metadata": metadata, "spec": old["spec"]})
+        spec = {**old["spec"], "clusterIP": CLUSTER_DNS, "clusterIPs": [CLUSTER_DNS]}
+        self._api.must("POST", f"{SYSTEM}/services", {"metadata": metadata, "spec": spec})
 
 
 def name_value_list(values: Mapping[str, str]) -> list[dict[str, Any]]:

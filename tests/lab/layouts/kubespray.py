@@ -21,14 +21,13 @@ import yaml
 from tests.lab import authority, binaries, images, kubeadm, registry
 from tests.lab.api import MERGE
 from tests.lab.kubeadm import Overrides
-from tests.lab.layouts.base import KUBERNETES, SYSTEM, SYSTEM_APPS, Layout, name_value_list
+from tests.lab.layouts.base import CLUSTER_DNS, KUBERNETES, SYSTEM, SYSTEM_APPS, Layout, name_value_list
 from tests.lab.spec import API_PORT, GATEWAY, VIRTUAL_IP, Node, Role
 
 CERTIFICATES = f"{KUBERNETES}/ssl"
 ETCD_CERTIFICATES = "/etc/ssl/etcd/ssl"
 KUBELET_CONFIG = f"{KUBERNETES}/kubelet-config.yaml"
 SCHEDULER_CONFIG = f"{KUBERNETES}/kubescheduler-config.yaml"
-CLUSTER_DNS = "10.101.0.10"
 SERVER = re.compile(r"(?<=server: https://)\S+")
 UNIT = """\
 [Unit]

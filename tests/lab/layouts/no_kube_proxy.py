@@ -5,8 +5,9 @@ neither add-on. In place of a CNI plugin that implements Services, each node run
 service under another name.
 """
 
-from tests.lab.layouts.base import LIMIT, SYSTEM, SYSTEM_APPS, Layout
-from tests.lab.spec import POD_SUBNET
+from tests.lab.kubeadm import Overrides
+from tests.lab.layouts.base import CLUSTER_DNS, LIMIT, SYSTEM, SYSTEM_APPS, Layout
+from tests.lab.spec import POD_SUBNET, Node
 from tests.lab.until import until
 
 SERVICE = "service-proxy"
@@ -24,6 +25,9 @@ WantedBy=multi-user.target
 
 
 class NoKubeProxy(Layout):
+    def overrides(self, node: Node) -> Overrides:  # noqa: ARG002 - all nodes have the same settings
+        return Overrides(kubelet={"clusterDNS": [CLUSTER_DNS]})
+
     def finish(self) -> None:
         self._api.must("DELETE", f"{SYSTEM_APPS}/daemonsets/kube-proxy")
         until("kube-proxy's pods are deleted", LIMIT, self._kube_proxy_pods, every=1)
