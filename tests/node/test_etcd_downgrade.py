@@ -1,5 +1,7 @@
 """Downgrades of a real etcd to its previous minor. The etcdctl of 3.5 has no command for that."""
 
+from contextlib import ExitStack
+
 import pytest
 
 from tests.node import real_etcd
@@ -80,3 +82,28 @@ def test_a_member_is_downgraded_and_both_actions_work_on_the_older_one(node, new
         assert node.must(f"{etcdctl()} get key --print-value-only") == "value\n"
         assert node.fact("etcd").version.startswith(older)
         assert node.act("backup-etcd", "v1.33.4").code == 0
+
+
+def test_three_members_go_from_3_6_to_3_5_one_at_a_time(node):
+    real_etcd.install(node, "3.6")
+    node.must(f"mkdir /older && cp -L {built('3.5')}/etcd /older/")
+    node.write(MANIFEST, etcd_manifest("3.6"))
+    with ExitStack() as members:
+        for number in (1, 2, 3):
+            members.enter_context(member(node, f"etcd {' '.join(flags(number, 3))}"))
+        for number in (1, 2, 3):
+            await_health(node, number)
+        stored = f"{etcdctl()} endpoint status --cluster -w json | grep -o 'storageVersion.:.3.6' | wc -l"
+        node.must(f"until [ $({stored}) = 3 ]; do sleep 1; done")
+        done = node.act("allow-etcd-downgrade", "3.5")
+        assert (done.code, "storage version is 3.5 now" in done.text) == (0, True), done.text
+        for number in (3, 2, 1):
+            old = f"'^etcd --name=m{number}'"
+            node.must(f"pkill -f {old}; while pgrep -f {old}; do sleep 0.2; done")
+            members.enter_context(member(node, f"/older/etcd {' '.join(flags(number, 3))}"))
+            await_health(node, number)
+            node.must(f"{etcdctl(number)} put key{number} value")
+            found = node.fact("etcd")
+            assert (found.errors, found.alarms, len(found.members)) == ((), (), 3)
+        assert found.version.startswith("3.5")
+        assert node.must(f"{etcdctl()} get key --prefix --print-value-only") == "value\n" * 3

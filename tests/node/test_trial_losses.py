@@ -26,7 +26,7 @@ case $* in *urls-earlier*) hidden='"protocol": "HTTP' ;; *) hidden='nothing of i
 """
 FIND = """
 lib=/srv/lib; place=/trial; may_lose={may_lose}; version=v1.36.3
-for name in own-manifests trial-findings trial-programs trial-objects trial-losses; do . $lib/$name.sh; done
+UPGRADE_CP_KEEP=/keep; . $lib/action.sh; include trial-losses
 rm -rf $place; mkdir $place
 printf '%s' '{kept_apart}' >$place/kept-apart
 url={url} today_url={url}
