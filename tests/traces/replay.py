@@ -39,9 +39,7 @@ class Replayed:
 
 async def replay(trace: Trace) -> Replayed:
     """Run the action in simulated time, with the same failure: a reboot in the middle, an error, or no API server."""
-    model = sample(3, 3, trace.cluster_before or "v1.34.4")
-    model.configuration.fail_cgroup_v1 = False
-    model.publish_configuration()
+    model = _cluster_like(trace, trace.cluster_before or "v1.34.4")
     if trace.action == "move-etcd":
         # set by the step pin-etcd, which is no action on a node
         model.configuration.etcd_tag = trace.args[1]
@@ -68,6 +66,20 @@ async def replay(trace: Trace) -> Replayed:
     found = await world.nodes.probe(machine, RECORDED)
     after = facts({name: output.text for name, output in found.items() if output.exit_code == 0})
     return Replayed(status.exit_code, seconds, str(model.configuration.version), after)
+
+
+def _cluster_like(trace: Trace, version: str) -> ModelCluster:
+    """A cluster at this version, with the lab's cgroup v1 and the recorded topology of etcd."""
+    model = sample(3, 3, version)
+    model.configuration.fail_cgroup_v1 = False
+    manifests = facts(trace.before).manifests
+    if isinstance(manifests, ManifestFiles) and manifests.images and "etcd" not in manifests.images:
+        model.configuration.etcd = "external"
+        for node in model.control_planes:
+            del node.static_pods["etcd"]
+            node.etcd_member = ""
+    model.publish_configuration()
+    return model
 
 
 def _prepare_node(model: ModelCluster, node: Node, before: HostFacts) -> None:
@@ -120,14 +132,8 @@ def _apply_record(node: Node, record: RunRecord) -> None:
 def _restore_hidden_state(node: Node, trace: Trace) -> None:
     """Set what only the action's arguments and outcome show: a backup, or fetched updates."""
     if trace.action.startswith("restore-"):
-        after = facts(trace.after).manifests
-        tag = (
-            after.images["kube-apiserver"].rpartition(":")[2]
-            if isinstance(after, ManifestFiles)
-            else trace.cluster_after
-        )
-        earlier = sample(3, 3, trace.args[1] if trace.action in {"restore-control-plane", "restore-manifests"} else tag)
-        earlier.configuration.fail_cgroup_v1 = False
+        # restore-objects runs first, so afterwards kubeadm-config has the backup's version
+        earlier = _cluster_like(trace, trace.cluster_after)
         node.saved_states[trace.args[0]] = current_state(
             Action(
                 earlier, earlier.nodes[node.name], Unit(name=UNIT, action="backup-etcd", args=(), boot_id="", started=0)

@@ -86,8 +86,8 @@ async def test_the_actions_of_a_rollback_can_be_replayed() -> None:
                 args=tuple(record.args),
                 exit_code=0,
                 seconds=0,
-                cluster_before="v1.37.3",
-                cluster_after="",
+                cluster_before="v1.37.3" if record.action == "restore-objects" else "v1.36.3",
+                cluster_after="v1.36.3",
                 before=before,
                 after=after,
             )

@@ -10,7 +10,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from kubectl_upgrade.facts.hosts import FACTS
-from kubectl_upgrade.model.facts import HostFacts
+from kubectl_upgrade.model.facts import HostFacts, ManifestFiles
 from kubectl_upgrade.world import FactOutput
 
 FOLDER = Path(__file__).parents[1] / "data" / "traces"
@@ -43,7 +43,16 @@ class Trace:
 
 def facts(outputs: Mapping[str, str]) -> HostFacts:
     """Parse the output of the scripts."""
-    return HostFacts(**{name.replace("-", "_"): FACTS[name](FactOutput(0, text)) for name, text in outputs.items()})  # type: ignore[arg-type]
+    parsed = {name.replace("-", "_"): _parse(name, text) for name, text in outputs.items()}
+    return HostFacts(**parsed)  # type: ignore[arg-type]
+
+
+def _parse(name: str, text: str) -> object:
+    if name != "manifests" or text.startswith("directory "):
+        return FACTS[name](FactOutput(0, text))
+    # Older recordings have `manifest COMPONENT HASH IMAGE` in place of the files.
+    rows = [line.split()[1:] for line in text.splitlines() if line.startswith("manifest ")]
+    return ManifestFiles(hashes={row[0]: row[1] for row in rows}, images={row[0]: row[2] for row in rows})
 
 
 def load(path: Path) -> list[Trace]:
