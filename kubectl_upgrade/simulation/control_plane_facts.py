@@ -163,6 +163,18 @@ def _rendered(cluster: ModelCluster, component: str, version: Version) -> str:
     return _manifest(component, image, _flags_of(cluster, component))
 
 
+def manifests(_: ModelCluster, node: Node) -> list[str]:
+    """The files in the directory of static pods. Their hashes are the model's, which also cover what it leaves out."""
+    directory = "/etc/kubernetes/manifests"
+    lines = [f"directory {directory}", *([f"hash patches {node.patches_hash}"] if node.patches == "standard" else [])]
+    for component, pod in sorted(node.static_pods.items()):
+        lines.append(f"hash {component} {pod.manifest_hash}")
+        lines.append(f"manifest {_manifest(component, pod.manifest_image, ())} {directory}/{component}.yaml")
+    for file, name in sorted(node.other_manifests.items()):
+        lines.append(f"manifest {_manifest(name, 'other', ()) if name else '-'} {directory}/{file}")
+    return lines
+
+
 def _manifest(component: str, image: str, given: Sequence[str]) -> str:
     container = {"name": component, "image": image, "command": [component, *given]}
     pod = {"kind": "Pod", "metadata": {"name": component}, "spec": {"containers": [container], "hostNetwork": True}}

@@ -11,7 +11,7 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.control_plane_facts import NotObservedError
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.node import Node, Unit
-from kubectl_upgrade.simulation.releases import COMPONENTS, DEB_REVISION
+from kubectl_upgrade.simulation.releases import DEB_REVISION
 from kubectl_upgrade.simulation.store import CONFIG_MAPS, DEPLOYMENTS
 from kubectl_upgrade.world import FactOutput
 
@@ -106,16 +106,6 @@ def _kubeadm_objects(cluster: ModelCluster, _: Node) -> list[str]:
 
 def _configured_paths(_: ModelCluster, __: Node, *words: str) -> list[str]:
     return [f"asked {len(words)}"]
-
-
-def _manifests(_: ModelCluster, node: Node) -> list[str]:
-    pods = {component: node.static_pods[component] for component in COMPONENTS if component in node.static_pods}
-    patches = [f"patches {node.patches_hash}"] if node.patches == "standard" else []
-    return [
-        *patches,
-        *(f"manifest {component} {pod.manifest_hash} {pod.manifest_image}" for component, pod in pods.items()),
-        *(f"other {pod or '-'} {file}" for file, pod in sorted(node.other_manifests.items())),
-    ]
 
 
 def _kubelet(_: ModelCluster, node: Node) -> list[str]:
@@ -246,7 +236,7 @@ FACTS: dict[str, Callable[..., list[str]]] = {
     "identity": _identity,
     "packages": _packages,
     "kubeadm": _kubeadm,
-    "manifests": _manifests,
+    "manifests": control_plane_facts.manifests,
     "etcd": control_plane_facts.etcd,
     "apiserver": control_plane_facts.apiserver,
     "deprecated-apis": control_plane_facts.deprecated_apis,

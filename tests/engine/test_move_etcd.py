@@ -11,6 +11,7 @@ import pytest
 
 from kubectl_upgrade.engine.events import Event, StageBegins, StepEnds
 from kubectl_upgrade.engine.run import Limits
+from kubectl_upgrade.facts.hosts.manifests import manifests
 from kubectl_upgrade.facts.kubeadm_config import PATH
 from kubectl_upgrade.facts.kubeadm_config_edits import with_etcd_tag
 from kubectl_upgrade.model.errors import PlanError, PreflightError, StepError, StoppedError
@@ -263,7 +264,7 @@ async def test_a_node_that_reboots_while_its_member_is_replaced_first_starts_the
         await operator.apply(await _planned(operator))
     cut_off, again = (record for record in model.trace if (record.node, record.action) == ("cp2", ONE_RESTART))
     assert (cut_off.exit_code, again.exit_code) == (None, 0)
-    assert "etcd:3.5.24-0" in again.before["manifests"].text
+    assert manifests(again.before["manifests"]).images["etcd"].endswith(":3.5.24-0")
     assert _etcd(model) == ["3.5.32-0"] * 3
     assert model.nodes["cp2"].unfinished is None
 

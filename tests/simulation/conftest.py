@@ -8,10 +8,12 @@ from typing import TypeAlias
 
 import pytest
 
+from kubectl_upgrade.facts.hosts import FACTS
+from kubectl_upgrade.model.facts import ManifestFiles
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.world import Fence, Json, Machine, UnitStatus, World
+from kubectl_upgrade.world import FactOutput, Fence, Json, Machine, UnitStatus, World
 
 RUN = "0123456789abcdef" * 2
 
@@ -53,6 +55,11 @@ class Operator:
         found = (await self.world.nodes.probe(self.machine(node), [name]))[name]
         assert found.exit_code == 0, found.text
         return found.text.splitlines()
+
+    async def manifests(self, node: str) -> ManifestFiles:
+        found = FACTS["manifests"](FactOutput(0, "\n".join(await self.fact(node, "manifests"))))
+        assert isinstance(found, ManifestFiles), found
+        return found
 
     async def get(self, path: str) -> Json:
         return await self.world.cluster.get(path)

@@ -59,16 +59,16 @@ async def test_a_version_of_another_minor_is_not_in_the_repository(operate: Oper
 
 async def test_kubeadm_apply_moves_static_pods_and_configuration(operate: Operate) -> None:
     operator = await _holding(operate)
-    before = await operator.fact("cp1", "manifests")
+    before = await operator.manifests("cp1")
     await _succeed(operator, "cp1", KUBEADM, APPLY)
-    after = await operator.fact("cp1", "manifests")
-    assert [line.split()[3] for line in after] == [
+    after = await operator.manifests("cp1")
+    assert list(after.images.values()) == [
         "registry.k8s.io/etcd:3.6.6-0",
         "registry.k8s.io/kube-apiserver:v1.35.4",
         "registry.k8s.io/kube-controller-manager:v1.35.4",
         "registry.k8s.io/kube-scheduler:v1.35.4",
     ]
-    assert not {line.split()[2] for line in before} & {line.split()[2] for line in after}
+    assert not set(before.hashes.values()) & set(after.hashes.values())
     assert await operator.fact("cp1", "apiserver") == ["readyz 200 ok", "version v1.35.4"]
     config = await operator.get("/api/v1/namespaces/kube-system/configmaps/kubeadm-config")
     assert "kubernetesVersion: v1.35.4" in config["data"]["ClusterConfiguration"]
@@ -88,13 +88,13 @@ async def test_kubeadm_takes_as_long_as_in_the_lab(operate: Operate) -> None:
 async def test_kubeadm_is_idempotent(operate: Operate) -> None:
     operator = await _holding(operate)
     await _succeed(operator, "cp1", KUBEADM, APPLY)
-    before = await operator.fact("cp1", "manifests")
+    before = await operator.manifests("cp1")
     begun = operator.world.clock.monotonic()
     status = await operator.act("cp1", *APPLY)
     assert status.exit_code == 0
     assert status.output.count("skipping upgrade") == 4
     assert operator.world.clock.monotonic() - begun < 30
-    assert await operator.fact("cp1", "manifests") == before
+    assert await operator.manifests("cp1") == before
 
 
 async def test_add_ons_follow_the_last_api_server(operate: Operate) -> None:
@@ -199,22 +199,21 @@ async def test_kubeadm_apply_fails_as_the_real_one_does(operate: Operate) -> Non
 
 async def test_kubeadm_node_follows_the_clusters_configuration(operate: Operate) -> None:
     operator = await _holding(operate)
-    before = await operator.fact("cp2", "manifests")
+    before = await operator.manifests("cp2")
     await _succeed(operator, "cp2", NODE)
-    assert await operator.fact("cp2", "manifests") == before
+    assert await operator.manifests("cp2") == before
     await _succeed(operator, "cp1", KUBEADM, APPLY)
     _assert_refused(await operator.act("cp2", *NODE), "kubeadm v1.34.4 cannot upgrade a node to v1.35.4")
 
 
 async def test_a_patch_upgrade_does_not_change_etcd(operate: Operate) -> None:
     operator = await _holding(operate)
-    before = await operator.fact("cp1", "manifests")
+    before = await operator.manifests("cp1")
     await _succeed(
         operator, "cp1", ("apt-install-kubeadm", "1.34.9", "v1.34"), ("kubeadm-apply", "v1.34.9", "none", "none")
     )
-    after = await operator.fact("cp1", "manifests")
-    assert before[0] == after[0]
-    assert all(old != new for old, new in zip(before[1:], after[1:], strict=True))
+    after = await operator.manifests("cp1")
+    assert [name for name in before.hashes if before.hashes[name] == after.hashes[name]] == ["etcd"]
 
 
 async def test_a_pinned_etcd_tag_stays(operate: Operate) -> None:
@@ -223,7 +222,7 @@ async def test_a_pinned_etcd_tag_stays(operate: Operate) -> None:
 
     operator = await _holding(operate, model)
     await _succeed(operator, "cp1", KUBEADM, APPLY)
-    assert (await operator.fact("cp1", "manifests"))[0].endswith("etcd:3.6.5-0")
+    assert (await operator.manifests("cp1")).images["etcd"].endswith("etcd:3.6.5-0")
 
 
 async def test_every_action_is_traced(operate: Operate) -> None:

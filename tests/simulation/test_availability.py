@@ -101,7 +101,7 @@ async def test_kubeadm_is_not_run_with_an_unhealthy_etcd(operate: Operate) -> No
     status = await operator.act("cp1", *APPLY)
     assert status.exit_code == 1
     assert "etcd would lose its quorum without this node" in status.output
-    assert (await operator.fact("cp1", "manifests"))[0].endswith("etcd:3.6.5-0")
+    assert (await operator.manifests("cp1")).images["etcd"].endswith("etcd:3.6.5-0")
 
 
 async def test_mirror_pods_show_the_replacement(operate: Operate) -> None:

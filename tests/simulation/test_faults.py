@@ -102,7 +102,7 @@ async def test_a_reboot_in_a_phase_interrupts_the_action(operate: Operate) -> No
     await operator.world.clock.sleep(400)
     assert (await operator.ended("cp1", unit)).state == "interrupted"
     assert (await operator.fact("cp1", "apiserver")) == ["readyz 200 ok", "version v1.35.4"]
-    assert (await operator.fact("cp1", "manifests"))[3].endswith("kube-scheduler:v1.34.4")
+    assert (await operator.manifests("cp1")).images["kube-scheduler"].endswith("kube-scheduler:v1.34.4")
     assert (await operator.act("cp1", *APPLY)).exit_code == 0
 
 

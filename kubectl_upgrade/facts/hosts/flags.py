@@ -8,7 +8,8 @@ from dataclasses import replace
 from typing import Any
 
 from kubectl_upgrade.facts.hosts.files import NodeFile, files, kubelet_patches, patches
-from kubectl_upgrade.facts.hosts.lines import Lines, UnreadableError, parser
+from kubectl_upgrade.facts.hosts.lines import Lines, parser
+from kubectl_upgrade.facts.hosts.manifests import container_of
 from kubectl_upgrade.model.configuration import ComponentFlags, component_flags, settings
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 
@@ -58,10 +59,8 @@ def _static_pods(lines: Lines) -> Iterator[ComponentFlags]:
 
 def _command(manifest: NodeFile, component: str) -> list[str]:
     """The command and arguments of the container that is named like the component."""
-    for container in manifest.object(manifest.mapping().get("spec")).get("containers") or ():
-        if manifest.object(container).get("name") == component:
-            return [word for key in ("command", "args") for word in container.get(key) or () if isinstance(word, str)]
-    raise UnreadableError(f"{manifest.path} has no container named {component}")
+    container = container_of(manifest, component)
+    return [word for key in ("command", "args") for word in container.get(key) or () if isinstance(word, str)]
 
 
 def _strings(value: object, seen: set[int]) -> Iterator[str]:

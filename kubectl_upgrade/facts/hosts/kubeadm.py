@@ -1,4 +1,4 @@
-"""What kubeadm has left on a node: its files, its manifests, and the paths that its configuration names."""
+"""What kubeadm has left on a node: its files, and the paths that its configuration names."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Literal
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.model.configuration import ConfiguredPaths
 from kubectl_upgrade.model.endpoint import host_and_port, joined
-from kubectl_upgrade.model.facts import Kubeadm, ManifestFiles
+from kubectl_upgrade.model.facts import Kubeadm
 from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.world.bundle import ARGUMENT
@@ -37,24 +37,6 @@ def _patches(text: str) -> Literal["none", "standard"]:
     if text == "standard":
         return "standard"
     raise ValueError(f"patches {text!r}")
-
-
-@parser
-def manifests(lines: Lines) -> ManifestFiles:
-    """Static pod manifests of kubeadm's components on a node."""
-    hashes, images = {}, {}
-    for line in lines.all("manifest"):
-        component, digest, image = line.split(" ")
-        hashes[component] = digest
-        images[component] = image
-    for digest in lines.all("patches"):
-        hashes["patches"] = digest
-    others = {}
-    for line in lines.all("other"):
-        pod, _, file = line.partition(" ")
-        others[file] = "" if pod == "-" else pod
-    refers = (line.partition(" ") for line in lines.all("refers"))
-    return ManifestFiles(hashes=hashes, images=images, others=others, refers={file: field for field, _, file in refers})
 
 
 def configured_paths_question(config: KubeadmConfig) -> tuple[str, ...]:
