@@ -195,8 +195,8 @@ def diff_of(differences: Sequence[Difference]) -> tuple[str, ...]:
     """What is there and what kubeadm would write, as `kubectl diff` shows it."""
     lines: list[str] = []
     for one in differences:
-        # without the object in which it stands
-        name = one.what if one.what.startswith("-") else one.what.split("/", 2)[-1]
+        # without the object that it belongs to; a part of a manifest, such as `mount /etc/ssl`, names none
+        name = one.what if " " in one.what else one.what.split("/", 2)[-1]
         by = f"  # {one.by}" if one.by else ""
         lines += [f"- {name}: {one.now or '(not shown)'}{by}"] if one.now is not None else []
         lines += [f"+ {name}: {one.later or '(not shown)'}"] if one.later is not None else []

@@ -80,6 +80,11 @@ def test_what_is_not_kept_is_a_warning(difference):
     assert [one.level.value for one in findings_of(facts, CHECK, TARGET)] == ["info", "warn"]
 
 
+def test_a_mount_is_shown_with_its_whole_path():
+    (finding,) = findings_of(facts_with(added("mount /etc/ssl/certs")), CHECK, TARGET)
+    assert finding.diff == ("- mount /etc/ssl/certs: 1",)
+
+
 def test_a_flag_is_not_kept_beside_its_successor():
     """An aborted run has replaced it in kubeadm-config, and etcd 3.6 refuses the two together."""
     old = (added("--experimental-corrupt-check-time"), added("--experimental-memory-mlock"))

@@ -123,7 +123,7 @@ run_components() {
     start_component kube-controller-manager
     start_component kube-scheduler
     [ -n "$backup" ] || read_objects
-    [ -n "$backup$emulated$add_ons_stay" ] || tell_lost_settings
+    [ -n "$backup$emulated$add_ons_stay" ] || check_kept_settings
     await_component kube-controller-manager component_is_ready kube-controller-manager
     await_component kube-scheduler component_is_ready kube-scheduler
     [ -z "$emulated" ] || fail_if_alpha

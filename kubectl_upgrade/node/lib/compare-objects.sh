@@ -1,9 +1,8 @@
-# Compare objects as two API servers show them, and give one's form to the other.
+# For a rollback's trial: compare objects as the earlier and the running API server return them.
 
 include trial-programs
 
-# Functions of awk that read objects from JSON with one key in each line. What a controller writes into `status`, and what every
-# write changes, is no part of an object here.
+# awk functions that read objects from pretty-printed JSON. They ignore `status` and the fields that every write changes.
 reader='
     function begin_object() { count = 0; skipped = ""; section = ""; name = ""; namespace = ""; managed = 0; somebodys = 0 }
     # read_line LINE OBJECT: add a line of an object to the lines of OBJECT
@@ -69,7 +68,7 @@ list_pages() {
 }
 
 # Compare the pages in $place/round while both API servers send them. An object that differs gets a line `NUMBER KIND STATUS PATH
-# NAME` in $place/differ, and its two forms the files NUMBER-earlier and NUMBER-today. What follows a page goes to $place/further.
+# NAME` in $place/differ, and is saved as NUMBER-earlier and NUMBER-today. The URLs of the next pages go to $place/further.
 compare_round() {
     local senders
     list_pages "$url" earlier >"$place/from-earlier" &
@@ -91,7 +90,7 @@ compare_round() {
             code = "no answer"
             return 0
         }
-        # Controllers make these anew; a claim outlives the template that it was made from.
+        # Controllers recreate these, except a claim, which outlives its template.
         function remade() { return managed && !somebodys && kind != "persistentvolumeclaims.core" }
         function shown() { return (namespace == "" ? "" : escaped(namespace) "/") escaped(name) }
         function own_path(    base) {
@@ -130,9 +129,9 @@ compare_round() {
     wait $senders
 }
 
-# Give every object in $place/differ to today's API server as the earlier one shows it. Those that do not come out as they are
-# today go to $place/changed.
-give_differing_back() {
+# Send the earlier form of each object in $place/differ to the running API server, in a dry run. List those in $place/changed that
+# do not come back as they are now.
+dry_run_differing() {
     awk -v url="$today_url" -v asked="$place/asked" '
         { printf "upload-file = \"%s/%d-earlier\"\nurl = \"%s%s?dryRun=All&pretty=true\"\n", asked, $1, url, $4 }
     ' "$place/differ" >"$place/urls"
@@ -157,21 +156,21 @@ give_differing_back() {
                 if ($2 != 200 || !same(today, answer, count, lines)) print question
                 next_question()
             }
-            # what was not answered is asked again
+            # compare_both_forms repeats those that got no response
             END { for (; question != ""; next_question()) print question }
         ' >"$place/changed"
 }
 
-# ask_again NUMBER KIND STATUS PATH NAME: an object may come out differently for other reasons, too: somebody wrote it
-# meanwhile, or a write sets more than a read. So both forms of it are given back now, and the two answers compared.
-ask_again() {
+# compare_both_forms NUMBER KIND STATUS PATH NAME: an object may also differ because it was written meanwhile, or because a write
+# sets more defaults than a read. So send both of its forms in a dry run, and compare the two responses.
+compare_both_forms() {
     local revision method target form
     for _ in 1 2 3; do
         code=$(trial_curl --retry 6 --output "$place/now" --write-out '%{http_code}' "$today_url$4?pretty=true")
         revision=$(sed -n 's/^    "resourceVersion": "\([0-9]*\)".*/\1/p' "$place/now" | head -n 1)
         method=PUT
         target=$4
-        # webhooks were taken out of the copy
+        # webhooks were deleted from the copy
         [ "$code" != 404 ] || { method=POST && target=${4%/*}; }
         for form in earlier today; do
             sed "s/^    \"resourceVersion\": .*/    ${revision:+\"resourceVersion\": \"$revision\",}/" "$place/asked/$1-$form" >"$place/body"
@@ -183,7 +182,7 @@ ask_again() {
     done
     case $code in
         20[01]20[01]) missing_fields "$3" "$place/answer-today" "$place/answer-earlier" ;;
-        # a field that cannot be changed is another one without what the earlier API server does not show
+        # the earlier form lacks a part of an immutable field
         42220[01]) missing_fields "$3" "$place/asked/$1-today" "$place/asked/$1-earlier" | grep . || echo - ;;
         *) echo "$2: $5 cannot be given back: $(sed -n 's/^  "message": "\(.*\)",*$/\1/p' "$place/answer-today" | cut -c 1-200)" >>"$place/unknown" ;;
     esac | sed "s#^.*#$2 & $5#" >>"$place/lost"

@@ -1,11 +1,6 @@
-# The manifests of this node's static pods.
+# Record the state of this node's static pod manifests for the drift check.
 
 include static-pod
-
-# The tag of the image in a component's manifest.
-tag_of() {
-    sed -n 's/^ *image: *"\{0,1\}[^"]*:\([^":]*\)"\{0,1\} *$/\1/p' "$manifests/$1.yaml" 2>/dev/null | head -n 1
-}
 
 # Record the hashes of the manifests as kubeadm left them. A plan cannot know these, so they are compared from now on.
 keep_manifests() {
@@ -18,9 +13,4 @@ keep_manifests() {
             echo "$component sha256:${hash%% *}"
         done
     ) | keep manifests
-}
-
-# Print the image in a manifest.
-image_of() {
-    sed -n 's/^ *image: *["'\'']\{0,1\}\([^"'\'' ]*\).*/\1/p' "$1" | head -n 1
 }

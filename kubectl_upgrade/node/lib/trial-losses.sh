@@ -1,13 +1,13 @@
-# What would an earlier API server lose? It and today's serve the same copy. An object that they show differently is given to
-# today's as the earlier one shows it, in a dry run: what then differs from the object of today would be lost, the rest are
-# defaults.
+# For a rollback's trial: find out what the earlier API server would lose. It and the running one serve the same copy of etcd. If
+# they return an object differently, its earlier form is sent to the running one in a dry run. What still differs then would be
+# lost; the rest are defaults.
 
 include trial-programs trial-objects compare-objects
 
 # the port of today's API server, in the network of the trial
 today_port=16443
 
-# Let today's API server judge nothing but the form of objects.
+# Start the running version's API server without admission plugins, so that it only validates objects.
 start_today() {
     local inside plugins
     inside=$place/kube-apiserver-today
@@ -38,9 +38,8 @@ kinds_to_compare() {
     ' "$place/new-kinds" "$place/today-kinds"
 }
 
-# Compare all objects as they were in the snapshot, which the copy still knows whatever is written meanwhile. $place/lost then has
-# `KIND FIELD NAME` of what the earlier API server would not keep, `-` for a whole object; $place/unknown says what nobody can
-# tell.
+# find_losses REVISION: compare all objects at the snapshot's revision. Write `KIND FIELD NAME` to $place/lost for what the earlier
+# API server would not keep, with `-` for a whole object, and what cannot be compared to $place/unknown.
 find_losses() {
     local number kind status path name
     : >"$place/lost"
@@ -58,9 +57,9 @@ find_losses() {
         { tail -n +51 "$place/pages"; cat "$place/further" 2>/dev/null; } >"$place/later"
         mv "$place/later" "$place/pages"
         [ -s "$place/differ" ] || continue
-        give_differing_back
+        dry_run_differing
         while read -r number kind status path name; do
-            ask_again "$number" "$kind" "$status" "$path" "$name"
+            compare_both_forms "$number" "$kind" "$status" "$path" "$name"
             # the trial has failed, and the rest would take long
             [ "$(cat "$place/lost" "$place/unknown" | wc -l)" -lt 200 ] || return
         done <"$place/changed"

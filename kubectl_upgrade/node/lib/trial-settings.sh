@@ -3,7 +3,7 @@
 include find-kubeadm render-manifests kept-settings kubeadm-objects render-kubelet
 
 # Fail if a setting is lost that the plan does not name: someone has set it since the plan was made.
-tell_lost_settings() {
+check_kept_settings() {
     local differences="$place/differences" output="$place/kubeadm-output" server="$url" object unnamed phase
     { load_configuration && (compare_objects); } >"$differences" 2>"$output" ||
         { say "Not tried: which settings of add-ons the upgrade overwrites: $(tail -n 1 "$output")" && return; }
