@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 import json
+from difflib import unified_diff
 
 from tests.lab.lab import Lab
 
 KUBE_SYSTEM = "/api/v1/namespaces/kube-system"
 APPS = "/apis/apps/v1/namespaces/kube-system"
 ON_NODES = (
-    "sha256sum /etc/kubernetes/manifests/*.yaml /var/lib/kubelet/config.yaml /var/lib/kubelet/kubeadm-flags.env; "
+    "tail -n +1 /etc/kubernetes/manifests/*.yaml /var/lib/kubelet/config.yaml /var/lib/kubelet/kubeadm-flags.env; "
     "dpkg-query -W kubeadm kubelet kubectl; apt-mark showhold; cat /etc/apt/sources.list.d/kubernetes.list; "
     "kubelet --version; find / -xdev -name '.upgrade-cp-*'; ls -d /var/lib/upgrade-cp* || true"
 )
 
 
-def state(lab: Lab):
+def state(lab: Lab) -> str:
     """Manifests, packages, holds and repositories of all nodes, what a run leaves there, and kubeadm's objects in the
     API.
     """
@@ -25,4 +26,11 @@ def state(lab: Lab):
     objects |= {
         path: lab.api.get(f"{APPS}/{path}")["spec"] for path in ("daemonsets/kube-proxy", "deployments/coredns")
     }
-    return json.dumps(objects, sort_keys=True), {node.name: lab.run(node.name, ON_NODES).out for node in lab.nodes}
+    nodes = (f"{node.name}:\n{lab.run(node.name, ON_NODES).out}" for node in lab.nodes)
+    return "\n".join((json.dumps(objects, sort_keys=True, indent=1).replace("\\n", "\n"), *nodes))
+
+
+def assert_restored(lab: Lab, before: str) -> None:
+    """Check that the cluster is in this state again."""
+    changes = "\n".join(unified_diff(before.splitlines(), state(lab).splitlines(), "before", "after", lineterm=""))
+    assert not changes, changes

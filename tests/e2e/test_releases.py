@@ -7,7 +7,7 @@ from itertools import pairwise
 import pytest
 
 from bench.upgrade import workload
-from tests.e2e.cluster_state import state
+from tests.e2e.cluster_state import assert_restored, state
 from tests.e2e.disturbed_upgrade import assert_clean
 from tests.e2e.operator import WAIVER, Operator
 from tests.lab import conda_forge, minors
@@ -67,6 +67,6 @@ def test_a_release_is_upgraded_and_rolled_back(cluster, old, new, tmp_path):
     assert "All workloads are as healthy as before" in operator.run("apply", str(rollback), "--yes").stderr
     assert versions(cluster) == {str(old)}
     assert etcd_version(cluster) == etcd_before
-    assert state(cluster) == before
+    assert_restored(cluster, before)
     assert cluster.api.get(f"{MARKER}/since")["data"] == {"written": "after the upgrade"}
     assert_clean(cluster)

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.e2e.cluster_state import state
+from tests.e2e.cluster_state import assert_restored, state
 from tests.e2e.figures import availability
 from tests.e2e.operator import FROM, TO, WAIVER, Operator, edit
 from tests.lab import faults
@@ -91,7 +91,7 @@ class Upgrade:
     """An upgrade that was done. The lab has a snapshot from its end."""
 
     plan: Path
-    before: tuple[str, dict[str, str]]
+    before: str
     """the cluster's state before it"""
 
 
@@ -177,7 +177,7 @@ def test_a_rollback_that_is_interrupted_in_each_stage_can_be_finished(lab, upgra
             lab.api.must("DELETE", f"{objects}/ours")
         interrupt(lab, operator.start("apply", str(rollback), "--yes"), stage)
     operator.run("apply", str(rollback), "--yes")
-    assert state(lab) == upgrade.before
+    assert_restored(lab, upgrade.before)
     assert lab.api.get("/api/v1/namespaces/default/configmaps/since")["data"] == since["data"]
     assert lasting(operator.plan(tmp_path / "again.yaml", *WAIVER)) == lasting(upgrade.plan)
 
@@ -191,7 +191,7 @@ def test_a_released_plan_rolls_back(lab, upgrade, tmp_path):
     edit(rollback, as_released)
     assert "do: restore-manifests" in rollback.read_text()
     operator.run("apply", str(rollback), "--yes")
-    assert state(lab) == upgrade.before
+    assert_restored(lab, upgrade.before)
     assert lasting(operator.plan(tmp_path / "again.yaml", *WAIVER)) == lasting(upgrade.plan)
 
 
@@ -205,5 +205,5 @@ def test_an_upgrade_that_failed_can_be_rolled_back(lab, tmp_path):
     assert "kubeadm upgrade exited with code 137" in client.communicate()[1]
     operator.run("abort")
     roll_back(operator, tmp_path / "rollback.yaml")
-    assert state(lab) == before
+    assert_restored(lab, before)
     assert lasting(operator.plan(tmp_path / "again.yaml", *WAIVER)) == lasting(plan)
