@@ -10,7 +10,9 @@ from tests.lab.lab import Lab
 KUBE_SYSTEM = "/api/v1/namespaces/kube-system"
 APPS = "/apis/apps/v1/namespaces/kube-system"
 ON_NODES = (
-    "tail -n +1 /etc/kubernetes/manifests/*.yaml /var/lib/kubelet/config.yaml /var/lib/kubelet/kubeadm-flags.env; "
+    "tail -n +1 /etc/kubernetes/manifests/*.yaml /var/lib/kubelet/config.yaml; "
+    # a flag that kubeadm has removed comes back at the end of the line
+    "tr ' \"' '\\n\\n' </var/lib/kubelet/kubeadm-flags.env | sort; "
     "dpkg-query -W kubeadm kubelet kubectl; apt-mark showhold; cat /etc/apt/sources.list.d/kubernetes.list; "
     "kubelet --version; find / -xdev -name '.upgrade-cp-*'; ls -d /var/lib/upgrade-cp* || true"
 )
