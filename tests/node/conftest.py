@@ -258,6 +258,9 @@ def system_overlays(repository: Path) -> Iterator[Overlays]:
         overlays = Overlays(pid, repository, str(SYSTEM.root()))
         if SYSTEM.setup:
             with overlays.boot("system") as machine:
+                machine.must("mkdir -p /debs")
+                for deb in SYSTEM.debs():
+                    machine.file(f"/debs/{deb.name}").write_bytes(deb.read_bytes())
                 machine.must(f"set -e; {SYSTEM.setup.strip()}")
             overlays = Overlays(pid, repository, f"/mnt/system/up:{overlays.system}")
         yield overlays

@@ -7,7 +7,7 @@ import os
 import subprocess
 import sys
 
-from tests.node.systems import SYSTEMS, VARIABLE
+from tests.node.systems import VARIABLE
 
 _WITHOUT_RPM = ("tests/node", "--ignore-glob=*/test_rpm_packages.py", "--ignore-glob=*/test_rpm_updates.py")
 # system -> arguments of pytest
@@ -33,7 +33,6 @@ def main() -> int:
         parser.error(f"unknown system: {', '.join(sorted(unknown))}")
     codes = {}
     for name in arguments.systems or parts:
-        SYSTEMS[name].root()
         pytest = [sys.executable, "-m", "pytest", "-n", "auto", "--dist", "worksteal", "-m", "root", *parts[name]]
         codes[name] = subprocess.run(pytest, env={**os.environ, VARIABLE: name}, check=False).returncode
     sys.stdout.writelines(f"{name}: {'FAILED' if code else 'passed'}\n" for name, code in codes.items())

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import fcntl
 import os
+import platform
 import shutil
 import tempfile
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -23,6 +25,7 @@ _PACKAGES = {
     "trixie": _COMMON,
     "sid": f"{_COMMON} cpio createrepo-c dnf5 gawk rpm rust-coreutils sudo-rs",
 }
+_MIRROR = "http://deb.debian.org/debian"
 _LIMIT = 3600
 # runs in the new root file system, whose packages this machine's apt has downloaded to /debs
 _INSTALL = """
@@ -38,7 +41,7 @@ rm -r /debs
 _CHROOT = 'mount -t proc proc "$1/proc" && mount --bind /dev "$1/dev" && exec chroot "$1" /bin/sh -ec "$2"'
 
 _BASH_AND_GAWK = """
-command -v gawk || { apt-get -qq update && apt-get -qq install --no-install-recommends gawk; }
+command -v gawk || dpkg --no-triggers --force-unsafe-io,depends --install /debs/*.deb
 ln -sf bash /usr/bin/sh
 ln -sf gawk /usr/bin/awk
 """
@@ -60,57 +63,72 @@ class System:
     """Debian's name of it; empty for this machine"""
     setup: str = ""
     """a script that runs once, in an overlay"""
+    additions: str = ""
+    """packages that this machine may lack; the script finds those in /debs"""
 
     def root(self) -> Path:
-        """Build the root file system, unless the lab's cache has it."""
+        """The root file system."""
         if not self.suite:
             return Path("/")
-        place = Place.default()
-        place.cache.mkdir(parents=True, exist_ok=True)
-        inputs = {"packages": _PACKAGES[self.suite], "install": _INSTALL}
-        with (place.cache / f"system-{self.suite}.lock").open("w") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
-            return Cache(place.cache, Timings(place.timings)).folder(f"system-{self.suite}", inputs, self._build)
+        return _cached(f"system-{self.suite}", {"packages": _PACKAGES[self.suite], "install": _INSTALL}, self._build)
+
+    def debs(self) -> list[Path]:
+        """The files of `additions` and of their missing dependencies."""
+        if not self.additions:
+            return []
+        suite = platform.freedesktop_os_release()["VERSION_CODENAME"]
+        inputs = {"suite": suite, "packages": self.additions}
+        directory = _cached("system-additions", inputs, lambda debs: _download(suite, self.additions, Path("/"), debs))
+        return sorted(directory.glob("*.deb"))
 
     def _build(self, root: Path) -> None:
         root.chmod(0o755)
-        mirror = "http://deb.debian.org/debian"
         script = "/usr/share/debootstrap/scripts/sid"  # an older debootstrap does not know newer suites by name
-        run(["unshare", "--mount", "debootstrap", "--variant=minbase", self.suite, root, mirror, script], limit=_LIMIT)
-        self._download(root, mirror)
+        run(["unshare", "--mount", "debootstrap", "--variant=minbase", self.suite, root, _MIRROR, script], limit=_LIMIT)
+        _download(self.suite, _PACKAGES[self.suite], root, root / "debs")
         shutil.copy("/etc/hosts", root / "etc/hosts")
         run(["unshare", "--mount", "--pid", "--fork", "/bin/sh", "-c", _CHROOT, "sh", root, _INSTALL], limit=_LIMIT)
 
-    def _download(self, root: Path, mirror: str) -> None:
-        """Use this machine's apt, which has the settings for its network, with sources and lists of its own."""
-        (root / "debs/partial").mkdir(parents=True)
-        with tempfile.TemporaryDirectory() as name:
-            state = Path(name)
-            (state / "lists/partial").mkdir(parents=True)
-            (state / "apt.conf").write_text("#clear APT::Update::Post-Invoke-Success;\n")
-            keyring = "/usr/share/keyrings/debian-archive-keyring.gpg"
-            (state / "sources.list").write_text(f"deb [signed-by={keyring} target=Packages] {mirror} {self.suite} main")
-            settings = {
-                "Dir::Etc::sourcelist": state / "sources.list",
-                "Dir::Etc::sourceparts": "-",
-                "Dir::Etc::preferencesparts": "-",
-                "Dir::State": state,
-                "Dir::State::status": root / "var/lib/dpkg/status",
-                "Dir::Cache": state,
-                "Dir::Cache::archives": root / "debs",
-                "APT::Sandbox::User": "root",
-            }
-            apt = ["apt-get", "-qq", f"-c={state}/apt.conf", *(f"-o={key}={value}" for key, value in settings.items())]
-            run([*apt, "update"], limit=_LIMIT)
-            packages = _PACKAGES[self.suite].split()
-            run([*apt, "--download-only", "--no-install-recommends", "install", *packages], limit=_LIMIT)
+
+def _cached(name: str, inputs: Mapping[str, str], make: Callable[[Path], None]) -> Path:
+    """A directory in the lab's cache. Of several test processes, one builds it."""
+    place = Place.default()
+    place.cache.mkdir(parents=True, exist_ok=True)
+    with (place.cache / f"{name}.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        return Cache(place.cache, Timings(place.timings)).folder(name, inputs, make)
+
+
+def _download(suite: str, packages: str, root: Path, debs: Path) -> None:
+    """Download what `root` lacks. This machine's apt does it, because it has the settings for its network."""
+    (debs / "partial").mkdir(parents=True)
+    with tempfile.TemporaryDirectory() as name:
+        state = Path(name)
+        (state / "lists/partial").mkdir(parents=True)
+        (state / "apt.conf").write_text("#clear APT::Update::Post-Invoke-Success;\n")
+        keyring = "/usr/share/keyrings/debian-archive-keyring.gpg"
+        (state / "sources.list").write_text(f"deb [signed-by={keyring} target=Packages] {_MIRROR} {suite} main")
+        settings = {
+            "Dir::Etc::sourcelist": state / "sources.list",
+            "Dir::Etc::sourceparts": "-",
+            "Dir::Etc::preferencesparts": "-",
+            "Dir::State": state,
+            "Dir::State::status": root / "var/lib/dpkg/status",
+            "Dir::Cache": state,
+            "Dir::Cache::archives": debs,
+            "APT::Sandbox::User": "root",
+            "Debug::NoLocking": "true",
+        }
+        apt = ["apt-get", "-qq", f"-c={state}/apt.conf", *(f"-o={key}={value}" for key, value in settings.items())]
+        run([*apt, "update"], limit=_LIMIT)
+        run([*apt, "--download-only", "--no-install-recommends", "install", *packages.split()], limit=_LIMIT)
 
 
 SYSTEMS = {
     "": System(),
     "debian-13": System("trixie"),
     # the shell and awk of RHEL and SUSE
-    "bash-gawk": System(setup=_BASH_AND_GAWK),
+    "bash-gawk": System(setup=_BASH_AND_GAWK, additions="gawk"),
     # Ubuntu 26.04
     "uutils": System("sid", _UUTILS),
     # Fedora

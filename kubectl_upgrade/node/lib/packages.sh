@@ -93,7 +93,6 @@ record_holds() {
 
 restore_holds() {
     local lost
-    trap - EXIT
     [ -e "$UPGRADE_CP_KEEP/holds" ] || return 0
     lost=$(fragile_holds | grep -Fxv -f - "$UPGRADE_CP_KEEP/holds" | tr '\n' ' ')
     # shellcheck disable=SC2086 # a list of words
