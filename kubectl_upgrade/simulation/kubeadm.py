@@ -107,7 +107,7 @@ async def prepare_kubelet(action: Action, version: str, patches: str, family: st
             raise ActionFailedError(FAILED, f"kubelet {target} would not start: unknown flag: {refusal[0]}")
         _move_runtime(action, target)
         await action.takes(2)
-        action.say(f"kubelet {target} and its settings lie on this node now")
+        action.say(f"kubelet {target} and its settings are staged")
 
 
 async def move_etcd(action: Action, version: str, tag: str, patches: str) -> None:
