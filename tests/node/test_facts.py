@@ -362,8 +362,8 @@ def test_the_health_of_components_is_read(bare: Machine) -> None:
     names = ("kube-controller-manager", "kube-scheduler")
     assert found.health == {name: f"no /etc/kubernetes/manifests/{name}.yaml on this node" for name in names}
     assert isinstance(found.pods, Unknown)
-    bare.write("/etc/kubernetes/manifests/kube-controller-manager.yaml", "    - --bind-address=::\n")
-    bare.write("/etc/kubernetes/manifests/kube-scheduler.yaml", "    - --bind-address=fd00::5\n    - --secure-port=7\n")
+    for name, flags in zip(names, ("--bind-address=::", "--bind-address=fd00::5 --secure-port=7"), strict=True):
+        bare.write(f"/etc/kubernetes/manifests/{name}.yaml", manifest(name, *flags.split()))
     bare.write("/var/lib/kubelet/config.yaml", "address: 0.0.0.0\nport: 10251\n")
     bare.program("curl", CURL)
     pods = [
