@@ -18,8 +18,10 @@ from kubectl_upgrade.world import Json
 
 _FORBIDDEN = 403
 _SHOWN = 5
-# seconds before an eviction that was refused is tried again; the pause doubles each time (kubectl drain: always 5 s)
-_FIRST_PAUSE, _LONGEST_PAUSE = 2.0, 15.0
+# seconds before an eviction that was refused is tried again; the pause grows each time (kubectl drain: always 5 s)
+_FIRST_PAUSE, _LONGEST_PAUSE = 0.5, 15.0
+# Most refusals end within seconds, when a replacement becomes Ready. Doubling the pause would idle for as long again.
+_PAUSE_GROWTH = 1.3
 # seconds that the API gives a pod without a grace period of its own
 _GRACE = 30
 # seconds; a pod with a longer grace period is named once
@@ -120,7 +122,7 @@ class Evictions:
             ending = "is being terminated" in error.message
             if error.status == _FORBIDDEN and not error.starting and not ending:
                 raise PolicyError(error.message, error.fix) from error
-            self._pauses[uid] = min(2 * self._pauses.get(uid, _FIRST_PAUSE / 2), _LONGEST_PAUSE)
+            self._pauses[uid] = min(_PAUSE_GROWTH * self._pauses.get(uid, _FIRST_PAUSE / _PAUSE_GROWTH), _LONGEST_PAUSE)
             self._next[uid] = self.context.clock.monotonic() + max(self._pauses[uid], error.retry_after)
             self._holding[uid] = await self._refusals.why(pod, error)
             self._tell(f"waits for {pod_name(pod)}: {self._holding[uid]}", once=self._holding[uid])
