@@ -264,7 +264,9 @@ class OnePod:
         return {}
 
 
-@pytest.mark.parametrize(("retry_after", "pauses"), [(0, [2, 4, 8, 16, 16]), (10, [10, 10, 10, 16, 16])])
+@pytest.mark.parametrize(
+    ("retry_after", "pauses"), [(0, [1, 1, 1, 2, 2, 2, 3, 4, 5, 6, 7, 9, 12, 15, 15]), (10, [10] * 12 + [12, 15, 15])]
+)
 async def test_refused_evictions_are_retried_with_growing_pauses(retry_after: int, pauses: list[int]) -> None:
     operator = small()
     plan = await operator.plan(options=options())
@@ -274,7 +276,7 @@ async def test_refused_evictions_are_retried_with_growing_pauses(retry_after: in
     context = step_context(plan, Worker(pool.nodes[0], pool), replace(world, cluster=cast("Any", api)))
     evictions = Evictions(context, lambda _: None)
     await evictions.begin()
-    await context.until("w1 drained", 900, evictions.round, every_seconds=2.0)
+    await context.until("w1 drained", 900, evictions.round)
     assert [round(after - before) for before, after in pairwise(api.asked)] == pauses
 
 
