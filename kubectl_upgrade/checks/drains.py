@@ -16,9 +16,9 @@ from kubectl_upgrade.model.unknown import Unknown
 def only_worker(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Drained pods have another node to run on.
 
-    Nothing else takes the pods of the only worker: they are down until it is uncordoned. A PodDisruptionBudget that
-    allows one eviction then allows no second one, as the first pod gets ready nowhere, and the drain waits until its
-    time limit (https://github.com/kubernetes/kubernetes/issues/83307).
+    The pods of the only worker are down until it is uncordoned, unless they tolerate the control plane's taint. A
+    PodDisruptionBudget that allows one eviction then allows no second one, because the first pod's replacement cannot
+    be scheduled, and the drain times out (https://github.com/kubernetes/kubernetes/issues/83307).
     """
     if context.run8 or isinstance(facts.pods, Unknown) or isinstance(facts.budgets, Unknown):
         return  # a resumed run has cordoned nodes itself; unmanaged-pods and disruption-budgets report the others
@@ -28,7 +28,8 @@ def only_worker(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     if len(places) != 1 or places[0] not in context.drained(facts.nodes):
         return
     (only,) = places
-    pods = [pod for pod in facts.pods if pod.node == only.name]
+    elsewhere = any(node.control_plane for node in able if node is not only)
+    pods = [pod for pod in facts.pods if pod.node == only.name and not (elsewhere and pod.tolerates_control_plane)]
     if not pods:
         return
     message = "no other node takes its pods: they are down while it is drained"

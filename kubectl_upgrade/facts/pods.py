@@ -11,6 +11,7 @@ from sys import intern
 from typing import TypeAlias
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
+from kubectl_upgrade.facts.nodes import CONTROL_PLANE_LABEL
 from kubectl_upgrade.facts.shapes import PodShape
 from kubectl_upgrade.model.facts import StaticPod
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, emulated_line
@@ -68,6 +69,11 @@ def _moving_pod(pod: Json, budgets: tuple[str, ...]) -> MovingPod:
         pending=status.get("phase") == "Pending",
         ready=is_ready(pod),
         budgets=budgets,
+        tolerates_control_plane=any(
+            toleration.get("key", "") in {"", CONTROL_PLANE_LABEL}
+            and toleration.get("effect", "") in {"", "NoSchedule"}
+            for toleration in pod["spec"].get("tolerations") or ()
+        ),
     )
 
 

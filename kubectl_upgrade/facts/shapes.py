@@ -68,8 +68,14 @@ class _Volume(TypedDict, total=False):
     emptyDir: dict[str, Any] | None
 
 
+class _Toleration(TypedDict, total=False):
+    key: str
+    effect: str
+
+
 class _PodSpec(TypedDict, total=False):
     nodeName: str
+    tolerations: list[_Toleration] | None
     volumes: list[_Volume] | None
 
 

@@ -90,6 +90,8 @@ class MovingPod:
     ready: bool = True
     budgets: tuple[str, ...] = ()
     """names of the PodDisruptionBudgets in its namespace that select it"""
+    tolerates_control_plane: bool = False
+    """it tolerates the taint of control plane nodes, as CoreDNS does"""
 
     def __str__(self) -> str:
         return f"{self.namespace}/{self.name}"

@@ -9,6 +9,7 @@ import pytest
 
 from kubectl_upgrade.checks import run_checks
 from kubectl_upgrade.checks.base import CheckContext, Level
+from kubectl_upgrade.facts.pods import moving_pod
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.nodes import Budget, MovingPod, drained
 from kubectl_upgrade.model.unknown import Unknown
@@ -248,6 +249,23 @@ def test_a_budget_that_holds_the_drain_is_named(allowed, hangs):
     facts = with_pods(sample_facts(workers=1), *PODS, budgets=(budget("maxUnavailable: 1", allowed=allowed),))
     (finding,) = findings_of(facts, "only-worker")
     assert ("budget shop/web lets only some of them go" in finding.message) == hangs
+
+
+@pytest.mark.parametrize(
+    ("toleration", "warns"),
+    [
+        ({"key": "node-role.kubernetes.io/control-plane", "effect": "NoSchedule"}, False),
+        ({"operator": "Exists"}, False),
+        ({"operator": "Exists", "effect": "NoExecute"}, True),
+        ({"key": "dedicated"}, True),
+    ],
+)
+def test_pods_that_tolerate_control_planes_have_another_node(toleration, warns):
+    raw = {"metadata": {"namespace": "shop", "name": "a"}, "spec": {"nodeName": "w1", "tolerations": [toleration]}}
+    facts = with_pods(sample_facts(workers=1), moving_pod(raw, ()))
+    assert bool(findings_of(facts, "only-worker")) == warns
+    alone = with_pods(sample_facts(control_planes=1, workers=0), replace(moving_pod(raw, ()), node="cp1"))
+    assert findings_of(alone, "only-worker")
 
 
 def test_there_is_no_finding_without_pods_or_when_the_worker_is_left_out():
