@@ -27,7 +27,8 @@ def stray_manifests(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     The kubelet reads every file in that folder whose name does not begin with a dot, so it may run the pod of
     kube-apiserver.yaml.bak (https://github.com/kubernetes/kubernetes/issues/136962). kubeadm then waits five minutes
     for a pod that never changes. Since v1.34 kubelets refuse static pods that mount a ConfigMap, such as that of a
-    virtual IP: the address is gone once the kubelet is restarted (HasAPIObjectReference in pkg/api/pod/util.go).
+    virtual IP: the address is gone once the kubelet is restarted (HasAPIObjectReference in pkg/api/pod/util.go). The
+    new kubelet may restart other static pods, and one with imagePullPolicy: Always then depends on its registry.
     """
     strangers: dict[str, list[str]] = {}
     for node in facts.control_planes:
@@ -38,6 +39,14 @@ def stray_manifests(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         refused = {} if _allowed(facts, host, context) else host.manifests.refers
         yield from _refused(node, refused, context)
         yield from _copies(others, node.name)
+        for file in host.manifests.always_pull:
+            yield Finding(
+                Level.WARN,
+                f"the static pod in {MANIFESTS_FOLDER}/{file} has imagePullPolicy: Always; the upgrade may restart it, "
+                "and it cannot start while its registry is unavailable",
+                node=node.name,
+                fix="set imagePullPolicy: IfNotPresent there, on one node at a time",
+            )
         for file in sorted(others.keys() - _copied(others).keys() - refused.keys()):
             if others[file]:
                 strangers.setdefault(file, []).append(node.name)

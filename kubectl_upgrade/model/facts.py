@@ -229,6 +229,8 @@ class ManifestFiles:
     """other files that the kubelet reads there → name of the pod in each, empty when it has none"""
     refers: Mapping[str, str] = field(default_factory=dict)
     """file → field of its pod that refers to an API object, such as serviceAccountName"""
+    always_pull: tuple[str, ...] = ()
+    """those of `others` with a container that has imagePullPolicy: Always"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

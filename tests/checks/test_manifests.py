@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from base64 import b64encode
 from dataclasses import replace
 from pathlib import Path
 
@@ -52,6 +53,15 @@ def test_unexpected_files_beside_manifests_are_reported(others: dict[str, str], 
     found = results_of(facts, "stray-manifests")
     assert len(found) == len(message)
     assert all(line.startswith(start) for line, start in zip(found, message, strict=True))
+
+
+@pytest.mark.parametrize(("policy", "levels"), [("Always", ["warn", "info"]), ("IfNotPresent", ["info"])])
+def test_a_static_pod_that_always_pulls_its_image_is_reported(policy: str, levels: list[str]) -> None:
+    pod = f"metadata: {{name: vip}}\nspec: {{containers: [{{name: vip, imagePullPolicy: {policy}}}]}}"
+    line = f"manifest {b64encode(pod.encode()).decode()} /etc/kubernetes/manifests/vip.yaml"
+    manifests = FACTS["manifests"](FactOutput(0, f"directory /etc/kubernetes/manifests\n{line}\n"))
+    findings = findings_of(with_host(sample_facts(), "cp1", manifests=manifests), "stray-manifests")
+    assert [finding.level.value for finding in findings] == levels
 
 
 V = Version.parse("v1.34.4")

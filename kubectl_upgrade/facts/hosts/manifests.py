@@ -31,7 +31,8 @@ def manifests(lines: Lines) -> ManifestFiles:
     refers = {name: field for name, file in others.items() if (field := next(_references(_part(file, "spec")), ""))}
     images = {name: _image(others.pop(f"{name}.yaml"), name) for name in hashes if name != "patches"}
     names = {name: _pod_name(file) for name, file in others.items()}
-    return ManifestFiles(hashes=hashes, images=images, others=names, refers=refers)
+    always_pull = tuple(name for name, file in others.items() if _always_pulls(file))
+    return ManifestFiles(hashes=hashes, images=images, others=names, refers=refers, always_pull=always_pull)
 
 
 def container_of(manifest: NodeFile, component: str) -> dict[str, Any]:
@@ -54,6 +55,14 @@ def _part(file: NodeFile, key: str) -> object:
     with suppress(UnreadableError):
         return file.mapping().get(key)
     return None
+
+
+def _always_pulls(file: NodeFile) -> bool:
+    spec = _part(file, "spec")
+    containers = spec.get("containers") if isinstance(spec, dict) else None
+    return isinstance(containers, list) and any(
+        isinstance(container, dict) and container.get("imagePullPolicy") == "Always" for container in containers
+    )
 
 
 def _pod_name(file: NodeFile) -> str:
