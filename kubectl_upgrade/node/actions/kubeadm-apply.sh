@@ -12,7 +12,7 @@ argument PATCHES "$2" 'none|standard'
 ignored_argument "$3"
 version=$1 with_patches=$2 ignored=$3
 shift 3
-further_arguments "$@"
+read_optional_arguments "$@"
 
 demand_kubeadm "$version"
 require_admin_conf

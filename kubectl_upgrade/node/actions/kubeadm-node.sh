@@ -10,7 +10,7 @@ argument PATCHES "$1" 'none|standard'
 ignored_argument "$2"
 with_patches=$1 ignored=$2
 shift 2
-further_arguments "$@"
+read_optional_arguments "$@"
 
 name_runtime "$(kubeadm version -o short </dev/null)"
 upgrade "$with_patches" "$ignored" node

@@ -12,7 +12,7 @@ argument VERSION "$1" "v$version_pattern"
 argument TAG "$2" '3\.[0-9]{1,3}\.[0-9]{1,3}-[0-9]{1,3}'
 argument PATCHES "$3" 'none|standard'
 version=$1 tag=$2 patches=$3
-further_arguments
+read_optional_arguments
 
 # at_least TAG: does etcd's manifest name this tag or a newer one?
 at_least() {
@@ -21,7 +21,7 @@ at_least() {
 }
 
 # kubeadm itself knows the tag from the cluster's configuration only
-etcd_stays() {
+etcd_unchanged() {
     at_least "$tag"
 }
 

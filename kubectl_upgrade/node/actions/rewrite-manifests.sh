@@ -11,13 +11,13 @@ argument VERSION "$1" "v$version_pattern"
 argument PATCHES "$2" 'none|standard'
 version=$1 with_patches=$2
 shift 2
-further_arguments "$@"
+read_optional_arguments "$@"
 
-etcd_stays() {
+etcd_unchanged() {
     true
 }
 
-apiserver_stays() {
+apiserver_unchanged() {
     false
 }
 

@@ -8,13 +8,13 @@ include kubeadm same-version
 argument VERSION "$1" "v$version_pattern"
 argument PATCHES "$2" 'none|standard'
 version=$1 with_patches=$2
-further_arguments
+read_optional_arguments
 
-etcd_stays() {
+etcd_unchanged() {
     true
 }
 
-apiserver_stays() {
+apiserver_unchanged() {
     true
 }
 

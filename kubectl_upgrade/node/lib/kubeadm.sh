@@ -4,7 +4,7 @@ include own-manifests etcd-quorum put-back virtual-ip-move before-stop apiserver
 include nudge-kubelet render-manifests kept-settings kept-manifests
 
 # upgrade PATCHES IGNORED ARGUMENT…: run `kubeadm upgrade ARGUMENT…`. PATCHES is none or standard; IGNORED is none or the names of
-# preflight errors, separated by commas. Call further_arguments first.
+# preflight errors, separated by commas. Call read_optional_arguments first.
 upgrade() {
     local ignored="$2" skipped code
     [ "$1" = none ] || [ -d /etc/kubernetes/patches ] || fail "no /etc/kubernetes/patches on this node" \
@@ -22,21 +22,21 @@ upgrade() {
     [ -z "$skipped" ] || [ "${2-}" = phase ] || set -- "$@" "--skip-phases=$skipped"
     say "kubeadm upgrade $*"
     note_mounted_credentials
-    if ! etcd_stays; then
+    if ! etcd_unchanged; then
         before_etcd_stops || refuse_for_quorum "run kubeadm, which restarts etcd"
-    elif ! apiserver_stays; then
+    elif ! apiserver_unchanged; then
         move_virtual_ip
     fi
     # if kubeadm fails, the hashes of an earlier call are out of date
     rm -f "$UPGRADE_CP_KEEP/manifests"
     helpers=
     if [ -n "$grace" ] && find_apiserver; then
-        beside shorten_grace "$grace"
+        start_helper shorten_grace "$grace"
     fi
-    [ -z "$nudge" ] || beside nudge_kubelet
+    [ -z "$nudge" ] || start_helper nudge_kubelet
     with_proxies kubeadm upgrade "$@" </dev/null
     code=$?
-    end_helpers
+    stop_helpers
     take_nudges_back
     if [ "$code" -eq 0 ]; then
         # a missing record must not make kubeadm run again
@@ -67,8 +67,8 @@ skipped_phases() {
 
 # Does kubeadm leave this node's etcd alone? It restarts it, with another manifest or the same, whenever it replaces the API
 # server (staticpods.go, upgradeComponent). (And where somebody has changed what kubeadm renders: `plan` tells.)
-etcd_stays() {
-    local etcd new
+etcd_unchanged() {
+    local etcd old new
     etcd=$(manifest_tag etcd)
     old=$(manifest_tag kube-apiserver)
     [ -n "$etcd" ] && new=$(kubeadm version -o short </dev/null) && [ "$new" = "$old" ] &&
@@ -76,18 +76,18 @@ etcd_stays() {
 }
 
 # Does kubeadm leave the API server alone, too?
-apiserver_stays() {
+apiserver_unchanged() {
     [ "$(kubeadm version -o short </dev/null)" = "$(manifest_tag kube-apiserver)" ]
 }
 
-# beside FUNCTION ARGS…: run it in the background while kubeadm runs.
-beside() {
+# start_helper FUNCTION ARGS…: run it in the background while kubeadm runs.
+start_helper() {
     "$@" &
     helpers="$helpers $!:$(process_start "$!")"
 }
 
 # Stop the helpers that still run. A PID may have been reused, so the start time is compared too.
-end_helpers() {
+stop_helpers() {
     local helper begun
     for helper in $helpers; do
         begun=${helper#*:}
@@ -97,12 +97,12 @@ end_helpers() {
     done
 }
 
-# further_arguments ARGUMENT…: validate the optional arguments of an action, and set a variable for each; it is empty without it.
+# read_optional_arguments ARGUMENT…: validate the optional arguments of an action, and set a variable for each; it is empty without it.
 #   apiserver-grace=SECONDS   `grace`: shorten the old API server's shutdown
 #   nudge-kubelet=yes         `nudge`: make the kubelet start new static pods at once
 #   emulated=MINOR            `emulated`: the new components emulate this minor
 #   preflight=done            `preflight_done`: skip kubeadm's preflight checks
-further_arguments() {
+read_optional_arguments() {
     local pin
     grace=
     nudge=
