@@ -15,7 +15,7 @@ from kubectl_upgrade.planfile.invariants.resolved_plan import KUBEADM
 from kubectl_upgrade.planfile.overview import overview, title
 from kubectl_upgrade.planfile.plan import PARALLEL, Hop, Plan, PoolTargets, Stage
 from kubectl_upgrade.planfile.targets import staying_pools, targets_of_hop
-from kubectl_upgrade.steps.base import Managed, Target, Worker
+from kubectl_upgrade.steps.base import Managed, Step, Target, Worker
 from kubectl_upgrade.steps.control_plane import KubeadmPreflight, ReplaceControlPlane, ReplaceStaticPods
 from kubectl_upgrade.steps.drain import DrainNode, MarkNode, UncordonNode, UnmarkNode
 from kubectl_upgrade.steps.emulation import EmulateVersion
@@ -96,10 +96,10 @@ def hop_comment(hop: Hop, staying: tuple[Pool, ...]) -> str:
 
 def stage_comment(stage: Stage, targets: tuple[Target, ...], *, upgrade: bool = True) -> str:
     """Say which nodes the stage upgrades, how many at once, what it does to them, and what follows."""
-    lines = [f"{_who(stage, targets)}{_how_many(stage, targets)}: {'; '.join(_what(stage))}."]
+    does = step_titles(type(planned.step) for planned in stage.steps)
+    lines = [f"{_who(stage, targets)}{_how_many(stage, targets)}: {does}."]
     lines += [*_reasons(stage, upgrade=upgrade), *_workarounds(stage)]
-    pools = {target.pool for target in targets if isinstance(target, Worker)}
-    left = [pool.programs for pool in pools if pool.programs is not None]
+    left = [one.pool.programs for one in targets if isinstance(one, Worker) and one.pool.programs is not None]
     if left and stage.steps_of(InstallKubelet):
         lines.append(f"The kubelets are upgraded already, but kubeadm, kubectl or a package is still at {min(left)}.")
     lines += _limits(stage)
@@ -236,8 +236,8 @@ def _how_many(stage: Stage, targets: tuple[Target, ...]) -> str:
     return f", at most {stage.max_unavailable} at a time" if stage.max_unavailable else ", one at a time"
 
 
-def _what(stage: Stage) -> list[str]:
-    """Titles of the steps that change something; if there are none, titles of the waits."""
-    steps = [planned.step for planned in stage.steps if not isinstance(planned.step, _HOUSEKEEPING)]
+def step_titles(kinds: Iterable[type[Step]]) -> str:
+    """The titles of the steps that change something; if there are none, the titles of the waits."""
+    steps = [kind for kind in kinds if not issubclass(kind, _HOUSEKEEPING)]
     said = [step.TITLE for step in steps if not step.WAITS] or [step.TITLE for step in steps]
-    return list(dict.fromkeys(said))
+    return "; ".join(dict.fromkeys(said))

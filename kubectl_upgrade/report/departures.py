@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Literal, NamedTuple
 
 from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.planfile.write import step_titles
 from kubectl_upgrade.planner.default_plan import default_plan
 from kubectl_upgrade.report.changes import Change, field_changes, in_words, stage_changes
 from kubectl_upgrade.steps import STEPS
@@ -41,9 +42,9 @@ def _departure(change: Change, stage: str) -> Departure:
     name = change.path.replace("steps[", "step ").replace("].", " ").removesuffix("]") or f"stage {stage}"
     is_step = change.path.startswith("steps[") and change.path.endswith("]")
     if change.now is None:
-        steps = [change.was] if is_step else [] if change.path else change.was["steps"]
-        titles = "; ".join(STEPS[step["do"]].TITLE for step in steps)
-        return Departure("removed", f"{name}: {titles or in_words(change.was)}")
+        if not change.path:
+            return Departure("removed", f"{name}: {step_titles(STEPS[step['do']] for step in change.was['steps'])}")
+        return Departure("removed", f"{name}: {STEPS[change.was['do']].TITLE if is_step else in_words(change.was)}")
     if change.was is None:
         return Departure("added", f"step {in_words(change.now)}" if is_step else f"{name}: {in_words(change.now)}")
     return Departure("changed", f"{name}: {change.values}")

@@ -21,6 +21,14 @@ from kubectl_upgrade.steps.programs import TryControlPlane
 
 DEPARTURES = "Differences from the default plan"
 FINDINGS = "Findings of the checks"
+# result of a check → its name in the summary, the worst first
+_RESULTS = {
+    "blocker": "blocker",
+    "warn": "warning",
+    "unknown": "unknown result",
+    "waived": "waived finding",
+    "info": "note",
+}
 
 
 class FindingText(NamedTuple):
@@ -101,9 +109,8 @@ def _whole_pools(plan: Plan) -> Iterator[str]:
 
 
 def _check_counts(found: list[tuple[FindingText, list[str]]]) -> str:
-    names = {"blocker": "blocker", "warn": "warning", "unknown": "unknown result", "waived": "waived finding"}
     counts = Counter(said.result for said, _ in found)
-    told = [several(counts[result], name) for result, name in (names | {"info": "note"}).items() if counts[result]]
+    told = [several(counts[result], name) for result, name in _RESULTS.items() if counts[result]]
     return f"{', '.join(told) or 'all passed'}; apply runs all checks again"
 
 
@@ -135,8 +142,8 @@ def _of_any(text: str, node: str) -> str:
 
 
 def findings(plan: Plan) -> list[tuple[FindingText, list[str]]]:
-    """The findings in the plan's `preflight`, without passed checks."""
-    entries = (entry for entry in plan.preflight if entry.result != "pass")
+    """The findings in the plan's `preflight`, the worst first, without passed checks."""
+    entries = (entry for result in _RESULTS for entry in plan.preflight if entry.result == result)
     return with_their_nodes(
         (FindingText(entry.result, entry.check, entry.message, entry.fix, entry.diff), entry.node) for entry in entries
     )

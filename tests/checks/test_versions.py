@@ -8,6 +8,7 @@ import pytest
 
 from kubectl_upgrade.checks import blockers, run_checks
 from kubectl_upgrade.checks.base import CheckContext
+from kubectl_upgrade.checks.versions import version_skew
 from kubectl_upgrade.model.versions import Version
 from tests.checks.conftest import TARGET, findings_of, messages_of
 from tests.sample_facts import sample_facts
@@ -64,6 +65,19 @@ def test_kubelets_may_not_be_newer_than_the_oldest_api_server() -> None:
     )
     found = messages_of(replace(facts, static_pods=pods), "version-skew")
     assert found == ["w1: kubelet v1.35.4 is newer than an API server at v1.34.4, until this upgrade is done"]
+
+
+def test_a_kubelet_that_was_upgraded_with_its_api_server_is_explained() -> None:
+    new = {"kubelet": Version.parse("v1.35.4")}
+    facts = sample_facts(nodes={"cp1": new, "cp2": new})
+    pods = tuple(
+        replace(pod, image=pod.image.replace("v1.34.4", "v1.35.4")) if pod.node == "cp1" else pod
+        for pod in facts.static_pods
+    )
+    context = CheckContext(target=Version.parse("v1.35.4"))
+    fixes = {one.node: one.fix for one in version_skew.judge(replace(facts, static_pods=pods), context)}
+    assert fixes["cp1"].startswith("this is safe while that kubelet uses its own node's API server")
+    assert fixes["cp2"] == ""
 
 
 def test_an_upgraded_control_plane_does_not_block_finishing_its_hop() -> None:

@@ -40,7 +40,7 @@ def test_the_digest_ignores_formatting(single: str) -> None:
     assert digest(load_checked(edited.encode(), "p")) != digest(load_checked(single.encode(), "p"))
 
 
-def test_a_plan_for_five_thousand_workers_is_read_quickly(three: str) -> None:
+def test_a_plan_for_five_thousand_workers_is_written_and_read_quickly(three: str) -> None:
     plan = load_checked(three.encode(), "p")
     nodes = tuple(
         PoolNode(
@@ -50,9 +50,9 @@ def test_a_plan_for_five_thousand_workers_is_read_quickly(three: str) -> None:
         )
         for number in range(5000)
     )
+    start = process_time()
     data = write(replace(plan, pools=(replace(plan.pools[0], nodes=nodes),))).encode()
     assert len(data) < 2 * 2**20
-    start = process_time()
     assert load_checked(data, "p").pools[0].nodes == nodes
     # CPU time of this process, so other load does not count; the goal is in the benchmarks
     assert process_time() - start < 3
