@@ -159,7 +159,7 @@ refuse_other_changes() {
 install_only() {
     say "installing $*"
     refuse_other_changes "$@"
-    # `recover` repairs these packages, which include the dependencies
+    # `recover` repairs these packages and their dependencies
     sed -En 's/^(Inst|Conf) ([^ :]+).*/\2/p' "$manager_output" | sort -u | keep transaction || exit 1
     apt_install "$@" || fail "apt-get install" "$manager_advice"
     rm -f "$UPGRADE_CP_KEEP/transaction"
