@@ -99,6 +99,18 @@ def test_defaults_are_kept_and_choices_are_lost(cluster):
     assert cluster.losses(cluster.revision()) == []
 
 
+def test_an_object_that_a_component_recreates_is_no_loss_whoever_writes_its_status(cluster):
+    """Such as the default ServiceCIDR, which a rollback to v1.32 takes away."""
+    pods = "/api/v1/namespaces/default/pods"
+    for name, manager in (("recreated", "kube-controller-manager"), ("written", "kubectl")):
+        pod = cluster.ask("POST", f"{pods}?fieldManager={manager}", probed(name, protocol="HTTP2"))
+        pod["status"]["message"] = "seen"
+        cluster.ask("PUT", f"{pods}/{name}/status?fieldManager=some-controller", pod)
+    assert cluster.losses(cluster.revision()) == [f"pods.core {FIELD} default/written"]
+    for name in ("recreated", "written"):
+        cluster.ask("DELETE", f"{pods}/{name}?gracePeriodSeconds=0")
+
+
 def test_every_page_of_a_long_list_is_compared(cluster):
     templates = "/api/v1/namespaces/default/podtemplates"
     for number in range(105):

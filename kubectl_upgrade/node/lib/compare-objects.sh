@@ -9,9 +9,13 @@ reader='
     function read_line(line, object) {
         sub(/,$/, "", line)
         if (skipped != "") {
-            if (line ~ /^ *"manager": "/) {
+            # writing the status, as controllers do under names of their own, does not make an object theirs
+            if (line ~ /^        "manager": "/) manager = line
+            else if (line == "        \"subresource\": \"status\"") manager = ""
+            else if (line == "      }" && manager != "") {
                 managed = 1
-                if (line !~ /"(kube-apiserver|kube-controller-manager|kube-scheduler|kubelet)"$/) somebodys = 1
+                if (manager !~ /"(kube-apiserver|kube-controller-manager|kube-scheduler|kubelet)"$/) somebodys = 1
+                manager = ""
             }
             if (line == skipped) skipped = ""
             return
