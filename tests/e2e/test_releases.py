@@ -42,7 +42,8 @@ def etcd_version(lab):
 
 @pytest.fixture
 def cluster(old, new):
-    lab = Lab(Spec(control_planes=1, workers=1, version=old, also=(new,), load_balancer=False))
+    debian = 13 if new == RELEASES[-1] else 12  # other tests run the newest hop on Debian 12
+    lab = Lab(Spec(control_planes=1, workers=1, version=old, also=(new,), load_balancer=False, debian=debian))
     with lab.hold(f"the hop from {old} to {new}"):
         lab.up()
         workload.deploy(lab, budget=False)
