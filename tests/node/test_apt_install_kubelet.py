@@ -47,6 +47,15 @@ def install(machine: Machine) -> Result:
     return machine.act("apt-install-kubelet", "1.35.4")
 
 
+def test_the_modes_of_the_unit_files_are_kept(ready: Machine) -> None:
+    """The real package overwrites them; here a hook of apt does that."""
+    ready.must(f"chmod 600 {UNIT} {DROP_IN}")
+    ready.write("/etc/apt/apt.conf.d/99reset", f'DPkg::Post-Invoke {{ "chmod 644 {UNIT} && touch /reset"; }};\n', 0o644)
+    done = install(ready)
+    assert (done.code, ready.file("/reset").exists()) == (0, True), done.text
+    assert ready.must(f"stat -c %a {UNIT} {DROP_IN}").split() == ["600", "600"]
+
+
 def test_installs_kubelet_and_kubectl_and_keeps_holds(ready: Machine) -> None:
     done = install(ready)
     assert done.code == 0, done.text

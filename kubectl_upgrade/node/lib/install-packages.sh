@@ -1,6 +1,21 @@
 # Installing kubeadm or the kubelet with any package manager.
 
-include package-flags repository-switch
+include kubelet-args package-flags repository-switch
+
+# The packages overwrite the kubelet's unit files with mode 644, where hardened nodes have 600. The record of an interrupted
+# attempt is kept.
+record_unit_modes() {
+    [ -e "$UPGRADE_CP_KEEP/unit-modes" ] ||
+        kubelet_unit_files | xargs -r stat -L -c '%a %n' 2>/dev/null | keep unit-modes || exit 1
+}
+
+restore_unit_modes() {
+    local mode file
+    while read -r mode file; do
+        [ ! -e "$file" ] || [ "$(stat -L -c %a "$file")" = "$mode" ] || chmod "$mode" "$file" ||
+            warn "cannot restore the mode $mode of $file"
+    done <"$UPGRADE_CP_KEEP/unit-modes"
+}
 
 # verify_installation BINARY EXPECTED ARGUMENT…: fail unless the binary prints that version. The packages also contain the
 # kubelet's unit files, which systemd has to read again.
@@ -19,6 +34,7 @@ install_kubeadm() {
     argument LINE "${2-}" "v1\\.$number"
     set_direction "${3-}"
     record_holds
+    record_unit_modes
     recover
     switch_repository "$2"
     revision=$(installed_revision kubeadm)
@@ -30,6 +46,7 @@ install_kubeadm() {
             install_only "kubeadm=$revision"
             ;;
     esac
+    restore_unit_modes
     verify_installation kubeadm "v$1" version -o short
     say "kubeadm is v$1"
 }
@@ -40,6 +57,7 @@ install_kubelet() {
     argument VERSION "${1-}" "$version_pattern"
     set_direction "${2-}"
     record_holds
+    record_unit_modes
     recover
     revision=$(installed_revision kubelet)
     case $revision in
@@ -58,6 +76,7 @@ install_kubelet() {
     fi
     # shellcheck disable=SC2086 # a list of words
     [ -z "$wanted" ] || install_only $wanted
+    restore_unit_modes
     verify_installation kubelet "Kubernetes v$1" --version
     rm -f "$UPGRADE_CP_KEEP/stepped-back" "$UPGRADE_CP_KEEP/kubelet-$1-"*
     say "kubelet v$1 is on disk; the old one keeps running until the next restart"

@@ -76,10 +76,15 @@ parse_unit() {
 # Print the arguments that the unit passes at the next start. Returns 1 if systemd has no unit named kubelet.
 kubelet_unit_args() {
     local units
-    units=$(systemctl show kubelet --property=FragmentPath --value </dev/null 2>/dev/null
-        systemctl show kubelet --property=DropInPaths --value </dev/null 2>/dev/null)
+    units=$(kubelet_unit_files)
     # shellcheck disable=SC2086 # a list of paths
     [ -n "$units" ] && parse_unit $units
+}
+
+# Print the paths of the kubelet's unit and its drop-ins, separated by white space.
+kubelet_unit_files() {
+    systemctl show kubelet --property=FragmentPath --value </dev/null 2>/dev/null
+    systemctl show kubelet --property=DropInPaths --value </dev/null 2>/dev/null
 }
 
 # Print the arguments of the running kubelet, which is the unit's main process or its child. Returns 1 if none has --config.
