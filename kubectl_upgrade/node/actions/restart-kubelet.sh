@@ -28,7 +28,7 @@ restart() {
 }
 
 program=$(kubelet_program)
-! starts_one "$program" || fail "no kubelet runs, and $program, which starts it, does not show where its binary is" \
+! is_kubelet_wrapper "$program" || fail "no kubelet runs, and $program, which starts it, does not show where its binary is" \
     "let the kubelet's unit on this node start the kubelet binary directly, then apply again"
 said=$("$program" --version 2>&1)
 [ "$said" = "Kubernetes $1" ] || fail "the kubelet on disk is $said, not $1" \

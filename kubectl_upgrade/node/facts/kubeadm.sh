@@ -22,7 +22,7 @@ if command -v kubeadm >/dev/null; then
 fi
 kubelet=none
 program=$(kubelet_program)
-if [ -x "$program" ] && ! starts_one "$program"; then
+if [ -x "$program" ] && ! is_kubelet_wrapper "$program"; then
     said=$(version_of "$program" --version) || exit 1
     kubelet=${said#Kubernetes }
 fi

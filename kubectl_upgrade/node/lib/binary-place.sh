@@ -7,7 +7,7 @@ binary_version() {
     case $1 in
         kubeadm) set -- "$2" version -o short ;;
         kubelet)
-            ! starts_one "$2" || return 0
+            ! is_kubelet_wrapper "$2" || return 0
             set -- "$2" --version
             ;;
         kubectl) set -- "$2" version --client ;;

@@ -28,8 +28,8 @@ running_kubelet() {
     "$running" --version 2>/dev/null </dev/null
 }
 
-# starts_one FILE: is it a wrapper script from kubelet_program? Never run one, as it might start a kubelet.
-starts_one() {
+# is_kubelet_wrapper FILE: is it a wrapper script from kubelet_program? Never run one, as it might start a kubelet.
+is_kubelet_wrapper() {
     [ "${1##*/}" != kubelet ] && [ "$(head -c 2 "$1" 2>/dev/null)" = '#!' ]
 }
 
