@@ -56,7 +56,7 @@ check_node() {
     local code
     # in a rollback the manifests come from the backup
     case $backup:$version in :v1.[0-9].* | :v1.[12][0-9].* | :v1.3[01].*)
-        not_tried "kubeadm before v1.32 does not say what it would write"
+        not_tried "the trial needs a target of v1.32 or later"
         ;;
     esac
     find_image_files || not_tried "neither containerd nor CRI-O shows the files of an image on this node"
