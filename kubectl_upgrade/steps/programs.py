@@ -1,4 +1,4 @@
-"""Steps that download and install packages and images, and try the new programs before anything changes."""
+"""Steps that download and install packages and images, and test the new components before anything changes."""
 
 from __future__ import annotations
 
@@ -87,10 +87,10 @@ class InstallKubelet(Step):
         return Action(FAMILIES[target.packages].install_kubelet, (self.version.bare, *_may_be_older(self)), 900)
 
     def taken_back(self, host: HostFacts) -> bool:
-        """Has restart-kubelet put the former kubelet back, because the new one failed?
+        """Has restart-kubelet restored the previous kubelet because the new one failed?
 
-        A kubelet on disk that is not older than this step's belongs to a later hop: then that hop's was taken back. In
-        a rollback, the former kubelet is newer.
+        A kubelet on disk that is not older than this step's belongs to a later hop: then that hop's was reverted. In
+        a rollback, the previous kubelet is newer.
         """
         found = host.kubeadm.kubelet if isinstance(host.kubeadm, Kubeadm) else None
         former = found is None or (found > self.version if self.back else found < self.version)
@@ -156,23 +156,23 @@ class Trial(Step):
 @step("try the new control plane on a copy of the data", undo=_UNDO, harmless=True)
 class TryControlPlane(Trial):
     """Start the new etcd, API server, controller manager and scheduler on a copy of this node's data, before anything
-    changes. They get the command lines that the new kubeadm writes, and a network of their own. This finds settings
-    that they refuse, and stored objects that they cannot read. The copy holds every Secret, so it lies in a file system
-    that only the trial sees, and that disappears with it even when it is killed. Of an external etcd, the copy is one
-    snapshot, taken with the API server's credentials; etcd itself is not tried then.
+    changes. They run with the flags that the new kubeadm writes, in their own network namespace. This finds settings
+    that they reject, and stored objects that they cannot read. The copy contains every Secret, so it is on a file
+    system that only the trial can see, and that disappears even if the trial is killed. With external etcd, the copy is
+    a snapshot taken with the API server's credentials, and etcd itself is not tested.
 
-    In a rollback, today's API server starts beside the earlier one, and says which objects and fields the earlier one
-    would lose.
+    In a rollback, the current API server runs next to the earlier one, to find the objects and fields that the earlier
+    one would lose.
     """
 
     emulated: MinorLine = "none"
-    """the minor that the programs emulate in this trial; it fails where alpha features are on, which emulation does not
-    support
+    """the minor that the components emulate in this trial; it fails if alpha features are enabled, which emulation does
+    not support
     """
     may_lose: Annotated[tuple[Kind, ...], Size(0, 20)] = ()
     """in a rollback: kinds of objects that the earlier version may lose"""
     add_ons: bool = True
-    """false where kubeadm does not write CoreDNS and kube-proxy anew: then nothing of theirs can be lost"""
+    """false if kubeadm does not regenerate CoreDNS and kube-proxy, so that none of their settings can be lost"""
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         backup: tuple[str, ...] = ()
