@@ -54,5 +54,5 @@ nav:
   - Kubernetes minors: rules.md
 - Inside:
   - Internals: internals.md
-  - What was run: tested.md
+  - What was tested: tested.md
   - Benchmarks: benchmarks.md
