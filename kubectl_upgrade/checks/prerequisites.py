@@ -46,7 +46,7 @@ def required_binaries(facts: Facts, _: CheckContext) -> Iterator[Finding]:
             if binaries:
                 alike[level, tuple(sorted(binaries))].append(node.name)
     for (level, names), nodes in alike.items():
-        effect = "" if level is Level.BLOCKER else ", so the trial of the new control plane is skipped"
+        effect = "" if level is Level.BLOCKER else ", so an upgrade skips its trial, and a rollback fails in it"
         packages = ", ".join(sorted({_PACKAGES.get(name, name) for name in names}))
         yield finding_on(nodes, level, f"not installed: {', '.join(names)}{effect}", f"install {packages}")
 

@@ -9,6 +9,8 @@ from tests.lab.host import run
 FILES = Path(__file__).parent / "files"
 SUITES = {12: "bookworm", 13: "trixie"}
 LIMIT = 1200
+# what installed systems have, but the minimal one of this release lacks
+NO_LONGER_REQUIRED = {13: ("e2fsprogs",)}
 # mount, curl and a Python with apt's module are there for administrators and Ansible. The others are needed by
 # kubelet, kubeadm and ssh.
 PACKAGES = (
@@ -37,7 +39,8 @@ def build(cache: Cache, debian: int = 12) -> Path:
         run(["debootstrap", "--variant=minbase", f"--include={PACKAGES}", suite, folder], limit=LIMIT)
         run(["chroot", folder, "/bin/sh", "-s"], stdin=finish)
 
-    return cache.folder("rootfs", {"suite": suite, "packages": PACKAGES, "finish": finish}, make)
+    root = cache.folder("rootfs", {"suite": suite, "packages": PACKAGES, "finish": finish}, make)
+    return extend(cache, root, NO_LONGER_REQUIRED.get(debian, ()), "")
 
 
 def extend(cache: Cache, root: Path, packages: tuple[str, ...], finish: str) -> Path:
