@@ -217,7 +217,7 @@ def _problems(offers: Offers | Unknown, version: Version, family: str) -> Iterat
         yield Level.WARN, f"cannot tell whether the repository offers {version}: {offers.reason}", _UNKNOWN_FIX
     elif version.line in offers.refused:
         why = offers.refused[version.line]
-        fix = "fix the cause on the node or the mirror; the check repository-key explains a problem with the signing key"
+        fix = "fix the cause on the node or the mirror; the check repository-key explains problems with the signing key"
         if family == "binary":
             fix = "update the mirror, or name one with --binaries-url; a node's /etc/upgrade-cp/binaries overrides that"
         yield Level.BLOCKER, f"its repository cannot be used for {version.line}: {why}", fix
