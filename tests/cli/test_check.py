@@ -83,7 +83,7 @@ def test_a_blocker_gives_exit_code_4_and_comes_first(
     with pytest.raises(PreflightError) as caught:
         run_command(check, unhealthy)
     assert caught.value.exit_code == 4
-    assert "block the upgrade to v1.35.4" in caught.value.message
+    assert caught.value.message == "the upgrade to v1.35.4 has 2 blockers"
     out, err = capsys.readouterr()
     assert "target v1.35.4: the newest v1.35 (the minor that follows v1.34)" in err
     results = [row.split()[0] for row in out.splitlines()]
@@ -110,7 +110,7 @@ def test_what_a_check_could_not_see_is_no_success(model: ModelCluster, capsys: p
     with pytest.raises(AccessError) as caught:
         unwrap(check)(connection=HalfBlind(model=model))
     assert caught.value.exit_code == 6
-    assert ": w1: system is not known: date: not found" in capsys.readouterr().out
+    assert ": w1: its disks, swap, clock and packages could not be checked: date: not found" in capsys.readouterr().out
 
 
 def test_json_and_yaml_have_the_same_content(unhealthy: ModelCluster) -> None:

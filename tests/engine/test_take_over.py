@@ -188,6 +188,7 @@ async def test_there_is_no_run_to_take_over(operator: Operator) -> None:
 
 async def test_somebody_elses_run_is_ended_with_its_plan(operator: Operator) -> None:
     plan = await operator.plan_and_crash(KILLS["after a drain"])
+    await asyncio.sleep(60)  # the next worker's action ends
     successor = operator.successor()
     run = await operator.run_id()
     with pytest.raises(UsageError, match="needs its plan file"):

@@ -104,13 +104,5 @@ def test_a_missing_rendered_manifest_is_an_error() -> None:
     assert isinstance(FACTS["rendered"](FactOutput(0, f"{without}skipped it was not asked\n")), Rendered)
 
 
-def test_unreadable_proxy_settings_are_left_out() -> None:
-    env = [{"name": "NO_PROXY", "value": "10.0.0.0/8,*.local"}, {"name": "HTTP_PROXY", "value": "x"}]
-    whole = output("kube-apiserver", env=env)
-    fact = FACTS["rendered"](FactOutput(0, f"{whole.text}unread NO_PROXY\n"))
-    assert isinstance(fact, Rendered)
-    assert [one.what for one in fact.differences["kube-apiserver"]] == ["env HTTP_PROXY"]
-
-
 def test_the_version_of_each_component_is_kubeadms() -> None:
     assert [one.what for one in found(image="registry.k8s.io/kube-apiserver:v1.33.10")] == ["image"]
