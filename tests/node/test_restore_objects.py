@@ -31,9 +31,8 @@ exec /usr/bin/curl --insecure --header 'Authorization: Bearer admin' "$@"
 SAVE = f"""
 set -e
 lib=/srv/lib
-. $lib/kubeconfig.sh
-. $lib/own-apiserver.sh
-. $lib/saved-objects.sh
+. $lib/include.sh
+include saved-objects
 save_objects /saved
 mkdir -p {FOLDER}
 cd {FOLDER}
