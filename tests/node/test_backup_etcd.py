@@ -152,7 +152,7 @@ def test_a_real_etcd_is_saved_and_can_be_restored(node: Machine) -> None:
     if not built:
         pytest.skip("the lab has not built an etcd yet")
     node.must("rm -rf /var/lib/etcd && mkdir /var/lib/etcd")
-    _install_etcd(node, built[0].parent)
+    _install_etcd(node, built[-1].parent)  # etcdutl 3.5 counts its own keys, too
     node.must(CERTIFICATES)
     with running(node, ETCD):
         node.must(f"for try in 1 2 3 4 5; do {ETCDCTL} endpoint health && exit; done; cat /etcd.log; exit 1")

@@ -19,6 +19,13 @@ def node(bare: Machine) -> Machine:
     for file in (RELEASED / NAME).iterdir():
         bare.file(f"{BACKUPS}/{NAME}").mkdir(exist_ok=True)
         bare.file(f"{BACKUPS}/{NAME}/{file.name}").write_bytes(file.read_bytes())
+    # The sample has only a few lines of each manifest. Complete them to pods, at the paths that the release chose.
+    bare.must(f"""cd {BACKUPS}/{NAME} && mkdir new && tar -xf kubernetes.tar -C new
+        for name in etcd kube-apiserver; do
+            file=new/etc/kubernetes/manifests/$name.yaml
+            printf 'spec:\\n  containers:\\n  - name: %s\\n    %s\\n' $name "$(grep -o "image: .*" $file)" >$file
+        done
+        tar -cf kubernetes.tar -C new etc && rm -r new""")
     return bare
 
 
@@ -29,13 +36,6 @@ def names(machine: Machine) -> list[str]:
 
 
 def test_a_backup_of_a_released_version_is_listed_and_deleted(node: Machine) -> None:
-    # The sample has only a few lines of each manifest. Complete them to pods, at the paths that the release chose.
-    node.must(f"""cd {BACKUPS}/{NAME} && mkdir new && tar -xf kubernetes.tar -C new
-        for name in etcd kube-apiserver; do
-            file=new/etc/kubernetes/manifests/$name.yaml
-            printf 'spec:\\n  containers:\\n  - name: %s\\n    %s\\n' $name "$(grep -o "image: .*" $file)" >$file
-        done
-        tar -cf kubernetes.tar -C new etc && rm -r new""")
     found = node.fact("backups")
     assert isinstance(found, tuple), found
     (backup,) = found
