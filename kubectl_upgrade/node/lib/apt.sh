@@ -133,6 +133,7 @@ other_changes() {
     local allowed=' cri-tools kubernetes-cni ' package verb
     for package; do
         package=${package##*/}
+        # shellcheck disable=SC2031 # shellcheck takes the `_` of the pattern for a variable
         allowed="$allowed${package%%[=_]*} "
     done
     while read -r verb package _; do
