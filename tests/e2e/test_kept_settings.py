@@ -41,6 +41,9 @@ def test_edits_and_deletions_survive_an_upgrade(cluster, new, tmp_path):
     cluster.run("cp1", f"{KUBECTL} patch deploy coredns --type json -p '{PATCH}'")
     cluster.run("cp1", f"{KUBECTL} delete ds/kube-proxy cm/kube-proxy service/kube-dns --ignore-not-found")
     cluster.run("cp1", "timeout 120 sh -c 'until pgrep -f \"^kube-controller.*threshold=77\"; do sleep 1; done'")
+    # on a single node, the controller manager may not have done any work yet
+    cluster.run("cp1", f"{KUBECTL} rollout status deploy/coredns --timeout 200s", limit=210)
+    cluster.wait_settled()
     operator = Operator(cluster, tmp_path / "state")
 
     operator.run("apply", str(operator.plan(tmp_path / "upgrade.yaml", *WAIVER)), "--yes")
