@@ -105,6 +105,16 @@ def versions(lab):
     return {lab.api.get("/version")["gitVersion"], *kubelets}
 
 
+def settled_inventory(lab):
+    """The taint of a cordon stays until the restarted controller manager has become the leader."""
+
+    def tainted():
+        return "still tainted" if "unschedulable" in str(lab.api.get("/api/v1/nodes")["items"]) else ""
+
+    until("the taints of cordons to go", 90, tainted)
+    return inventory(lab)
+
+
 def test_check_has_no_false_findings(cluster, tmp_path):
     until("kubelets have run for a minute", 90, lambda: young_kubelets(cluster))
     found, texts = findings(cluster, tmp_path, code=0)
@@ -134,7 +144,7 @@ def test_an_upgrade_and_its_rollback_change_only_what_they_should(cluster, tmp_p
     assert "All workloads are as healthy as before" in output
     assert f"set its version to {TO.removeprefix('v')}" in output
     assert "the kubelet does not say which pods it runs" not in output
-    changes = differences(before, inventory(cluster))
+    changes = differences(before, settled_inventory(cluster))
     assert unexpected(changes, *VERSIONS, *expected.upgraded) == {}
     assert [pattern for pattern in expected.upgraded if not any(re.fullmatch(pattern, key) for key in changes)] == []
 
@@ -142,4 +152,4 @@ def test_an_upgrade_and_its_rollback_change_only_what_they_should(cluster, tmp_p
     rollback.write_text(operator.run("rollback", *WAIVER).stdout)
     assert "All workloads are as healthy as before" in operator.run("apply", str(rollback), "--yes").stderr
     assert versions(cluster) == {FROM}
-    assert unexpected(differences(before, inventory(cluster))) == {}
+    assert unexpected(differences(before, settled_inventory(cluster))) == {}
