@@ -18,7 +18,12 @@ _DEFAULTS = {"cpu": "none", "memory": "None"}
 _PATCH = "/etc/kubernetes/patches/kubeletconfiguration.yaml"
 
 
-def next_setting(host: HostFacts, context: CheckContext, name: str, in_config_map: str | bool) -> Setting:  # noqa: FBT001
+def next_setting(
+    host: HostFacts,
+    context: CheckContext,
+    name: str,
+    in_config_map: str | bool,  # noqa: FBT001 - the value of a setting, not a switch
+) -> Setting:
     """The setting with which this node's kubelet restarts in the plan. `in_config_map`: its value in kubelet-config,
     which is all that is known of a node that could not be read.
     """

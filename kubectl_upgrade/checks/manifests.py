@@ -192,7 +192,7 @@ _OF_STORED_DATA = frozenset({"encryption-provider-config", "etcd-prefix"})
 def stored_data_readable(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     """The new API servers can read what etcd stores.
 
-    Somebody turned on the encryption of Secrets in kube-apiserver.yaml alone. `kubeadm upgrade` writes that file anew,
+    Somebody turned on the encryption of Secrets in kube-apiserver.yaml alone. `kubeadm upgrade` regenerates that file,
     without --encryption-provider-config (https://github.com/kubernetes/kubeadm/issues/2867), and the new API server can
     read no encrypted Secret. A plan would keep the flag like any manual edit, but one deleted line in the plan, or a
     control plane that joins later, would lose it.
