@@ -10,6 +10,9 @@ from typer.testing import CliRunner
 
 from kubectl_upgrade.cli.app import app
 from kubectl_upgrade.engine.abort import abort
+from kubectl_upgrade.engine.apply import execute, look
+from kubectl_upgrade.engine.campaign import standing
+from kubectl_upgrade.engine.campaign_state import Campaign
 from kubectl_upgrade.engine.lock import holder
 from kubectl_upgrade.engine.run import ApplyOptions, Stop
 from kubectl_upgrade.model import names
@@ -95,6 +98,34 @@ async def test_an_unfinished_run_can_be_taken_over_without_its_state_folder(mode
     await operator.apply(plan, take_over=found.run[:8])
     assert await leftovers(model) == []
     assert_upgraded(model, str(plan.cluster.to))
+
+
+CAMPAIGNS = [release for release in RELEASES if (release / "campaign-paused").exists()]
+
+
+async def _replayed(sample):
+    plan = load_checked((sample / "plan.yaml").read_bytes(), str(sample))
+    model = from_plan(plan)
+    await _send(model, json.loads((sample / "sent.json").read_text()))
+    return model, plan
+
+
+@pytest.mark.parametrize("release", CAMPAIGNS, ids=lambda release: release.name)
+async def test_a_paused_campaign_continues_with_its_approval(release):
+    model, plan = await _replayed(release / "campaign-paused")
+    world = simulated_world(model, Folder(3, "next-job"))
+    approval = (await standing(world, plan, "2027-01")).approval
+    assert approval in (release / "campaign-paused/sent.json").read_text()
+    campaign = Campaign.of("2027-01", [approval])
+    options = ApplyOptions(who="job@example", watch=lambda _: None, stop=Stop(), campaign=campaign)
+    await execute(world, await look(world, plan, "", campaign), options)
+    assert_upgraded(model, str(plan.cluster.to))
+
+
+@pytest.mark.parametrize("release", CAMPAIGNS, ids=lambda release: release.name)
+async def test_the_result_of_a_finished_campaign_is_read(release):
+    model, plan = await _replayed(release / "campaign-done")
+    assert (await standing(simulated_world(model), plan, "2027-01")).state == "done"
 
 
 def test_labels_and_annotations_keep_their_names(release):
