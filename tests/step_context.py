@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from functools import partial
 
-from kubectl_upgrade.engine.last_replicas import LastReplicas
-from kubectl_upgrade.engine.retry import until
-from kubectl_upgrade.facts.health import HealthReader
+from kubectl_upgrade.engine.run_state.retry import until
 from kubectl_upgrade.steps.base import StepContext
+from kubectl_upgrade.workloads.last_replicas import LastReplicas
+from kubectl_upgrade.workloads.read_health import HealthReader
 
 
 def step_context(plan, target, world, notify=lambda _: None):

@@ -6,7 +6,7 @@ import inspect
 from collections.abc import Iterator
 from pathlib import Path
 
-from kubectl_upgrade.cli.explain import actions_run, kind, values
+from kubectl_upgrade.cli.commands.explain import actions_run, kind, values
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Step
 

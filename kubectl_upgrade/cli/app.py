@@ -17,7 +17,7 @@ from kubectl_upgrade.cli.topics import write_flags
 PROG = "kubectl upgrade-cp"
 _PROGRAM_FLAGS = {"--version", "--help", "-h"}
 
-# Group → command → its line in `--help`. `plan` is the function `plan` in cli/plan.py, which is imported when it runs.
+# Group → command → its line in `--help`. `plan` is the function `plan` in commands/plan.py.
 _GROUPS = {
     "Plan and review": {
         "check": "Check whether the cluster can be upgraded.",
@@ -50,8 +50,13 @@ _GROUPS = {
     },
 }
 COMMANDS = {name: line for commands in _GROUPS.values() for name, line in commands.items()}
-# command → its file, if that has a different name
-_FILES = {"rbac": "permissions", "bundle": "permissions"}
+# command → its module, unless that is commands/NAME.py
+_MODULES = {
+    "rbac": "commands.permissions",
+    "bundle": "commands.permissions",
+    "config": "config",
+    "completion": "completion",
+}
 
 
 class _Commands(TyperGroup):
@@ -98,7 +103,8 @@ for _name, _help in COMMANDS.items():
 def command(name: str) -> Any:
     """Import a command and return it with all its flags."""
     identifier = name.replace("-", "_")
-    function = getattr(import_module(f"kubectl_upgrade.cli.{_FILES.get(name, identifier)}"), identifier)
+    module = _MODULES.get(name, f"commands.{identifier}")
+    function = getattr(import_module(f"kubectl_upgrade.cli.{module}"), identifier)
     single = typer.Typer(add_completion=False, rich_markup_mode=None)
     single.command(name, cls=Command, epilog=getattr(function, "epilog", None))(function)
     return typer.main.get_command(single)

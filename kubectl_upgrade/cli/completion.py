@@ -16,9 +16,9 @@ import typer
 from typer._click.shell_completion import _resolve_context, _resolve_incomplete
 
 from kubectl_upgrade.cli.app import PROG, app
-from kubectl_upgrade.cli.connection import Connection
-from kubectl_upgrade.cli.output import notify
+from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.cli.plan_file import load_plan
+from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.model.errors import UpgradeError, UsageError
 
 if TYPE_CHECKING:
@@ -153,7 +153,7 @@ def stages(ctx: typer.Context) -> list[str]:
 
 def runs(ctx: typer.Context) -> list[tuple[str, str]]:
     """The run that holds the cluster's lock, and the unfinished runs of this machine."""
-    from kubectl_upgrade.engine import lock
+    from kubectl_upgrade.engine.run_state import lock
     from kubectl_upgrade.world.state import DirectoryState, default_root
 
     async def ask(world: World) -> list[tuple[str, str]]:

@@ -17,7 +17,7 @@ from typing import Annotated, Any
 
 import typer
 
-from kubectl_upgrade.cli.output import Output, OutputFlag, notify, write_data
+from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, notify, write_data
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.names import HOOK_VARIABLES
 

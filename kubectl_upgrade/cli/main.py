@@ -45,12 +45,12 @@ def _main() -> None:
         else:
             app(prog_name=PROG)
     except UpgradeError as error:
-        from kubectl_upgrade.cli.output import print_error
+        from kubectl_upgrade.cli.terminal.output import print_error
 
         print_error(error)
         sys.exit(error.exit_code)
     except Exception as error:  # noqa: BLE001 - a bug: its traceback goes to a file, not to the terminal
-        from kubectl_upgrade.cli.output import notify
+        from kubectl_upgrade.cli.terminal.output import notify
 
         if getattr(error, "errno", None) in _FULL:
             _drop_stdout()

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
 
-from kubectl_upgrade.cli.output import notify
+from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.model.errors import PlanError, UsageError
 
 if TYPE_CHECKING:

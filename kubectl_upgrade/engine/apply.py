@@ -6,22 +6,22 @@ from contextlib import suppress
 from dataclasses import asdict, replace
 from datetime import timedelta
 
-from kubectl_upgrade.engine import lock
-from kubectl_upgrade.engine.abort import finish_ending
 from kubectl_upgrade.engine.availability import measured
-from kubectl_upgrade.engine.campaign import Campaign, finished, result_of
-from kubectl_upgrade.engine.campaign_records import record_stop
-from kubectl_upgrade.engine.clean_up import announce_ending, clean_up, remove_marks_of_absent
-from kubectl_upgrade.engine.events import Note
-from kubectl_upgrade.engine.examine import Examined, examine
-from kubectl_upgrade.engine.fences import fence_control_planes
-from kubectl_upgrade.engine.history import History
+from kubectl_upgrade.engine.campaigns.campaign import Campaign, finished, result_of
+from kubectl_upgrade.engine.campaigns.campaign_records import record_stop
+from kubectl_upgrade.engine.cleanup.abort import finish_ending
+from kubectl_upgrade.engine.cleanup.clean_up import announce_ending, clean_up, remove_marks_of_absent
+from kubectl_upgrade.engine.cleanup.undo import release_skipped_rollouts
 from kubectl_upgrade.engine.offline import finish_in_flight
+from kubectl_upgrade.engine.on_nodes.fences import fence_control_planes
+from kubectl_upgrade.engine.preflight.examine import Examined, examine
 from kubectl_upgrade.engine.ready_plan import ReadyPlan, look
-from kubectl_upgrade.engine.retry import LOOK_SECONDS, retry_api
-from kubectl_upgrade.engine.run import ApplyOptions, Limits, Run, open_run, take_lock
+from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.run_state.events import Note
+from kubectl_upgrade.engine.run_state.history import History
+from kubectl_upgrade.engine.run_state.retry import LOOK_SECONDS, retry_api
+from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Run, open_run, take_lock
 from kubectl_upgrade.engine.schedule import run_stages
-from kubectl_upgrade.engine.undo import release_skipped_rollouts
 from kubectl_upgrade.facts.add_ons import read_neighbours
 from kubectl_upgrade.model.errors import (
     AccessError,
@@ -35,7 +35,7 @@ from kubectl_upgrade.model.errors import (
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.targets import stage_targets
-from kubectl_upgrade.steps.drain import DrainNode, UncordonNode
+from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.world import Journal, World
 
 __all__ = ["execute", "look"]

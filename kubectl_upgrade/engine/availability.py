@@ -9,9 +9,9 @@ from dataclasses import asdict, dataclass, field
 from datetime import datetime, timedelta
 from typing import Literal
 
-from kubectl_upgrade.engine.events import ApiAsked, Note, Watch
-from kubectl_upgrade.engine.retry import retry_api, unanswered
-from kubectl_upgrade.engine.run import Run
+from kubectl_upgrade.engine.run_state.events import ApiAsked, Note, Watch
+from kubectl_upgrade.engine.run_state.retry import retry_api, unanswered
+from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import AccessError, ApiError, ConflictError, UpgradeError
 from kubectl_upgrade.model.names import LOCK_COLLECTION, PROBE_NAME, PROBE_PATH
 from kubectl_upgrade.world import Clock, Cluster, Json

@@ -5,13 +5,13 @@ from __future__ import annotations
 from dataclasses import dataclass
 from functools import partial
 
-from kubectl_upgrade.engine.events import Note
-from kubectl_upgrade.engine.fences import fence_node
-from kubectl_upgrade.engine.gate import control_plane_may_stop
+from kubectl_upgrade.engine.gates.gate import control_plane_may_stop
+from kubectl_upgrade.engine.on_nodes.fences import fence_node
+from kubectl_upgrade.engine.on_nodes.past_actions import PROOFS, PastActions
 from kubectl_upgrade.engine.one_node import do_step
-from kubectl_upgrade.engine.past_actions import PROOFS, PastActions
-from kubectl_upgrade.engine.retry import run_limited
-from kubectl_upgrade.engine.run import Run
+from kubectl_upgrade.engine.run_state.events import Note
+from kubectl_upgrade.engine.run_state.retry import run_limited
+from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.model.inventory import ControlPlane

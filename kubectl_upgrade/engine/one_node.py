@@ -9,20 +9,20 @@ from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager, suppress
 from functools import partial
 
-from kubectl_upgrade.engine import lock
-from kubectl_upgrade.engine.actions import ActionRunner
-from kubectl_upgrade.engine.clean_up import remove_marks_of_skipped
-from kubectl_upgrade.engine.events import Note, StepBegins, StepEnds, StepSays
-from kubectl_upgrade.engine.fences import fence_node, remove_late_fence
-from kubectl_upgrade.engine.forecast import forecast_in_run
-from kubectl_upgrade.engine.gate import may_be_drained_now, may_prepare_ahead, pass_gate
-from kubectl_upgrade.engine.health_gate import require_health_after_boot
-from kubectl_upgrade.engine.hooks import return_to_service, run_hook
-from kubectl_upgrade.engine.past_actions import PROOFS, PastActions
-from kubectl_upgrade.engine.pod_test import judging_pod_test
-from kubectl_upgrade.engine.reboots import if_lost
-from kubectl_upgrade.engine.retry import API_PATIENCE_SECONDS, retry_api, retry_ssh, unanswered
-from kubectl_upgrade.engine.run import Run, step_context
+from kubectl_upgrade.engine.cleanup.clean_up import remove_marks_of_skipped
+from kubectl_upgrade.engine.gates.gate import may_be_drained_now, may_prepare_ahead, pass_gate
+from kubectl_upgrade.engine.gates.health_gate import require_health_after_boot
+from kubectl_upgrade.engine.on_nodes.actions import ActionRunner
+from kubectl_upgrade.engine.on_nodes.fences import fence_node, remove_late_fence
+from kubectl_upgrade.engine.on_nodes.forecast import forecast_in_run
+from kubectl_upgrade.engine.on_nodes.hooks import return_to_service, run_hook
+from kubectl_upgrade.engine.on_nodes.past_actions import PROOFS, PastActions
+from kubectl_upgrade.engine.on_nodes.pod_test import judging_pod_test
+from kubectl_upgrade.engine.on_nodes.reboots import if_lost
+from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.run_state.events import Note, StepBegins, StepEnds, StepSays
+from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, retry_api, retry_ssh, unanswered
+from kubectl_upgrade.engine.run_state.run import Run, step_context
 from kubectl_upgrade.engine.worker_queue import Turn
 from kubectl_upgrade.facts.nodes import node_object
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
@@ -44,7 +44,7 @@ from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.planfile.plan import PlannedStep, StepId
 from kubectl_upgrade.planfile.targets import StageTarget
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, Target, WholeCluster, Worker, machine
-from kubectl_upgrade.steps.drain import DrainNode, UnmarkNode
+from kubectl_upgrade.steps.draining.drain import DrainNode, UnmarkNode
 from kubectl_upgrade.steps.forecast import ForecastDrains
 from kubectl_upgrade.steps.hooks import BeforeDrain, Hook
 from kubectl_upgrade.steps.maintenance import WaitMachine

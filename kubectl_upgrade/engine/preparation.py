@@ -6,11 +6,11 @@ from dataclasses import dataclass, field
 from functools import partial
 from itertools import takewhile
 
-from kubectl_upgrade.engine.between_runs import FENCE, open_node, release_node, require_no_run
-from kubectl_upgrade.engine.events import Note, StepBegins, StepEnds, StepSays, Watch
-from kubectl_upgrade.engine.forecast import Forecaster, drains_of
-from kubectl_upgrade.engine.retry import run_limited
-from kubectl_upgrade.engine.run import Stop
+from kubectl_upgrade.engine.on_nodes.between_runs import FENCE, open_node, release_node, require_no_run
+from kubectl_upgrade.engine.on_nodes.forecast import Forecaster, drains_of
+from kubectl_upgrade.engine.run_state.events import Note, StepBegins, StepEnds, StepSays, Watch
+from kubectl_upgrade.engine.run_state.retry import run_limited
+from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.engine.schedule import for_each_target
 from kubectl_upgrade.forecast.result import Forecast
 from kubectl_upgrade.model.errors import UpgradeError

@@ -6,16 +6,16 @@ from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
 
-from kubectl_upgrade.engine import lock
-from kubectl_upgrade.engine.campaign import Campaign, find_campaign_run, finished, result_of
-from kubectl_upgrade.engine.examine import Examined, examine
-from kubectl_upgrade.engine.fences import all_fenced, run_records
-from kubectl_upgrade.engine.history import History
-from kubectl_upgrade.engine.own_pod import require_client_outside
-from kubectl_upgrade.engine.permissions import require_permissions
-from kubectl_upgrade.engine.reboots import wait_for_rebooting
-from kubectl_upgrade.engine.retry import LOOK_SECONDS, retry_api, unanswered
-from kubectl_upgrade.engine.take_over import FoundRun, find_run, require_plan_of_journal
+from kubectl_upgrade.engine.campaigns.campaign import Campaign, find_campaign_run, finished, result_of
+from kubectl_upgrade.engine.on_nodes.fences import all_fenced, run_records
+from kubectl_upgrade.engine.on_nodes.reboots import wait_for_rebooting
+from kubectl_upgrade.engine.preflight.examine import Examined, examine
+from kubectl_upgrade.engine.preflight.own_pod import require_client_outside
+from kubectl_upgrade.engine.preflight.permissions import require_permissions
+from kubectl_upgrade.engine.preflight.take_over import FoundRun, find_run, require_plan_of_journal
+from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.run_state.history import History
+from kubectl_upgrade.engine.run_state.retry import LOOK_SECONDS, retry_api, unanswered
 from kubectl_upgrade.model.errors import (
     ApiError,
     LockedError,

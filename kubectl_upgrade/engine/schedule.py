@@ -6,19 +6,19 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import nullcontext
 from typing import Literal
 
-from kubectl_upgrade.engine import lock
-from kubectl_upgrade.engine.backups import fetch_backups
-from kubectl_upgrade.engine.campaign_records import record_stop, state_after
-from kubectl_upgrade.engine.events import Note, StageBegins, TargetBegins, TargetEnds
-from kubectl_upgrade.engine.gate import is_down, require_supported_kubelets
-from kubectl_upgrade.engine.health_gate import ensure_baseline, require_health_at_end
+from kubectl_upgrade.engine.campaigns.campaign_records import record_stop, state_after
+from kubectl_upgrade.engine.gates.gate import is_down, require_supported_kubelets
+from kubectl_upgrade.engine.gates.health_gate import ensure_baseline, require_health_at_end
+from kubectl_upgrade.engine.gates.rollback_gate import require_older_kubelets
+from kubectl_upgrade.engine.gates.upgraded_workers import require_canary
+from kubectl_upgrade.engine.gates.windows import require_control_plane_window
+from kubectl_upgrade.engine.on_nodes.backups import fetch_backups
+from kubectl_upgrade.engine.on_nodes.pod_test import is_baseline_stage
 from kubectl_upgrade.engine.one_node import work_on
-from kubectl_upgrade.engine.pod_test import is_baseline_stage
-from kubectl_upgrade.engine.retry import retry_api, run_limited
-from kubectl_upgrade.engine.rollback_gate import require_older_kubelets
-from kubectl_upgrade.engine.run import Limits, Run
-from kubectl_upgrade.engine.upgraded_workers import require_canary
-from kubectl_upgrade.engine.windows import require_control_plane_window
+from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.run_state.events import Note, StageBegins, TargetBegins, TargetEnds
+from kubectl_upgrade.engine.run_state.retry import retry_api, run_limited
+from kubectl_upgrade.engine.run_state.run import Limits, Run
 from kubectl_upgrade.engine.worker_queue import Turn, WorkerQueue
 from kubectl_upgrade.facts.machines import objects_of_cluster, read_machines
 from kubectl_upgrade.facts.nodes import read_nodes

@@ -6,12 +6,12 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
-from kubectl_upgrade.engine import lock
-from kubectl_upgrade.engine.api_reachable import STATUS_SECONDS, unknown_nodes
-from kubectl_upgrade.engine.campaign_state import CampaignState
-from kubectl_upgrade.engine.examine import require_planned_cluster
-from kubectl_upgrade.engine.history import JournalState
-from kubectl_upgrade.engine.retry import retry_api, unanswered
+from kubectl_upgrade.engine.preflight.examine import require_planned_cluster
+from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.run_state.api_reachable import STATUS_SECONDS, unknown_nodes
+from kubectl_upgrade.engine.run_state.campaign_state import CampaignState
+from kubectl_upgrade.engine.run_state.history import JournalState
+from kubectl_upgrade.engine.run_state.retry import retry_api, unanswered
 from kubectl_upgrade.facts.gather import MANY_WORKERS, sample
 from kubectl_upgrade.facts.kubeadm_config import PATH, emulation
 from kubectl_upgrade.facts.nodes import read_nodes

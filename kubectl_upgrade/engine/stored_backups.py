@@ -6,10 +6,10 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from functools import partial
 
-from kubectl_upgrade.engine import lock
-from kubectl_upgrade.engine.between_runs import open_node, release_node, require_no_run
-from kubectl_upgrade.engine.retry import LOOK_SECONDS, retry_api, run_limited
-from kubectl_upgrade.engine.run import Stop
+from kubectl_upgrade.engine.on_nodes.between_runs import open_node, release_node, require_no_run
+from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.run_state.retry import LOOK_SECONDS, retry_api, run_limited
+from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.facts.certificates import CA_PATH, ca_hash
 from kubectl_upgrade.facts.gather import probe_nodes
 from kubectl_upgrade.facts.nodes import read_nodes

@@ -9,16 +9,16 @@ from typing import NamedTuple
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.pods import UNFINISHED, Guard, is_ready, read_guards
-from kubectl_upgrade.facts.replicas import replica
 from kubectl_upgrade.facts.shapes import ReplicaShape
 from kubectl_upgrade.forecast.cluster_copy import ClusterCopy, CopyError, Relay, TimeLimitError
 from kubectl_upgrade.forecast.result import Forecast
 from kubectl_upgrade.forecast.scheduler import Scheduler
 from kubectl_upgrade.forecast.workloads import Move, Workloads, allowed_evictions
 from kubectl_upgrade.model.errors import AccessError
-from kubectl_upgrade.model.health import Workload
 from kubectl_upgrade.model.nodes import Budget
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.workloads.health import Workload
+from kubectl_upgrade.workloads.replicas import replica
 from kubectl_upgrade.world import Clock, Cluster, Json
 
 # No drain is skipped in the first part of the time limit. From then on drains are skipped evenly, so that the last one
@@ -194,8 +194,8 @@ class _Rehearsal:
         return []
 
     async def _start_drains(self, batch: Sequence[_Node]) -> bool:
-        """Cordon the nodes whose turn it is. As in engine/drain_turns.py, a node stays in service while an earlier
-        drain needs the same PodDisruptionBudget.
+        """Cordon the nodes whose turn it is. As in the engine's drain_turns.py, a node stays in service while an
+        earlier drain needs the same PodDisruptionBudget.
         """
         draining, starting = [node for node in batch if node.left], []
         for node in batch:

@@ -6,8 +6,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Literal, NamedTuple, TypeAlias
 
-from kubectl_upgrade.model.health import Workload
 from kubectl_upgrade.model.text import duration, several, visible
+from kubectl_upgrade.workloads.health import Workload
 from kubectl_upgrade.world import Json
 
 Kind: TypeAlias = Literal["deadlock", "down", "deleted", "restart", "pending", "preempted", "not-judged"]

@@ -10,13 +10,13 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.facts.pods import Guard, controller, is_ready, must_move
-from kubectl_upgrade.facts.replicas import replica
 from kubectl_upgrade.forecast.cluster_copy import deletion
 from kubectl_upgrade.forecast.replacement import replacement, why_not_judged
 from kubectl_upgrade.forecast.result import Effect
 from kubectl_upgrade.forecast.scheduler import Placement, Scheduler
-from kubectl_upgrade.model.health import DEPLOYMENT, Workload
 from kubectl_upgrade.model.nodes import Budget
+from kubectl_upgrade.workloads.health import DEPLOYMENT, Workload
+from kubectl_upgrade.workloads.replicas import replica
 from kubectl_upgrade.world import Json
 
 
@@ -129,7 +129,7 @@ class Workloads:
         workload = instance.workload if instance else Workload(named["kind"], f"{namespace}/{named['name']}")
         ready = is_ready(pod) or metadata["uid"] in self._ready_replacements
         labels = metadata.get("labels") or {}
-        # as in steps/surge.py, other pods of a listed Deployment are evicted
+        # as in steps/draining/surge.py, other pods of a listed Deployment are evicted
         is_only_replica = ready and workload.kind == DEPLOYMENT and self.ready.get(workload, 1) == 1
         return Move(
             pod=pod,
@@ -152,7 +152,7 @@ class Workloads:
     def _may_evict(self, move: Move, *, force: bool) -> bool:
         exhausted = self._exhausted(move)
         if not force:
-            # as engine/last_replicas.py
+            # as workloads/last_replicas.py
             is_last = move.serves and self._missing[move.workload] > 0 and self._serving(move.workload) <= 1
             return not exhausted and not is_last
         if not all(pdb.owner for pdb in exhausted):

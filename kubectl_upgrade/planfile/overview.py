@@ -12,7 +12,7 @@ from kubectl_upgrade.model.text import duration, several, some_of
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import stages_of, targets_of_hop
 from kubectl_upgrade.rules import images_with
-from kubectl_upgrade.steps.drain import DrainNode
+from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.etcd import BackupEtcd
 from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
 from kubectl_upgrade.steps.renewal import ReconfigureNode

@@ -40,7 +40,7 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.model.window import SECONDS_BESIDE_DRAIN, Window
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.drain import DrainNode
+from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.emulation import EmulateVersion, EndEmulation
 from kubectl_upgrade.steps.hooks import AfterDrain, BeforeDrain, BeforeUncordon, Hook
 from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode

@@ -18,7 +18,7 @@ from kubectl_upgrade.planfile.targets import staying_pools, targets_of_hop
 from kubectl_upgrade.steps.base import Managed, Step, Target, Worker
 from kubectl_upgrade.steps.binaries import InstallKubelet
 from kubectl_upgrade.steps.control_plane import KubeadmPreflight, ReplaceControlPlane, ReplaceStaticPods
-from kubectl_upgrade.steps.drain import DrainNode, MarkNode, UncordonNode, UnmarkNode
+from kubectl_upgrade.steps.draining.drain import DrainNode, MarkNode, UncordonNode, UnmarkNode
 from kubectl_upgrade.steps.emulation import EmulateVersion
 from kubectl_upgrade.steps.etcd import BackupEtcd
 from kubectl_upgrade.steps.kubeadm import KUBELETS_GRACE, KubeadmApply

@@ -22,7 +22,7 @@ from kubectl_upgrade.steps.binaries import (
     PullImages,
     TryKubelet,
 )
-from kubectl_upgrade.steps.drain import DrainNode, MarkNode, UncordonNode, UnmarkNode
+from kubectl_upgrade.steps.draining.drain import DrainNode, MarkNode, UncordonNode, UnmarkNode
 from kubectl_upgrade.steps.etcd import BackupEtcd
 from kubectl_upgrade.steps.kubeadm import KeepSettings
 from kubectl_upgrade.steps.kubelet import (

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from kubectl_upgrade.planfile.plan import Hop, PlannedStep, Stage
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.drain import DrainNode, UncordonNode, UnmarkNode
+from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode, UnmarkNode
 from kubectl_upgrade.steps.hooks import (
     AfterDrain,
     AfterHop,

@@ -16,7 +16,7 @@ from kubectl_upgrade.planner.base_order import BaseOrder, at_once, marked
 from kubectl_upgrade.planner.inventory import component_version
 from kubectl_upgrade.planner.options import Maintenance
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.drain import DrainNode
+from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.maintenance import FetchUpdates, InstallUpdates, RebootNode, WaitMachine
 from kubectl_upgrade.steps.waits import WaitControlPlane, WaitEtcd
 

@@ -52,7 +52,7 @@ from kubectl_upgrade.planner.repository_key import with_key_refresh
 from kubectl_upgrade.planner.windows import with_window
 from kubectl_upgrade.planner.workers import left_out_of
 from kubectl_upgrade.rules.replacements import needed_replacements
-from kubectl_upgrade.steps.drain import DrainNode
+from kubectl_upgrade.steps.draining.drain import DrainNode
 
 # If one of these checks blocks, the target is unreachable and the plan has no hops.
 _TARGET_CHECKS = frozenset({"known-minor", "upgrade-path", "versions-at-most-target"})

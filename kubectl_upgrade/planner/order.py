@@ -15,7 +15,7 @@ from kubectl_upgrade.steps.binaries import (
     TryControlPlane,
 )
 from kubectl_upgrade.steps.control_plane import KubeadmPreflight, ReplaceControlPlane, ReplaceEtcd, ReplaceStaticPods
-from kubectl_upgrade.steps.drain import DrainNode
+from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.emulation import EmulateVersion, EndEmulation, RewriteManifests, UpgradeAddOns
 from kubectl_upgrade.steps.etcd import PullEtcd
 from kubectl_upgrade.steps.flags import ReplaceFlags

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from kubectl_upgrade.planfile.plan import Hop, Stage, planned
 from kubectl_upgrade.planner.base_order import at_once
-from kubectl_upgrade.steps.drain import UncordonNode
+from kubectl_upgrade.steps.draining.drain import UncordonNode
 from kubectl_upgrade.steps.maintenance import WaitMachine
 from kubectl_upgrade.steps.pod_test import TakePodBaseline, TryPod
 from kubectl_upgrade.steps.waits import WaitNode

@@ -15,7 +15,7 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import After, PoolTargets, Stage, planned
 from kubectl_upgrade.planner.options import PoolOptions, Selection
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.drain import DrainNode
+from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.kubelet import PrepareKubelet
 
 Test: TypeAlias = "Callable[[NodeObject], bool]"

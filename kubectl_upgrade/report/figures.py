@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Literal, TypeAlias
 
-from kubectl_upgrade.engine.history import JournalState
+from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.facts.add_ons import Neighbours
 from kubectl_upgrade.model.text import duration, some_of
 from kubectl_upgrade.planfile.targets import left_behind

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from kubectl_upgrade.engine.events import (
+from kubectl_upgrade.engine.run_state.events import (
     ApiAsked,
     Event,
     StageBegins,

@@ -16,7 +16,7 @@ from kubectl_upgrade.planfile.targets import left_behind, stages_of
 from kubectl_upgrade.report.departures import Departure, departures
 from kubectl_upgrade.report.progress import Forecast
 from kubectl_upgrade.steps.binaries import TryControlPlane
-from kubectl_upgrade.steps.drain import DrainNode
+from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.kubeadm import KeepSettings
 
 DEPARTURES = "Differences from the default plan"

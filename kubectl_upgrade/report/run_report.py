@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Literal, TypeAlias
 
-from kubectl_upgrade.engine.backups import kept_backups
-from kubectl_upgrade.engine.history import JournalState
+from kubectl_upgrade.engine.on_nodes.backups import kept_backups
+from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.facts.add_ons import Neighbours
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.text import redacted

@@ -5,7 +5,6 @@ from __future__ import annotations
 from kubectl_upgrade.steps import (  # noqa: F401 - importing a module registers its steps
     binaries,
     control_plane,
-    drain,
     emulation,
     etcd,
     flags,
@@ -23,5 +22,6 @@ from kubectl_upgrade.steps import (  # noqa: F401 - importing a module registers
     waits,
 )
 from kubectl_upgrade.steps.base import REGISTERED, Step
+from kubectl_upgrade.steps.draining import drain  # noqa: F401 - the same
 
 STEPS: dict[str, type[Step]] = dict(sorted(REGISTERED.items()))

@@ -21,7 +21,7 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.packages import FAMILIES
 from kubectl_upgrade.steps.api_objects import read_node
 from kubectl_upgrade.steps.base import SHOWN, Action, NodeTarget, Step, StepContext, machine, step
-from kubectl_upgrade.steps.evictions import pod_name
+from kubectl_upgrade.steps.draining.evictions import pod_name
 from kubectl_upgrade.world import Json
 
 Take: TypeAlias = Literal["security", "all"]

@@ -15,7 +15,7 @@ from bench.upgrade.ansible import PLAYBOOK
 from bench.upgrade.documented import SCRIPT
 from bench.upgrade.ours import seconds_by_step
 from bench.upgrade.program import kubeadm_times, run_logged
-from kubectl_upgrade.engine.history import JournalState
+from kubectl_upgrade.engine.run_state.history import JournalState
 from tests.lab.errors import CommandError, LabError
 
 STUB = '#!{sh}\necho "${{NODE:-operator}}: {name} $*" >>"$CALLS"\n'

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from kubectl_upgrade.cli import suggested
-from kubectl_upgrade.cli.connection import Connection
+from kubectl_upgrade.cli.connecting.connection import Connection
+from kubectl_upgrade.cli.terminal import suggested
 
 
 @pytest.fixture(autouse=True)

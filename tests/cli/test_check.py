@@ -12,17 +12,17 @@ from typing import Any
 import pytest
 import yaml
 
-from kubectl_upgrade.cli.apply import apply
-from kubectl_upgrade.cli.check import Output, check, printed
-from kubectl_upgrade.cli.connection import Connection
-from kubectl_upgrade.cli.flags import WorkerFlags
-from kubectl_upgrade.cli.output import print_error
-from kubectl_upgrade.cli.plan import plan
-from kubectl_upgrade.engine.planning import check_upgrade, plan_upgrade
+from kubectl_upgrade.cli.commands.apply import apply
+from kubectl_upgrade.cli.commands.check import Output, check, printed
+from kubectl_upgrade.cli.commands.plan import plan
+from kubectl_upgrade.cli.connecting.connection import Connection
+from kubectl_upgrade.cli.flags.planning import WorkerFlags
+from kubectl_upgrade.cli.terminal.output import print_error
 from kubectl_upgrade.model.errors import AccessError, PlanError, PreflightError, StepError
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.planfile.read import load_unchecked
 from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.planning import check_upgrade, plan_upgrade
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.client import Client
 from kubectl_upgrade.simulation.cluster import ModelCluster

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from kubectl_upgrade.checks import CHECKS
-from kubectl_upgrade.cli.explain import actions_run, explain
+from kubectl_upgrade.cli.commands.explain import actions_run, explain
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.targets import stage_targets

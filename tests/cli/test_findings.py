@@ -8,7 +8,7 @@ import pytest
 
 from kubectl_upgrade.checks import CheckResult, Result
 from kubectl_upgrade.checks.base import Finding, Level
-from kubectl_upgrade.cli.findings import print_check_results
+from kubectl_upgrade.cli.terminal.findings import print_check_results
 
 
 class Terminal(io.StringIO):

@@ -7,7 +7,7 @@ import typer
 from typer.testing import CliRunner
 
 from kubectl_upgrade.cli.app import Command
-from kubectl_upgrade.cli.connection import Connection, connected
+from kubectl_upgrade.cli.connecting.connection import Connection, connected
 
 app = typer.Typer()
 

@@ -17,8 +17,8 @@ import pytest
 import typer
 from typer.testing import CliRunner
 
-from kubectl_upgrade.cli.connection import Connection, connected
-from kubectl_upgrade.cli.signals import wait_for
+from kubectl_upgrade.cli.connecting.connection import Connection, connected
+from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.world import World
 from tests.lab.place import Place

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from kubectl_upgrade.cli.app import as_pflag
-from kubectl_upgrade.cli.maintenance import OsUpdates, Reboot, maintenance_of, only_maintains
+from kubectl_upgrade.cli.flags.maintenance import OsUpdates, Reboot, maintenance_of, only_maintains
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.planner.options import Maintenance
 

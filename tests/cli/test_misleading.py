@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.cli.faults import parsed
-from kubectl_upgrade.cli.flags import whole_seconds
+from kubectl_upgrade.cli.commands.faults import parsed
+from kubectl_upgrade.cli.flags.planning import whole_seconds
 from tests.cli.program import run_program
 
 PLAN = Path("plans/three-control-planes.yaml")

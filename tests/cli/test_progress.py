@@ -18,10 +18,10 @@ from pathlib import Path
 import pytest
 from rich.console import Console
 
-from kubectl_upgrade.cli.live_progress import LiveProgress
-from kubectl_upgrade.cli.output import ProgressForm
-from kubectl_upgrade.cli.progress import JsonProgress, PlainProgress, watching
-from kubectl_upgrade.engine.events import (
+from kubectl_upgrade.cli.terminal.live_progress import LiveProgress
+from kubectl_upgrade.cli.terminal.output import ProgressForm
+from kubectl_upgrade.cli.terminal.progress import JsonProgress, PlainProgress, watching
+from kubectl_upgrade.engine.run_state.events import (
     ApiAsked,
     Event,
     Note,

@@ -13,9 +13,9 @@ import yaml
 from typer.testing import CliRunner, Result
 
 from kubectl_upgrade.cli.app import app
-from kubectl_upgrade.cli.diff import drifted
-from kubectl_upgrade.cli.show import review_text
-from kubectl_upgrade.engine.run import Limits
+from kubectl_upgrade.cli.commands.diff import drifted
+from kubectl_upgrade.cli.commands.show import review_text
+from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import StoppedError
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.read import load_checked

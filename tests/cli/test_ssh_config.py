@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.cli.connection import Connection
+from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.model.errors import UsageError
 
 NAMES = ("eu-1", "admin@us.example", "../other", "..")

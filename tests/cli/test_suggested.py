@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.cli import suggested
 from kubectl_upgrade.cli.app import COMMANDS, command
-from kubectl_upgrade.cli.connection import Connection
-from kubectl_upgrade.cli.output import for_display
-from kubectl_upgrade.cli.ssh_flags import SshTo
+from kubectl_upgrade.cli.connecting.connection import Connection
+from kubectl_upgrade.cli.connecting.ssh_flags import SshTo
+from kubectl_upgrade.cli.terminal import suggested
+from kubectl_upgrade.cli.terminal.output import for_display
 
 TYPED = Connection(context="prod eu", ssh_to=SshTo.NAME, ssh_config=Path("lab/ssh"), as_group=["a", "b"], level=6)
 FOR_KUBECTL = "--context 'prod eu' --as-group a --as-group b"

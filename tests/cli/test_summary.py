@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kubectl_upgrade.cli.summary import time_lines
+from kubectl_upgrade.cli.terminal.summary import time_lines
 from kubectl_upgrade.report.figures import NodeTimes
 
 

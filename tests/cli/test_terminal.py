@@ -15,9 +15,9 @@ import pytest
 # a world without connections; WORK is the program to run
 PROGRAM = """
 import asyncio, sys
-from kubectl_upgrade.cli.signals import ask, wait_for
-from kubectl_upgrade.cli.output import notify
-from kubectl_upgrade.engine.run import Stop
+from kubectl_upgrade.cli.terminal.signals import ask, wait_for
+from kubectl_upgrade.cli.terminal.output import notify
+from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.model.errors import StoppedError
 
 class World:

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from kubectl_upgrade.cli.commands.status import lines
 from kubectl_upgrade.cli.main import keep_traceback
-from kubectl_upgrade.cli.output import notify
-from kubectl_upgrade.cli.status import lines
+from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.engine.status import NodeStatus, Status
 from kubectl_upgrade.model.text import redacted
 

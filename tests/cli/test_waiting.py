@@ -12,9 +12,9 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.cli.signals import wait_for
-from kubectl_upgrade.engine.api_reachable import STATUS_SECONDS
-from kubectl_upgrade.engine.retry import retry_api, retry_ssh
+from kubectl_upgrade.cli.terminal.signals import wait_for
+from kubectl_upgrade.engine.run_state.api_reachable import STATUS_SECONDS
+from kubectl_upgrade.engine.run_state.retry import retry_api, retry_ssh
 from kubectl_upgrade.model.errors import AccessError
 from kubectl_upgrade.world import Machine, RealClock, World
 from kubectl_upgrade.world.hooks import HooksDirectory

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from subprocess import Popen
 
-from kubectl_upgrade.engine.history import JournalState
+from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.world.bundle import Bundle
 from kubectl_upgrade.world.state import DirectoryState
 from tests.e2e.operator import TO, WAIVER, Operator, edit, stage

@@ -8,17 +8,17 @@ from typing import Any
 
 import pytest
 
-from kubectl_upgrade.engine.abort import abort
 from kubectl_upgrade.engine.apply import execute, look
-from kubectl_upgrade.engine.events import Event, Note, StageBegins, StepBegins, StepEnds
-from kubectl_upgrade.engine.history import History
-from kubectl_upgrade.engine.lock import holder
-from kubectl_upgrade.engine.planning import check_upgrade, plan_upgrade
-from kubectl_upgrade.engine.run import ApplyOptions, Limits, Stop
+from kubectl_upgrade.engine.cleanup.abort import abort
+from kubectl_upgrade.engine.run_state.events import Event, Note, StageBegins, StepBegins, StepEnds
+from kubectl_upgrade.engine.run_state.history import History
+from kubectl_upgrade.engine.run_state.lock import holder
+from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Stop
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, LOCK_PATH, RUN_LABEL
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.planning import check_upgrade, plan_upgrade
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.sample import sample

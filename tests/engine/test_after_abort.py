@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from kubectl_upgrade.engine.planning import plan_rollback
-from kubectl_upgrade.engine.run import Limits
+from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import StoppedError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.planning import plan_rollback
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.engine.conftest import Operator, when_step_begins

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.engine.events import StageBegins, StepBegins, StepEnds
+from kubectl_upgrade.engine.run_state.events import StageBegins, StepBegins, StepEnds
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.planfile.plan import PreflightEntry
 from kubectl_upgrade.planner.options import Options

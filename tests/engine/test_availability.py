@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from kubectl_upgrade.engine.events import Note
-from kubectl_upgrade.engine.history import History, JournalState
+from kubectl_upgrade.engine.run_state.events import Note
+from kubectl_upgrade.engine.run_state.history import History, JournalState
 from kubectl_upgrade.model.errors import NotFoundError, StepError
 from kubectl_upgrade.model.names import LOCK_COLLECTION, PROBE_NAME, PROBE_PATH
 from kubectl_upgrade.planfile.plan import Availability

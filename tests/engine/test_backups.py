@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 
 from kubectl_upgrade.engine.apply import execute, look
-from kubectl_upgrade.engine.backups import kept_backups
-from kubectl_upgrade.engine.events import Event, Note
-from kubectl_upgrade.engine.history import History
-from kubectl_upgrade.engine.run import ApplyOptions, Limits, Stop
+from kubectl_upgrade.engine.on_nodes.backups import kept_backups
+from kubectl_upgrade.engine.run_state.events import Event, Note
+from kubectl_upgrade.engine.run_state.history import History
+from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Stop
 from kubectl_upgrade.model.errors import PlanError, StepError, StoppedError, UsageError
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault

@@ -8,7 +8,7 @@ from functools import partial
 
 import pytest
 
-from kubectl_upgrade.engine.events import StepBegins
+from kubectl_upgrade.engine.run_state.events import StepBegins
 from kubectl_upgrade.model.errors import StepError, StoppedError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.model.window import Window

@@ -12,8 +12,8 @@ from random import Random
 import pytest
 
 from kubectl_upgrade.engine.apply import execute, look
-from kubectl_upgrade.engine.campaign import Campaign, Standing, standing
-from kubectl_upgrade.engine.run import ApplyOptions, Limits, Stop
+from kubectl_upgrade.engine.campaigns.campaign import Campaign, Standing, standing
+from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Stop
 from kubectl_upgrade.engine.status import status_of
 from kubectl_upgrade.model.errors import StepError, UpgradeError
 from kubectl_upgrade.model.names import LOCK_COLLECTION, RESULTS_NAME, RESULTS_PATH

@@ -8,7 +8,7 @@ from typing import Any, cast
 
 import pytest
 
-from kubectl_upgrade.engine.events import Event, Note, StepBegins, StepEnds
+from kubectl_upgrade.engine.run_state.events import Event, Note, StepBegins, StepEnds
 from kubectl_upgrade.model.errors import ApiError, StepError, StoppedError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.options import Options, PoolOptions
@@ -18,8 +18,8 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.store import BUDGETS, REPLICA_SETS, Location
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.base import Worker
-from kubectl_upgrade.steps.drain import DrainNode
-from kubectl_upgrade.steps.evictions import Evictions, Refusals
+from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.steps.draining.evictions import Evictions, Refusals
 from kubectl_upgrade.world import Json
 from tests.engine.conftest import Operator, assert_upgraded, leftovers
 from tests.sample_facts import waivers

@@ -11,10 +11,10 @@ from typing import Any
 
 import pytest
 
-from kubectl_upgrade.engine.events import Event, StepBegins, StepEnds
-from kubectl_upgrade.engine.examine import examine
-from kubectl_upgrade.engine.lock import holder
-from kubectl_upgrade.engine.past_actions import settled_targets, steps_by_units
+from kubectl_upgrade.engine.on_nodes.past_actions import settled_targets, steps_by_units
+from kubectl_upgrade.engine.preflight.examine import examine
+from kubectl_upgrade.engine.run_state.events import Event, StepBegins, StepEnds
+from kubectl_upgrade.engine.run_state.lock import holder
 from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.model.errors import AccessError, PlanError, StepError
 from kubectl_upgrade.model.facts import Facts, HostFacts

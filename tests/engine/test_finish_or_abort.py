@@ -8,8 +8,8 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.engine.apply import execute, look
-from kubectl_upgrade.engine.events import Note, StageBegins, StepBegins
-from kubectl_upgrade.engine.run import ApplyOptions, Stop
+from kubectl_upgrade.engine.run_state.events import Note, StageBegins, StepBegins
+from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.model.errors import AccessError, PlanError, StepError, StoppedError, UsageError
 from kubectl_upgrade.model.names import LOCK_PATH
 from kubectl_upgrade.planfile.plan import Plan

@@ -12,10 +12,10 @@ from urllib.parse import unquote
 import pytest
 
 from kubectl_upgrade.engine.apply import execute, look
-from kubectl_upgrade.engine.events import Note
-from kubectl_upgrade.engine.forecast import require_no_deadlock
+from kubectl_upgrade.engine.on_nodes.forecast import require_no_deadlock
 from kubectl_upgrade.engine.preparation import Preparation
-from kubectl_upgrade.engine.run import ApplyOptions, Stop
+from kubectl_upgrade.engine.run_state.events import Note
+from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.forecast.drains import Drains, DrainStage, rehearse
 from kubectl_upgrade.model.errors import NodeUnreachableError, PreflightError
 from kubectl_upgrade.planfile.plan import Waiver

@@ -9,10 +9,10 @@ from typing import Any, cast
 
 import pytest
 
-from kubectl_upgrade.engine.events import Event, Note
-from kubectl_upgrade.engine.gate import control_plane_may_stop, pass_gate, wait_for_capacity
-from kubectl_upgrade.engine.history import History
-from kubectl_upgrade.engine.run import Run, Stop
+from kubectl_upgrade.engine.gates.gate import control_plane_may_stop, pass_gate, wait_for_capacity
+from kubectl_upgrade.engine.run_state.events import Event, Note
+from kubectl_upgrade.engine.run_state.history import History
+from kubectl_upgrade.engine.run_state.run import Run, Stop
 from kubectl_upgrade.model.errors import StepError, StoppedError, WindowClosedError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.model.window import Window

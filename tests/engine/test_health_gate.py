@@ -6,8 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.cli.summary import result_lines
-from kubectl_upgrade.engine.events import StepBegins
+from kubectl_upgrade.cli.terminal.summary import result_lines
+from kubectl_upgrade.engine.run_state.events import StepBegins
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.names import BASELINE_NAME, LOCK_COLLECTION
 from kubectl_upgrade.planfile.read import load_checked

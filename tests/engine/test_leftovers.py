@@ -8,8 +8,8 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.engine.events import Note, StageBegins
-from kubectl_upgrade.engine.lock import holder
+from kubectl_upgrade.engine.run_state.events import Note, StageBegins
+from kubectl_upgrade.engine.run_state.lock import holder
 from kubectl_upgrade.engine.status import status_of
 from kubectl_upgrade.model.errors import (
     ApiError,

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from kubectl_upgrade.engine.events import Note, StepBegins
-from kubectl_upgrade.engine.run import Limits
+from kubectl_upgrade.engine.run_state.events import Note, StepBegins
+from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.model.errors import PreflightError, StepError, StoppedError
 from kubectl_upgrade.model.machines import ClusterTopology, MachineDeployment

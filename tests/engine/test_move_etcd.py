@@ -9,8 +9,8 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.engine.events import Event, StageBegins, StepEnds
-from kubectl_upgrade.engine.run import Limits
+from kubectl_upgrade.engine.run_state.events import Event, StageBegins, StepEnds
+from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.facts.hosts.manifests import manifests
 from kubectl_upgrade.facts.kubeadm_config import PATH
 from kubectl_upgrade.facts.kubeadm_config_edits import with_etcd_tag

@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from kubectl_upgrade.engine.node_list import SharedNodeList
+from kubectl_upgrade.engine.run_state.node_list import SharedNodeList
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.simulation.cluster import ModelCluster

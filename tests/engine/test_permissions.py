@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 import yaml
 
-from kubectl_upgrade.engine.abort import abort
-from kubectl_upgrade.engine.permissions import permissions_for
-from kubectl_upgrade.engine.run import ApplyOptions, Stop
+from kubectl_upgrade.engine.cleanup.abort import abort
+from kubectl_upgrade.engine.preflight.permissions import permissions_for
+from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.model.errors import AccessError, StoppedError
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_checked

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from kubectl_upgrade.engine.between_runs import FENCE
+from kubectl_upgrade.engine.on_nodes.between_runs import FENCE
 from kubectl_upgrade.engine.preparation import Preparation
-from kubectl_upgrade.engine.run import Stop
+from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.base import machine

@@ -7,14 +7,14 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.engine.events import Event, StepBegins, StepEnds
+from kubectl_upgrade.engine.run_state.events import Event, StepBegins, StepEnds
 from kubectl_upgrade.model.errors import PreflightError, StepError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import PARALLEL, planned
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.steps.drain import MarkNode
+from kubectl_upgrade.steps.draining.drain import MarkNode
 from tests.engine.conftest import (
     Operator,
     assert_upgraded,

@@ -7,7 +7,7 @@ from itertools import accumulate
 
 import pytest
 
-from kubectl_upgrade.engine.events import StepBegins, StepEnds
+from kubectl_upgrade.engine.run_state.events import StepBegins, StepEnds
 from kubectl_upgrade.model.errors import StepError, StoppedError
 from kubectl_upgrade.planner.options import PoolOptions
 from kubectl_upgrade.report.progress import ProgressTracker

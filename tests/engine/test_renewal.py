@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.engine.events import Note
+from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.model.errors import PlanError, PreflightError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan
@@ -18,7 +18,7 @@ from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.objects import KUBE_SYSTEM
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.store import CONFIG_MAPS
-from kubectl_upgrade.steps.drain import DrainNode
+from kubectl_upgrade.steps.draining.drain import DrainNode
 from tests.engine.conftest import Operator, leftovers
 
 AT = "v1.36.3"

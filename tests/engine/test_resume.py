@@ -9,8 +9,8 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.engine.events import Note
-from kubectl_upgrade.engine.gate import control_plane_may_stop
+from kubectl_upgrade.engine.gates.gate import control_plane_may_stop
+from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.model.errors import LockedError, PlanError, PreflightError, StepError, StoppedError, UpgradeError
 from kubectl_upgrade.model.names import LOCK_PATH
 from kubectl_upgrade.planfile.plan import After, Plan, Waiver

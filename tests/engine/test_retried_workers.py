@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.engine.events import Event, Note, StageBegins, StepBegins
+from kubectl_upgrade.engine.run_state.events import Event, Note, StageBegins, StepBegins
 from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.model.errors import StepError, StoppedError
 from kubectl_upgrade.model.versions import Version

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubectl_upgrade.engine.retry import retry_api, retry_ssh, until
+from kubectl_upgrade.engine.run_state.retry import retry_api, retry_ssh, until
 from kubectl_upgrade.model.errors import ApiError, NodeUnreachableError, StepError
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world

@@ -6,19 +6,19 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.engine.planning import check_upgrade, plan_upgrade
 from kubectl_upgrade.model.configuration import KubeletSettings
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.planning import check_upgrade, plan_upgrade
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.objects import KUBE_SYSTEM
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.store import CONFIG_MAPS
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.steps.drain import DrainNode
+from kubectl_upgrade.steps.draining.drain import DrainNode
 from tests.engine.conftest import Operator, leftovers
 from tests.engine.test_renewal import RECONFIGURE, planned
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from dataclasses import replace
 
-from kubectl_upgrade.engine.examine import compare
+from kubectl_upgrade.engine.preflight.examine import compare
 from kubectl_upgrade.facts.gather import ON_CONTROL_PLANES
 from kubectl_upgrade.simulation.facts import observe
 from kubectl_upgrade.simulation.faults import Fault

@@ -9,9 +9,9 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.engine.events import StepBegins
-from kubectl_upgrade.engine.lock import Claim, holder, take
-from kubectl_upgrade.engine.run import Limits
+from kubectl_upgrade.engine.run_state.events import StepBegins
+from kubectl_upgrade.engine.run_state.lock import Claim, holder, take
+from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import (
     AccessError,
     ApiError,

@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.engine.events import Note, StepBegins
 from kubectl_upgrade.engine.preparation import Preparation
-from kubectl_upgrade.engine.run import Limits, Stop
+from kubectl_upgrade.engine.run_state.events import Note, StepBegins
+from kubectl_upgrade.engine.run_state.run import Limits, Stop
 from kubectl_upgrade.model.errors import StepError, StoppedError
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions
 from kubectl_upgrade.simulation.faults import Fault

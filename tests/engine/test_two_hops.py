@@ -6,8 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.engine.events import Event, Note, StageBegins
-from kubectl_upgrade.engine.run import Limits
+from kubectl_upgrade.engine.run_state.events import Event, Note, StageBegins
+from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import PlanError, PreflightError, StepError, StoppedError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan

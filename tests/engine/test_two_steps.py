@@ -6,9 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.cli.status import lines
-from kubectl_upgrade.engine.planning import plan_rollback
-from kubectl_upgrade.engine.run import Limits
+from kubectl_upgrade.cli.commands.status import lines
+from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.engine.status import status_of
 from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.facts.kubeadm_config import PATH, kubeadm_config
@@ -20,6 +19,7 @@ from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.hops import require_two_steps
 from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.planning import plan_rollback
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder

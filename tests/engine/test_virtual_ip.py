@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.engine.events import Note
+from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.options import Maintenance, Options

@@ -12,7 +12,7 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.options import Options, PoolOptions
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.steps.drain import DrainNode, UncordonNode
+from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from tests.engine.conftest import Operator, assert_upgraded, changed_nodes, leftovers, when_step_ends
 from tests.engine.test_batches import EVENING, set_clock, window_for_workers_only
 from tests.engine.test_campaign import KILLED, Scheduler, scheduler

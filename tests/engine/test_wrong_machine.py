@@ -7,7 +7,7 @@ import re
 import pytest
 
 from kubectl_upgrade.engine.apply import execute, look
-from kubectl_upgrade.engine.run import ApplyOptions, Stop
+from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.model.errors import NodeUnreachableError, PlanError, StepError
 from kubectl_upgrade.model.names import RUN_LABEL
 from kubectl_upgrade.simulation.faults import Fault

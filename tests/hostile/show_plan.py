@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kubectl_upgrade.cli.show import review_text
+from kubectl_upgrade.cli.commands.show import review_text
 from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.report.review import review

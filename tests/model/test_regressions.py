@@ -7,11 +7,11 @@ from datetime import UTC, datetime
 
 import pytest
 
-from kubectl_upgrade.engine.baseline_store import decoded, encoded
-from kubectl_upgrade.facts.replicas import replica
+from kubectl_upgrade.engine.gates.baseline_store import decoded, encoded
 from kubectl_upgrade.facts.shapes import ReplicaShape
-from kubectl_upgrade.model.health import ENDPOINT, Baseline, Health, Instance, Owner, Served, Workload
-from kubectl_upgrade.model.regressions import Allowance, regressions
+from kubectl_upgrade.workloads.health import ENDPOINT, Baseline, Health, Instance, Owner, Served, Workload
+from kubectl_upgrade.workloads.regressions import Allowance, regressions
+from kubectl_upgrade.workloads.replicas import replica
 from kubectl_upgrade.world.list_page import shaped
 
 NOW = 1_800_000_000

@@ -21,7 +21,7 @@ from kubectl_upgrade.planner.hops import way_to
 from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.steps.binaries import InstallKubelet
-from kubectl_upgrade.steps.drain import DrainNode
+from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode
 from kubectl_upgrade.steps.kubelet import CleanKubeletFlags
 from tests.checks.conftest import with_host

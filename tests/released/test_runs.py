@@ -9,12 +9,12 @@ import pytest
 from typer.testing import CliRunner
 
 from kubectl_upgrade.cli.app import app
-from kubectl_upgrade.engine.abort import abort
 from kubectl_upgrade.engine.apply import execute, look
-from kubectl_upgrade.engine.campaign import standing
-from kubectl_upgrade.engine.campaign_state import Campaign
-from kubectl_upgrade.engine.lock import holder
-from kubectl_upgrade.engine.run import ApplyOptions, Stop
+from kubectl_upgrade.engine.campaigns.campaign import standing
+from kubectl_upgrade.engine.cleanup.abort import abort
+from kubectl_upgrade.engine.run_state.campaign_state import Campaign
+from kubectl_upgrade.engine.run_state.lock import holder
+from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.model import names
 from kubectl_upgrade.model.errors import LockedError
 from kubectl_upgrade.planfile.read import load_checked

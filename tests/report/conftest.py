@@ -9,7 +9,7 @@ from dataclasses import dataclass
 import pytest
 
 from kubectl_upgrade.engine.apply import execute, look
-from kubectl_upgrade.engine.run import ApplyOptions, Stop
+from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.report.run_report import RunReport, run_report_of

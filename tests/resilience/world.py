@@ -7,18 +7,18 @@ import json
 from dataclasses import dataclass, field
 from typing import Any
 
-from kubectl_upgrade.engine.abort import abort
 from kubectl_upgrade.engine.apply import execute, look
-from kubectl_upgrade.engine.events import Watch
-from kubectl_upgrade.engine.history import History
-from kubectl_upgrade.engine.lock import Holder, hashed, holder
-from kubectl_upgrade.engine.planning import check_upgrade, plan_rollback, plan_upgrade
-from kubectl_upgrade.engine.run import ApplyOptions, Stop
+from kubectl_upgrade.engine.cleanup.abort import abort
+from kubectl_upgrade.engine.run_state.events import Watch
+from kubectl_upgrade.engine.run_state.history import History
+from kubectl_upgrade.engine.run_state.lock import Holder, hashed, holder
+from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.names import BASELINE_NAME
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.options import Maintenance, Options
+from kubectl_upgrade.planning import check_upgrade, plan_rollback, plan_upgrade
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import ClientKilled
 from kubectl_upgrade.simulation.node import Node

@@ -10,7 +10,7 @@ import os
 from dataclasses import replace
 from pathlib import Path
 
-from kubectl_upgrade.cli import connection
+from kubectl_upgrade.cli.connecting import connection
 from kubectl_upgrade.cli.main import main
 from kubectl_upgrade.world import World
 from tests.traces.trace import Trace, append, load_all

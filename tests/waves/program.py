@@ -15,7 +15,7 @@ from itertools import count
 from multiprocessing.connection import Client
 from typing import Any
 
-from kubectl_upgrade.cli import connection
+from kubectl_upgrade.cli.connecting import connection
 from kubectl_upgrade.cli.main import main
 from kubectl_upgrade.world import World
 from kubectl_upgrade.world.list_page import shaped

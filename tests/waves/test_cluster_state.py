@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Any
 
-from kubectl_upgrade.engine.cluster_state import cluster_state
+from kubectl_upgrade.engine.campaigns.cluster_state import cluster_state
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.names import RESULTS_PATH
 from kubectl_upgrade.simulation.faults import Fault

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 
-from kubectl_upgrade.engine.campaign import Campaign
-from kubectl_upgrade.engine.cluster_state import ClusterState
-from kubectl_upgrade.engine.wave_queue import WaveQueue, needs_apply
+from kubectl_upgrade.engine.campaigns.campaign import Campaign
+from kubectl_upgrade.engine.campaigns.cluster_state import ClusterState
+from kubectl_upgrade.engine.campaigns.wave_queue import WaveQueue, needs_apply
 
 STATES = {
     "closed": ClusterState(state="waiting", campaign="c", opens=datetime(2027, 1, 1, tzinfo=UTC)),

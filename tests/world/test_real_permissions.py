@@ -14,20 +14,20 @@ from typing import Any, Final, cast
 import pytest
 import yaml
 
-from kubectl_upgrade.engine.permissions import REVIEWS, access_review, require_permissions
-from kubectl_upgrade.engine.planning import check_upgrade
+from kubectl_upgrade.engine.preflight.permissions import REVIEWS, access_review, require_permissions
 from kubectl_upgrade.facts.add_ons import read_neighbours
-from kubectl_upgrade.facts.health import HealthReader
 from kubectl_upgrade.facts.machine_trouble import rollout_trouble
-from kubectl_upgrade.facts.replicas import OWNER_RESOURCES
 from kubectl_upgrade.model.errors import AccessError, ApiError, NodeUnreachableError
-from kubectl_upgrade.model.health import Workload
 from kubectl_upgrade.model.machines import ClusterTopology
 from kubectl_upgrade.model.names import BASELINE_NAME
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_checked
+from kubectl_upgrade.planning import check_upgrade
 from kubectl_upgrade.steps.base import Permission
+from kubectl_upgrade.workloads.health import Workload
+from kubectl_upgrade.workloads.read_health import HealthReader
+from kubectl_upgrade.workloads.replicas import OWNER_RESOURCES
 from kubectl_upgrade.world import FactOutput, Json, Machine, Nodes, RealClock, World
 from kubectl_upgrade.world.hooks import HooksDirectory
 from kubectl_upgrade.world.kubernetes import KubernetesCluster

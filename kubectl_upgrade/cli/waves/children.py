@@ -18,7 +18,7 @@ from threading import Thread
 from typing import Generic, NoReturn, Self, TypeVar
 
 from kubectl_upgrade.cli.main import keep_traceback
-from kubectl_upgrade.cli.output import notify
+from kubectl_upgrade.cli.terminal.output import notify
 
 T = TypeVar("T")
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 
-from kubectl_upgrade.cli.output import notify
+from kubectl_upgrade.cli.terminal.output import notify
 
 # no command is silent for longer than three seconds
 QUIET_SECONDS = 2.0

@@ -9,9 +9,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TypeAlias
 
-from kubectl_upgrade.cli.kubectl_flags import CONTEXT_NAME, CONTEXT_NAME_RULE
-from kubectl_upgrade.cli.output import notify
+from kubectl_upgrade.cli.connecting.kubectl_flags import CONTEXT_NAME, CONTEXT_NAME_RULE
 from kubectl_upgrade.cli.plan_file import plan_bytes
+from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.waves.counter import Counter
 from kubectl_upgrade.documents.yaml import MAX_BYTES
 from kubectl_upgrade.model.errors import PlanError, UsageError

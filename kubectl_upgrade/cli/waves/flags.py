@@ -7,7 +7,7 @@ from typing import Annotated, TypeAlias
 
 import typer
 
-from kubectl_upgrade.cli.connection import Connection
+from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.model.errors import UsageError
 
 Parallel: TypeAlias = Annotated[

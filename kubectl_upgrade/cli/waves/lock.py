@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from kubectl_upgrade.cli.output import notify
+from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.model.errors import LockedError, UsageError
 
 # the children of a killed parent need a moment to close their connections

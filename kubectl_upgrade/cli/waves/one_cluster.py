@@ -8,12 +8,12 @@ from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 from typing import TypeAlias
 
-from kubectl_upgrade.cli.connection import Connection
-from kubectl_upgrade.cli.output import notify, print_error
+from kubectl_upgrade.cli.connecting.connection import Connection
+from kubectl_upgrade.cli.terminal.output import notify, print_error
 from kubectl_upgrade.cli.waves.directory import Member
-from kubectl_upgrade.engine.campaign import standing
-from kubectl_upgrade.engine.cluster_state import ClusterState, State
-from kubectl_upgrade.engine.history import History
+from kubectl_upgrade.engine.campaigns.campaign import standing
+from kubectl_upgrade.engine.campaigns.cluster_state import ClusterState, State
+from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.model.errors import (
     AccessError,
     AlreadyDoneError,

@@ -17,9 +17,9 @@ from pathlib import Path
 from shlex import quote
 
 from kubectl_upgrade.cli.config import Settings, config_path
-from kubectl_upgrade.cli.connection import Connection
-from kubectl_upgrade.cli.output import ProgressForm, notify
-from kubectl_upgrade.cli.suggested import remember
+from kubectl_upgrade.cli.connecting.connection import Connection
+from kubectl_upgrade.cli.terminal.output import ProgressForm, notify
+from kubectl_upgrade.cli.terminal.suggested import remember
 from kubectl_upgrade.cli.waves.children import Children, Line
 from kubectl_upgrade.cli.waves.directory import Member, Wave, read_wave, refuse
 from kubectl_upgrade.cli.waves.lock import directory_lock
@@ -27,16 +27,16 @@ from kubectl_upgrade.cli.waves.one_cluster import Work, run_cluster, unless_in_c
 from kubectl_upgrade.cli.waves.runner import Runner, write_line
 from kubectl_upgrade.cli.waves.survey import survey
 from kubectl_upgrade.cli.waves.table import totals, wave_data, wave_table
-from kubectl_upgrade.engine.campaign import Campaign
-from kubectl_upgrade.engine.cluster_state import ClusterState
-from kubectl_upgrade.engine.wave_queue import WaveQueue, needs_apply, needs_prepare
+from kubectl_upgrade.engine.campaigns.campaign import Campaign
+from kubectl_upgrade.engine.campaigns.cluster_state import ClusterState
+from kubectl_upgrade.engine.campaigns.wave_queue import WaveQueue, needs_apply, needs_prepare
 from kubectl_upgrade.model.errors import PlanError, StepError, StoppedError, TerminatedError, UpgradeError, UsageError
 from kubectl_upgrade.model.text import redacted, several, some_of
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.report.review import risks
 
 _USED_BY_CHILDREN = (
-    "cli.progress",
+    "cli.terminal.progress",
     "engine.apply",
     "engine.preparation",
     "report.figures",

@@ -10,12 +10,12 @@ from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import partial
 
-from kubectl_upgrade.cli.output import notify
+from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.waves.children import STOP_SIGNALS, Children, Exit, Line
 from kubectl_upgrade.cli.waves.counter import QUIET_SECONDS
 from kubectl_upgrade.cli.waves.directory import Member, Wave
-from kubectl_upgrade.engine.cluster_state import ClusterState
-from kubectl_upgrade.engine.wave_queue import WaveQueue
+from kubectl_upgrade.engine.campaigns.cluster_state import ClusterState
+from kubectl_upgrade.engine.campaigns.wave_queue import WaveQueue
 from kubectl_upgrade.model.text import several, some_of
 
 # how long a signal may go unnoticed

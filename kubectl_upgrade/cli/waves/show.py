@@ -8,7 +8,7 @@ from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING, NamedTuple
 
-from kubectl_upgrade.cli.output import table_lines, wrapped
+from kubectl_upgrade.cli.terminal.output import table_lines, wrapped
 from kubectl_upgrade.cli.waves.counter import Counter
 from kubectl_upgrade.cli.waves.directory import Wave, read_wave
 from kubectl_upgrade.model.text import harmless, several, some_of

@@ -7,8 +7,8 @@ import select
 import sys
 from pathlib import Path
 
-from kubectl_upgrade.cli.connection import Connection
-from kubectl_upgrade.cli.output import Output, as_text
+from kubectl_upgrade.cli.connecting.connection import Connection
+from kubectl_upgrade.cli.terminal.output import Output, as_text
 from kubectl_upgrade.cli.waves.directory import read_wave
 from kubectl_upgrade.cli.waves.flags import require_no_single_cluster
 from kubectl_upgrade.cli.waves.survey import survey

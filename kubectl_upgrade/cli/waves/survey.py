@@ -5,11 +5,11 @@ from __future__ import annotations
 import asyncio
 from dataclasses import replace
 
-from kubectl_upgrade.cli.connection import Connection
-from kubectl_upgrade.cli.output import notify
+from kubectl_upgrade.cli.connecting.connection import Connection
+from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.waves.counter import QUIET_SECONDS
 from kubectl_upgrade.cli.waves.directory import Member, Wave
-from kubectl_upgrade.engine.cluster_state import ClusterState, cluster_state
+from kubectl_upgrade.engine.campaigns.cluster_state import ClusterState, cluster_state
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.world.kubeconfig import files_read_once

@@ -7,12 +7,12 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING
 
-from kubectl_upgrade.cli.output import table_lines
+from kubectl_upgrade.cli.terminal.output import table_lines
 from kubectl_upgrade.model.text import harmless, redacted
 
 if TYPE_CHECKING:
     from kubectl_upgrade.cli.waves.directory import Wave
-    from kubectl_upgrade.engine.cluster_state import ClusterState
+    from kubectl_upgrade.engine.campaigns.cluster_state import ClusterState
     from kubectl_upgrade.world import Json
 
 _LONGEST_DETAILS = 200

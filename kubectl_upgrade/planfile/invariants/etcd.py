@@ -12,7 +12,7 @@ from kubectl_upgrade.planfile.plan import Kind
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import InstallKubeadm
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
-from kubectl_upgrade.steps.drain import DrainNode, MarkNode, UnmarkNode
+from kubectl_upgrade.steps.draining.drain import DrainNode, MarkNode, UnmarkNode
 from kubectl_upgrade.steps.etcd import BackupEtcd, PullEtcd
 from kubectl_upgrade.steps.kubelet import KubeletViaEndpoint, KubeletViaOwnApiserver
 from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedPlan
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.drain import DrainNode, UncordonNode, UnmarkNode
+from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode, UnmarkNode
 from kubectl_upgrade.steps.hooks import (
     AfterDrain,
     AfterHop,

@@ -14,7 +14,7 @@ from kubectl_upgrade.planfile.invariants.resolved_plan import (
     ResolvedPlan,
 )
 from kubectl_upgrade.steps.binaries import FetchPackages, InstallKubeadm
-from kubectl_upgrade.steps.drain import DrainNode, UncordonNode
+from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.kubelet import PrepareKubelet
 from kubectl_upgrade.steps.maintenance import FetchUpdates, InstallUpdates, RebootNode
 from kubectl_upgrade.steps.renewal import RenewCertificates

@@ -17,7 +17,7 @@ from kubectl_upgrade.planfile.plan import DRAIN
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import InstallKubelet
 from kubectl_upgrade.steps.control_plane import ReplaceControlPlane, ReplaceStaticPods
-from kubectl_upgrade.steps.drain import DrainNode, MarkNode, UncordonNode, UnmarkNode
+from kubectl_upgrade.steps.draining.drain import DrainNode, MarkNode, UncordonNode, UnmarkNode
 from kubectl_upgrade.steps.kubelet import ReplaceKubelet, RestartKubelet
 from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode, WaitMachine
 from kubectl_upgrade.steps.renewal import ReconfigureNode

@@ -12,7 +12,7 @@ from kubectl_upgrade.planfile.sequences import sequence_of
 from kubectl_upgrade.planfile.targets import MANAGED
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.drain import DrainNode
+from kubectl_upgrade.steps.draining.drain import DrainNode
 
 # Many nodes may change their repository or held packages at once. Any other change interrupts something on the node.
 _HARMLESS_CHANGES = frozenset({"repository", "held"})

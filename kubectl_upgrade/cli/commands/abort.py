@@ -1,0 +1,59 @@
+"""`abort`: end a stopped run."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from kubectl_upgrade.cli.completion import nodes, runs
+from kubectl_upgrade.cli.connecting.connection import Connection, connected, who
+from kubectl_upgrade.cli.plan_file import load_plan
+from kubectl_upgrade.cli.terminal.output import notify
+from kubectl_upgrade.cli.terminal.signals import wait_for
+from kubectl_upgrade.engine.run_state.api_reachable import require_api_soon
+
+
+@connected
+def abort(
+    file: Annotated[
+        Path | None,
+        typer.Argument(metavar="PLAN", help="The run's plan. Required if this machine has no record of the run."),
+    ] = None,
+    *,
+    connection: Connection,
+    wanted: Annotated[
+        str,
+        typer.Option(
+            "--run", metavar="RUN", autocompletion=runs, help="End this run, which was started on another machine."
+        ),
+    ] = "",
+    without: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--without",
+            metavar="NODE",
+            autocompletion=nodes,
+            help="Skip this node because it is no longer reachable over ssh. Can be repeated.",
+        ),
+    ] = None,
+) -> None:
+    """End a stopped run and remove what it left on the cluster: cordons, labels, fences and its lock.
+
+    Nodes keep their current versions. The output lists them, and the commands to continue or roll back.
+    """
+    from kubectl_upgrade.cli.terminal.progress import PlainProgress
+    from kubectl_upgrade.engine.cleanup.abort import abort as end
+    from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
+
+    plan = load_plan(file) if file is not None else None
+    world = connection.world()
+    apply_options = ApplyOptions(who=who(), watch=PlainProgress(world.clock, verbose=False), stop=Stop())
+
+    async def work() -> None:
+        await require_api_soon(world)
+        await end(world, apply_options, frozenset(without or ()), run=wanted, plan=plan)
+
+    wait_for(world, work())
+    notify("the run has ended")

@@ -1,0 +1,252 @@
+"""`apply`: run a reviewed plan, or continue it after a stop."""
+
+from __future__ import annotations
+
+import sys
+from contextlib import nullcontext
+from dataclasses import replace
+from pathlib import Path
+from shlex import quote
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from kubectl_upgrade.cli.completion import runs, stages, workers
+from kubectl_upgrade.cli.connecting.connection import Connection, connected, who
+from kubectl_upgrade.cli.flags.apply import ApplyFlags, workload_names
+from kubectl_upgrade.cli.plan_file import STDIN, PlanOrDirectory, is_wave, load_plan, name_of
+from kubectl_upgrade.cli.terminal.findings import print_check_results
+from kubectl_upgrade.cli.terminal.output import ProgressFlag, ProgressForm, notify
+from kubectl_upgrade.cli.terminal.signals import ask, wait_for
+from kubectl_upgrade.cli.terminal.summary import print_summary
+from kubectl_upgrade.cli.waves.flags import MaxFailures, Parallel, require_no_single_cluster, require_no_wave
+from kubectl_upgrade.model.errors import PlanError, StoppedError, UpgradeError, UsageError
+
+if TYPE_CHECKING:
+    from kubectl_upgrade.engine.preflight.take_over import FoundRun
+    from kubectl_upgrade.engine.run_state.history import History
+    from kubectl_upgrade.engine.run_state.run import ApplyOptions
+    from kubectl_upgrade.planfile.plan import Plan
+    from kubectl_upgrade.world import World
+    from kubectl_upgrade.world.backup_directory import BackupDirectory
+
+
+@connected
+def apply(
+    file: PlanOrDirectory,
+    *,
+    connection: Connection,
+    yes: Annotated[
+        bool, typer.Option("--yes", "-y", help="Do not ask for confirmation; required without a terminal.")
+    ] = False,
+    pinned: Annotated[
+        str,
+        typer.Option("--digest", metavar="sha256:...", help="Refuse the plan or directory unless it has this digest."),
+    ] = "",
+    take_over: Annotated[
+        str,
+        typer.Option(
+            "--take-over",
+            metavar="RUN",
+            autocompletion=runs,
+            help="Continue this run, which was started on another machine or whose state directory is lost.",
+        ),
+    ] = "",
+    campaign_name: Annotated[
+        str | None,
+        typer.Option(
+            "--campaign",
+            metavar="NAME",
+            help="Make this command safe for a scheduler to repeat: resume from any machine, skip a finished plan, and "
+            "stay at a pause or a failure until it is approved.",
+        ),
+    ] = None,
+    approve: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--approve",
+            metavar="STAGE@ID",
+            help="With --campaign: continue after this pause or failure. `status` prints the value; "
+            "repeatable, or separated by commas.",
+        ),
+    ] = None,
+    pause_after: Annotated[
+        str,
+        typer.Option(
+            "--pause-after", metavar="STAGE", autocompletion=stages, help="Stop after this stage: STAGE or HOP/STAGE."
+        ),
+    ] = "",
+    only: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--only",
+            metavar="NODE",
+            autocompletion=workers,
+            help="Upgrade only this worker or MachineDeployment for now; repeatable. "
+            "A MachineDeployment is called namespace:name.",
+        ),
+    ] = None,
+    ignore_workload: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--ignore-workload",
+            metavar="NAME",
+            help="For the rest of the run, continue although this workload is less healthy than before; "
+            "repeatable. NAME is as in the error message, such as shop/web.",
+        ),
+    ] = None,
+    backup_to: Annotated[
+        Path | None,
+        typer.Option(
+            "--backup-to",
+            metavar="DIR",
+            help="Also copy the backups from the control planes to DIR. They contain every Secret.",
+        ),
+    ] = None,
+    parallel: Parallel = None,
+    max_failures: MaxFailures = None,
+    progress: ProgressFlag = ProgressForm.AUTO,
+    verbose: Annotated[bool, typer.Option("--verbose", help="Show the output of the scripts on the nodes.")] = False,
+) -> None:
+    """Check the cluster again, then run exactly the steps of the plan. After a stop, run it again to continue.
+
+    Ctrl-C stops after the running step and never kills what runs on a node. Use --take-over to continue a run that was
+    started on another machine, or whose state directory is lost. The previous client can then no longer change
+    anything.
+
+    For a directory, each plan runs on the context that its file is named after.
+    """
+    from kubectl_upgrade.engine.campaigns.campaign import Campaign
+
+    flags = ApplyFlags(
+        confirm=not yes,
+        pinned=pinned,
+        take_over=take_over,
+        campaign=Campaign.of(campaign_name, approve or ()),
+        pause_after=pause_after,
+        only=frozenset(only or ()),
+        ignored=workload_names(ignore_workload or ()),
+        backup_to=backup_to,
+        progress=progress,
+        verbose=verbose,
+    )
+    if is_wave(file):
+        require_no_single_cluster(connection, take_over=take_over, only=only)
+        _apply_directory(file, connection, flags, parallel or 1, max_failures or 0)
+    else:
+        require_no_wave(parallel=parallel, max_failures=max_failures)
+        _apply_file(file, connection, flags)
+
+
+def _apply_file(file: Path, connection: Connection, flags: ApplyFlags) -> None:
+    from kubectl_upgrade.cli.terminal.progress import JsonProgress
+    from kubectl_upgrade.planfile.plan import digest
+    from kubectl_upgrade.world import RealClock
+
+    plan = load_plan(file)
+    flags.check(plan)
+    if flags.pinned and flags.pinned != digest(plan):
+        with JsonProgress(RealClock()).begin_and_end(plan) if flags.progress is ProgressForm.JSON else nullcontext():
+            raise PlanError(
+                f"{name_of(file)} has digest {digest(plan)}, not {flags.pinned}", fix="apply the file that was reviewed"
+            )
+    if flags.confirm and not sys.stdin.isatty():
+        raise UsageError("there is no terminal to ask for confirmation", fix="add --yes")
+    backups = flags.backup_directory()
+    world = connection.world()
+    if world.context:
+        notify(f"using context {world.context}")
+    try:
+        history = _run(world, plan, flags, backups)
+    except UpgradeError as error:
+        if file != STDIN and error.resumable:
+            error.apply_again = f"kubectl upgrade-cp apply {quote(str(file))}"
+            error.apply_again += f" --campaign {flags.campaign.name}" if flags.campaign else ""
+            error.apply_again += f" --approve {error.approval}" if error.approval else ""
+        raise
+    print_summary(plan, history)
+
+
+def _apply_directory(
+    directory: Path, connection: Connection, flags: ApplyFlags, parallel: int, max_failures: int
+) -> None:
+    from kubectl_upgrade.cli.waves.run import WaveOptions, apply_wave
+
+    def apply_one(world: World, plan: Plan) -> None:
+        history = _run(world, plan, replace(flags, confirm=False), flags.backup_directory(world.context))
+        print_summary(plan, history)
+
+    options = WaveOptions(
+        parallel=parallel,
+        max_failures=max_failures,
+        progress=flags.progress,
+        pinned=flags.pinned,
+        confirm=flags.confirm,
+        campaign=flags.campaign,
+    )
+    flags.backup_directory()
+    apply_wave(directory, connection, options, apply_one, flags.check)
+
+
+def _run(world: World, plan: Plan, flags: ApplyFlags, backups: BackupDirectory | None) -> History:
+    """Run one plan, with progress output and signal handling."""
+    from kubectl_upgrade.cli.terminal.progress import watching
+    from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
+
+    with watching(world.clock, plan, flags.progress, verbose=flags.verbose, context=world.context) as watch:
+        apply_options = ApplyOptions(
+            who=who(),
+            watch=watch,
+            stop=Stop(sigterm_exits_143=flags.campaign is not None),
+            limits=flags.limits(plan),
+            backup_to=backups,
+            ignored_workloads=flags.ignored,
+            campaign=flags.campaign,
+        )
+        work = perform(world, plan, apply_options, confirm=flags.confirm, take_over=flags.take_over)
+        return wait_for(world, work, apply_options.stop)
+
+
+async def perform(
+    world: World, plan: Plan, apply_options: ApplyOptions, *, confirm: bool, take_over: str = ""
+) -> History:
+    """Check the cluster, ask for confirmation, run the plan."""
+    from kubectl_upgrade.engine.apply import execute, look
+
+    ready = await look(world, plan, take_over, apply_options.campaign)
+    if ready.examined is not None:
+        print_check_results(ready.examined.check_results)
+        for note in ready.examined.notes:
+            notify(f"  note  {note}")
+    if ready.taking is not None:
+        notify(f"taking over run {ready.taking.run[:8]}{_held_by(ready.taking)}")
+    if ready.journal is not None:
+        notify(f"continuing run {ready.journal.run[:8]}")
+    if confirm and not await _confirmed(plan, world.context):
+        if ready.journal is not None:
+            await ready.journal.close()
+        raise StoppedError("not confirmed; nothing was changed", resumable=False)
+    return await execute(world, ready, apply_options)
+
+
+def _held_by(found: FoundRun) -> str:
+    """Who started the run, so that nobody takes it over from a colleague who is still working."""
+    held = found.holder
+    at = f", last step {held.step}" if held is not None and held.step else ""
+    return f", started by {held.who} at {held.since}{at}" if held is not None else ", found by its fences on the nodes"
+
+
+async def _confirmed(plan: Plan, context: str) -> bool:
+    from kubectl_upgrade.report.review import risks, size
+
+    name = f"{plan.cluster.name} (context {context})" if context else plan.cluster.name
+    way = " to ".join(map(str, plan.way))
+    does = {
+        "upgrade": f"upgrades {name} from {way}",
+        "rollback": f"rolls back {name} from {way}",
+        "maintenance": f"maintains the nodes of {name}, and Kubernetes stays at {way}",
+    }
+    notify(f"\nThis {does[plan.purpose]}: {size(plan)}.")
+    for risk in risks(plan):
+        notify(f"warning: {risk}")
+    return await ask("Type `yes` to continue: ") == "yes"

@@ -1,0 +1,206 @@
+"""`backups`: list the backups on control planes, or delete them."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from datetime import UTC, datetime
+from enum import Enum
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from kubectl_upgrade.cli.completion import kept_runs
+from kubectl_upgrade.cli.connecting.connection import Connection, connected
+from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, notify, write_data, write_table
+from kubectl_upgrade.cli.terminal.signals import ask, wait_for
+from kubectl_upgrade.model.errors import AccessError, StoppedError, UsageError
+from kubectl_upgrade.model.text import duration, several
+
+if TYPE_CHECKING:
+    from kubectl_upgrade.engine.run_state.run import Stop
+    from kubectl_upgrade.engine.stored_backups import FoundBackups, StoredBackup
+    from kubectl_upgrade.model.versions import Version
+    from kubectl_upgrade.world import Json, World
+
+_DAY = 86400
+_COLUMNS = ("BACKUP", "ROLLBACK", "NEEDED", "NODES", "AGE", "SIZE")
+
+
+class Action(Enum):
+    """Actions of `backups`."""
+
+    LIST = "list"
+    PRUNE = "prune"
+
+
+@connected
+def backups(
+    action: Annotated[Action, typer.Argument(metavar="ACTION", help="list, or prune to delete backups.")] = Action.LIST,
+    names: Annotated[
+        list[str] | None,
+        typer.Argument(
+            metavar="BACKUP|RUN",
+            autocompletion=kept_runs,
+            help="With prune: delete these backups, or all backups of a run. Default: all that no rollback needs.",
+            show_default=False,
+        ),
+    ] = None,
+    *,
+    connection: Connection,
+    output: OutputFlag = Output.TEXT,
+    older: Annotated[
+        int | None,
+        typer.Option(
+            "--older-than",
+            min=0,
+            metavar="DAYS",
+            help="With prune: delete all backups older than this, even if a rollback needs them. 0 deletes all.",
+        ),
+    ] = None,
+    yes: Annotated[
+        bool, typer.Option("--yes", "-y", help="With prune: do not ask for confirmation. Required without a terminal.")
+    ] = False,
+) -> None:
+    """List or delete the backups that runs have left on control planes. They contain every Secret of the cluster.
+
+    The NEEDED column shows whether `rollback` would currently use a backup. Nothing is deleted while a run holds the
+    cluster's lock.
+    """
+    from kubectl_upgrade.engine.run_state.run import Stop
+    from kubectl_upgrade.engine.stored_backups import find_backups
+
+    if action is Action.LIST:
+        if names or older is not None:
+            raise UsageError(
+                "`backups list` does not take names or --older-than",
+                fix="to delete backups, run: kubectl upgrade-cp backups prune",
+            )
+        world = connection.world()
+        _print(wait_for(world, find_backups(world)), output, world.clock.now())
+        return
+    if names and older is not None:
+        raise UsageError("--older-than cannot be combined with names of backups", fix="pass only one of the two")
+    if not yes and not sys.stdin.isatty():
+        raise UsageError("there is no terminal to ask for confirmation", fix="add --yes")
+    world, stop = connection.world(), Stop(command="backups prune")
+    wait_for(world, prune(world, names or (), older, stop, _yes if yes else ask), stop)
+
+
+async def _yes(_: str) -> str:
+    return "yes"
+
+
+async def prune(
+    world: World, names: Sequence[str], older: int | None, stop: Stop, answer: Callable[[str], Awaitable[str]]
+) -> None:
+    """Select backups, explain what deleting them would lose, ask for confirmation, and delete them.
+
+    Raises AccessError if a control plane is unreachable. Its backups are then unknown, and are kept.
+    """
+    from kubectl_upgrade.engine.on_nodes.between_runs import require_no_run
+    from kubectl_upgrade.engine.stored_backups import delete_backups, find_backups
+
+    await require_no_run(world)
+    found, now = await find_backups(world), world.clock.now()
+    if older is not None:
+        chosen = [backup for backup in found.backups if now.timestamp() - backup.made >= older * _DAY]
+    elif names:
+        chosen = _named(found, names)
+    else:
+        chosen = [backup for backup in found.backups if not backup.needed]
+    if chosen:
+        write_table([_COLUMNS, *(_row(backup, now) for backup in chosen)])
+        for line in _losses(found, chosen):
+            notify(line)
+        if await answer(f"Type `yes` to permanently delete {several(len(chosen), 'backup')}: ") != "yes":
+            raise StoppedError("not confirmed; nothing was deleted", resumable=False)
+        await delete_backups(world, found, {backup.name for backup in chosen}, stop, notify)
+    else:
+        notify("there is nothing to delete")
+    if found.unknown:
+        reasons = "".join(f"\n  {name}: {why}" for name, why in found.unknown.items())
+        raise AccessError(
+            f"could not list the backups on {several(len(found.unknown), 'control plane')}, so they were not "
+            f"deleted:{reasons}",
+            fix="run the command again when these nodes are reachable",
+        )
+
+
+def _named(found: FoundBackups, names: Sequence[str]) -> list[StoredBackup]:
+    """The backups with these names, or of these runs. Raises UsageError if a name matches no backup."""
+    chosen = []
+    for name in names:
+        matching = [one for one in found.backups if name == one.name or ("-" not in name and one.name[:8] == name[:8])]
+        if not matching:
+            where = "reachable " if found.unknown else ""
+            raise UsageError(
+                f"no {where}control plane has a backup {name}",
+                fix=f"available backups: {', '.join(one.name for one in found.backups) or 'none'}",
+            )
+        chosen += [one for one in matching if one not in chosen]
+    return chosen
+
+
+def _losses(found: FoundBackups, chosen: Sequence[StoredBackup]) -> Iterator[str]:
+    """Warnings about what will no longer be possible without these backups."""
+    kept = [backup for backup in found.backups if backup not in chosen]
+    for rollback in dict.fromkeys(backup.rollback for backup in chosen if backup.needed):
+        if rollback is not None and rollback not in [backup.rollback for backup in kept if backup.needed]:
+            yield f"Without them, you cannot roll back from {rollback[0]} to {rollback[1]}."
+    if not any(backup.complete for backup in kept):
+        where = " on the reachable control planes" if found.unknown else ""
+        yield f"No backup will be left{where} for disaster recovery."
+
+
+def _print(found: FoundBackups, output: Output, now: datetime) -> None:
+    if output is not Output.TEXT:
+        write_data(_data(found), output)
+        return
+    rows = [_row(backup, now) for backup in found.backups]
+    rows += [("unknown", "unknown", "unknown", name, "", "") for name in found.unknown]
+    if rows:
+        write_table([_COLUMNS, *rows])
+    else:
+        notify("no control plane has a backup")
+    for name, why in found.unknown.items():
+        notify(f"{name}: cannot list its backups: {why}")
+
+
+def _row(backup: StoredBackup, now: datetime) -> tuple[str, ...]:
+    return (
+        backup.name,
+        "{} to {}".format(*backup.rollback) if backup.rollback else "none",
+        "yes" if backup.needed else "no",
+        ", ".join(backup.parts),
+        duration(max(0, now.timestamp() - backup.made)),
+        f"{-(-backup.kib // 1024)} MiB",
+    )
+
+
+def _versions(from_: Version, to: Version) -> Json:
+    return {"from": str(from_), "to": str(to)}
+
+
+def _data(found: FoundBackups) -> Json:
+    """The backups as data, for JSON and YAML output."""
+    return {
+        "backups": [
+            {
+                "name": backup.name,
+                "complete": backup.complete,
+                "needed": backup.needed,
+                "rollback": _versions(*backup.rollback) if backup.rollback else None,
+                "nodes": [
+                    {
+                        "name": name,
+                        "madeAt": datetime.fromtimestamp(part.made, UTC).isoformat(timespec="seconds"),
+                        "bytes": part.kib * 1024,
+                    }
+                    for name, part in backup.parts.items()
+                ],
+            }
+            for backup in found.backups
+        ],
+        "unknown": [{"node": name, "reason": why} for name, why in found.unknown.items()],
+    }

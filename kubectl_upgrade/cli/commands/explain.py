@@ -1,0 +1,213 @@
+"""`explain`: describe a check, a step or a stage."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from difflib import get_close_matches
+from textwrap import fill
+from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
+
+import typer
+
+from kubectl_upgrade.checks.base import Level
+from kubectl_upgrade.cli.completion import explained
+from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, write_data
+from kubectl_upgrade.model.errors import UsageError
+
+if TYPE_CHECKING:
+    from kubectl_upgrade.checks.base import Check
+    from kubectl_upgrade.steps.base import Step
+
+_WIDTH = 100
+_KEY = 15
+
+
+def explain(
+    name: Annotated[
+        str,
+        typer.Argument(
+            metavar="CHECK|STEP|STAGE",
+            autocompletion=explained,
+            help="Name of a check, a step or a stage. If omitted, all are listed.",
+        ),
+    ] = "",
+    *,
+    output: OutputFlag = Output.TEXT,
+) -> None:
+    """Explain a check, a step or a stage: what it reads or runs, what it prevents, and how to waive or undo it.
+
+    Does not contact the cluster.
+    """
+    from kubectl_upgrade.checks import CHECKS
+    from kubectl_upgrade.planner.stages import STAGES
+    from kubectl_upgrade.steps import STEPS
+
+    known = (*CHECKS, *STEPS, *STAGES)
+    if output is not Output.TEXT and name in {"", *known}:
+        write_data([entry for entry in _entries() if name in {"", entry["name"]}], output)
+        return
+    if not name:
+        lines = _list()
+    elif name in CHECKS:
+        lines = _check(CHECKS[name])
+    elif name in STEPS:
+        lines = _step(name, STEPS[name])
+    elif name in STAGES:
+        lines = _stage(name, STAGES[name])
+    else:
+        close = get_close_matches(name.lower().replace("_", "-"), known, n=3)
+        meant = f"did you mean {' or '.join(close)}? " if close else ""
+        raise UsageError(
+            f"there is no check, step or stage {name!r}", fix=f"{meant}`kubectl upgrade-cp explain` lists them all"
+        )
+    sys.stdout.write("".join(f"{line}\n" for line in lines))
+
+
+def _entries() -> Iterator[dict[str, object]]:
+    """All checks, steps and stages, for json and yaml."""
+    from kubectl_upgrade.checks import CHECKS
+    from kubectl_upgrade.planner.stages import STAGES
+    from kubectl_upgrade.steps import STEPS
+
+    for name, check in CHECKS.items():
+        yield {"name": name, "kind": "check", "what": check.what, "waivable": check.waivable}
+    for name, step in STEPS.items():
+        yield {"name": name, "kind": "step", "what": step.TITLE}
+    for name, what in STAGES.items():
+        yield {"name": name, "kind": "stage", "what": what}
+
+
+def _list() -> Iterator[str]:
+    from kubectl_upgrade.checks import CHECKS
+    from kubectl_upgrade.planner.stages import STAGES
+    from kubectl_upgrade.steps import STEPS
+
+    width = max(map(len, (*CHECKS, *STEPS, *STAGES)))
+    yield "Checks (* may be waived):"
+    for name, check in CHECKS.items():
+        yield f"{'*' if check.waivable else ' '} {name:<{width}}  {check.what}"
+    yield ""
+    yield "Steps:"
+    for name, step in STEPS.items():
+        yield f"  {name:<{width}}  {step.TITLE}"
+    yield ""
+    yield "Stages, in the order of an upgrade, followed by those of rollbacks and maintenance:"
+    for name, what in STAGES.items():
+        yield f"  {name:<{width}}  {what}"
+
+
+def _check(check: Check) -> Iterator[str]:
+    yield from _head(check.name, "check", check.what, check.why)
+    yield from _pair("levels", ", ".join(level.value for level in check.levels))
+    yield from _pair("reads", _read(check))
+    if check.kubeadm_errors:
+        yield from _pair(
+            "kubeadm", f"if the check is waived, kubeadm ignores the preflight errors {', '.join(check.kubeadm_errors)}"
+        )
+    yield from _pair("stops", _when(check))
+    yield from _pair("waive", _waive(check))
+
+
+def _read(check: Check) -> str:
+    parts = [f"from the API: {', '.join(check.reads)}"] if check.reads else []
+    parts += [f"on nodes: {', '.join(check.scripts)}"] if check.on_nodes else []
+    return "; ".join(parts) or "only the target version"
+
+
+def _when(check: Check) -> str:
+    if Level.BLOCKER not in check.levels:
+        return "nothing: its findings are only reported"
+    applies = (
+        "`apply` before its first change (after that, it only warns)"
+        if check.blocks_only_before_start
+        else "every `apply`"
+    )
+    return f"`plan` and `check` (exit 4), and {applies}"
+
+
+def _waive(check: Check) -> str:
+    if Level.BLOCKER not in check.levels:
+        return "nothing to waive"
+    if check.mandatory:
+        return "not possible: fix the cause"
+    some = " (some of its findings cannot be waived)" if check.partly_mandatory else ""
+    return f"--waive '{check.name}=REASON@until=YYYY-MM-DD' with plan or check{some}"
+
+
+def _step(name: str, step: type[Step]) -> Iterator[str]:
+    yield from _head(name, "step", step.TITLE, step.__doc__ or "")
+    yield from _pair("on", "the whole cluster" if step.ON == "cluster" else "a node")
+    yield from _pair("kind", kind(step))
+    if step.READS:
+        yield from _pair("reads", f"on nodes: {', '.join(step.READS)}")
+    if actions := actions_run(step):
+        yield from _pair("runs", f"{', '.join(actions)} on the node; `show PLAN --text` prints it")
+    if step.CHANGES:
+        yield from _pair("changes", f"values that the plan pins: {', '.join(sorted(step.CHANGES))}")
+    if not step.WAITS:
+        yield from _pair("undo", step.UNDO or "not possible")
+    for value in values(step):
+        meaning = f": {value.meaning}" if value.meaning else ""
+        yield from _pair("with", f"{value.name} ({value.default}){meaning}")
+
+
+class Value(NamedTuple):
+    """A value in a step's `with`."""
+
+    name: str
+    default: str
+    """`required`, or `default 900`"""
+    meaning: str
+
+
+def kind(step: type[Step]) -> str:
+    """Describe whether a step is a wait, a non-disruptive change or a change."""
+    if step.WAITS:
+        return "a wait: changes nothing and runs again on every resume"
+    return "non-disruptive: it may run on many nodes at a time" if step.HARMLESS else "a change"
+
+
+def actions_run(step: type[Step]) -> tuple[str, ...]:
+    """Names of the actions that a step runs: one for each package family, if it installs packages."""
+    from kubectl_upgrade.packages import FAMILIES
+    from kubectl_upgrade.steps.base import Step
+
+    if step.action is Step.action:
+        return ()
+    of_families = (getattr(family, step.ACTION.replace("-", "_"), "") for family in FAMILIES.values())
+    return tuple(filter(None, of_families)) or (step.ACTION,)
+
+
+def values(step: Any) -> Iterator[Value]:
+    """The values that a step accepts in its `with`."""
+    from kubectl_upgrade.documents.codec import encode, fields_of
+    from kubectl_upgrade.documents.schema import descriptions_of
+
+    described = descriptions_of(step)
+    for field in fields_of(step):
+        default = "required" if field.required else f"default {_word(encode(field.default))}"
+        yield Value(field.key, default, described.get(field.name, ""))
+
+
+def _word(value: object) -> str:
+    return {True: "true", False: "false"}[value] if isinstance(value, bool) else f"{value}"
+
+
+def _stage(name: str, what: str) -> Iterator[str]:
+    yield f"{name} (stage)"
+    yield ""
+    yield fill(what, _WIDTH, initial_indent="  ", subsequent_indent="  ")
+    yield ""
+    yield from _pair("steps", "`show PLAN` lists the steps for each node")
+
+
+def _head(name: str, kind: str, what: str, why: str) -> Iterator[str]:
+    yield f"{name} ({kind}): {what}"
+    yield ""
+    yield fill(" ".join(why.split()), _WIDTH, initial_indent="  ", subsequent_indent="  ")
+    yield ""
+
+
+def _pair(key: str, words: str) -> Iterator[str]:
+    yield fill(words, _WIDTH, initial_indent=f"  {key:<{_KEY - 2}}", subsequent_indent=" " * _KEY)

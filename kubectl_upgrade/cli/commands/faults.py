@@ -1,0 +1,104 @@
+"""The `--fault` flag of `rehearse`: which failure to inject, and when."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from kubectl_upgrade.cli.commands.explain import actions_run
+from kubectl_upgrade.cli.terminal.output import notify
+from kubectl_upgrade.engine.run_state.events import StepBegins
+from kubectl_upgrade.model.errors import UsageError
+from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.simulation.actions import known_actions
+from kubectl_upgrade.simulation.faults import HOOK_CALL, parse_fault
+from kubectl_upgrade.steps import STEPS
+from kubectl_upgrade.steps.hooks import MOMENTS
+
+if TYPE_CHECKING:
+    from kubectl_upgrade.engine.run_state.events import Event, Watch
+    from kubectl_upgrade.simulation.cluster import ModelCluster
+    from kubectl_upgrade.simulation.faults import Fault
+
+_HOOKS = tuple(moment.NAME for moment in MOMENTS)
+
+
+def parsed(faults: Sequence[str]) -> list[Fault]:
+    """Parse the values of `--fault`. `action=` also accepts a step, whose action may have a different name."""
+    try:
+        found = [parse_fault(words) for words in faults]
+    except ValueError as error:
+        raise UsageError(f"--fault: {error}", fix="e.g. --fault client-kill,node=cp1,action=kubeadm-apply") from error
+    # a hook runs on the operator's machine, so no action on a node has its name
+    hooks = [replace(fault, call=fault.call or HOOK_CALL) if fault.action in _HOOKS else fault for fault in found]
+    return [replace(fault, action=action) for fault in hooks for action in _actions(fault)]
+
+
+def _actions(fault: Fault) -> tuple[str, ...]:
+    if fault.action in STEPS:
+        return actions_run(STEPS[fault.action]) or (fault.action,)
+    if fault.kind == "node-stays-away":
+        return ("reboot-node",)
+    return ("kubeadm-apply", "kubeadm-node") if fault.kind == "kubeadm-killed" and not fault.action else (fault.action,)
+
+
+def check_faults(model: ModelCluster, planned: list[Fault], *, hooks: bool) -> None:
+    """Raise UsageError for a fault that can never fire, because the upgrade would appear to have survived it.
+
+    `hooks` is whether the plan runs hooks.
+    """
+    for fault in planned:
+        in_hook = fault.kind == "hook-fails" or fault.call == HOOK_CALL
+        known = _HOOKS if in_hook else known_actions()
+        if in_hook and not hooks:
+            raise UsageError(
+                f"--fault {fault.kind}: this plan runs no hooks",
+                fix="add your scripts to the hooks directory, plan again, and rehearse that plan",
+            )
+        if fault.node and fault.node not in model.nodes:
+            raise UsageError(
+                f"--fault: there is no node {fault.node}", fix=f"for example, node={some_of(list(model.nodes), 6)}"
+            )
+        if fault.action and fault.action not in known:
+            what = "hook" if in_hook else "action"
+            raise UsageError(f"--fault: there is no {what} {fault.action}", fix=f"one of {', '.join(known)}")
+        if fault.kind == "node-reboot" and not fault.node:
+            raise UsageError(
+                "--fault node-reboot needs a node", fix=f"for example, node={some_of(list(model.nodes), 6)}"
+            )
+
+
+class Faults:
+    """The faults of one rehearsal.
+
+    Faults without `call=` are only armed at the first step, because they would otherwise just hit the initial checks.
+    """
+
+    def __init__(self, model: ModelCluster, planned: Sequence[Fault]) -> None:
+        self._model = model
+        self._waiting = [fault for fault in planned if not fault.call]
+        model.faults.add(*(fault for fault in planned if fault.call))
+
+    def watching(self, watch: Watch) -> Watch:
+        """Wrap an event receiver, so that the faults are armed when the first step starts."""
+
+        def watched(event: Event) -> None:
+            if isinstance(event, StepBegins):
+                self._model.faults.add(*self._waiting)
+                self._waiting.clear()
+            watch(event)
+
+        return watched
+
+
+def print_faults(model: ModelCluster, faults: Sequence[str]) -> list[str]:
+    """Print when each fault fired. Return those that never fired, except random ones."""
+    missed = []
+    for words in faults:
+        found = parsed([words])
+        points = [point for fault, point in model.faults.struck if fault in found]
+        notify(f"fault {words}: " + ("; ".join(f"fired {point}" for point in points) or "never fired"))
+        if not points and found[0].probability is None:
+            missed.append(words)
+    return missed

@@ -1,0 +1,64 @@
+"""`host-keys`: let the user confirm the ssh host keys that are not in known_hosts yet."""
+
+from __future__ import annotations
+
+import sys
+from typing import TYPE_CHECKING
+
+from kubectl_upgrade.cli.connecting.connection import Connection, connected
+from kubectl_upgrade.cli.terminal.output import notify
+from kubectl_upgrade.cli.terminal.signals import wait_for
+from kubectl_upgrade.engine.run_state.api_reachable import require_api
+from kubectl_upgrade.facts.nodes import read_nodes
+from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.model.errors import AccessError
+from kubectl_upgrade.model.text import several, some_of
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.world import Machine
+from kubectl_upgrade.world.host_keys import ask_about_host_key
+from kubectl_upgrade.world.ssh_errors import SHOW_FINGERPRINT, UNKNOWN_HOST_KEY
+
+if TYPE_CHECKING:
+    from kubectl_upgrade.world import World
+
+
+@connected
+def host_keys(*, connection: Connection) -> None:
+    """Show each node's ssh host key that is not in known_hosts yet, and ask you to confirm it.
+
+    ssh itself shows the fingerprint, and adds the key if you confirm it. This requires a terminal. A key that has
+    changed is never replaced. Exits 6 if any node is still unreachable afterwards.
+    """
+    world = connection.world()
+    failures = wait_for(world, _failed_logins(world))
+    unknown = [machine for machine, reason in failures.items() if UNKNOWN_HOST_KEY in reason]
+    if unknown and not sys.stdin.isatty():
+        raise AccessError(
+            f"known_hosts has no host key for {some_of([machine.name for machine in unknown])}",
+            "run `kubectl upgrade-cp host-keys` in a terminal, or add the keys from a source that you trust",
+        )
+    if unknown:
+        notify(
+            f"Compare each fingerprint with the one that this command prints on the node's console: {SHOW_FINGERPRINT}"
+        )
+        for number, machine in enumerate(unknown, 1):
+            notify(f"\n{machine.name} ({machine.address}), {number} of {len(unknown)}:")
+            ask_about_host_key(connection.ssh_options(), machine)
+        world = connection.world()
+        failures = wait_for(world, _failed_logins(world))
+    for reason in failures.values():
+        notify(reason)
+    if failures:
+        raise AccessError(
+            f"{several(len(failures), 'node')} cannot be reached over ssh",
+            "fix what ssh reports above, then run `kubectl upgrade-cp host-keys` again",
+        )
+    notify("Every node has a known host key and is reachable over ssh.")
+
+
+async def _failed_logins(world: World) -> dict[Machine, str]:
+    """The nodes that are unreachable over ssh, with the reason. Nodes without an address are left to `check`."""
+    await require_api(world)
+    machines = [Machine(node.name, node.internal_ip) for node in await read_nodes(world.cluster) if node.internal_ip]
+    hosts = await probe_hosts(world.nodes, machines, ("host",))
+    return {machine: host.reason for machine in machines if isinstance(host := hosts[machine.name], Unknown)}

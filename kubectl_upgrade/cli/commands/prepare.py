@@ -1,0 +1,131 @@
+"""`prepare`: download packages and images and test the new version, days before the upgrade."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from kubectl_upgrade.cli.connecting.connection import Connection, connected
+from kubectl_upgrade.cli.plan_file import PlanOrDirectory, is_wave, load_plan
+from kubectl_upgrade.cli.terminal.findings import print_check_results
+from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, ProgressFlag, ProgressForm, notify, write_data
+from kubectl_upgrade.cli.terminal.signals import wait_for
+from kubectl_upgrade.cli.waves.flags import Parallel, require_no_single_cluster, require_no_wave
+from kubectl_upgrade.model.errors import StepError, StoppedError, UsageError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from kubectl_upgrade.engine.preparation import Preparation, Prepared
+    from kubectl_upgrade.planfile.plan import Plan
+    from kubectl_upgrade.world import World
+
+
+@connected
+def prepare(
+    file: PlanOrDirectory,
+    *,
+    connection: Connection,
+    parallel: Parallel = None,
+    output: OutputFlag = Output.TEXT,
+    progress: ProgressFlag = ProgressForm.AUTO,
+    verbose: Annotated[bool, typer.Option("--verbose", help="Show the output of the scripts on the nodes.")] = False,
+) -> None:
+    """Download packages and images to the nodes and test the new version there, days before the upgrade.
+
+    Changes nothing else, takes no lock, and reports for each node whether it is ready. `apply` then skips the
+    downloads, and also the test if it is at most seven days old and the settings are still the same.
+
+    It also rehearses the plan's drains on a copy of the cluster, with the new kube-scheduler, and reports what they
+    will do to each workload. It exits with code 4 if a drain would deadlock.
+    """
+    if output is not Output.TEXT and progress is ProgressForm.JSON:
+        raise UsageError("--output and --progress json would both write to stdout", fix="leave one of them out")
+    prepare_one = partial(_prepare_plan, output=output, progress=progress, verbose=verbose)
+    if is_wave(file):
+        from kubectl_upgrade.cli.waves.run import WaveOptions, prepare_wave
+
+        require_no_single_cluster(connection, output=output is not Output.TEXT)
+        prepare_wave(file, connection, WaveOptions(parallel=parallel or 1, progress=progress), prepare_one)
+    else:
+        require_no_wave(parallel=parallel)
+        plan = load_plan(file)
+        prepare_one(connection.world(), plan)
+
+
+def _prepare_plan(world: World, plan: Plan, *, output: Output, progress: ProgressForm, verbose: bool) -> None:
+    """Prepare one cluster, and print the result for each node and the forecast."""
+    from kubectl_upgrade.cli.terminal.progress import watching
+    from kubectl_upgrade.engine.on_nodes.forecast import require_no_deadlock
+    from kubectl_upgrade.engine.preparation import Preparation
+    from kubectl_upgrade.engine.run_state.run import Stop
+
+    stop = Stop(command="prepare")
+    with watching(world.clock, plan, progress, verbose=verbose, context=world.context) as watch:
+        preparation = Preparation(world=world, plan=plan, watch=watch, stop=stop)
+        wait_for(world, _perform(preparation), stop)
+    nodes = preparation.found
+    for name, node in nodes.items():
+        notify(_result(name, node))
+    for line in _forecast_lines(preparation):
+        notify(line)
+    if output is not Output.TEXT:
+        write_data(_as_json(preparation), output)
+    if stop.reason:
+        raise StoppedError(
+            f"{stop.reason}; files that were downloaded stay on the nodes", fix="run prepare again to continue"
+        )
+    failed = [name for name, node in nodes.items() if node.error is not None]
+    if failed:
+        raise StepError(
+            f"{len(failed)} of {len(nodes)} nodes are not ready for the upgrade (above); nothing was changed",
+            fix="fix the errors above, then run prepare again",
+        )
+    for forecast in preparation.forecasts:
+        require_no_deadlock(plan, forecast, "prepare")
+    ready = "the node is ready" if len(nodes) == 1 else f"all {len(nodes)} nodes are ready"
+    notify(f"{ready} for {plan.hops[0].to if plan.hops else plan.cluster.to}")
+
+
+async def _perform(preparation: Preparation) -> None:
+    """Refuse a plan that no longer matches the cluster, as `apply` does; then prepare the nodes."""
+    from kubectl_upgrade.engine.preflight.examine import examine
+
+    examined = await examine(preparation.world, preparation.plan)
+    print_check_results(examined.check_results)
+    await preparation.prepare()
+
+
+def _result(name: str, node: Prepared) -> str:
+    if node.error is not None:
+        return f"FAILED  {name}: {node.error.message}\n        -> {node.error.fix}"
+    return "\n".join([f"ready   {name}", *(f"        {line}" for line in node.tried)])
+
+
+def _forecast_lines(preparation: Preparation) -> Iterator[str]:
+    from kubectl_upgrade.steps.forecast import ForecastDrains
+    from kubectl_upgrade.workloads.health import DEPLOYMENT
+
+    plan = preparation.plan
+    for forecast in preparation.forecasts:
+        yield forecast.summary()
+        yield from forecast.lines()
+        if not plan.surge and any(workload.kind == DEPLOYMENT for workload in forecast.having("restart")):
+            yield "`plan --surge` starts the replacement of a Deployment's only pod before the old one stops"
+    if not preparation.forecasts and any(hop.steps_of(ForecastDrains) for hop in plan.hops):
+        yield "no drain forecast: prepare did not reach that step; `apply` runs it before the first drain"
+
+
+def _as_json(preparation: Preparation) -> dict[str, object]:
+    nodes = [
+        {
+            "name": name,
+            "ready": node.error is None,
+            "tried": node.tried,
+            "error": node.error.message if node.error else "",
+        }
+        for name, node in preparation.found.items()
+    ]
+    return {"nodes": nodes, "forecast": preparation.forecasts[0].as_json() if preparation.forecasts else None}

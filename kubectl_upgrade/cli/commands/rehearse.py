@@ -1,0 +1,220 @@
+"""`rehearse`: run a plan on a simulated cluster, with the engine that `apply` uses."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import sys
+from collections.abc import Callable
+from contextlib import AbstractContextManager, nullcontext, redirect_stderr
+from datetime import timedelta
+from functools import partial
+from pathlib import Path
+from shlex import quote
+from typing import TYPE_CHECKING, Annotated, TypeAlias
+
+import typer
+
+from kubectl_upgrade.cli.plan_file import STDIN, load_plan
+from kubectl_upgrade.cli.terminal.output import ProgressFlag, ProgressForm, notify, print_error
+from kubectl_upgrade.model.errors import StepError, UpgradeError, UsageError, WindowClosedError
+
+if TYPE_CHECKING:
+    from kubectl_upgrade.engine.run_state.events import Watch
+    from kubectl_upgrade.planfile.plan import Plan
+    from kubectl_upgrade.simulation.cluster import ModelCluster
+    from kubectl_upgrade.simulation.faults import Fault
+
+# opens the progress output of one apply
+Show: TypeAlias = "Callable[..., AbstractContextManager[Watch]]"
+
+FROM, TO = "v1.36.3", "v1.37.3"
+# stop rehearsing after so many failed applies
+_MAX_FAILURES = 10
+# simulated seconds between an error and the next apply; a rebooting node is back by then
+_SECONDS_BEFORE_RETRY = 60
+
+
+def rehearse(
+    file: Annotated[
+        Path | None,
+        typer.Argument(
+            metavar="PLAN", help="Plan to rehearse, or - for stdin. If omitted, a sample cluster is upgraded."
+        ),
+    ] = None,
+    *,
+    seed: Annotated[int, typer.Option("--seed", metavar="N", help="The same seed gives the same rehearsal.")] = 0,
+    pace: Annotated[
+        float,
+        typer.Option(
+            "--pace", metavar="N", min=0, help="Simulated seconds per real second; 0 for as fast as possible."
+        ),
+    ] = 60,
+    faults: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--fault",
+            metavar="KIND[,key=value...]",
+            help="Inject a fault: client-kill, ssh-cut, node-reboot, node-stays-away, kubeadm-killed, action-fails, "
+            "hook-fails or api-unreachable. Refine it with node=, action=, phase=, call=, nth=, times= or "
+            "seconds=. Without call=, the fault fires once the first step has started. Can be repeated.",
+        ),
+    ] = None,
+    progress: ProgressFlag = ProgressForm.AUTO,
+    report: Annotated[
+        Path | None, typer.Option("--report", metavar="FILE", help="Write the rehearsal's report to FILE, as HTML.")
+    ] = None,
+    verbose: Annotated[bool, typer.Option("--verbose", help="Show the output of the scripts on the nodes.")] = False,
+    v: Annotated[bool, typer.Option("-v", hidden=True)] = False,  # in other commands -v is kubectl's -v LEVEL
+) -> None:
+    """Run a plan on a simulated copy of its cluster, with realistic durations. Contacts no real cluster.
+
+    The workloads are invented, and the timestamps are simulated. If a fault makes an apply fail, the rehearsal
+    continues with the next apply. With a PLAN, the output goes to stdout if that is a file or a pipe.
+    """
+    from kubectl_upgrade.cli.commands.faults import check_faults, parsed, print_faults
+    from kubectl_upgrade.cli.terminal.progress import watching
+    from kubectl_upgrade.report.figures import REHEARSAL
+    from kubectl_upgrade.simulation import loop
+    from kubectl_upgrade.simulation.sample import fitted, from_plan, sample
+
+    planned = parsed(faults or [])
+    show = partial(watching, form=progress, verbose=verbose or v, ticks=False)
+    if report is not None and not report.parent.is_dir():
+        raise UsageError(f"--report: there is no directory {report.parent}", fix="create it, or choose another file")
+    if file is None and progress is ProgressForm.JSON:
+        raise UsageError(
+            "--progress json needs a PLAN: without one, the sample's plan goes to stdout", fix="add a PLAN"
+        )
+    plan = load_plan(file) if file is not None else None
+    model = from_plan(plan, seed=seed) if plan is not None else sample(version=FROM, seed=seed)
+    model.traces_facts = False  # only tests read them, and they take much memory
+    check_faults(model, planned, hooks=plan is not None and bool(plan.hooks))
+    # stdout has other data: the sample's plan, or JSON events
+    in_use = plan is None or progress is ProgressForm.JSON or sys.stdout.isatty()
+    with nullcontext() if in_use else redirect_stderr(sys.stdout):
+        if plan is None:
+            notify(
+                "REHEARSAL on a simulated sample cluster of 3 control planes and 3 workers: no real cluster is changed"
+            )
+            work = _sample(model, planned, show)
+        else:
+            notify(
+                "REHEARSAL on a simulated copy of the plan's cluster, with invented workloads; "
+                "`prepare` forecasts the effect on your real ones"
+            )
+            notify("Only the nodes and versions come from the plan. No real cluster is changed.")
+            work = _apply(model, fitted(plan, model), planned, show)
+        try:
+            loop.run(work, seed=seed, pace=pace)
+        except UpgradeError as error:
+            error.message = f"{REHEARSAL}. It failed: {error.message}"
+            raise
+        except KeyboardInterrupt:
+            notify(f"interrupted. {REHEARSAL}")
+            raise
+        missed = print_faults(model, faults or [])
+        if report is not None:
+            _write_report(model, report)
+        if not missed:
+            notify(f"\n{REHEARSAL}. Next:")
+            for words in _next_commands(file, plan):
+                notify(f"  kubectl upgrade-cp {words}")
+    if missed:
+        raise UsageError(
+            f"{REHEARSAL}. The run succeeded, but --fault {' and '.join(missed)} never fired",
+            fix="specify a node and one of its steps; `kubectl upgrade-cp show PLAN --text` lists them",
+        )
+
+
+def _next_commands(file: Path | None, plan: Plan | None) -> tuple[str, ...]:
+    from kubectl_upgrade.planfile.plan import digest
+
+    if plan is None:
+        return ("plan -o p.yaml   # for your own cluster",)
+    name = "PLAN" if file == STDIN else quote(str(file))
+    return f"prepare {name}", f"apply {name} --digest {digest(plan)}"
+
+
+def _write_report(model: ModelCluster, file: Path) -> None:
+    from kubectl_upgrade.cli.commands.report import Form, written
+
+    (runs,) = model.folder.runs.values()
+    text = written(runs[-1].run, [json.loads(entry) for entry in runs[-1].entries], Form.HTML, rehearsal=True)
+    try:
+        file.write_text(text, encoding="utf-8")
+    except OSError as error:
+        raise UsageError(f"--report: cannot write {file}: {error.strerror}") from error
+
+
+async def _sample(model: ModelCluster, planned: list[Fault], show: Show) -> None:
+    """Rehearse `plan`, `show` and `apply` on a sample cluster. Faults happen during `apply` only.
+
+    A terminal shows an outline instead of the plan's whole text.
+    """
+    from kubectl_upgrade.cli.commands.plan import print_plan
+    from kubectl_upgrade.cli.commands.show import outline
+    from kubectl_upgrade.cli.terminal.findings import print_check_results
+    from kubectl_upgrade.model.versions import RequestedVersion
+    from kubectl_upgrade.planfile.write import write
+    from kubectl_upgrade.planning import check_upgrade, plan_upgrade
+    from kubectl_upgrade.simulation.world import simulated_world
+
+    notify(f"$ kubectl upgrade-cp plan --to {TO} -o p.yaml")
+    checked = await check_upgrade(simulated_world(model), RequestedVersion.parse(TO))
+    for line in checked.why:
+        notify(line)
+    print_check_results(checked.check_results)
+    plan = plan_upgrade(checked)
+    print_plan(plan)
+    if sys.stdout.isatty():
+        notify("$ kubectl upgrade-cp show p.yaml   # shortened")
+        print(outline(plan, write(plan).encode()), file=sys.stderr)
+    else:
+        sys.stdout.write(write(plan))
+        sys.stdout.flush()
+    notify("$ kubectl upgrade-cp apply p.yaml")
+    await _apply(model, plan, planned, show)
+
+
+async def _apply(model: ModelCluster, plan: Plan, planned: list[Fault], show: Show) -> None:
+    """Apply the plan, and apply it again after each pause or fault, as a user would."""
+    from kubectl_upgrade.cli.commands.apply import perform
+    from kubectl_upgrade.cli.commands.faults import Faults
+    from kubectl_upgrade.cli.terminal.summary import print_rehearsal_result
+    from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
+    from kubectl_upgrade.simulation.faults import ClientKilled
+    from kubectl_upgrade.simulation.world import simulated_world
+
+    faults = Faults(model, planned)
+    last: UpgradeError | None = None
+    for _ in range(_pauses(plan) + _MAX_FAILURES):
+        world = simulated_world(model)
+        try:
+            with show(world.clock, plan) as watch:
+                apply_options = ApplyOptions(who="rehearsal", watch=faults.watching(watch), stop=Stop())
+                history = await perform(world, plan, apply_options, confirm=False)
+        except ClientKilled:
+            notify("the client was killed; rehearsing the next apply")
+        except UpgradeError as error:
+            if last is not None and str(error) == str(last):
+                notify("error: same as in the previous apply")
+            else:
+                print_error(error)
+            notify("rehearsing the next apply")
+            last = error
+            if isinstance(error, WindowClosedError):
+                # continue when the window opens
+                model.epoch += max(error.opens - world.clock.now(), timedelta())
+            await asyncio.sleep(_SECONDS_BEFORE_RETRY)
+        else:
+            print_rehearsal_result(plan, history)
+            return
+    raise last or StepError("the client was killed in every apply", fix="rehearse with fewer `times=`")
+
+
+def _pauses(plan: Plan) -> int:
+    """How many more applies a plan may need: one for each pause and each maintenance window."""
+    stages = [stage for hop in plan.hops for stage in hop.stages]
+    paused = sum(stage.after is not None and stage.after.pause for stage in stages)
+    return paused + sum(stage.window is not None for stage in stages)

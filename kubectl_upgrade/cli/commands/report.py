@@ -1,0 +1,72 @@
+"""`report`: print the report of a run."""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Sequence
+from enum import Enum
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from kubectl_upgrade.cli.completion import kept_runs
+from kubectl_upgrade.cli.terminal.output import as_text
+from kubectl_upgrade.model.errors import UsageError
+
+if TYPE_CHECKING:
+    from kubectl_upgrade.world import Json
+
+
+class Form(Enum):
+    """Formats of a report."""
+
+    MARKDOWN = "markdown"
+    HTML = "html"
+    JSON = "json"
+    YAML = "yaml"
+
+
+def report(
+    wanted: Annotated[
+        str,
+        typer.Argument(
+            metavar="RUN",
+            autocompletion=kept_runs,
+            help="The run's id, or a prefix of it. Default: the latest run on this machine.",
+        ),
+    ] = "",
+    *,
+    output: Annotated[
+        Form, typer.Option("--output", "-o", help="Output format. html is a single self-contained page.")
+    ] = Form.MARKDOWN,
+) -> None:
+    """Print the report of a run: its stages, timeline and failures, and the availability of the API and etcd.
+
+    Does not contact the cluster.
+
+    kubectl upgrade-cp report -o html > run.html
+    """
+    from kubectl_upgrade.world.state import default_root
+    from kubectl_upgrade.world.stored_runs import chosen_run, stored_runs
+
+    run = chosen_run(stored_runs(default_root()), wanted)
+    sys.stdout.write(written(run.run, run.entries, output))
+
+
+def written(run: str, entries: Sequence[Json], form: Form, *, rehearsal: bool = False) -> str:
+    """The report in the requested format. Raises UsageError if the run was killed before it wrote its plan."""
+    from kubectl_upgrade.report.as_html import html_of
+    from kubectl_upgrade.report.as_json import json_of
+    from kubectl_upgrade.report.as_markdown import markdown_of
+    from kubectl_upgrade.report.run_report import run_report_of
+
+    run_report = run_report_of(run, entries)
+    if run_report is None:
+        raise UsageError(
+            f"run {run[:8]} has no report, because it was killed before it started", fix="see `kubectl upgrade-cp runs`"
+        )
+    run_report.rehearsal = rehearsal
+    if form is Form.YAML:
+        return as_text(json.loads(json_of(run_report)), "yaml")
+    return {Form.MARKDOWN: markdown_of, Form.HTML: html_of, Form.JSON: json_of}[form](run_report)

@@ -1,0 +1,144 @@
+"""`rollback`: write a plan that undoes an upgrade."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from kubectl_upgrade.cli.commands.plan import Surge, write_plan
+from kubectl_upgrade.cli.completion import kept_runs
+from kubectl_upgrade.cli.connecting.connection import Connection, connected
+from kubectl_upgrade.cli.flag_groups import grouped
+from kubectl_upgrade.cli.flags.hooks import NoHooks, print_hooks
+from kubectl_upgrade.cli.flags.planning import Force, Waive, WaiveUntil, WorkerFlags, waivers_of
+from kubectl_upgrade.cli.plan_file import STDIN, load_plan, require_directory
+from kubectl_upgrade.cli.terminal.findings import print_check_results
+from kubectl_upgrade.cli.terminal.output import notify
+from kubectl_upgrade.cli.terminal.signals import wait_for
+from kubectl_upgrade.engine.run_state.api_reachable import require_api
+from kubectl_upgrade.model.errors import PreflightError, UsageError
+from kubectl_upgrade.model.text import several
+from kubectl_upgrade.planner.options import Options
+
+if TYPE_CHECKING:
+    from kubectl_upgrade.planning import PlannedRollback
+    from kubectl_upgrade.world import World
+
+# a run's id, or the name of its backup directory: `1a2b3c4d-v1.37.3`
+_RUN = re.compile(r"[0-9a-f]{8}(-v\S+)?|[0-9a-f]{32}")
+
+
+@connected
+@grouped("workers", WorkerFlags)
+def rollback(
+    which: Annotated[
+        str,
+        typer.Argument(
+            metavar="PLAN|RUN",
+            autocompletion=kept_runs,
+            help="The upgrade to roll back: its plan file, or the id of its run. Default: the last upgrade.",
+            show_default=False,
+        ),
+    ] = "",
+    *,
+    connection: Connection,
+    workers: WorkerFlags,
+    output: Annotated[
+        Path | None, typer.Option("--output", "-o", metavar="FILE", help="Write the plan to FILE, not to stdout.")
+    ] = None,
+    waive: Waive = None,
+    waive_until: WaiveUntil = "",
+    force: Force = False,
+    no_trial: Annotated[
+        bool, typer.Option("--no-trial", help="Do not test the old version on a copy of the current data first.")
+    ] = False,
+    may_lose: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--may-lose",
+            metavar="KIND",
+            help="Continue even if the old version loses objects of this kind, such as `widgets.example.org`. Can be "
+            "repeated.",
+        ),
+    ] = None,
+    surge: Surge = False,
+    no_hooks: NoHooks = False,
+) -> None:
+    """Write a plan that rolls back the last upgrade, using the backups that it left on the control planes.
+
+    Nothing changes until you `apply` that plan. Data that was written to the cluster after the upgrade is kept.
+    """
+    if workers.select:
+        raise UsageError(
+            "--select cannot be used for a rollback, because every kubelet must be downgraded before the control "
+            "planes",
+            fix="remove the flag; to skip a worker that is down, use --exclude NODE",
+        )
+    options = Options(
+        selection=workers.selection(),
+        waivers=waivers_of(waive, waive_until, force=force),
+        max_unavailable=workers.share(),
+        drain_seconds=workers.drain_timeout,
+        surge=surge,
+        pool_options=workers.pool_options(),
+        trial=not no_trial,
+        may_lose=_kinds(may_lose) if may_lose else (),
+        hooks={} if no_hooks else None,
+    )
+    output = None if output == STDIN else output
+    if output is not None:
+        require_directory(output)
+    world = connection.world()
+    found = wait_for(world, _planned(world, options, _run_prefix(which)))
+    from kubectl_upgrade.checks import blockers
+
+    print_check_results(found.check_results)
+    notify(found.undoes())
+    write_plan(found.plan, output, "rollback")
+    print_hooks(found.plan, {})
+    stops = len(blockers(found.check_results))
+    if stops:
+        raise PreflightError(
+            f"the rollback has {several(stops, 'blocker')} (see above); the plan was written for review only",
+            fix="fix the problems, or use --waive where the check allows it, then run rollback again",
+        )
+
+
+async def _planned(world: World, options: Options, short_run_id: str) -> PlannedRollback:
+    await require_api(world)
+    from kubectl_upgrade.planning import plan_rollback
+
+    return await plan_rollback(world, options, short_run_id)
+
+
+def _kinds(may_lose: list[str]) -> tuple[str, ...]:
+    """Remove duplicates. Raises UsageError for a value that is not a kind as the trial prints it."""
+    from kubectl_upgrade.steps.binaries import KIND
+
+    for kind in may_lose:
+        if re.fullmatch(KIND.regex, kind) is None:
+            raise UsageError(f"--may-lose {kind} is not valid", fix=f"pass {KIND.what}, as printed by the trial")
+    return tuple(dict.fromkeys(may_lose))
+
+
+def _run_prefix(which: str) -> str:
+    """The first 8 characters of the chosen run's id; empty for the last run."""
+    if not which or (_RUN.fullmatch(which) and not Path(which).exists()):
+        return which[:8]
+    from kubectl_upgrade.planfile.plan import digest
+    from kubectl_upgrade.world.state import default_root
+    from kubectl_upgrade.world.stored_runs import stored_runs
+
+    plan = load_plan(Path(which))
+    begun = [run for run in stored_runs(default_root()) if run.plan == digest(plan)]
+    if not begun:
+        raise UsageError(
+            f"this machine has no record of a run of {which}",
+            fix="to roll back the last upgrade, run `kubectl upgrade-cp rollback` without a plan; to roll back this "
+            "one, pass the id of its run, which is the first 8 characters of its directory in "
+            "/var/backups/upgrade-cp on a control plane",
+        )
+    return begun[0].run[:8]

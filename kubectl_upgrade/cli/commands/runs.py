@@ -1,0 +1,111 @@
+"""`runs`: list, show or delete the records of runs on this machine."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime, timedelta
+from enum import Enum
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from kubectl_upgrade.cli.completion import kept_runs
+from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, notify, write_data, write_table
+
+if TYPE_CHECKING:
+    from kubectl_upgrade.world.stored_runs import StoredRun
+
+_DAYS = 90
+
+
+class Action(Enum):
+    """Actions of `runs`."""
+
+    LIST = "list"
+    SHOW = "show"
+    PRUNE = "prune"
+
+
+def runs(
+    action: Annotated[
+        Action, typer.Argument(metavar="ACTION", help="List all runs, show one, or delete old ones.")
+    ] = Action.LIST,
+    wanted: Annotated[
+        str,
+        typer.Argument(
+            metavar="RUN",
+            autocompletion=kept_runs,
+            help="For show: the run's id, or its first characters. Default: the newest.",
+        ),
+    ] = "",
+    *,
+    output: OutputFlag = Output.TEXT,
+    older: Annotated[
+        int,
+        typer.Option("--older-than", min=0, metavar="DAYS", help="For prune: delete runs that ended before this time."),
+    ] = _DAYS,
+    keep: Annotated[
+        int,
+        typer.Option("--keep", min=0, metavar="N", help="For prune: always keep the N newest runs of each cluster."),
+    ] = 1,
+    yes: Annotated[
+        bool, typer.Option("--yes", "-y", help="For prune: delete the runs instead of only listing them.")
+    ] = False,
+) -> None:
+    """List, show or prune the records of runs on this machine. Does not contact the cluster.
+
+    A run that can still be continued is never deleted.
+    """
+    from kubectl_upgrade.world.state import default_root
+    from kubectl_upgrade.world.stored_runs import chosen_run, stored_runs
+
+    found = stored_runs(default_root())
+    if action is Action.SHOW:
+        _show(chosen_run(found, wanted), output)
+    elif action is Action.PRUNE:
+        _prune(_prunable(found, (datetime.now(UTC) - timedelta(days=older)).isoformat(), keep), yes=yes)
+    elif output is not Output.TEXT:
+        names = ("run", "lastAt", "cluster", "to", "state")
+        write_data([dict(zip(names, (run.run, run.last, *_row(run)[2:]), strict=True)) for run in found], output)
+    elif found:
+        write_table([("RUN", "LAST AT", "CLUSTER", "TO", "STATE"), *map(_row, found)])
+    else:
+        notify(f"there are no runs in {default_root()}; other users and machines have their own directories")
+
+
+def _show(run: StoredRun, output: Output) -> None:
+    """Print the run's directory, the output of failed steps that is kept there, and its report."""
+    from kubectl_upgrade.cli.commands.report import Form, written
+
+    if output is not Output.TEXT:
+        typer.echo(written(run.run, run.entries, Form(output.value)), nl=False)
+        return
+    typer.echo("\n".join([str(run.folder), *(f"  {path.name}" for path in run.kept), ""]))
+    typer.echo(written(run.run, run.entries, Form.MARKDOWN), nl=False)
+
+
+def _prune(old: list[StoredRun], *, yes: bool) -> None:
+    from kubectl_upgrade.world.stored_runs import remove
+
+    for run in old:
+        if yes:
+            remove(run)
+        typer.echo(f"{'deleted' if yes else 'would delete'} {'  '.join(_row(run))}")
+    if not old:
+        notify("no finished run is that old")
+    elif not yes:
+        notify("add --yes to delete them")
+
+
+def _prunable(found: list[StoredRun], before: str, keep: int) -> list[StoredRun]:
+    """Finished runs that are older than `before` and not among the `keep` newest of their cluster."""
+    seen: dict[str, int] = {}
+    old = []
+    for run in found:
+        seen[run.cluster_uid] = seen.get(run.cluster_uid, 0) + 1
+        if not run.resumable and seen[run.cluster_uid] > keep and run.last < before:
+            old.append(run)
+    return old
+
+
+def _row(run: StoredRun) -> tuple[str, ...]:
+    return run.run[:8], run.last[:16].replace("T", " "), run.cluster, run.to, run.state

@@ -1,0 +1,174 @@
+"""`show`: print a plan for review: one screen of summary, then what runs on each node."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from dataclasses import replace
+from enum import Enum
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, TextIO
+
+import typer
+
+from kubectl_upgrade.cli.config import Settings, config_path
+from kubectl_upgrade.cli.connecting.connection import HooksFlag, hooks_directory
+from kubectl_upgrade.cli.flags.hooks import hook_lines, hook_texts
+from kubectl_upgrade.cli.plan_file import PlanOrDirectory, is_wave, name_of, plan_bytes
+from kubectl_upgrade.cli.terminal.findings import finding_lines
+from kubectl_upgrade.cli.terminal.output import as_text, wrapped
+from kubectl_upgrade.model.errors import UsageError
+from kubectl_upgrade.model.text import harmless, some_of
+
+if TYPE_CHECKING:
+    from kubectl_upgrade.planfile.plan import Plan
+    from kubectl_upgrade.report.review import Review
+    from kubectl_upgrade.report.stage_details import StageReview
+
+
+class Output(Enum):
+    """Output formats of `show`."""
+
+    TEXT = "text"
+    MARKDOWN = "markdown"
+    JSON = "json"
+    YAML = "yaml"
+
+
+def show(
+    file: PlanOrDirectory,
+    *,
+    node: Annotated[str, typer.Option("--node", metavar="NODE", help="List the steps of this node only.")] = "",
+    output: Annotated[
+        Output, typer.Option("--output", "-o", help="Output format. Use markdown for pull requests.")
+    ] = Output.TEXT,
+    text: Annotated[
+        bool,
+        typer.Option("--text", help="Also print the scripts that run on the nodes, their arguments, and your hooks."),
+    ] = False,
+    hooks: HooksFlag = None,
+) -> None:
+    """Print a plan for review. Does not contact the cluster.
+
+    The first screen has the warnings, a summary, and every difference from the plan that `plan` writes by default. The
+    steps of each node follow.
+
+    For a directory, plans that differ only in names are reviewed as one group, and one digest covers all plans.
+    """
+    from kubectl_upgrade.planfile.read import load_checked
+    from kubectl_upgrade.planfile.targets import node_targets
+    from kubectl_upgrade.report.as_json import review_data
+    from kubectl_upgrade.report.as_markdown import review_markdown
+    from kubectl_upgrade.report.review import review
+    from kubectl_upgrade.report.stage_details import stages
+
+    if is_wave(file):
+        if node:
+            raise UsageError("--node cannot be used with a directory", fix="name the plan file of that node's cluster")
+        _show_wave(file, output, hooks, text=text)
+        return
+    data = plan_bytes(file)
+    plan = load_checked(data, name_of(file))
+    if node and node not in {target.name for target in node_targets(plan)}:
+        raise UsageError(f"--node: the plan has no node {node}", fix="`show` without --node lists all nodes")
+    screen, details = review(plan, data), list(stages(plan, node))
+    if output is Output.MARKDOWN:
+        typer.echo(review_markdown(screen, details, file.name), nl=False)
+    elif output is not Output.TEXT:
+        typer.echo(as_text(review_data(plan, screen, details), output.value), nl=False)
+    else:
+        # a single write, because a plan for 5,000 workers has many lines
+        typer.echo("\n".join([review_text(screen, details, scripts=text), *_hooks(plan, hooks, text=text)]))
+    if text:
+        _bundle(details)
+
+
+def _show_wave(directory: Path, output: Output, hooks: Path | None, *, text: bool) -> None:
+    from kubectl_upgrade.cli.waves import show as waves
+
+    wave, reviews = waves.review_wave(directory)
+    if output is Output.MARKDOWN:
+        typer.echo("\n".join(waves.wave_markdown(wave, reviews)))
+    elif output is not Output.TEXT:
+        typer.echo(as_text(waves.wave_review_data(wave, reviews), output.value), nl=False)
+    else:
+        typer.echo("\n".join(waves.overview_text(wave, reviews)))
+        for one in reviews:
+            steps = review_text(replace(one.screen, digest=wave.digest), one.details, scripts=text)
+            typer.echo("\n".join([*waves.members_text(one), steps, *_hooks(one.group.plan, hooks, text=text)]))
+    if text:
+        _bundle([stage for one in reviews for stage in one.details])
+
+
+def _hooks(plan: Plan, flag: Path | None, *, text: bool) -> Iterator[str]:
+    if not plan.hooks:
+        return
+    folder = hooks_directory(Settings(config_path()), flag)
+    yield ""
+    yield from map(harmless, hook_lines(plan, folder))
+    if text:
+        yield from hook_texts(plan, folder)
+
+
+def review_text(screen: Review, details: list[StageReview], *, scripts: bool = False) -> str:
+    """The review for stdout. `scripts`: also name the script of each step, with its arguments."""
+    lines = list(first_screen(screen, sys.stdout))
+    if details:
+        lines += ["", *wrapped("", "Steps ($ marks the equivalent command on the node):", sys.stdout)]
+    return "\n".join([*lines, *(line for stage in details for line in _stage(stage, scripts=scripts))])
+
+
+def first_screen(screen: Review, stream: TextIO) -> Iterator[str]:
+    """The review without the steps, as lines for this stream."""
+    from kubectl_upgrade.report.review import DEPARTURES, FINDINGS
+
+    yield from wrapped("", screen.title, stream)
+    yield f"digest {screen.digest}"
+    yield ""
+    for warning in screen.warnings:
+        yield from wrapped("WARNING: ", warning, stream)
+    yield from [""] if screen.warnings else []
+    width = max(map(len, screen.summary))
+    for label, text in screen.summary.items():
+        yield from wrapped(f"{label:<{width}}  ", text, stream)
+    yield f"\n{DEPARTURES}:{'' if screen.departures else ' none'}"
+    for departure in screen.departures:
+        sign, _, text = str(departure).partition(" ")
+        yield from wrapped(f"  {sign} ", text, stream)
+    if screen.findings:
+        yield f"\n{FINDINGS}:"
+        yield from finding_lines(screen.findings, "", stream, worst_last=False)
+
+
+def _stage(stage: StageReview, *, scripts: bool) -> Iterator[str]:
+    out = sys.stdout
+    yield f"\n{stage.name}"
+    for line in stage.about:
+        yield from wrapped("  # ", line, out)
+    for steps, names in stage.parts:
+        yield from wrapped("  ", ", ".join(names), out)
+        for step in steps:
+            yield from wrapped("    - ", f"{step.title} ({step.arguments})" if step.arguments else step.title, out)
+            yield from wrapped("      $ ", step.command, out) if step.command else ()
+            yield from wrapped("      script: ", step.action, out) if step.action and scripts else ()
+
+
+def outline(plan: Plan, file: bytes) -> str:
+    """A short review for stderr: the first screen, and the nodes of each stage without their steps."""
+    from kubectl_upgrade.report.review import review
+    from kubectl_upgrade.report.stage_details import stages
+
+    nodes = {stage.name: [name for _, names in stage.parts for name in names] for stage in stages(plan)}
+    width = max(map(len, nodes), default=0)
+    rows = (f"  {name:<{width}}  {some_of(on)}" for name, on in nodes.items())
+    return "\n".join([*first_screen(review(plan, file), sys.stderr), "\nStages:", *rows])
+
+
+def _bundle(details: list[StageReview]) -> None:
+    from kubectl_upgrade import node
+
+    steps = (step for stage in details for doing, _ in stage.parts for step in doing if step.action)
+    actions = dict.fromkeys(f"actions/{step.action.split()[0]}.sh" for step in steps)
+    shared = [path for path in node.bundle() if not path.startswith("actions/")]
+    for path in [*actions, *shared]:
+        typer.echo(f"\n===== {path} =====\n{node.bundle()[path].decode()}")

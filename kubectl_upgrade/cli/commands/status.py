@@ -1,0 +1,123 @@
+"""`status`: show what a run is doing, who started it, and what to do next."""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Iterator
+from dataclasses import asdict
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from kubectl_upgrade.cli.connecting.connection import Connection, connected
+from kubectl_upgrade.cli.plan_file import is_wave, load_plan
+from kubectl_upgrade.cli.terminal.output import Output, as_text, for_display
+from kubectl_upgrade.cli.terminal.signals import wait_for
+from kubectl_upgrade.engine.run_state.api_reachable import require_api_or_run
+
+if TYPE_CHECKING:
+    from kubectl_upgrade.engine.status import FirstStep, NodeStatus, Status
+    from kubectl_upgrade.planfile.plan import Plan
+    from kubectl_upgrade.world import World
+
+_POLL_SECONDS = 5.0
+_MAX_OUTPUT_LINES = 5
+
+
+@connected
+def status(
+    file: Annotated[
+        Path | None,
+        typer.Argument(
+            metavar="PLAN",
+            help="The run's plan, needed to find the nodes if the API server is down; or a directory of plans.",
+        ),
+    ] = None,
+    *,
+    connection: Connection,
+    output: Annotated[
+        Output, typer.Option("--output", "-o", help="Output format. json prints one object per line.")
+    ] = Output.TEXT,
+    watch: Annotated[bool, typer.Option("--watch", "-w", help="Print each change until the run ends.")] = False,
+) -> None:
+    """Show what a run is doing on each node, since when, and what to do next. Changes nothing.
+
+    If the API server does not answer, the nodes are asked over ssh. For a directory, print one row per cluster.
+    """
+    if file is not None and is_wave(file):
+        from kubectl_upgrade.cli.waves.status import wave_status
+
+        wave_status(file, connection, output, watch=watch)
+        return
+    plan = load_plan(file) if file is not None else None
+    world = connection.world()
+    wait_for(world, _show(world, plan, output, watch=watch))
+
+
+async def _show(world: World, plan: Plan | None, output: Output, *, watch: bool) -> None:
+    if plan is None:
+        await require_api_or_run(world)
+    from kubectl_upgrade.engine.status import status_of
+
+    shown = ""
+    while True:
+        found = await status_of(world, plan)
+        text = _printed(found, output)
+        if text != shown:
+            separator = "\n" if shown and output is Output.TEXT else ""
+            sys.stdout.write(f"{separator}{text}\n")
+            sys.stdout.flush()
+        shown = text
+        if not watch or not found.run:
+            return
+        await world.clock.sleep(_POLL_SECONDS)
+
+
+def _printed(found: Status, output: Output) -> str:
+    if output is Output.YAML:
+        return "---\n" + as_text(json.loads(json.dumps(asdict(found))), "yaml").rstrip()
+    return json.dumps(asdict(found)) if output is Output.JSON else "\n".join(lines(found))
+
+
+def lines(found: Status) -> Iterator[str]:
+    """The status as lines of text. Line breaks in texts from the lock and the nodes are removed."""
+    return (for_display(" ".join(line.splitlines())) for line in _lines(found))
+
+
+def _lines(found: Status) -> Iterator[str]:
+    yield f"API    {found.api}"
+    if found.run:
+        whose = f" of {found.who} since {found.since}, epoch {found.epoch}" if found.who else " (found on the nodes)"
+        yield f"run    {found.run[:8]}{whose}"
+        if found.campaign:
+            yield f"in     campaign {found.campaign}, {found.state}"
+        if found.step:
+            yield f"at     {found.step}"
+        if found.ending:
+            yield f"ending {found.ending}"
+    if found.first_step is not None:
+        yield f"step   {_first_step(found.first_step)}"
+    for node in found.nodes:
+        yield from _node_lines(node)
+    yield f"next   {found.next}"
+
+
+def _first_step(found: FirstStep) -> str:
+    told = f"first of two: control planes run {found.runs} and emulate {found.behaves_as}"
+    if not found.since:
+        return f"{told}; a new plan makes that final"
+    return (
+        f"{told} since {found.since}; until {found.until}, make it final (`apply`), or undo it (`abort`, then "
+        "`rollback -o FILE`, then `apply FILE`)"
+    )
+
+
+def _node_lines(node: NodeStatus) -> Iterator[str]:
+    ready = {True: "Ready", False: "NotReady", None: ""}[node.ready]
+    marks = [ready, "in process" if node.working else "", "cordoned by the run" if node.cordoned_by_run else ""]
+    action = f"{node.action}: {node.state}, started {node.since}" if node.action else ""
+    yield f"node   {node.name:<10} " + "; ".join(word for word in (*marks, action, node.doing or node.said) if word)
+    if node.state and node.state != "exited 0":
+        yield from (f"       | {line}" for line in node.output[-_MAX_OUTPUT_LINES:])

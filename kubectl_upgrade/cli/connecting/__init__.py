@@ -1,0 +1,1 @@
+"""Connects to the API server and the nodes, according to the flags and the user's settings."""

@@ -1,0 +1,138 @@
+"""Builds the World of a command from its connection flags and the user's settings."""
+
+from __future__ import annotations
+
+import getpass
+import logging
+import os
+import socket
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, TypeAlias
+
+import typer
+
+from kubectl_upgrade.cli import topics
+from kubectl_upgrade.cli.config import Settings, config_path
+from kubectl_upgrade.cli.connecting.kubectl_flags import KubectlFlags
+from kubectl_upgrade.cli.connecting.ssh_flags import ScriptSource, SshFlags, for_context
+from kubectl_upgrade.cli.flag_groups import grouped
+from kubectl_upgrade.cli.terminal.output import notify
+from kubectl_upgrade.cli.terminal.suggested import remember
+from kubectl_upgrade.model.text import harmless, redacted
+
+if TYPE_CHECKING:
+    from kubectl_upgrade.world import World
+    from kubectl_upgrade.world.hooks import HooksDirectory
+    from kubectl_upgrade.world.kubeconfig import KubernetesOptions
+    from kubectl_upgrade.world.ssh_options import SshOptions
+
+_EPILOG = "More flags, such as kubectl's connection flags and --ssh-user: `kubectl upgrade-cp options`."
+_PROBE_SECONDS = 5.0
+# as in kubectl, -v prints the requests to the API server from this level on
+_REQUESTS_LEVEL = 6
+
+
+_HOOKS = "Directory with your hooks, which run around each drain and hop.  [default: ~/.config/upgrade-cp/hooks]"
+HooksFlag: TypeAlias = Annotated[Path | None, typer.Option("--hooks", metavar="DIR", help=_HOOKS)]
+
+
+@dataclass(frozen=True, kw_only=True)
+class Connection(SshFlags, KubectlFlags):
+    """Flags of every command that contacts a cluster. The annotation of a field defines its flag."""
+
+    binaries_url: Annotated[
+        str | None,
+        typer.Option(
+            "--binaries-url",
+            metavar="URL",
+            help="Mirror for nodes with plain binaries, with {version} and {arch} in it.  [default: dl.k8s.io]",
+            rich_help_panel=topics.NODES,
+            hidden=True,
+        ),
+    ] = None
+    hooks: Annotated[
+        Path | None, typer.Option("--hooks", metavar="DIR", help=_HOOKS, rich_help_panel=topics.NODES, hidden=True)
+    ] = None
+
+    def world(self) -> World:
+        """The real World, from flags, environment variables and the settings file. Contacts nothing yet."""
+        from kubectl_upgrade.world import RealClock, World
+        from kubectl_upgrade.world.bundle import Bundle
+        from kubectl_upgrade.world.credentials import Credentials
+        from kubectl_upgrade.world.kubeconfig import read
+        from kubectl_upgrade.world.kubernetes import KubernetesCluster
+        from kubectl_upgrade.world.nodes import SshNodes
+        from kubectl_upgrade.world.own_pod import own_pod_uid
+        from kubectl_upgrade.world.ssh import Ssh
+        from kubectl_upgrade.world.state import DirectoryState, default_root
+
+        remember(self)
+        settings = Settings(config_path())
+        ssh = self.configured_ssh(settings)
+        source = self.ssh_bundle.value if self.ssh_bundle else None
+        installed = settings.chosen("ssh.bundle", source).value == ScriptSource.INSTALLED.value
+        binaries_url = settings.chosen("binariesUrl", self.binaries_url).value
+        options = self.options(settings.chosen("requestTimeout", self.request_timeout).value)
+        kubeconfig = read(options)
+        ssh = for_context(ssh, kubeconfig.context)
+        if kubeconfig.insecure:
+            notify(f"warning: the certificate of {kubeconfig.url} is not verified (insecure-skip-tls-verify)")
+        if self.level >= _REQUESTS_LEVEL:
+            handler = logging.StreamHandler()
+            handler.setFormatter(EscapingFormatter("%(asctime)s %(message)s"))
+            logging.basicConfig(handlers=[handler])
+            logging.getLogger("kubectl_upgrade").setLevel(logging.INFO)
+        # the availability probe has its own connections and never retries: it must notice every failed request
+        probing = replace(options, request_timeout_seconds=_PROBE_SECONDS, connections=2, retry=False)
+        credentials = Credentials(kubeconfig)
+        return World(
+            nodes=SshNodes(Ssh(ssh), Bundle.lasting() if installed else Bundle.ours(binaries_url), installed=installed),
+            cluster=KubernetesCluster(options, credentials),
+            context=kubeconfig.context,
+            clock=RealClock(),
+            state=DirectoryState(default_root()),
+            hooks=hooks_directory(settings, self.hooks, options),
+            probe=KubernetesCluster(probing, credentials),
+            pod_uid=own_pod_uid(),
+        )
+
+    def ssh_options(self) -> SshOptions:
+        """How to reach the nodes of the selected context."""
+        from kubectl_upgrade.world.kubeconfig import read
+
+        return for_context(self.configured_ssh(Settings(config_path())), read(self.options(0)).context)
+
+
+def hooks_directory(
+    settings: Settings, flag: Path | None, kubernetes: KubernetesOptions | None = None
+) -> HooksDirectory:
+    """The operator's hooks. `flag`: --hooks; `kubernetes`: how this call finds its cluster."""
+    from kubectl_upgrade.world.hooks import HooksDirectory
+
+    chosen = settings.chosen("hooks", str(flag.absolute()) if flag else None)
+    return HooksDirectory(chosen.value, kubernetes, chosen=chosen.source != "default")
+
+
+def who() -> str:
+    """The user and the machine, as the lock names them."""
+    try:
+        user = getpass.getuser()
+    except (KeyError, OSError):  # in a container, the uid may have no passwd entry
+        user = f"uid-{os.getuid()}"
+    return f"{user}@{socket.gethostname()}"
+
+
+def connected(command: Callable[..., None]) -> Callable[..., None]:
+    """Add the flags of Connection to a command, which gets them as its parameter `connection`."""
+    wrapped = grouped("connection", Connection)(command)
+    wrapped.__dict__["epilog"] = _EPILOG
+    return wrapped
+
+
+class EscapingFormatter(logging.Formatter):
+    """Removes secrets and control characters: a URL may contain a password, and an answer anything."""
+
+    def format(self, record: logging.LogRecord) -> str:
+        return harmless(redacted(super().format(record)))

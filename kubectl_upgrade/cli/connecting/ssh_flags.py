@@ -1,0 +1,148 @@
+"""Flags for the ssh connections to the nodes."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from enum import Enum
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from kubectl_upgrade.cli import topics
+from kubectl_upgrade.cli.config import Settings
+from kubectl_upgrade.cli.connecting.kubectl_flags import CONTEXT_NAME, CONTEXT_NAME_RULE
+from kubectl_upgrade.model.errors import UsageError
+
+if TYPE_CHECKING:
+    from kubectl_upgrade.world.ssh_options import SshOptions
+
+_CONTEXT = "{context}"
+
+
+class Become(Enum):
+    """Commands that give the ssh user root permissions."""
+
+    SUDO = "sudo"
+    DOAS = "doas"
+
+
+class ScriptSource(Enum):
+    """Whether the scripts are uploaded to nodes on demand, or installed in advance."""
+
+    BROUGHT = "brought"
+    INSTALLED = "installed"
+
+
+class SshTo(Enum):
+    """Whether ssh connects to a node's address or to its name."""
+
+    ADDRESS = "address"
+    NAME = "name"
+
+
+@dataclass(frozen=True, kw_only=True)
+class SshFlags:
+    """How to reach the nodes. The annotation of a field defines its flag."""
+
+    ssh_user: Annotated[
+        str | None,
+        typer.Option(
+            "--ssh-user",
+            metavar="USER",
+            help="Log in to nodes as this user.",
+            rich_help_panel=topics.NODES,
+            hidden=True,
+        ),
+    ] = None
+    ssh_become: Annotated[
+        Become | None,
+        typer.Option(
+            "--ssh-become",
+            help="Become root with this command, without a password.  [default: sudo]",
+            rich_help_panel=topics.NODES,
+            hidden=True,
+        ),
+    ] = None
+    ssh_bundle: Annotated[
+        ScriptSource | None,
+        typer.Option(
+            "--ssh-bundle",
+            help="Upload the scripts, or use installed ones (see `bundle`).  [default: brought]",
+            rich_help_panel=topics.NODES,
+            hidden=True,
+        ),
+    ] = None
+    ssh_config: Annotated[
+        Path | None,
+        typer.Option(
+            "--ssh-config",
+            metavar="FILE",
+            help="ssh configuration instead of ~/.ssh/config; {context} is replaced by the context's name.",
+            rich_help_panel=topics.NODES,
+            hidden=True,
+        ),
+    ] = None
+    ssh_jump: Annotated[
+        str | None,
+        typer.Option(
+            "--ssh-jump",
+            metavar="HOST",
+            help="Jump host for reaching the nodes: [USER@]HOST[:PORT].",
+            rich_help_panel=topics.NODES,
+            hidden=True,
+        ),
+    ] = None
+    ssh_to: Annotated[
+        SshTo | None,
+        typer.Option(
+            "--ssh-to",
+            help="Connect to a node's InternalIP or to its name.  [default: address]",
+            rich_help_panel=topics.NODES,
+            hidden=True,
+        ),
+    ] = None
+    ssh_connections: Annotated[
+        str | None,
+        typer.Option(
+            "--ssh-connections",
+            metavar="N",
+            help="Number of ssh clients at once.  [default: 32]",
+            rich_help_panel=topics.NODES,
+            hidden=True,
+        ),
+    ] = None
+
+    def configured_ssh(self, settings: Settings) -> SshOptions:
+        """How to reach the nodes, from flags, environment variables and the settings file."""
+        from kubectl_upgrade.world.ssh_options import SshOptions
+
+        config = settings.chosen("ssh.config", str(self.ssh_config.absolute()) if self.ssh_config else None).value
+        return SshOptions(
+            user=settings.chosen("ssh.user", self.ssh_user).value,
+            config=config,
+            become=settings.chosen("ssh.become", self.ssh_become.value if self.ssh_become else None).value,
+            jump=settings.chosen("ssh.jump", self.ssh_jump).value,
+            destination=settings.chosen("ssh.to", self.ssh_to.value if self.ssh_to else None).value,
+            connections=settings.chosen("ssh.connections", self.ssh_connections).value,
+        )
+
+
+def for_context(options: SshOptions, context: str) -> SshOptions:
+    """Replace `{context}` in the path of the ssh configuration. That file can run commands, so the name must not lead
+    to another directory.
+    """
+    config = options.config
+    if _CONTEXT not in str(config):
+        return options
+    if not context:
+        raise UsageError(
+            f"the ssh configuration {config} depends on the context, but no context selects the cluster",
+            fix="use --context instead of --cluster or --server, or name one file with --ssh-config",
+        )
+    if not CONTEXT_NAME.fullmatch(context):
+        raise UsageError(
+            f"the context {context!a} cannot be part of the path {config}",
+            fix=f"name one file with --ssh-config, or rename the context: {CONTEXT_NAME_RULE}",
+        )
+    return replace(options, config=Path(str(config).replace(_CONTEXT, context)))

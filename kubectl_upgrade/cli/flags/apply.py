@@ -1,0 +1,84 @@
+"""The values of `apply`'s flags, and whether they fit a plan."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from kubectl_upgrade.cli.terminal.output import ProgressForm
+from kubectl_upgrade.model.errors import UsageError
+
+if TYPE_CHECKING:
+    from kubectl_upgrade.engine.campaigns.campaign import Campaign
+    from kubectl_upgrade.engine.run_state.run import Limits
+    from kubectl_upgrade.planfile.plan import Plan
+    from kubectl_upgrade.world.backup_directory import BackupDirectory
+
+_WORKLOAD = re.compile(r"[A-Za-z0-9][\w.:-]{0,252}(/[A-Za-z0-9][\w.:-]{0,252})?", re.ASCII)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ApplyFlags:
+    """The flags of `apply` that affect the run of a plan."""
+
+    confirm: bool
+    pinned: str
+    take_over: str
+    campaign: Campaign | None
+    pause_after: str
+    only: frozenset[str]
+    ignored: frozenset[str]
+    backup_to: Path | None
+    progress: ProgressForm
+    verbose: bool
+
+    def check(self, plan: Plan) -> None:
+        """Raise UsageError if a flag does not fit the plan."""
+        from kubectl_upgrade.engine.on_nodes.backups import backs_up
+
+        self.limits(plan)
+        if self.backup_to is not None and not any(backs_up(stage) for hop in plan.hops for stage in hop.stages):
+            raise UsageError("--backup-to: the plan makes no backups (it has no backup-etcd step)", fix="leave it out")
+
+    def backup_directory(self, name: str = "") -> BackupDirectory | None:
+        """Create the directory for --backup-to, or a subdirectory of it. Raises UsageError if it is not writable."""
+        from kubectl_upgrade.world.backup_directory import BackupDirectory
+
+        return BackupDirectory.at(self.backup_to / name) if self.backup_to is not None else None
+
+    def limits(self, plan: Plan) -> Limits:
+        """Limits from --pause-after and --only. Raises UsageError if the plan has no such stage or worker."""
+        from kubectl_upgrade.engine.run_state.run import Limits
+
+        pause_after, only = self.pause_after, self.only
+        stages = dict.fromkeys(stage.stage for hop in plan.hops for stage in hop.stages)
+        if pause_after and pause_after not in {
+            *stages,
+            *(f"{hop.to}/{s.stage}" for hop in plan.hops for s in hop.stages),
+        }:
+            raise UsageError(f"the plan has no stage {pause_after}", fix=f"its stages: {', '.join(stages)}")
+        known = {node.name for pool in plan.pools for node in pool.nodes}
+        known |= {f"{entry.namespace}:{entry.name}" for entry in plan.managed}
+        unknown = sorted(only - known)
+        if unknown:
+            raise UsageError(
+                f"--only: the plan has no worker {', '.join(unknown)}",
+                fix="`kubectl upgrade-cp show PLAN` lists its workers",
+            )
+        return Limits(pause_after=pause_after, only=only)
+
+
+def workload_names(typed: Iterable[str]) -> frozenset[str]:
+    """Names from --ignore-workload, also separated by commas. Raises UsageError for what cannot be a name."""
+    names = frozenset(name.strip() for words in typed for name in words.split(","))
+    wrong = sorted(name for name in names if not _WORKLOAD.fullmatch(name))
+    if wrong:
+        raise UsageError(
+            f"--ignore-workload: {wrong[0]!r} is not the name of a workload",
+            fix="give NAMESPACE/NAME without the kind, such as shop/web, or the name of a Node, APIService, CSI driver "
+            "or device",
+        )
+    return names

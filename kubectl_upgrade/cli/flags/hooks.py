@@ -1,0 +1,49 @@
+"""Flags for the operator's hooks, and what is printed about them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from typing import TYPE_CHECKING, Annotated, TypeAlias
+
+import typer
+
+from kubectl_upgrade.cli import topics
+from kubectl_upgrade.cli.terminal.output import notify
+from kubectl_upgrade.model.errors import PlanError
+from kubectl_upgrade.model.text import harmless
+
+if TYPE_CHECKING:
+    from kubectl_upgrade.planfile.plan import Plan
+    from kubectl_upgrade.world.hooks import HooksDirectory
+
+NoHooks: TypeAlias = Annotated[
+    bool, typer.Option("--no-hooks", help="Do not run your hooks.", rich_help_panel=topics.DRAINS)
+]
+
+
+def print_hooks(plan: Plan, hooks: Mapping[str, str] | None) -> None:
+    """Print which hooks a new plan runs, or that it runs none of the existing ones."""
+    if plan.hooks:
+        notify(f"this plan runs your hooks: {', '.join(plan.hooks)}")
+    elif hooks and plan.hops:
+        notify("your hooks do not run: this plan has none of the drains or hops that they are for")
+
+
+def hook_lines(plan: Plan, directory: HooksDirectory) -> Iterator[str]:
+    """A line for each hook of the plan: its file on this machine, or why `apply` would reject it."""
+    for name, file in plan.hooks.items():
+        try:
+            hook = directory.required(name, file)
+        except PlanError as error:
+            yield f"hook {name}: `apply` would reject it on this machine: {error.message}"
+        else:
+            yield f"hook {name}: {hook.path}, {hook.size} bytes, {file}"
+
+
+def hook_texts(plan: Plan, directory: HooksDirectory) -> Iterator[str]:
+    """The text of each hook that this machine has."""
+    for name, file in plan.hooks.items():
+        with suppress(PlanError):
+            path = directory.required(name, file).path
+            yield f"\n===== {path} =====\n{harmless(path.read_text(errors='replace'))}"

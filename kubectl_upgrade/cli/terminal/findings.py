@@ -1,0 +1,88 @@
+"""Prints the findings of checks. Identical findings share a line, and the most severe go where they are seen first."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Iterable, Iterator, Sequence
+from typing import TYPE_CHECKING, TextIO
+
+from kubectl_upgrade.cli.terminal.output import for_display, wrapped
+from kubectl_upgrade.model.text import several, some_of
+
+if TYPE_CHECKING:
+    from kubectl_upgrade.checks import CheckResult
+    from kubectl_upgrade.report.review import FindingText
+
+# result → its mark in the output and the mark's colour (ECMA-48), the worst first
+MARKS = {
+    "blocker": ("BLOCKS", "1;31"),
+    "warn": ("WARN", "33"),
+    "unknown": ("?", "35"),
+    "waived": ("waived", ""),
+    "info": ("info", ""),
+    "pass": ("ok", "32"),
+}
+_INDENT = max(len(mark) for mark, _ in MARKS.values()) + 2
+
+
+def print_check_results(check_results: Sequence[CheckResult], stream: TextIO | None = None) -> None:
+    """Print the findings, and count the checks that passed. The stream is stderr if none is given."""
+    from kubectl_upgrade.report.review import FindingText, with_their_nodes
+
+    found = ((one.result, one.check, one.finding) for one in check_results if one.finding is not None)
+    grouped = with_their_nodes(
+        (FindingText(result, check, f.message, f.fix, f.diff), f.node) for result, check, f in found
+    )
+    passed = sum(one.result == "pass" for one in check_results)
+    stream = stream or sys.stderr
+    # a terminal shows the end of the output; a file or a pager shows its beginning
+    for line in finding_lines(grouped, several(passed, "check") if passed else "", stream, worst_last=stream.isatty()):
+        print(line, file=stream)
+    stream.flush()
+
+
+def finding_lines(
+    found: Iterable[tuple[FindingText, list[str]]], passed: str, stream: TextIO, *, worst_last: bool
+) -> Iterator[str]:
+    """Format the findings for this stream. `passed` is the text of the `ok` row; if empty, there is no such row."""
+    rows: list[tuple[str, str, tuple[str, ...]]] = [("pass", passed, ())] if passed else []
+    rows += [(finding.result, _text(finding, nodes), finding.diff) for finding, nodes in _joined(found)]
+    order = list(MARKS)
+    for result, text, diff in sorted(rows, key=lambda row: order.index(row[0]), reverse=worst_last):
+        yield from _row(result, for_display(text), stream)
+        yield from (f"{' ' * _INDENT}  {for_display(line)}" for line in diff)
+
+
+def _joined(found: Iterable[tuple[FindingText, list[str]]]) -> Iterator[tuple[FindingText, list[str]]]:
+    """Print each cause once. An unreachable node affects most checks: they share a line, which refers to the finding
+    that names the cause.
+    """
+    unknown: dict[tuple[str, ...], list[FindingText]] = {}
+    known: list[tuple[FindingText, list[str]]] = []
+    for finding, nodes in found:
+        if finding.result == "unknown":
+            unknown.setdefault((finding.message, *nodes), []).append(finding)
+        else:
+            known.append((finding, nodes))
+    yield from known
+    for (message, *nodes), same in unknown.items():
+        cause = message.partition(": ")[2]
+        causes = (
+            finding.check for finding, on in known if cause and cause in finding.message and set(nodes) <= set(on)
+        )
+        first = next((same[0]._replace(message=f"not checked, see {check}", fix="") for check in causes), same[0])
+        yield first._replace(check=some_of([finding.check for finding in same])), nodes
+
+
+def _text(finding: FindingText, nodes: Sequence[str]) -> str:
+    where = f"{'on ' if len(nodes) > 1 else ''}{some_of(nodes)}: " if nodes else ""
+    return f"{finding.check}: {where}{finding.message}" + (f" ({finding.fix})" if finding.fix else "")
+
+
+def _row(result: str, text: str, stream: TextIO) -> list[str]:
+    mark, colour = MARKS[result]
+    first, *others = wrapped(f"{mark:>{_INDENT - 2}}  ", text, stream)
+    if colour and stream.isatty() and "NO_COLOR" not in os.environ and os.environ.get("TERM") != "dumb":
+        first = f"\x1b[{colour}m{first[: _INDENT - 2]}\x1b[0m{first[_INDENT - 2 :]}"
+    return [first, *others]

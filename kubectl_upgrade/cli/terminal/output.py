@@ -1,0 +1,103 @@
+"""What commands print, and in which form: messages on stderr, and data on stdout for people or for programs."""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Sequence
+from contextlib import suppress
+from enum import Enum
+from shutil import get_terminal_size
+from textwrap import wrap
+from typing import Annotated, TextIO, TypeAlias
+
+import typer
+
+from kubectl_upgrade.cli.terminal.suggested import completed
+from kubectl_upgrade.model.errors import StoppedError, UpgradeError
+from kubectl_upgrade.model.text import harmless, redacted
+
+# in fewer columns, a long word such as a path would be alone on most lines
+_NARROWEST = 40
+
+
+def for_display(text: str) -> str:
+    """A message as it is printed. It may quote nodes, the API and files, so secrets and control characters are removed.
+    Commands in it get the flags that they need.
+    """
+    return harmless(completed(redacted(text)))
+
+
+def wrapped(prefix: str, text: str, stream: TextIO) -> list[str]:
+    """The text after its prefix, with control characters escaped. On a terminal, it is wrapped between words."""
+    if not stream.isatty():
+        return [prefix + harmless(text)]
+    width = max(get_terminal_size().columns - len(prefix), _NARROWEST)
+    first, *others = wrap(harmless(text), width, break_long_words=False, break_on_hyphens=False) or [""]
+    return [prefix + first, *(" " * len(prefix) + line for line in others)]
+
+
+def notify(line: str = "") -> None:
+    """Print a message to stderr; a closed stderr never ends a run."""
+    with suppress(OSError):
+        print(for_display(line), file=sys.stderr, flush=True)
+
+
+def print_error(error: UpgradeError) -> None:
+    """Print an error and its fix. A stop that the user or the plan asked for is not called an error."""
+    notify(str(error) if isinstance(error, StoppedError) else f"error: {error}")
+    if error.fix:
+        notify(f"   -> {error.fix}")
+    if error.apply_again:
+        notify(f"      apply again: {error.apply_again}")
+
+
+class Output(Enum):
+    """Output formats that most commands have."""
+
+    TEXT = "text"
+    JSON = "json"
+    YAML = "yaml"
+
+
+OutputFlag: TypeAlias = Annotated[Output, typer.Option("--output", "-o", help="Output format.")]
+
+
+def as_text(data: object, form: str) -> str:
+    """The data as `json` or `yaml`."""
+    if form == "json":
+        return json.dumps(data, indent=2, ensure_ascii=False) + "\n"
+    import yaml
+
+    return yaml.safe_dump(data, sort_keys=False, allow_unicode=True, width=120)
+
+
+def write_data(data: object, output: Output) -> None:
+    """Print data to stdout as JSON or YAML."""
+    sys.stdout.write(as_text(data, output.value))
+
+
+def write_table(rows: Sequence[Sequence[str]]) -> None:
+    """Print a table to stdout. The first row has the names of the columns."""
+    for line in table_lines(rows):
+        typer.echo(line)
+
+
+def table_lines(rows: Sequence[Sequence[str]]) -> list[str]:
+    """The rows as lines, with columns as wide as their longest cell."""
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
+
+
+class ProgressForm(Enum):
+    """Values of `--progress`."""
+
+    AUTO = "auto"
+    PLAIN = "plain"
+    JSON = "json"
+
+
+ProgressFlag: TypeAlias = Annotated[
+    ProgressForm,
+    typer.Option("--progress", help="auto: live on a terminal, else plain; json: one event per line on stdout."),
+]

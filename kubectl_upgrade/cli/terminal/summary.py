@@ -1,0 +1,119 @@
+"""Prints the summary of a run."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from shutil import get_terminal_size
+from typing import TYPE_CHECKING
+
+from kubectl_upgrade.cli.terminal.output import notify
+from kubectl_upgrade.model.text import duration, natural, several, some_of
+
+if TYPE_CHECKING:
+    from kubectl_upgrade.engine.run_state.history import History
+    from kubectl_upgrade.facts.add_ons import Neighbours
+    from kubectl_upgrade.planfile.plan import Plan
+    from kubectl_upgrade.report.figures import NodeTimes
+
+# how many nodes the table of times lists, the slowest first
+_LISTED_NODES = 8
+_COLUMNS = ("total", "prepare", "kubeadm", "drain", "waits", "rest")
+_CELL = 8
+
+
+def left_behind_lines(plan: Plan) -> Iterator[str]:
+    """One line, or none if the plan upgrades every kubelet."""
+    from kubectl_upgrade.planfile.targets import left_behind
+
+    names = left_behind(plan)
+    if names:
+        yield f"kubelets that this plan does not upgrade: {some_of(names, 10)}"
+
+
+def print_summary(plan: Plan, history: History) -> None:
+    """Print the summary of a real run."""
+    run = history.journal.run[:8]
+    _print_run(plan, history, run, f"{plan.cluster.name} is at {plan.cluster.to}")
+    if not plan.is_maintenance:
+        notify("\nNot upgraded:")
+        for line in _not_touched(history.neighbours):
+            notify(f"  {line}")
+        notify(
+            f"\nIf an installer manages this cluster, set its version to {plan.cluster.to.bare} before it runs again"
+        )
+        notify("(for example, kube_version of kubespray or versions.kubernetes of KubeOne).")
+    notify("\nNext:")
+    notify(f"  kubectl get nodes   # all Ready at {plan.cluster.to}?")
+    notify(f"  kubectl upgrade-cp report {run} -o html > {run}.html   # the run's report")
+    for line in ("", *result_lines(plan, history)):
+        notify(line)
+
+
+def print_rehearsal_result(plan: Plan, history: History) -> None:
+    """Print the summary of a rehearsal."""
+    _print_run(plan, history, "RUN", f"the simulated cluster ended at {plan.cluster.to}")
+    for line in result_lines(plan, history):
+        notify(line)
+
+
+def result_lines(plan: Plan, history: History) -> Iterator[str]:
+    """The end of a summary: the number of nodes, the duration, and the health of the workloads."""
+    from kubectl_upgrade.planfile.targets import node_targets
+
+    verb = {"upgrade": "Upgraded", "rollback": "Rolled back", "maintenance": "Maintained"}[plan.purpose]
+    planned = {target.name for target in node_targets(plan)}
+    finished = len(history.nodes_done(plan) & planned)
+    nodes = (f"{finished} of " if finished < len(planned) else "") + several(len(planned), "node")
+    rollouts = f" and {several(len(plan.managed), 'group')} of Machines" if plan.managed else ""
+    done = f"{verb} {nodes}{rollouts} in {duration(history.total_seconds)}."
+    if history.health is None:
+        yield f"{done} The final health check of the workloads was done by another client."
+    elif history.health["not_healthy"]:
+        yield f"{done} Workloads are as healthy as before, except:"
+        yield f"  {some_of(history.health['not_healthy'], 10)}"
+    elif history.health["workloads"]:
+        yield f"{done} All workloads are as healthy as before ({history.health['workloads']} compared)."
+    else:
+        yield f"{done} No workloads were compared."
+
+
+def _print_run(plan: Plan, history: History, run: str, where: str) -> None:
+    """Print the times of the nodes, the availability of the API, and what remains on the cluster."""
+    from kubectl_upgrade.engine.on_nodes.backups import kept_backups
+    from kubectl_upgrade.report.figures import availability_lines, availability_of, times_of
+
+    for line in (
+        *time_lines(times_of(history), get_terminal_size().columns),
+        *availability_lines(availability_of(history)),
+    ):
+        notify(line)
+    backups = list(kept_backups(plan, history, run))
+    kept = " except its backups" if backups else ""
+    notify(f"\n{where}; all locks, labels, cordons and files of this run were removed{kept}")
+    for line in (*left_behind_lines(plan), *backups):
+        notify(line)
+
+
+def _not_touched(neighbours: Neighbours | None) -> Iterator[str]:
+    from kubectl_upgrade.report.figures import NOT_UPGRADED, other_add_ons
+
+    if neighbours is None:
+        yield f"{NOT_UPGRADED}: they could not be listed"
+        return
+    for kind, found in other_add_ons(neighbours):
+        yield f"{kind:<18}" + f"\n{'':20}".join(found)
+
+
+def time_lines(times: dict[str, NodeTimes], width: int) -> Iterator[str]:
+    """A table of the slowest targets and their times. A narrow terminal shows fewer columns."""
+    slowest = sorted(times, key=lambda name: times[name].total, reverse=True)[:_LISTED_NODES]
+    first = max(map(len, ("seconds", *slowest)))
+    columns = _COLUMNS[: max(1, (width - first) // _CELL)]
+    yield ""
+    yield "Time spent on each kind of work:"
+    yield f"{'seconds':<{first}}" + "".join(f"{column:>{_CELL}}" for column in columns)
+    for name in sorted(slowest, key=natural):
+        yield f"{name:<{first}}" + "".join(f"{getattr(times[name], column):>{_CELL}.1f}" for column in columns)
+    if len(times) > _LISTED_NODES:
+        mean = sum(node.total for node in times.values()) / len(times)
+        yield f"{len(times) - _LISTED_NODES} faster not shown; the mean over all targets is {duration(mean)}"

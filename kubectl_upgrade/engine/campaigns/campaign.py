@@ -1,0 +1,211 @@
+"""Reads a plan's state in a campaign from the cluster alone, and decides whether `apply` has anything to do."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime
+from http import HTTPStatus
+from typing import Literal
+
+from kubectl_upgrade.engine.campaigns.campaign_results import Result, read_result
+from kubectl_upgrade.engine.on_nodes.fences import run_records
+from kubectl_upgrade.engine.preflight.examine import require_planned_cluster
+from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.run_state.campaign_state import Campaign
+from kubectl_upgrade.engine.run_state.retry import LOOK_SECONDS, retry_api, unanswered
+from kubectl_upgrade.facts.nodes import read_nodes
+from kubectl_upgrade.model.errors import (
+    AccessError,
+    AlreadyDoneError,
+    ApiError,
+    PlanError,
+    UpgradeError,
+    WindowClosedError,
+)
+from kubectl_upgrade.model.names import NAMESPACE, RESULTS_NAME
+from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.window import Window
+from kubectl_upgrade.planfile.plan import Plan, digest
+from kubectl_upgrade.planfile.targets import left_behind
+from kubectl_upgrade.world import World
+
+__all__ = ["Campaign", "Standing", "find_campaign_run", "finished", "result_of", "standing"]
+
+# how long the only API server may be down while an action of a killed client replaces it
+_RESTART_SECONDS = 600
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Standing:
+    """The state of one plan in a campaign."""
+
+    state: Literal["new", "running", "waiting", "paused", "failed", "done", "aborted", "locked"]
+    """`running` includes a run whose client was killed. `locked`: by a run that the campaign may not continue"""
+    campaign: str = ""
+    run: str = ""
+    at: str = ""
+    """`hop/stage` of a stop, or `hop/stage/target` while it runs"""
+    approval: str = ""
+    message: str = ""
+    changed: bool = False
+    """a run that has stopped has changed a node"""
+    opens: datetime | None = None
+    """for `new` and `waiting`: when the maintenance window opens, if it is closed"""
+
+
+async def standing(world: World, plan: Plan, name: str = "") -> Standing:
+    """Read the plan's state in the campaign `name`, or in any campaign if it is empty. Uses only the API.
+
+    PlanError if this is another cluster, or if the nodes' versions contradict a recorded `done`.
+    """
+    held, result = await _read(world, plan, name, LOOK_SECONDS)
+    own = held.campaign if held is not None and _belongs_to(held, plan, name) else None
+    if held is not None and own is not None and own.state != "manual":
+        window = _window_at(plan, own.at) if own.state == "waiting" else None
+        return Standing(
+            state=own.state,
+            campaign=own.name,
+            run=held.run,
+            at=own.at or held.step,
+            approval=own.approval,
+            message=own.message,
+            changed=own.changed,
+            opens=_opens(world, window),
+        )
+    if result is not None and (name or held is None):
+        await _confirm_versions(world, plan, result)
+        return Standing(state=result.result, campaign=result.campaign, run=result.run)
+    if held is not None:
+        return Standing(state="locked", run=held.run, at=held.step, message=str(held))
+    return Standing(state="new", opens=_opens(world, _window_at(plan, "")))
+
+
+@dataclass(frozen=True, slots=True)
+class CampaignRun:
+    """An unfinished run of the campaign."""
+
+    run: str
+    redundant: bool
+    """it took the lock just after another run had finished the plan, and only has to release it"""
+
+
+async def find_campaign_run(world: World, plan: Plan, campaign: Campaign) -> CampaignRun | None:
+    """The run that `apply` has to take over, or None if it has to start one. Raises if it must do neither."""
+    held, result = await _read_when_api_returns(world, plan, campaign.name)
+    if held is not None and held.campaign is not None and _belongs_to(held, plan, campaign.name):
+        if held.campaign.state == "waiting":
+            _require_open(world, _window_at(plan, held.campaign.at))
+        held.campaign.resumed(campaign)
+        return CampaignRun(held.run, redundant=result is not None and result.run != held.run)
+    if result is not None:
+        raise await finished(world, plan, result)
+    if held is not None:
+        raise lock.locked(held)
+    _require_open(world, _window_at(plan, ""))
+    return None
+
+
+async def result_of(world: World, plan: Plan, campaign: Campaign) -> Result | None:
+    """The recorded result of the plan in the campaign, if its run has ended."""
+    return await retry_api(world.clock, lambda: read_result(world.cluster, campaign.name, digest(plan)))
+
+
+async def finished(world: World, plan: Plan, result: Result) -> UpgradeError:
+    """The outcome of applying a plan whose run in this campaign has ended."""
+    run = f"run {result.run[:8]}, ended {result.at}"
+    if result.result == "aborted":
+        return PlanError(
+            f"this plan was aborted in campaign {result.campaign} ({run}); nothing was changed",
+            fix="to try again, make a new plan and apply it under a new campaign name",
+        )
+    await _confirm_versions(world, plan, result)
+    return AlreadyDoneError(f"this plan is already done in campaign {result.campaign} ({run}); nothing was changed")
+
+
+def _belongs_to(held: lock.Holder, plan: Plan, name: str) -> bool:
+    own = held.campaign
+    return own is not None and own.state != "manual" and name in {own.name, ""} and held.plan == digest(plan)
+
+
+async def _read(world: World, plan: Plan, name: str, limit: float) -> tuple[lock.Holder | None, Result | None]:
+    """The lock is read first: a run writes its result before it releases the lock, so one of the two is seen."""
+
+    async def read() -> tuple[lock.Holder | None, Result | None]:
+        require_planned_cluster(plan, (await world.cluster.get(NAMESPACE))["metadata"]["uid"])
+        held = await lock.holder(world.cluster)
+        try:
+            return held, await read_result(world.cluster, name, digest(plan))
+        except ApiError as error:
+            if name or error.status != HTTPStatus.FORBIDDEN or error.starting:
+                raise
+            return held, None  # only campaigns need the permission to read their results
+
+    return await retry_api(world.clock, read, limit)
+
+
+async def _read_when_api_returns(world: World, plan: Plan, name: str) -> tuple[lock.Holder | None, Result | None]:
+    """Wait longer for the API server if a run has fenced the control planes. Fences alone do not say which campaign
+    the run belongs to, or whether it has paused, so nothing may be taken over until the lock can be read.
+    """
+    try:
+        return await _read(world, plan, name, LOOK_SECONDS)
+    except ApiError as error:
+        run = await _fencing_run(world, plan) if unanswered(error) else ""
+        if not run:
+            raise
+    try:
+        return await _read(world, plan, name, _RESTART_SECONDS)
+    except ApiError as error:
+        if unanswered(error):
+            error.fix = f"see `status PLAN`; to continue over ssh without the API server, add --take-over {run[:8]}"
+        raise
+
+
+async def _fencing_run(world: World, plan: Plan) -> str:
+    try:
+        records = await run_records(world, plan)
+    except AccessError:
+        return ""
+    return next((record.run for record in records.values() if record.run), "")
+
+
+async def _confirm_versions(world: World, plan: Plan, result: Result) -> None:
+    """PlanError if kubelets that the plan upgrades still have their old version: anybody who may write Leases can forge
+    a result. A maintenance changes no version, so it cannot be confirmed.
+    """
+    if result.result != "done" or plan.is_maintenance or not plan.hops:
+        return
+    before = {(node.uid, node.address): node.versions.kubelet for node in plan.control_planes}
+    before |= {(node.uid, node.address): pool.kubelet for pool in plan.pools for node in pool.nodes}
+    excluded = set(left_behind(plan))
+    old = [
+        f"{node.name} ({node.kubelet})"
+        for node in await retry_api(world.clock, lambda: read_nodes(world.cluster), LOOK_SECONDS)
+        if node.kubelet == before.get((node.uid, node.internal_ip)) != plan.cluster.to and node.name not in excluded
+    ]
+    if old:
+        raise PlanError(
+            f"Lease kube-system/{RESULTS_NAME} says that this plan is done in campaign {result.campaign}, but these "
+            f"nodes are not at {plan.cluster.to}: {some_of(old)}; nothing was changed",
+            fix="if the cluster was not rolled back, find out who wrote the Lease; then use a new campaign name",
+        )
+
+
+def _window_at(plan: Plan, at: str) -> Window | None:
+    """The window of the stage `hop/stage`, or the plan's first window if `at` is empty."""
+    stages = (stage for hop in plan.hops for stage in hop.stages if at in {f"{hop.to}/{stage.stage}", ""})
+    return next((stage.window for stage in stages if stage.window is not None), None)
+
+
+def _opens(world: World, window: Window | None) -> datetime | None:
+    now = world.clock.now()
+    return window.opens(now) if window is not None and window.closes(now) is None else None
+
+
+def _require_open(world: World, window: Window | None) -> None:
+    opens = _opens(world, window)
+    if window is not None and opens is not None:
+        when = f"{opens:%a %Y-%m-%d %H:%M} {window.zone}"
+        raise WindowClosedError(
+            f"the window {window} is closed until {when}; nothing was changed", "repeat this command then", opens
+        )

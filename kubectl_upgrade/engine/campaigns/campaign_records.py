@@ -1,0 +1,74 @@
+"""What a run writes for the next client of its campaign: why it stopped, and how it ended."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Literal
+
+from kubectl_upgrade.engine.campaigns.campaign_results import Result, write_result
+from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.run_state.campaign_state import CampaignState, approval_for
+from kubectl_upgrade.engine.run_state.events import Note
+from kubectl_upgrade.engine.run_state.retry import LOOK_SECONDS, retry_api
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.model.errors import ApiError, LockedError, StoppedError, UpgradeError, WindowClosedError
+from kubectl_upgrade.model.text import redacted
+from kubectl_upgrade.planfile.plan import digest
+
+_MESSAGE_LENGTH = 300
+
+
+def state_after(run: Run, error: UpgradeError) -> CampaignState | None:
+    """The campaign's state after this error in the current stage. None if there is nothing to record: the run is not
+    driven by a campaign, or has lost its lock.
+    """
+    current = run.campaign
+    if current is None or current.state == "manual" or run.stage is None or isinstance(error, LockedError):
+        return None
+    failed_units = tuple(sorted({*current.failed_units, *run.failed_units}))
+    hop, stage = run.stage
+    approval = approval_for(stage.stage, run.fence, run.failed)
+    if current.needs_approval:
+        return replace(current, approval=approval, failed_units=failed_units)  # keep the message of the first stop
+    state: Literal["waiting", "paused", "failed"] = "failed"
+    if isinstance(error, StoppedError):
+        state = "waiting" if isinstance(error, WindowClosedError) else "paused"
+    return replace(
+        current,
+        state=state,
+        at=f"{hop.to}/{stage.stage}",
+        approval="" if state == "waiting" else approval,
+        message=redacted(error.message).partition("\n")[0].removesuffix(":")[:_MESSAGE_LENGTH],
+        changed=bool(run.history.changed_nodes(run.plan)),
+        failed_units=failed_units,
+    )
+
+
+async def record_stop(run: Run, error: UpgradeError) -> None:
+    """Write into the lock why the run stops. LockedError if another client has taken the run over."""
+    state = state_after(run, error)
+    if state is None or (state.state == "paused" and run.stop.reason):
+        return  # after Ctrl-C, the next apply continues without an approval
+    run.campaign = state
+    try:
+        await retry_api(run.world.clock, lambda: lock.note_campaign(run.world.cluster, run.fence, state), LOOK_SECONDS)
+    except ApiError as failure:
+        run.watch(Note(f"this stop could not be recorded, so the next apply may continue: {failure.message}"))
+
+
+async def record_result(run: Run) -> None:
+    """Keep the result of a campaign's run, also if an operator has ended it by hand. Call it while the lock is held."""
+    if run.campaign is None:
+        return
+    clock = run.world.clock
+    held = await retry_api(clock, lambda: lock.holder(run.world.cluster))
+    ending = run.history.ending or (held.ending if held is not None else "")
+    if ending:
+        result = Result(
+            campaign=run.campaign.name,
+            plan=digest(run.plan),
+            result="done" if ending == "done" else "aborted",
+            run=run.fence.run,
+            at=clock.now().isoformat(timespec="seconds"),
+        )
+        await retry_api(clock, lambda: write_result(run.world.cluster if held is None else run.cluster, result))

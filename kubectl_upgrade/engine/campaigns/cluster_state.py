@@ -1,0 +1,129 @@
+"""How far one cluster of a wave is with its plan, read from the cluster alone."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Literal, TypeAlias
+
+from kubectl_upgrade.engine.campaigns.campaign import standing
+from kubectl_upgrade.engine.preflight.examine import require_planned_cluster
+from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.run_state.api_reachable import STATUS_SECONDS
+from kubectl_upgrade.engine.run_state.retry import retry_api, unanswered
+from kubectl_upgrade.facts.nodes import read_nodes
+from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.model.errors import AccessError, ApiError, PlanError, UpgradeError
+from kubectl_upgrade.model.facts import HostFacts
+from kubectl_upgrade.model.names import AHEAD, NAMESPACE
+from kubectl_upgrade.model.nodes import NodeObject
+from kubectl_upgrade.model.records import RunRecord
+from kubectl_upgrade.planfile.plan import Plan, digest
+from kubectl_upgrade.planfile.targets import left_behind, rolled_out
+from kubectl_upgrade.steps.base import machine
+from kubectl_upgrade.world import World
+
+# docs/fleets.md explains each of them
+State: TypeAlias = Literal[
+    "pending",
+    "running",
+    "waiting",
+    "paused",
+    "stopped",
+    "failed",
+    "blocked",
+    "ready",
+    "done",
+    "aborted",
+    "locked",
+    "unreachable",
+    "invalid",
+    "stale",
+]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ClusterState:
+    """One row of a wave's table."""
+
+    state: State
+    campaign: str = ""
+    run: str = ""
+    at: str = ""
+    """`hop/stage` of a stop, or `hop/stage/target` while it runs"""
+    message: str = ""
+    approval: str = ""
+    """the value of --approve that continues a paused or failed run"""
+    changed: bool = False
+    """a failed run has changed a node, or a running one retries such a failure or has no API server"""
+    repeatable: bool = False
+    """the plan changes no version, so another campaign can run it again"""
+    opens: datetime | None = None
+    """when the maintenance window opens, if it is closed"""
+    nodes: int | None = None
+    """None if the Nodes were not read"""
+    nodes_at_target: int | None = None
+
+
+async def cluster_state(world: World, plan: Plan, campaign: str = "") -> ClusterState:
+    """Read the state of this plan. Changes nothing. `campaign`: count only that campaign's runs as the plan's own."""
+    try:
+        namespace = await retry_api(world.clock, lambda: world.cluster.get(NAMESPACE), STATUS_SECONDS)
+        try:
+            require_planned_cluster(plan, namespace["metadata"]["uid"])
+        except PlanError as error:
+            return ClusterState(state="invalid", message=error.message)
+        return await _from_api(world, plan, campaign)
+    except AccessError as error:
+        run = await _run_in_fences(world, plan) if isinstance(error, ApiError) and unanswered(error) else ""
+        if run:
+            return ClusterState(state="running", run=run, changed=True, message="the API server is unavailable")
+        return ClusterState(state="unreachable", message=error.message)
+    except UpgradeError as error:
+        return ClusterState(state="stale", message=error.message)
+
+
+async def _from_api(world: World, plan: Plan, campaign: str) -> ClusterState:
+    found = await standing(world, plan, campaign)
+    nodes = await retry_api(world.clock, lambda: read_nodes(world.cluster), STATUS_SECONDS)
+    state = ClusterState(
+        state="pending" if found.state == "new" else found.state,
+        campaign=found.campaign,
+        run=found.run,
+        at=found.at,
+        message=found.message,
+        approval=found.approval,
+        changed=found.changed,
+        repeatable=plan.is_maintenance,
+        opens=found.opens,
+        nodes=len(nodes),
+        nodes_at_target=sum(node.kubelet == plan.cluster.to for node in nodes),
+    )
+    if campaign:
+        return state
+    # without a campaign, a run records neither why it has stopped nor that it is done
+    if state.state == "locked":
+        held = await retry_api(world.clock, lambda: lock.holder(world.cluster), STATUS_SECONDS)
+        if held is not None and held.plan == digest(plan):
+            return replace(state, state="running", message=f"started by {held.who}; may have stopped")
+    if state.state == "pending" and _has_reached_target(plan, nodes):
+        return replace(state, state="done", opens=None, message=f"the nodes are at {plan.cluster.to}")
+    return state
+
+
+def _has_reached_target(plan: Plan, nodes: Sequence[NodeObject]) -> bool:
+    """Does the plan change kubelets, and are all of them at its target? Versions prove nothing about other plans."""
+    excluded = set(left_behind(plan))
+    moved = {node.name for node in plan.control_planes if node.versions.kubelet != plan.cluster.to}
+    moved |= {node.name for pool in plan.pools if pool.kubelet != plan.cluster.to for node in pool.nodes}
+    rolls_out = any(rolled_out(plan, hop) for hop in plan.hops)
+    changes_kubelets = not plan.is_maintenance and (bool(moved - excluded) or rolls_out)
+    return changes_kubelets and all(node.kubelet == plan.cluster.to for node in nodes if node.name not in excluded)
+
+
+async def _run_in_fences(world: World, plan: Plan) -> str:
+    """The run that holds a control plane. It may be the reason why the API server does not answer."""
+    hosts = await probe_hosts(world.nodes, [machine(node) for node in plan.control_planes], ("run",))
+    records = (host.run for host in hosts.values() if isinstance(host, HostFacts))
+    return next((one.run for one in records if isinstance(one, RunRecord) and one.run not in {"", AHEAD}), "")

@@ -1,0 +1,194 @@
+"""Abort a stopped run: this machine's own, or another one whose id and plan are given."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from kubectl_upgrade.engine.cleanup.after_abort import report_remaining_state
+from kubectl_upgrade.engine.cleanup.clean_up import (
+    announce_ending,
+    clean_up,
+    only_prepared,
+    remaining_nodes,
+    remove_marks,
+)
+from kubectl_upgrade.engine.cleanup.undo import (
+    cancel_etcd_downgrade,
+    manual_undo,
+    release_rollouts,
+    return_kubelet,
+    return_settings,
+    undo_emulation,
+    undo_pin,
+)
+from kubectl_upgrade.engine.on_nodes.backups import kept_backups
+from kubectl_upgrade.engine.on_nodes.fences import fence_control_planes, fence_marked_nodes, run_record
+from kubectl_upgrade.engine.preflight.permissions import require_permissions
+from kubectl_upgrade.engine.preflight.take_over import find_run, require_plan_of_journal, require_plan_of_lock
+from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.run_state.events import Note
+from kubectl_upgrade.engine.run_state.history import History
+from kubectl_upgrade.engine.run_state.retry import retry_api, run_limited
+from kubectl_upgrade.engine.run_state.run import ApplyOptions, Run, open_run, take_lock
+from kubectl_upgrade.model.errors import AccessError, StepError, StoppedError, UsageError
+from kubectl_upgrade.model.names import NAMESPACE
+from kubectl_upgrade.model.records import RunRecord
+from kubectl_upgrade.planfile.plan import Plan, digest
+from kubectl_upgrade.planfile.read import load_unchecked
+from kubectl_upgrade.steps.base import NodeTarget
+from kubectl_upgrade.world import World
+
+
+async def abort(
+    world: World,
+    apply_options: ApplyOptions,
+    without: frozenset[str] = frozenset(),
+    *,
+    run: str = "",
+    plan: Plan | None = None,
+) -> None:
+    """Abort a run: uncordon and unlabel its nodes, then remove its fences, scripts and lock. What kubeadm and
+    the package manager changed stays.
+
+    `run`: id of a run that another machine started; it needs its `plan`, too. `without`: names of nodes that ssh cannot
+    reach any more. UsageError if there is no such run, StepError while an action still runs on a node.
+    """
+    if run:
+        await _end_foreign_run(world, apply_options, without, run, plan)
+    else:
+        await _end_own_run(world, apply_options, without, plan)
+
+
+async def _end_own_run(world: World, apply_options: ApplyOptions, without: frozenset[str], plan: Plan | None) -> None:
+    namespace = await retry_api(world.clock, lambda: world.cluster.get(NAMESPACE))
+    journal = await world.state.resume(namespace["metadata"]["uid"])
+    if journal is None:
+        held = await retry_api(world.clock, lambda: lock.holder(world.cluster))
+        raise UsageError(
+            "this machine has no unfinished run for this cluster",
+            fix=f"{held} can be aborted on the machine that started it, or with `abort --run {held.run[:8]} PLAN`"
+            if held is not None
+            else "no run holds the lock, so there is nothing to abort",
+        )
+    try:
+        history = await History.load(journal, world.clock)
+        run_plan = await _plan_of_run(world, history, plan)
+        if run_plan is None:
+            await journal.finish()
+            return
+        await retry_api(world.clock, lambda: require_permissions(world.cluster, run_plan, ending=True))
+        own = await open_run(world, run_plan, journal, apply_options)
+        await take_lock(own, apply_options.who, create=True, aborting=True)
+        await fence_marked_nodes(own, without)
+        await abort_run(own, without)
+    finally:
+        await journal.close()
+
+
+async def _plan_of_run(world: World, history: History, plan: Plan | None) -> Plan | None:
+    """The run's plan from its journal, or `plan` if the journal lost it. None if the run was killed before it recorded
+    anything. PlanError if the run started with another plan than `plan`.
+    """
+    if history.plan:
+        if plan is not None:
+            require_plan_of_journal(history, plan)
+        return load_unchecked(history.plan.encode(), "the run's plan")
+    held = await retry_api(world.clock, lambda: lock.holder(world.cluster))
+    run = history.journal.run
+    if plan is None and held is not None:
+        raise UsageError(f"the journal of run {run[:8]} is lost", fix="pass its plan: abort PLAN")
+    if plan is not None and held is not None and held.run == run:
+        require_plan_of_lock(held, plan)
+    return plan
+
+
+async def _end_foreign_run(
+    world: World, apply_options: ApplyOptions, without: frozenset[str], wanted: str, plan: Plan | None
+) -> None:
+    if plan is None:
+        raise UsageError("aborting a run from another machine requires its plan", fix=f"abort --run {wanted} PLAN")
+    found = await find_run(world, plan, wanted, without)
+    if found.offline:
+        raise AccessError(
+            "the API server is unavailable, but abort has to uncordon nodes", fix="repair it, then run abort again"
+        )
+    await retry_api(world.clock, lambda: require_permissions(world.cluster, plan, ending=True))
+    journal = await world.state.adopt(plan.cluster.uid, found.run, digest(plan))
+    try:
+        taken = await open_run(world, plan, journal, apply_options, found.epoch)
+        await take_lock(taken, apply_options.who, create=found.holder is None, aborting=True)
+        await fence_control_planes(taken, without)
+        await fence_marked_nodes(taken, without)
+        await abort_run(taken, without)
+    finally:
+        await journal.close()
+
+
+async def finish_ending(run: Run, how: str) -> None:
+    """Finish an interrupted abort or clean-up. StoppedError after an abort, because its plan is not done."""
+    run.watch(Note(f"run {run.fence.run[:8]} was ending ({how}); finishing that"))
+    await fence_control_planes(run)
+    # a client that has recorded the end itself knows from its journal which nodes it worked on
+    await fence_marked_nodes(run, all_done=how == "done" and not run.history.ending)
+    if how == "aborted":
+        await abort_run(run, frozenset())
+        raise StoppedError(
+            "the abort of this run is finished", fix="create a new plan for the remaining work", resumable=False
+        )
+    await clean_up(run)
+
+
+async def abort_run(run: Run, without: frozenset[str]) -> None:
+    """Undo the run's cordons, labels and settings, clean up, and report what stays. StepError while an action still
+    runs on a node, LockedError if a fence shows that another client took the run over.
+    """
+    targets = await remaining_nodes(run)
+    # in parallel: a run that prepares nodes has worked on all of them
+    await run_limited(partial(_require_idle, run), [target for target in targets if target.name not in without])
+    gone = {node.name for node in run.plan.control_planes} - {target.name for target in targets}
+    await fence_control_planes(run, without | gone)
+    await announce_ending(run, "aborted")
+    run.campaign = run.campaign and run.campaign.continued_manually()
+    await run_limited(partial(_restore_node, run, without), targets)
+    await cancel_etcd_downgrade(run, without | gone)
+    await return_settings(run, without | gone)
+    await undo_pin(run)
+    await undo_emulation(run)
+    await release_rollouts(run)
+    await clean_up(run, without)
+    for line in kept_backups(run.plan, run.history, run.fence.run):
+        run.watch(Note(line))
+    await report_remaining_state(run, [target for target in targets if target.name not in without])
+
+
+async def _require_idle(run: Run, target: NodeTarget) -> None:
+    try:
+        running = await _running_on(run, target)
+    except StepError:
+        if only_prepared(run, target):
+            return
+        raise
+    if running:
+        fix = f"wait for it (on the node: journalctl -fu {running}), then run abort again"
+        if run.campaign is not None and run.campaign.state != "manual":
+            fix += f"; until then campaign {run.campaign.name} can continue the run, so suspend its scheduler"
+        raise StepError(f"{running} is still running on {target.name}; nothing was changed", fix)
+
+
+async def _running_on(run: Run, target: NodeTarget) -> str | None:
+    """Name of this run's unit that is running on the node, or None."""
+    record = await run_record(run, target)
+    if not isinstance(record, RunRecord):
+        raise StepError(
+            f"{target.name}: the state of its actions could not be read: {record.reason}",
+            fix=f"run abort again when it is reachable, or `abort --without {target.name}` if it is lost",
+        )
+    return next((unit.unit for unit in record.units if unit.state == "running"), None)
+
+
+async def _restore_node(run: Run, without: frozenset[str], target: NodeTarget) -> None:
+    if target.name not in without:
+        await return_kubelet(run, target)
+    elif manual_undo(run, target):
+        run.watch(Note(f"{target.name}: {manual_undo(run, target)}"))
+    await remove_marks(run, target)

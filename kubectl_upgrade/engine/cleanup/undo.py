@@ -1,0 +1,243 @@
+"""Reverts what an aborted run changed on nodes and in the cluster, or reports what remains."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from contextlib import suppress
+from functools import partial
+
+from kubectl_upgrade.engine.on_nodes.actions import ActionRunner, newest_attempt, unit_stem
+from kubectl_upgrade.engine.on_nodes.fences import fence_node
+from kubectl_upgrade.engine.run_state.events import Note, StepSays
+from kubectl_upgrade.engine.run_state.retry import retry_api
+from kubectl_upgrade.engine.run_state.run import Run, step_context
+from kubectl_upgrade.facts.kubeadm_config import PATH, emulation, etcd_pin
+from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.model.errors import ApiError, StepError
+from kubectl_upgrade.model.facts import HostFacts
+from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.model.kept_settings import is_in_api
+from kubectl_upgrade.model.machines import ClusterTopology, MachineDeployment
+from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.unknown import Maybe
+from kubectl_upgrade.planfile.plan import StepId
+from kubectl_upgrade.planfile.targets import StageTarget, stage_targets, stages_of
+from kubectl_upgrade.steps import managed_object
+from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG
+from kubectl_upgrade.steps.base import Action, Managed, NodeTarget, WholeCluster, machine
+from kubectl_upgrade.steps.emulation import EndEmulation, finish_emulation
+from kubectl_upgrade.steps.etcd import CANCEL, CANCEL_BY_HAND, AllowEtcdDowngrade
+from kubectl_upgrade.steps.kubeadm import GIVE_BACK, KeepSettings, KubeadmApply
+from kubectl_upgrade.steps.kubelet import KubeletViaEndpoint, KubeletViaOwnApiserver
+from kubectl_upgrade.steps.released import PinEtcd, UnpinEtcd, clear_pin, forget_pin, read_pin
+
+_VIA_OWN = KubeletViaOwnApiserver()
+
+
+async def return_kubelet(run: Run, target: NodeTarget) -> None:
+    """Revert kubelet-via-endpoint on the node, if it was started there and the plan has not reverted it yet.
+
+    Raises StepError if the kubelet does not become healthy. The abort can then be repeated.
+    """
+    pairs = tuple(_pairs(run, target)) if isinstance(target, ControlPlane) else ()
+    if not pairs:
+        return
+    host = (await probe_hosts(run.world.nodes, [machine(target)], ("run",)))[target.name]
+    step_id = _undo_id(target, _VIA_OWN.NAME)
+    # an interrupted abort has already done it
+    if _returned(run, host, step_id) or not any(
+        _is_via_endpoint(run, host, via_endpoint, via_own) for via_endpoint, via_own in pairs
+    ):
+        return
+    await fence_node(run, target)
+    act = _undo_runner(run, target, host, _VIA_OWN.NAME)
+    try:
+        await act(_VIA_OWN.action(target, run.plan.cluster_configuration))
+    except StepError as error:
+        fix = f"fix the cause and abort again; or use abort --without {target.name}, and then run {_by_hand(target)}"
+        raise StepError(error.message, fix) from error
+    run.watch(Note(f"{target.name}: {_VIA_OWN.TITLE}: done"))
+
+
+def manual_undo(run: Run, target: NodeTarget) -> str:
+    """The manual fix for an unreachable node whose kubelet may still use the control plane endpoint; else empty."""
+    history = run.history
+    # without a journal, any step may have been started
+    unsure = target.name in history.adopted or not history.nodes_begun()
+    for _, via_own in _pairs(run, target):
+        returned = str(via_own) in history.steps_done or via_own.place in history.targets_done
+        if not returned and (unsure or via_own.place in history.targets_begun):
+            return f"its kubelet may still use the control plane endpoint; to revert that, run {_by_hand(target)}"
+    return ""
+
+
+def _by_hand(target: NodeTarget) -> str:
+    return f"on {target.name}: {_VIA_OWN.by_hand(target)}"
+
+
+def _pairs(run: Run, target: NodeTarget) -> Iterator[tuple[StepId, StepId]]:
+    """Ids of kubelet-via-endpoint and of the step that undoes it, for each stage that has both for this target."""
+    for hop, stage, targets in stages_of(run.plan):
+        steps = {type(planned.step): planned for planned in stage.steps}
+        if target in targets and KubeletViaEndpoint in steps and KubeletViaOwnApiserver in steps:
+            place = StageTarget(hop, stage, target)
+            yield place.id_of(steps[KubeletViaEndpoint]), place.id_of(steps[KubeletViaOwnApiserver])
+
+
+def _is_via_endpoint(run: Run, host: Maybe[HostFacts], via_endpoint: StepId, via_own: StepId) -> bool:
+    begun = newest_attempt(host, unit_stem(run.fence.run, via_endpoint))
+    return begun is not None and not _returned(run, host, via_own)
+
+
+def _returned(run: Run, host: Maybe[HostFacts], via_own: StepId) -> bool:
+    last = newest_attempt(host, unit_stem(run.fence.run, via_own))
+    return last is not None and (last.state, last.exit_code) == ("exited", 0)
+
+
+def _undo_id(target: NodeTarget, action: str) -> StepId:
+    """The id of an action that an abort runs."""
+    return StepId("abort", "abort", target.name, action)
+
+
+def _undo_runner(run: Run, target: NodeTarget, host: Maybe[HostFacts], action: str) -> ActionRunner:
+    """Prepare to run the action. `host` has the fact `run`, by which a repeated abort finds its earlier attempt."""
+    step_id = _undo_id(target, action)
+    return ActionRunner(
+        nodes=run.world.nodes,
+        clock=run.world.clock,
+        machine=machine(target),
+        fence=run.fence,
+        id=step_id,
+        last=newest_attempt(host, unit_stem(run.fence.run, step_id)),
+        progress=lambda line: run.watch(StepSays(step_id, line)),
+    )
+
+
+async def cancel_etcd_downgrade(run: Run, without: Collection[str]) -> None:
+    """Cancel the etcd downgrade that the run enabled, if any.
+
+    Otherwise etcd would remain at the older minor version after the next upgrade. Members that were already downgraded
+    do not change.
+    """
+    allowed = (place for place in stage_targets(run.plan) if place.stage.steps_of(AllowEtcdDowngrade))
+    if not any(map(run.history.has_begun, allowed)):
+        return
+    by_hand = f"to cancel the etcd downgrade manually, run on a control plane: {CANCEL_BY_HAND}"
+    await _on_one_control_plane(run, without, CANCEL, "the etcd downgrade is cancelled", by_hand)
+
+
+async def return_settings(run: Run, without: Collection[str]) -> None:
+    """Restore the settings of API objects that kubeadm overwrote, in case the run was interrupted before it did so.
+
+    Otherwise the next plan would mistake kubeadm's defaults for the cluster's own settings.
+    """
+    steps = [step for hop in run.plan.hops for stage in hop.stages for step in stage.steps_of(KeepSettings)]
+    kept = [name for step in steps for name in step.settings if is_in_api(name)]
+    begun = (place for place in stage_targets(run.plan) if place.stage.steps_of(KubeadmApply))
+    if kept and any(map(run.history.has_begun, begun)):
+        by_hand = f"check whether kubeadm has overwritten these settings: {some_of(list(dict.fromkeys(kept)))}"
+        done = "the API settings that the plan preserves have their original values"
+        await _on_one_control_plane(run, without, GIVE_BACK, done, by_hand)
+
+
+async def _on_one_control_plane(run: Run, without: Collection[str], action: Action, done: str, by_hand: str) -> None:
+    """Run a cluster-wide action on one control plane. Report `done` on success, otherwise the manual fix."""
+    for target in run.plan.control_planes:
+        if target.name in without:
+            continue
+        host = (await probe_hosts(run.world.nodes, [machine(target)], ("run",)))[target.name]
+        try:
+            await _undo_runner(run, target, host, action.name)(action)
+        except StepError as error:
+            run.watch(Note(f"{error.message}; {by_hand}"))
+        else:
+            run.watch(Note(done))
+        return
+    run.watch(Note(by_hand))
+
+
+async def undo_pin(run: Run) -> None:
+    """Remove the etcd tag that this run set in kubeadm-config, or kubeadm would keep it in every later upgrade.
+
+    Upgraded members keep their version. An annotation on the ConfigMap records which run set the tag.
+    """
+    context = step_context(run, WholeCluster(), StepId("abort", "abort", "cluster", UnpinEtcd.NAME))
+    tags = _tags_in_plan(run)
+    found = await retry_api(run.world.clock, lambda: run.world.cluster.get(PATH))
+    if not tags and etcd_pin(found).short_run_id != context.short_run_id:
+        return
+    pin = await retry_api(run.world.clock, lambda: read_pin(context))
+    if not pin.is_of(context):
+        if pin.tag in tags and not pin.annotation.short_run_id:
+            run.watch(
+                Note(
+                    f"etcd.local.imageTag is {pin.tag}, as in this plan, but there is no record that this run set it. "
+                    f"It is left unchanged, so kubeadm will keep etcd at that tag; to remove it: {EDIT_KUBEADM_CONFIG}"
+                )
+            )
+        return
+    if pin.tag != pin.annotation.set_to:
+        await retry_api(run.world.clock, lambda: forget_pin(context))
+        run.watch(Note(f"etcd.local.imageTag was changed to {pin.tag} after this run set it; leaving it unchanged"))
+        return
+    await retry_api(run.world.clock, lambda: clear_pin(context))
+    run.watch(
+        Note(f"etcd.local.imageTag is restored to {pin.annotation.before}; upgraded etcd members keep their version")
+    )
+
+
+def _tags_in_plan(run: Run) -> set[str]:
+    """Etcd tags that the plan's pin-etcd steps set, except the one that was there before."""
+    pins = (pin for hop in run.plan.hops for stage in hop.stages for pin in stage.steps_of(PinEtcd))
+    return {pin.tag for pin in pins} - {run.plan.cluster_configuration.etcd_image_tag}
+
+
+async def undo_emulation(run: Run) -> None:
+    """Remove the emulated version that this run set in kubeadm-config.
+
+    Control planes are not restarted, so they keep emulating it.
+    """
+    found = emulation(await retry_api(run.world.clock, lambda: run.world.cluster.get(PATH)))
+    context = step_context(run, WholeCluster(), StepId("abort", "abort", "cluster", EndEmulation.NAME))
+    if found.short_run_id != context.short_run_id:
+        return
+    await retry_api(run.world.clock, lambda: finish_emulation(context))
+    run.watch(
+        Note("emulated-version was removed from kubeadm-config; API servers keep the flag until they are replaced")
+    )
+
+
+async def release_rollouts(run: Run) -> None:
+    """Remove this run's annotation from the rollouts that it started, and let them continue.
+
+    Reverting them would replace all their Machines a second time. The annotation identifies them, so this does not need
+    the journal.
+    """
+    for entry in run.plan.managed:
+        try:
+            ours = await retry_api(run.world.clock, partial(_remove_annotation, run, entry))
+        except (ApiError, StepError) as error:
+            run.watch(Note(f"{managed_object.named(entry)}: {error.message}: left unchanged"))
+            continue
+        if ours:
+            run.watch(
+                Note(
+                    f"{managed_object.named(entry)}: its controllers continue the rollout that this run started (from "
+                    f"{entry.version}); to follow it: {managed_object.get_command(entry)}"
+                )
+            )
+
+
+async def release_skipped_rollouts(run: Run, absent: frozenset[str]) -> None:
+    """Like `release_rollouts`, for objects that are skipped because others changed them. `absent` has their uids."""
+    for entry in run.plan.managed:
+        if entry.uid not in absent:
+            continue
+        with suppress(ApiError, StepError):  # replaced, gone or not readable: there is no annotation of ours to remove
+            if await retry_api(run.world.clock, partial(_remove_annotation, run, entry)):
+                run.watch(Note(f"{managed_object.named(entry)}: this run no longer tracks it; its rollout continues"))
+
+
+async def _remove_annotation(run: Run, entry: MachineDeployment | ClusterTopology) -> bool:
+    target = Managed.of(entry)
+    return await managed_object.forget(step_context(run, target, StepId("abort", "abort", target.name, "forget")))

@@ -1,0 +1,1 @@
+"""The conditions that must hold before a run continues. They are not steps, so a plan cannot omit them."""

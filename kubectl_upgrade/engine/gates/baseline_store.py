@@ -1,0 +1,132 @@
+"""Keeps a run's health baseline in its journal, and in a Lease for a client that takes over without the journal.
+
+The baseline is not in the lock, because that is read before every change.
+"""
+
+from __future__ import annotations
+
+import zlib
+from base64 import b64decode, b64encode
+from dataclasses import replace
+from itertools import accumulate
+
+import msgspec
+
+from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.run_state.retry import retry_api, unanswered
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.facts.forbidden import FORBIDDEN
+from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError
+from kubectl_upgrade.model.names import BASELINE_NAME, BASELINE_PATH, LOCK_COLLECTION, LOCK_NAME
+from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.workloads.health import Baseline, Served, Workload
+
+_RUN, _BASELINE = "upgrade-cp/run", "upgrade-cp/baseline"
+# the API server allows 256 KiB for all annotations of an object
+_LONGEST = 250_000
+# limits decompression: anyone who can write the Lease could otherwise store data that expands a thousandfold
+_LONGEST_UNPACKED = 32 * 2**20
+
+
+class _Entry(msgspec.Struct, array_like=True):
+    kind: str
+    name: str
+    replicas: int
+    revisions: list[str]
+    nodes: list[int]
+    """positions in the list of nodes, delta-encoded so that they compress well"""
+
+
+class _Stored(msgspec.Struct):
+    nodes: list[str]
+    workloads: list[_Entry]
+    ignored: list[str]
+
+
+def encoded(baseline: Baseline) -> str:
+    """The baseline as compressed JSON in Base64."""
+    nodes = sorted({node for served in baseline.served.values() for node in served.nodes})
+    position = {node: number for number, node in enumerate(nodes)}
+    entries = []
+    for workload, served in sorted(baseline.served.items()):
+        positions = sorted(position[node] for node in served.nodes)
+        distances = [one - before for before, one in zip([0, *positions], positions, strict=False)]
+        entries.append(_Entry(*workload, served.replicas, sorted(served.revisions), distances))
+    return b64encode(zlib.compress(msgspec.json.encode(_Stored(nodes, entries, sorted(baseline.ignored))))).decode()
+
+
+def decoded(text: str) -> Baseline | None:
+    """None if the text is not a baseline."""
+    try:
+        unpacked = zlib.decompressobj().decompress(b64decode(text), _LONGEST_UNPACKED)
+        stored = msgspec.json.decode(unpacked, type=_Stored)
+        served = {
+            Workload(visible(entry.kind), visible(entry.name)): Served(
+                replicas=entry.replicas,
+                nodes=frozenset(stored.nodes[position] for position in accumulate(entry.nodes)),
+                revisions=frozenset(entry.revisions),
+            )
+            for entry in stored.workloads
+        }
+    except (ValueError, IndexError, zlib.error, msgspec.MsgspecError):
+        return None
+    return Baseline(served=served, ignored=frozenset(map(visible, stored.ignored)))
+
+
+async def load(run: Run) -> Baseline | None:
+    """The baseline that an earlier apply of this run took, if there is one."""
+    if run.history.baseline:
+        return decoded(run.history.baseline)
+    try:
+        lease = await retry_api(run.world.clock, lambda: run.world.cluster.get(BASELINE_PATH))
+    except ApiError as error:
+        if unanswered(error):
+            raise
+        return None
+    annotations = lease["metadata"].get("annotations") or {}
+    return decoded(annotations.get(_BASELINE, "")) if annotations.get(_RUN) == run.fence.run else None
+
+
+async def save(run: Run, baseline: Baseline) -> None:
+    """Write the baseline to the journal and the Lease if it has changed. A rejected Lease write is only a warning."""
+    text = encoded(baseline)
+    if text != run.history.baseline:
+        await run.history.record("baseline", "", baseline=text)
+    shared = baseline
+    while len(text) > _LONGEST:
+        largest = sorted(shared.served.items(), key=lambda one: -one[1].replicas - len(one[1].nodes))
+        shared = replace(shared, served=dict(largest[: len(largest) * 3 // 4]))
+        text = encoded(shared)
+    if shared is not baseline:
+        run.notify_once(
+            f"if another client takes over this run, its health gate will only cover the {len(shared.served)} "
+            "largest workloads"
+        )
+    try:
+        await retry_api(run.world.clock, lambda: _write_lease(run, text))
+    except ConflictError:  # an earlier request created it, but the response was lost
+        return
+    except ApiError as error:
+        if unanswered(error):
+            raise
+        why = "you lack the permission to get and patch it" if error.status == FORBIDDEN else error.message
+        run.notify_once(
+            f"cannot store the health baseline in the Lease {BASELINE_NAME}, so a client that takes over this run "
+            f"would record a new one: {why}; see `kubectl upgrade-cp rbac`"
+        )
+
+
+async def _write_lease(run: Run, text: str) -> None:
+    held = await lock.require(run.world.cluster, run.fence)
+    # the garbage collector deletes it together with the lock, even if an earlier release ends the run
+    owner = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "name": LOCK_NAME, "uid": held.uid}
+    wanted = {"annotations": {_RUN: run.fence.run, _BASELINE: text}, "ownerReferences": [owner]}
+    try:
+        # read first: the RBAC role of an earlier release can create this Lease, but cannot read it
+        found = (await run.world.cluster.get(BASELINE_PATH))["metadata"]
+        if not wanted.items() <= found.items():
+            await run.cluster.patch(BASELINE_PATH, {"metadata": wanted})
+    except NotFoundError:
+        metadata = {"name": BASELINE_NAME, "namespace": "kube-system", **wanted}
+        body = {"apiVersion": owner["apiVersion"], "kind": "Lease", "metadata": metadata, "spec": {}}
+        await run.cluster.create(LOCK_COLLECTION, body)

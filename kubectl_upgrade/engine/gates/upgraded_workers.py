@@ -1,0 +1,116 @@
+"""Verifies the upgraded workers before more start: they exist, are Ready, and pass the health gate."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from kubectl_upgrade.engine.gates.health_gate import require_health_before
+from kubectl_upgrade.engine.run_state.retry import retry_api, until
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.facts.nodes import read_nodes
+from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.model.text import several, some_of
+from kubectl_upgrade.planfile.plan import Hop, Stage
+from kubectl_upgrade.planfile.targets import StageTarget, targets_of
+from kubectl_upgrade.steps.base import Managed, Worker
+
+_SETTLE_SECONDS = 300
+_POLL_SECONDS = 5.0
+# the approximate maximum number of checks per pool; each one lists all pods of the cluster
+_CHECKS_PER_POOL = 10
+
+
+async def require_healthy_workers(run: Run, hop: Hop, stage: Stage, worker: Worker) -> None:
+    """Before the next batch, wait until the upgraded workers and all workloads are healthy.
+
+    Raises StepError if they remain unhealthy, and no more workers start. A batch is the number of workers that the
+    stage upgrades at once, or more in a large pool.
+    """
+    size = len(worker.pool.nodes)
+    batch = max(stage.most_unavailable(size), size // _CHECKS_PER_POOL)
+    subject = f"{hop.to}/{stage.stage}"
+    async with run.batches.looking:
+        run.raise_if_stopped()
+        done = sum(run.history.done_in[f"{hop.to}/{one.stage}"] for one in _worker_stages(hop))
+        before = run.batches.judged.get(subject)
+        if before is not None and done < before + batch:
+            return
+
+        async def problem() -> str | None:
+            return None if run.stop.reason else await _problem(run, hop, stage)
+
+        what = f"{several(done, 'upgraded worker')} to be healthy before starting {worker.name}"
+        try:
+            if done:
+                await until(run.world.clock, what, _SETTLE_SECONDS, problem, every_seconds=_POLL_SECONDS, at_first=1)
+            await require_health_before(run, worker)
+        except StepError:
+            run.stop.ask("stopped because upgraded workers or workloads are not healthy")
+            raise
+        run.raise_if_stopped()
+        run.batches.judged[subject] = done
+
+
+async def _problem(run: Run, hop: Hop, stage: Stage) -> str | None:
+    """Describe a problem with the upgraded workers, or return None. NotReady nodes count towards maxFailures."""
+    done = _upgraded(run, hop)
+    nodes = {node.uid: node for node in await read_nodes(run.world.cluster)}
+    not_ready = [worker.name for uid, worker in done.items() if uid in nodes and not nodes[uid].ready]
+    if not_ready and len(not_ready) + len(run.failed) > stage.max_failures:
+        return f"not Ready after the upgrade: {some_of(not_ready)}"
+    old = [
+        w.name
+        for uid, w in done.items()
+        if uid in nodes and nodes[uid].ready and not hop.is_reached(nodes[uid].kubelet)
+    ]
+    if old:
+        return f"the kubelet is older than {hop.to} again on {some_of(old)}"
+    return None
+
+
+def _upgraded(run: Run, hop: Hop) -> dict[str, Worker]:
+    """The hop's finished workers, by uid."""
+    return {
+        target.uid: target
+        for stage in _worker_stages(hop)
+        for target in targets_of(run.plan, hop, stage)
+        if isinstance(target, Worker) and str(StageTarget(hop, stage, target)) in run.history.targets_done
+    }
+
+
+def _worker_stages(hop: Hop) -> list[Stage]:
+    """The hop's stages that upgrade workers."""
+    return [stage for stage in hop.stages if stage.works_on_pool]
+
+
+async def require_canary(run: Run, hop: Hop, stage: Stage) -> bool:
+    """Whether the run should soak and pause after this stage. Not if its nodes are gone and no others depend on it.
+
+    Raises StepError if no worker of the stage is in the cluster at the hop's version, but more nodes would follow. A
+    canary that was deleted, replaced or upgraded further proves nothing.
+    """
+    canaries = [target for target in targets_of(run.plan, hop, stage) if isinstance(target, Worker)]
+    if not canaries or not stage.works_on_pool:
+        return True
+    nodes = await retry_api(run.world.clock, lambda: read_nodes(run.world.cluster))
+    existing = {node.uid for node in nodes if hop.is_maintenance or node.kubelet == hop.to}
+    if any(canary.uid in existing for canary in canaries):
+        return True
+    if not _others_follow(run, hop, stage, {node.uid for node in nodes}):
+        return False
+    raise StepError(
+        f"no node of {hop.to}/{stage.stage} ({some_of([c.name for c in canaries])}) is in the cluster at {hop.to}, "
+        "so there is nothing to check before the other nodes are upgraded",
+        fix="end this run with `kubectl upgrade-cp abort`, then create a new plan, which chooses a canary from the "
+        "existing nodes",
+        resumable=False,
+    )
+
+
+def _others_follow(run: Run, hop: Hop, stage: Stage, existing: Collection[str]) -> bool:
+    """Whether the next stage that still has nodes starts without its own pause. `existing` has the Nodes' uids."""
+    for later in hop.stages[hop.stages.index(stage) + 1 :]:
+        targets = targets_of(run.plan, hop, later)
+        if any(isinstance(one, Managed) or (isinstance(one, Worker) and one.uid in existing) for one in targets):
+            return later.after is None
+    return False

@@ -1,0 +1,87 @@
+"""Holds workers and control planes until they are expected to finish within their maintenance window."""
+
+from __future__ import annotations
+
+from kubectl_upgrade.engine.on_nodes.actions import newest_attempt, unit_stem
+from kubectl_upgrade.engine.on_nodes.fences import run_records
+from kubectl_upgrade.engine.run_state.retry import retry_api
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.model.errors import WindowClosedError
+from kubectl_upgrade.model.facts import HostFacts
+from kubectl_upgrade.model.names import CORDON_ANNOTATION
+from kubectl_upgrade.planfile.plan import Hop, Stage
+from kubectl_upgrade.planfile.sequences import StageSequence, sequence_of
+from kubectl_upgrade.planfile.targets import StageTarget, targets_of
+
+
+def require_worker_window(run: Run, hop: Hop, stage: Stage, turns: int = 1) -> None:
+    """Raise WindowClosedError unless `turns` workers, one at a time, are expected to finish within the window."""
+    if stage.window is None:
+        return
+    seconds, basis = _expected_seconds(run, hop, stage)
+    error = _does_not_fit(run, hop, stage, turns * seconds, f"a node needs {seconds:.0f} s ({basis})")
+    if error is not None:
+        raise error
+
+
+async def require_control_plane_window(run: Run, hop: Hop, stage: Stage) -> None:
+    """Raise WindowClosedError unless the rest of the stage's sequence is expected to finish within the window.
+
+    Once a control plane has been drained or changed, the sequence is finished at any time. Waiting would leave the
+    cluster with a drained control plane, or with API servers of different versions behind one address.
+    """
+    sequence = sequence_of(hop, stage, [node.name for node in run.plan.control_planes]) if stage.window else None
+    if sequence is None:
+        return
+    seconds = sequence.seconds_from(stage)
+    error = _does_not_fit(run, hop, stage, seconds, f"the control planes need {seconds} s")
+    if error is not None and not await _has_started(run, hop, sequence):
+        raise error
+
+
+async def _has_started(run: Run, hop: Hop, sequence: StageSequence) -> bool:
+    """Ask the nodes too, because a client that has taken the run over lacks the journal."""
+    targets = [
+        StageTarget(hop, stage, node) for stage in sequence.changing for node in targets_of(run.plan, hop, stage)
+    ]
+    if any(str(target) in run.history.targets_done for target in targets):
+        return True
+    names = {target.target.name for target in targets}
+    nodes = await retry_api(run.world.clock, run.node_list.fresh)
+    if any(node.name in names and node.annotations.get(CORDON_ANNOTATION) == run.fence.run[:8] for node in nodes):
+        return True
+    records = await run_records(run.world, run.plan)
+    return any(
+        newest_attempt(HostFacts(run=records[target.target.name]), unit_stem(run.fence.run, target.id_of(planned)))
+        for target in targets
+        for planned in target.stage.steps
+        if not (planned.step.HARMLESS or planned.step.AHEAD)
+    )
+
+
+def _does_not_fit(run: Run, hop: Hop, stage: Stage, seconds: float, needs: str) -> WindowClosedError | None:
+    window, now = stage.window, run.world.clock.now()
+    closes = window.closes(now) if window is not None else None
+    if window is None or (closes is not None and (closes - now).total_seconds() >= seconds):
+        return None
+    opens = window.opens(now)
+    when = f"{opens:%a %Y-%m-%d %H:%M} {window.zone}"
+    why = "is not open" if closes is None else f"closes in {(closes - now).total_seconds():.0f} s, but {needs}"
+    message = f"{hop.to}/{stage.stage}: the window {window} {why}; it opens again on {when}"
+    return WindowClosedError(message, f"run apply again at that time ({when}) to continue", opens)
+
+
+def _expected_seconds(run: Run, hop: Hop, stage: Stage) -> tuple[float, str]:
+    """Estimate how long a node of the stage takes, and describe the basis of the estimate.
+
+    This is the time of the slowest node so far, in this stage or else in the hop's other worker stages. Until a node
+    has finished, it is the sum of the stage's timeouts plus a few minutes.
+    """
+    alike = [other for other in hop.stages if other.works_on_pool]
+    for stages in ([stage], alike):
+        times = [run.history.slowest.get(f"{hop.to}/{one.stage}", 0.0) for one in stages]
+        if any(times):
+            return max(times), "the time of the slowest node so far"
+    return stage.longest_seconds, (
+        "no node has finished yet, so this is its drain, reboot and hook timeouts plus 5 minutes"
+    )

@@ -1,0 +1,1 @@
+"""Runs actions, hooks and tests for a node, and fences nodes against other runs."""

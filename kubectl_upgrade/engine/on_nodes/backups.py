@@ -1,0 +1,78 @@
+"""Downloads a run's backups from the nodes, and lists those that remain on the nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+
+from kubectl_upgrade.engine.run_state.events import Note
+from kubectl_upgrade.engine.run_state.history import JournalState
+from kubectl_upgrade.engine.run_state.retry import retry_ssh
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
+from kubectl_upgrade.planfile.targets import targets_of
+from kubectl_upgrade.steps.base import machine
+from kubectl_upgrade.steps.etcd import BackupEtcd
+from kubectl_upgrade.world import BACKUP_SUMS
+from kubectl_upgrade.world.backup_directory import NodeBackup
+
+BACKUPS = "/var/backups/upgrade-cp"
+
+
+def backs_up(stage: Stage) -> bool:
+    """Does the stage back up nodes?"""
+    return bool(stage.steps_of(BackupEtcd))
+
+
+def kept_backups(plan: Plan, past: JournalState, run: str) -> Iterator[str]:
+    """One line for each hop that left backups on nodes."""
+    for hop in plan.hops:
+        names = [target.name for stage in hop.stages for target in _saved(plan, hop, stage, past)]
+        if names:
+            # `report -o json` has this text, which therefore stays as it was released
+            yield (
+                f"backups of etcd and /etc/kubernetes stay on {', '.join(dict.fromkeys(names))}: "
+                f"{BACKUPS}/{run[:8]}-{hop.to} on each; they hold every Secret of the cluster; "
+                "`kubectl upgrade-cp backups` lists and deletes them"
+            )
+
+
+def _saved(plan: Plan, hop: Hop, stage: Stage, past: JournalState) -> Iterator[ControlPlane]:
+    """Control planes of the stage whose backup is done, according to the journal."""
+    names = {planned.name for planned in stage.steps if isinstance(planned.step, BackupEtcd)}
+    for target in targets_of(plan, hop, stage):
+        subject = f"{hop.to}/{stage.stage}/{target.name}"
+        done = subject in past.targets_done or any(f"{subject}/{name}" in past.steps_done for name in names)
+        if names and done and isinstance(target, ControlPlane):
+            yield target
+
+
+async def fetch_backups(run: Run, hop: Hop, stage: Stage) -> None:
+    """Download the stage's backups to the --backup-to directory, if there is one. Complete copies are skipped."""
+    if run.backup_to is None or not backs_up(stage):
+        return
+    for target in targets_of(run.plan, hop, stage):
+        if isinstance(target, ControlPlane):
+            local = run.backup_to.of(run.plan.cluster.name, run.fence.run[:8], str(hop.to), target.name)
+            if not local.complete:
+                await _fetch(run, str(hop.to), target, local)
+            run.watch(Note(f"{target.name}: backup saved in {local.folder}; it contains every Secret of the cluster"))
+
+
+async def _fetch(run: Run, version: str, target: ControlPlane, local: NodeBackup) -> None:
+    async def fetch(name: str) -> str:
+        copy = partial(run.world.nodes.fetch, machine(target), run.fence, version, name, local.new(name))
+        return await retry_ssh(run.world.clock, copy)
+
+    local.make()
+    await fetch(BACKUP_SUMS)
+    for name, wanted in local.sums().items():
+        found = await fetch(name)
+        if found != wanted:
+            raise StepError(
+                f"{target.name}: the downloaded {name} has sha256 {found}, but the node recorded {wanted}",
+                fix="check the node's disk and the backup on it, then run apply again to retry the download",
+            )
+    local.keep()

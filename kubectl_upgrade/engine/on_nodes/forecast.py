@@ -1,0 +1,132 @@
+"""Runs the step forecast-drains, for `prepare` and for `apply`."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
+
+from kubectl_upgrade.checks.drains import disruption_budgets
+from kubectl_upgrade.engine.on_nodes.actions import ActionRunner, Attend, StillRuns
+from kubectl_upgrade.engine.run_state.events import Note
+from kubectl_upgrade.engine.run_state.retry import retry_ssh
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.forecast import cluster_copy
+from kubectl_upgrade.forecast.drains import Drains, DrainStage, rehearse
+from kubectl_upgrade.forecast.result import Forecast
+from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError, PreflightError, StepError
+from kubectl_upgrade.model.text import several
+from kubectl_upgrade.planfile.plan import Hop, Plan
+from kubectl_upgrade.planfile.targets import nodes_at_once, targets_of_hop
+from kubectl_upgrade.steps.base import Action
+from kubectl_upgrade.steps.binaries import TRIED
+from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.steps.forecast import ForecastDrains
+from kubectl_upgrade.world import Fence, Machine, World
+
+_, _NOT_TRIED = TRIED
+
+
+def drains_of(plan: Plan, hop: Hop, step: ForecastDrains, ignored: frozenset[str] = frozenset()) -> Drains:
+    """The hop's drains, stage by stage. `ignored`: workloads that are evicted although the plan would surge them."""
+    stages = [
+        DrainStage([target.name for target in targets], nodes_at_once(stage, targets))
+        for stage, targets in zip(hop.stages, targets_of_hop(plan, hop), strict=True)
+        if targets and stage.steps_of(DrainNode)
+    ]
+    return Drains(stages=stages, surge=frozenset(plan.surge) - ignored, limit_seconds=step.limit_seconds)
+
+
+def blocks(plan: Plan, forecast: Forecast) -> bool:
+    """Has the forecast found a deadlock that the plan does not waive?"""
+    return bool(forecast.having("deadlock")) and all(one.check != disruption_budgets.name for one in plan.waivers)
+
+
+def require_no_deadlock(plan: Plan, forecast: Forecast, command: str) -> None:
+    """PreflightError if the forecast blocks the upgrade."""
+    if not blocks(plan, forecast):
+        return
+    abort = "run `kubectl upgrade-cp abort` and " if command == "apply" else ""
+    lines = "\n".join(forecast.lines("deadlock"))
+    effects = [effect for found in forecast.workloads.values() for effect in found if effect.kind == "deadlock"]
+    remedies = ["add capacity for the Pending pods"]
+    if any(effect.pdb for effect in effects):
+        remedies.append("relax the PodDisruptionBudget")
+    if not all(effect.pdb for effect in effects):
+        remedies.append("accept a surged Deployment's downtime with `apply --ignore-workload NAMESPACE/NAME`")
+    raise PreflightError(
+        f"drains would deadlock on {several(len(forecast.having('deadlock')), 'workload')}, so none was "
+        f"started:\n{lines}",
+        fix=f"{' or '.join(remedies)}, then run {command} again; to upgrade anyway, for example because an autoscaler "
+        f"will add nodes, {abort}plan again with --waive '{disruption_budgets.name}=REASON@until=YYYY-MM-DD'",
+    )
+
+
+async def forecast_in_run(  # noqa: PLR0913, PLR0917 - the step, its action, and where its result goes
+    run: Run, hop: Hop, step: ForecastDrains, runner: ActionRunner, action: Action, record: Callable[[str], None]
+) -> None:
+    """Forecast as a step of `apply`: print the summary and any waived deadlock, and `record` the summary."""
+    forecaster = Forecaster(
+        world=run.world,
+        plan=run.plan,
+        drains=drains_of(run.plan, hop, step, run.ignored_workloads),
+        machine=runner.machine,
+        fence=run.fence,
+        progress=runner.progress,
+    )
+    forecast = await forecaster.run(partial(runner, action))
+    run.notify_once(forecast.summary())
+    require_no_deadlock(run.plan, forecast, "apply")
+    for line in forecast.lines("deadlock"):
+        run.watch(Note(line))
+    if forecast.rehearsed:
+        record(forecast.summary())
+
+
+@dataclass(slots=True, kw_only=True)
+class Forecaster:
+    """Rehearses drains while the action forecast-drains keeps a copy of the cluster running. Use it once."""
+
+    world: World
+    plan: Plan
+    drains: Drains
+    machine: Machine
+    fence: Fence
+    progress: Callable[[str], None]
+    _result: Forecast | None = None
+
+    async def run(self, act: Callable[[Attend], Awaitable[str]]) -> Forecast:
+        """`act` runs the action, and returns its output. A deadlock is a result and no error."""
+        try:
+            output = await act(self._attend)
+        except StepError:
+            if self._result is None or not blocks(self.plan, self._result):
+                raise
+            return self._result
+        lines = reversed(output.splitlines())
+        reasons = [line.partition(": ")[2] for line in lines if line.startswith((_NOT_TRIED, "Failed: "))]
+        return self._result or Forecast(drains=self.drains.count, incomplete=": ".join(reasons) or "no copy was made")
+
+    async def _attend(self, still_runs: StillRuns) -> None:
+        """Wait until the copy is ready, and rehearse the drains. Returns at once if the action ends before."""
+        clock, relay = self.world.clock, partial(self.world.nodes.ask, self.machine, self.fence)
+        scheduler_names = None
+        while scheduler_names is None:
+            if not await still_runs():
+                return
+            with suppress(NodeUnreachableError):
+                scheduler_names = await cluster_copy.begin(relay)
+        try:
+            self._result = await rehearse(
+                self.drains,
+                cluster=self.world.cluster,
+                relay=relay,
+                scheduler_names=scheduler_names,
+                clock=clock,
+                progress=self.progress,
+            )
+        except AccessError as error:
+            self._result = Forecast(drains=self.drains.count, incomplete=error.message)
+        passed = not blocks(self.plan, self._result)
+        await retry_ssh(clock, lambda: cluster_copy.end(relay, passed=passed))

@@ -1,0 +1,118 @@
+"""Run the operator's hooks: around a planned drain or hop, and when a node is uncordoned otherwise."""
+
+from __future__ import annotations
+
+from kubectl_upgrade.engine.on_nodes.printed import Printed
+from kubectl_upgrade.engine.run_state.events import Note, StepSays
+from kubectl_upgrade.engine.run_state.retry import retry_api
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.facts.nodes import read_node
+from kubectl_upgrade.model.errors import StepError, StoppedError, UpgradeError
+from kubectl_upgrade.model.names import CORDON_ANNOTATION
+from kubectl_upgrade.planfile.plan import StepId, digest
+from kubectl_upgrade.planfile.targets import StageTarget, stages_of
+from kubectl_upgrade.steps.base import NodeTarget, Target, WholeCluster, Worker
+from kubectl_upgrade.steps.hooks import AfterUncordon, Hook
+from kubectl_upgrade.world import HookCall
+
+
+async def run_hook(run: Run, target: Target, step_id: StepId, hook: Hook) -> str:
+    """Run a hook for a node or a hop, and return what it printed. StepError unless it exits 0 in time."""
+    printed = Printed(lambda line: run.watch(StepSays(step_id, line)))
+    values = {"MOMENT": hook.NAME, "RUN": run.fence.run, "PLAN": digest(run.plan), "CONTEXT": run.world.context}
+    if isinstance(target, WholeCluster):
+        hop = next(hop for hop in run.plan.hops if str(hop.to) == step_id.hop)
+        values |= {"HOP_FROM": str(hop.from_), "HOP_TO": str(hop.to)}
+    else:
+        pool = target.pool.name if isinstance(target, Worker) else "control-plane"
+        values |= {"NODE": target.name, "ADDRESS": target.address, "POOL": pool}
+    call = HookCall(
+        name=hook.NAME,
+        file=hook.file,
+        node=target.name,
+        environment={f"UPGRADE_CP_{name}": value for name, value in values.items()},
+        limit_seconds=hook.timeout_seconds,
+    )
+    exit_code = await run.world.hooks.run(call, printed.add)
+    kept = await _keep(run, step_id, printed)
+    if exit_code != 0:
+        how = f"exited {exit_code}" if exit_code is not None else f"timed out after {hook.timeout_seconds} s"
+        raise StepError(
+            f"{step_id}: your hook {hook.NAME} {how}. Last lines of its output:\n{printed.tail}",
+            fix="fix the cause, then run apply again, which starts the hook again"
+            + (f" (full output: {kept})" if kept else ""),
+        )
+    return printed.text
+
+
+async def _keep(run: Run, step_id: StepId, printed: Printed) -> str:
+    """Save the output in the run's directory and return the file's path; empty if there is none."""
+    try:
+        return await run.history.journal.keep(step_id.file, printed.text) if printed.lines else ""
+    except StepError as error:  # what the hook has done matters more
+        run.watch(Note(f"the output of {step_id} could not be saved: {error.message}"))
+        return ""
+
+
+async def return_to_service(run: Run, place: StageTarget, why: UpgradeError) -> None:
+    """Run after-uncordon when a drain has failed or was refused (`why`), because other nodes may be drained next. The
+    next attempt runs all hooks again. StepError if the hook fails.
+    """
+    target, own = place.target, [planned for planned in place.stage.steps if isinstance(planned.step, Hook)]
+    done = [place.id_of(planned) for planned in own if str(place.id_of(planned)) in run.history.steps_done]
+    if isinstance(target, WholeCluster) or not own or not (done or isinstance(why, StepError)):
+        return
+    if isinstance(why, StoppedError) and run.stop.reason:
+        return  # somebody has stopped the run, which leaves every node as it is
+    node = await retry_api(run.world.clock, lambda: run.world.cluster.get(f"/api/v1/nodes/{target.name}"))
+    if node["metadata"].get("annotations", {}).get(CORDON_ANNOTATION) == run.fence.run[:8]:
+        return  # it is partly drained, and the next apply continues there
+    for step_id in done:
+        await run.history.record("step-undone", step_id)
+    hook = _planned_hook(run, target, AfterUncordon)
+    try:
+        if hook is not None:
+            await _run_outside(run, target, hook)
+    except StepError as error:
+        raise StepError(f"{why.message}\n{error.message}", error.fix) from why
+
+
+async def run_before_undo(run: Run, target: NodeTarget, kind: type[Hook]) -> None:
+    """Run the hook before a node is uncordoned or unlabelled outside the plan. A failure is only reported. A node that
+    is down is not brought back to service: a load balancer would send it requests, and storage would wait for it.
+    """
+    hook = _planned_hook(run, target, kind)
+    if hook is None or _stayed_in_service(run, target):
+        return
+    try:
+        node = await retry_api(run.world.clock, lambda: read_node(run.world.cluster, target.name))
+        if node is not None and not node.ready:
+            run.watch(Note(f"{target.name} is not Ready: run your hook {hook.NAME} manually when it is back"))
+            return
+        await _run_outside(run, target, hook)
+    except UpgradeError as error:
+        run.watch(Note(f"{target.name}: {error.message}\n  run this hook manually"))
+
+
+def _stayed_in_service(run: Run, target: NodeTarget) -> bool:
+    """Has the node only prepared ahead of its turn? A journal proves that if it is complete and there was no
+    take-over.
+    """
+    history = run.history
+    if history.epoch > 1 or history.journal.damaged or target.name in history.adopted:
+        return False
+    own = (StageTarget(hop, stage, target) for hop in run.plan.hops for stage in hop.stages)
+    left = [place for place in own if history.has_begun(place) and str(place) not in history.targets_done]
+    return bool(left) and all(place.stage.prepare_ahead and not history.had_turn(place) for place in left)
+
+
+def _planned_hook(run: Run, target: NodeTarget, kind: type[Hook]) -> Hook | None:
+    """The hook of this kind that the plan has for the node, if there is one."""
+    stages = (stage for _, stage, targets in stages_of(run.plan) if target in targets)
+    return next((hook for stage in stages for hook in stage.steps_of(kind)), None)
+
+
+async def _run_outside(run: Run, target: NodeTarget, hook: Hook) -> None:
+    """Run a hook of the plan outside its stage."""
+    run.watch(Note(f"{target.name}: {hook.TITLE}"))
+    await run_hook(run, target, StepId("abort", "abort", target.name, hook.NAME), hook)

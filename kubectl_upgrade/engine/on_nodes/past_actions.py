@@ -1,0 +1,192 @@
+"""Determines which actions of a run are done, from the records on its nodes and from its journal."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from itertools import takewhile
+
+from kubectl_upgrade.engine.on_nodes.actions import Attempt, newest_attempt, unit_stem
+from kubectl_upgrade.engine.on_nodes.fences import run_record, worked_on
+from kubectl_upgrade.engine.on_nodes.pod_test import skips_pod_test
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.model.names import CORDON_ANNOTATION
+from kubectl_upgrade.model.records import RunRecord
+from kubectl_upgrade.model.unknown import Maybe, Unknown
+from kubectl_upgrade.planfile.plan import Plan, PlannedStep
+from kubectl_upgrade.planfile.targets import StageTarget, stage_targets
+from kubectl_upgrade.steps.base import Action, WholeCluster, Worker
+from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode, UnmarkNode
+from kubectl_upgrade.steps.hooks import Hook
+from kubectl_upgrade.steps.pod_test import TryPod
+
+# facts that prove or disprove that a target's actions are done
+PROOFS = ("run", "kubeadm", "manifests")
+
+
+@dataclass(slots=True)
+class PastActions:
+    """Determines which steps of a stage are done on one target."""
+
+    run: Run
+    place: StageTarget
+    found: Maybe[HostFacts] = field(default_factory=lambda: Unknown("not asked"))
+    """what earlier applies of this run left on the node"""
+
+    def is_done(self, planned: PlannedStep) -> bool:
+        """Whether the step can be skipped.
+
+        Waits and API changes always run again, because the cluster may have changed in the meantime. There are two
+        exceptions: a node is not labelled or drained again for actions that are done, and a hook only runs once.
+        """
+        if isinstance(planned.step, Hook) and str(self.place.id_of(planned)) in self.run.history.steps_done:
+            return True
+        if skips_pod_test(self.run, self.place, planned, self.attempt):
+            return True
+        if self.action(planned) is not None:
+            return self.has_acted(planned)
+        if not planned.step.BEFORE_ACTIONS:
+            return False
+        acting = self.actions_after(planned)
+        return bool(acting) and all(map(self.has_acted, acting))
+
+    def actions_after(self, planned: PlannedStep) -> list[PlannedStep]:
+        """The steps with actions that follow this one; after a drain, only those before the node is uncordoned."""
+        steps = self.place.stage.steps
+        following = iter(steps[steps.index(planned) + 1 :])
+        if isinstance(planned.step, DrainNode):
+            following = takewhile(lambda other: not isinstance(other.step, UncordonNode), following)
+        # try-pod changes nothing, and most workers skip it
+        return [other for other in following if self.action(other) is not None and not isinstance(other.step, TryPod)]
+
+    def has_acted(self, planned: PlannedStep) -> bool:
+        """Whether the step's action has succeeded, according to the journal or to the node.
+
+        Raises StepError if it has, but its effect is missing on the node.
+        """
+        step, step_id = planned.step, self.place.id_of(planned)
+        last = self.attempt(planned)
+        exited = last is not None and (last.state, last.exit_code) == ("exited", 0)
+        if not exited and str(step_id) not in self.run.history.steps_done:
+            return False
+        if isinstance(self.found, HostFacts):
+            if step.was_reverted(self.found):
+                return False
+            wrong = step.missing_effect(self.found)
+            if wrong:
+                source = "the node's record" if exited else "the journal"
+                raise StepError(
+                    f"{step_id} is done according to {source}, but on {self.place.target.name} {wrong}",
+                    fix="the node was changed after this step: revert that change manually, or end the run with "
+                    "`kubectl upgrade-cp abort` and create a new plan",
+                )
+        return True
+
+    def action(self, planned: PlannedStep) -> Action | None:
+        """The action that the step runs on the node, or None."""
+        target = self.place.target
+        if isinstance(target, WholeCluster):
+            return None
+        return planned.step.action(target, self.run.plan.cluster_configuration)
+
+    def attempt(self, planned: PlannedStep) -> Attempt | None:
+        """The last attempt at the step's action, according to the node; None if there was none."""
+        return newest_attempt(self.found, unit_stem(self.run.fence.run, self.place.id_of(planned)))
+
+
+async def has_started_action(run: Run, place: StageTarget, steps: Sequence[PlannedStep]) -> bool:
+    """Whether the target's node has a record of one of these steps. False if the node is unreachable."""
+    if isinstance(place.target, WholeCluster):
+        return False
+    hosts = {place.target.name: HostFacts(run=await run_record(run, place.target))}
+    units = _units(hosts, run.fence.run, place)
+    return any(unit_stem(run.fence.run, place.id_of(planned)) in units for planned in steps)
+
+
+def settled_targets(plan: Plan, run: str, facts: Facts) -> tuple[str, ...]:
+    """Targets (`hop/stage/target`) that must be done, because the run has started a later one: a node has a unit of it,
+    or a control plane is cordoned by the run.
+
+    Hops, their control-plane stages and the control planes in them run strictly in order. Workers may be chosen in any
+    order (`--only`), and targets of a parallel stage finish in any order, so only their own records count.
+    """
+    walked = list(stage_targets(plan))
+    begun = [index for index, place in enumerate(walked) if _stems(plan, run, place) & _units(facts.hosts, run, place)]
+    last = _last_started(walked, run, facts, begun[-1] if begun else -1)
+    if last < 0:
+        return ()
+    passed = (
+        str(place)
+        for place in walked[:last]
+        if place.hop is not walked[last].hop or not (place.stage.parallel or isinstance(place.target, Worker))
+    )
+    return tuple(dict.fromkeys((*passed, *_finished_workers(plan, run, facts, [walked[index] for index in begun]))))
+
+
+def _finished_workers(plan: Plan, run: str, facts: Facts, begun: Sequence[StageTarget]) -> Iterator[str]:
+    """Workers whose actions have all succeeded, and whose label the stage's last step has removed."""
+    marked = {node.name for node in facts.nodes if worked_on(node, run[:8])}
+    succeeded = steps_by_units(plan, run, facts.hosts)
+    for place in begun:
+        target, steps = place.target, place.stage.steps
+        if isinstance(target, Worker) and target.name not in marked and isinstance(steps[-1].step, UnmarkNode):
+            acting = (p for p in steps if p.step.action(target, plan.cluster_configuration) is not None)
+            if all(str(place.id_of(p)) in succeeded or isinstance(p.step, TryPod) for p in acting):
+                yield str(place)
+
+
+def _last_started(walked: Sequence[StageTarget], run: str, facts: Facts, last: int) -> int:
+    """Index of the last started target. It may come after `last`: a control plane is cordoned before it has a unit."""
+    cordoned = {node.name for node in facts.nodes if node.annotations.get(CORDON_ANNOTATION) == run[:8]}
+    drains = [
+        index
+        for index, (_, stage, target) in enumerate(walked)
+        if isinstance(target, ControlPlane) and target.name in cordoned and stage.steps_of(DrainNode)
+    ]
+    return last if last in drains else next((index for index in drains if index > last), last)
+
+
+def _stems(plan: Plan, run: str, place: StageTarget) -> set[str]:
+    """Names (without the attempt's number) of the units that run the target's actions in this stage."""
+    target = place.target
+    if isinstance(target, WholeCluster):
+        return set()
+    acting = (p for p in place.stage.steps if p.step.action(target, plan.cluster_configuration) is not None)
+    return {unit_stem(run, place.id_of(planned)) for planned in acting}
+
+
+def _units(hosts: Mapping[str, Maybe[HostFacts]], run: str, place: StageTarget) -> set[str]:
+    """Names (without the attempt's number) of the run's units that the target's node has recorded."""
+    host = hosts.get(place.target.name)
+    record = host.run if isinstance(host, HostFacts) else None
+    if not isinstance(record, RunRecord) or record.run != run:
+        return set()
+    return {unit.unit.rpartition("-")[0] for unit in record.units}
+
+
+def steps_by_units(plan: Plan, run: str, hosts: Mapping[str, Maybe[HostFacts]]) -> set[str]:
+    """Ids of the steps whose action has succeeded, according to the nodes' records."""
+    succeeded = {
+        unit.unit.rpartition("-")[0]
+        for host in hosts.values()
+        if isinstance(host, HostFacts) and isinstance(host.run, RunRecord) and host.run.run == run
+        for unit in host.run.units
+        if (unit.state, unit.exit_code) == ("exited", 0)
+    }
+    if not succeeded:
+        return set()
+    ids = (place.id_of(planned) for place in stage_targets(plan) for planned in place.stage.steps)
+    return {str(step_id) for step_id in ids if unit_stem(run, step_id) in succeeded}
+
+
+def preparing_units(plan: Plan, run: str) -> frozenset[str]:
+    """Names (without the attempt's number) of all units that only prepare nodes."""
+    return frozenset(
+        unit_stem(run, place.id_of(planned))
+        for place in stage_targets(plan)
+        if place.stage.is_harmless
+        for planned in place.stage.steps
+    )

@@ -1,0 +1,326 @@
+"""Compare a cluster with its plan, and run the checks."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass, replace
+
+from kubectl_upgrade.checks import CHECKS, CheckResult, blockers, run_checks
+from kubectl_upgrade.checks.base import CheckContext
+from kubectl_upgrade.engine.on_nodes.fences import worked_on
+from kubectl_upgrade.engine.on_nodes.past_actions import preparing_units, settled_targets, steps_by_units
+from kubectl_upgrade.engine.on_nodes.pod_test import is_baseline_stage
+from kubectl_upgrade.engine.run_state.history import History, JournalState
+from kubectl_upgrade.engine.run_state.retry import LOOK_SECONDS, retry_api
+from kubectl_upgrade.facts.certificates import unrenewed_serving_certificates
+from kubectl_upgrade.facts.config_maps import read_replaced_objects
+from kubectl_upgrade.facts.gather import gather
+from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.model.errors import AccessError, PlanError, PreflightError
+from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.inventory import PoolNode
+from kubectl_upgrade.model.names import NAMESPACE
+from kubectl_upgrade.model.records import RunRecord
+from kubectl_upgrade.model.text import several
+from kubectl_upgrade.planfile.drift import Drifts, drift_of
+from kubectl_upgrade.planfile.expected import Progress
+from kubectl_upgrade.planfile.plan import Hop, Kind, Plan
+from kubectl_upgrade.planfile.targets import stage_targets
+from kubectl_upgrade.steps.base import Managed
+from kubectl_upgrade.steps.control_plane import ReplaceEtcd
+from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
+from kubectl_upgrade.steps.released import PinEtcd
+from kubectl_upgrade.world import Machine, World
+
+# these checks may fail on a node that the run is upgrading; the run's own waits verify the node afterwards
+_WHILE_WORKED_ON = frozenset({"node-answers", "nodes-ready", "nodes-reachable", "version-skew"})
+# facts that only `plan` gathers. Packages and images are not listed, because the first stage downloads them
+_PLAN_ONLY_FACTS = frozenset({"changed-files", "configured-paths", "kubelet-settings", "rendered"})
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Examined:
+    """The result for a cluster that matches its plan and passes the checks."""
+
+    check_results: tuple[CheckResult, ...]
+    notes: tuple[str, ...]
+    """messages about nodes that are skipped or not in the plan, with the reason"""
+    absent: frozenset[str]
+    """uids of the plan's workers and MachineDeployments that are skipped"""
+    begun: frozenset[str]
+    """names of nodes and rollouts that the run has started, according to its journal or to its marks on them"""
+    prepared: frozenset[str]
+    """names of nodes that the run has only prepared, according to its records on them"""
+    settled: tuple[str, ...]
+    """finished targets (`hop/stage/target`), according to the nodes"""
+    serving_certificates: tuple[str, ...] = ()
+    """as in Neighbours"""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Comparison:
+    """How a cluster compares with its plan, before the checks run."""
+
+    run: str
+    """id of the unfinished run; empty for a new one"""
+    facts: Facts
+    drifts: Drifts
+    begun: frozenset[str]
+    prepared: frozenset[str]
+    settled: tuple[str, ...]
+    """these three: see Examined"""
+    half_done: frozenset[str]
+    """`begun`, or empty between two hops"""
+
+
+async def examine(world: World, plan: Plan, history: History | None = None, *, run: str = "") -> Examined:
+    """Gather facts, compare them with the plan, and run the checks.
+
+    To resume a run, pass its `history`, or its id as `run` if the journal is on another machine.
+
+    Raises PlanError if the plan is stale or a waiver has expired, AccessError if a control plane cannot be compared,
+    and PreflightError if a check finds a blocker. Once the run has changed nodes, problems on workers no longer stop
+    it: it skips those workers or waits for them.
+    """
+    found = await compare(world, plan, history, run=run)
+    facts, drifts, begun, half_done = found.facts, found.drifts, found.begun, found.half_done
+    if not half_done:
+        _require_valid_waivers(world, plan)
+    if drifts.unknown:
+        raise AccessError(
+            f"cannot compare the cluster with the plan:\n{_indented(drifts.unknown)}",
+            fix="run the same command again when the nodes listed above are reachable"
+            + (
+                "; if one of them is lost for good, run `kubectl upgrade-cp abort --without NODE`, then replace it"
+                if found.run
+                else ""
+            ),
+        )
+    if drifts.refused:
+        versions = {facts.kubeadm_config.kubernetes_version, *(node.kubelet for node in facts.linux)}
+        if not begun and versions == {plan.cluster.to} and not plan.is_maintenance:
+            raise PlanError(f"the cluster is already at {plan.cluster.to}", fix="this plan has nothing left to do")
+        again = "create a new plan" + (" with `kubectl upgrade-cp rollback -o FILE`" if plan.is_rollback else "")
+        raise PlanError(
+            f"the plan is stale, because the cluster has changed since it was created:\n{_indented(drifts.refused)}",
+            fix=f"end this run with `kubectl upgrade-cp abort`, then {again}" if begun else again,
+        )
+    waived = frozenset(waiver.check for waiver in plan.waivers)
+    if not found.run:
+        _require_plan_without_blockers(plan, waived)
+    check_results = run_checks(facts, _check_context(plan, facts, found.run), waived)
+    stops = _blocking(check_results, facts, half_done)
+    if stops:
+        message = f"the checks found {several(len(stops), 'blocker')}:\n{_indented(stops)}"
+        raise PreflightError(message, fix="fix the problems listed above")
+    # the remaining blockers only warn: the run's own waits check them
+    results = tuple(replace(j, result="warn") if j.result == "blocker" else j for j in check_results)
+    skipped = {worker.name: worker for worker in drifts.skipped}
+    absent = frozenset(target.uid for target in _skippable(plan) if target.name in skipped)
+    notes = [f"{worker.name} {worker.why}: skipped" for worker in drifts.skipped]
+    notes += [f"{name} is not in the plan: it will not be changed" for name in drifts.new]
+    return Examined(
+        check_results=results,
+        notes=tuple(notes),
+        absent=absent,
+        begun=begun,
+        prepared=found.prepared - begun,
+        settled=found.settled,
+        serving_certificates=unrenewed_serving_certificates(facts),
+    )
+
+
+async def compare(world: World, plan: Plan, history: History | None = None, *, run: str = "") -> Comparison:
+    """Gather facts, and compare them with the plan and with the run's changes so far. For arguments, see `examine`."""
+    run = history.journal.run if history else run
+    # an API server may be restarting: the run's client may have died during its upgrade
+    namespace = await retry_api(world.clock, lambda: world.cluster.get(NAMESPACE), LOOK_SECONDS)
+    require_planned_cluster(plan, namespace["metadata"]["uid"])
+    target = None if plan.drains_all else plan.cluster.to
+    questions: tuple[str, ...] = ("reboot",) if _steps_of(plan, RebootNode) else ()
+    if questions or _steps_of(plan, InstallUpdates):
+        questions += ("etcd-services",)
+    facts = await retry_api(world.clock, lambda: gather(world, target=target, on_demand=questions), LOOK_SECONDS)
+    if plan.replaced_objects is not None or plan.reviewed_configuration is not None:
+        objects = await retry_api(world.clock, lambda: read_replaced_objects(world.cluster), LOOK_SECONDS)
+        facts = replace(facts, replaced_objects=objects)
+    known = begun = history.changed_nodes(plan) if history else frozenset[str]()
+    prepared: frozenset[str] = frozenset()
+    if run:
+        facts = await _probe_changed_workers(world, plan, facts, begun)
+        signs, prepared = _started_and_prepared(plan, facts, run)
+        begun |= signs
+    whole = history is not None and begun == known and not _has_half_done_hop(plan, history)
+    half_done = frozenset[str]() if whole else begun
+    settled = settled_targets(plan, run, facts)
+    journal = history or JournalState()
+    progress = Progress(
+        short_run_id=run[:8],
+        begun=begun,
+        steps_done=frozenset(journal.steps_done | steps_by_units(plan, run, facts.hosts)),
+        targets_done=frozenset({*journal.targets_done, *settled}),
+    )
+    return Comparison(
+        run=run,
+        facts=facts,
+        drifts=drift_of(plan, facts, progress),
+        begun=begun,
+        prepared=prepared,
+        settled=settled,
+        half_done=half_done,
+    )
+
+
+def require_planned_cluster(plan: Plan, uid: str) -> None:
+    """Raise PlanError if this is not the plan's cluster. Call it before contacting nodes, which may be unreachable."""
+    if uid != plan.cluster.uid:
+        raise PlanError(
+            f"the plan is for the cluster {plan.cluster.name}, whose kube-system namespace has the uid "
+            f"{plan.cluster.uid}; in the current cluster it has the uid {uid}",
+            fix="select the plan's cluster with --context or --kubeconfig, or create a new plan for this one",
+        )
+
+
+def _started_and_prepared(plan: Plan, facts: Facts, run: str) -> tuple[frozenset[str], frozenset[str]]:
+    """Names of nodes and rollouts that the run has started, and of nodes that it has only prepared. Both are read from
+    its labels, annotations and units, so this needs no journal.
+    """
+    marked = {node.name for node in facts.nodes if worked_on(node, run[:8])}
+    rolling = facts.machines.rolled_out_by
+    marked |= {target.name for target in map(Managed.of, plan.managed) if rolling.get(target.uid) == run[:8]}
+    prepared: set[str] = set()
+    harmless = preparing_units(plan, run)
+    for name, host in facts.hosts.items():
+        record = host.run if isinstance(host, HostFacts) else None
+        if isinstance(record, RunRecord) and record.run == run and record.units:
+            only_prepared = {unit.unit.rpartition("-")[0] for unit in record.units} <= harmless
+            (prepared if only_prepared else marked).add(name)
+    return frozenset(marked), frozenset(prepared)
+
+
+async def _probe_changed_workers(world: World, plan: Plan, facts: Facts, begun: frozenset[str]) -> Facts:
+    """Also probe the workers that this run may have finished: those whose kubelet has changed, or all of them in a
+    maintenance, which changes no version.
+    """
+    kubelets = {node.name: node.kubelet for node in facts.workers}
+    known = begun | facts.hosts.keys()
+    suspects = [
+        Machine(worker.name, worker.address)
+        for pool in plan.pools
+        for worker in pool.nodes
+        if worker.name not in known and (plan.is_maintenance or kubelets.get(worker.name, pool.kubelet) != pool.kubelet)
+    ]
+    return replace(facts, hosts={**facts.hosts, **await probe_hosts(world.nodes, suspects, ("run",))})
+
+
+def _has_half_done_hop(plan: Plan, history: History) -> bool:
+    """Whether the run has started a hop and not finished it.
+
+    Between two hops the cluster is consistent, so every blocker stops the run there, as it would stop a new run. This
+    also returns True when all hops are done, because nothing should stop the cleanup.
+    """
+    left = [hop for hop in plan.hops if not _is_done(plan, history, hop)]
+    return bool(history.adopted) or not left or any(history.changed_nodes(plan, hop) for hop in left)
+
+
+def _is_done(plan: Plan, history: History, hop: Hop) -> bool:
+    needed = (place for place in stage_targets(plan) if place.hop is hop and not is_baseline_stage(place.stage))
+    return history.targets_done.issuperset(map(str, needed))
+
+
+def _require_plan_without_blockers(plan: Plan, waived: Collection[str]) -> None:
+    """Raise PreflightError if the plan records a blocker of a check that `apply` lacks the facts to repeat."""
+    blind = {name for name, check in CHECKS.items() if _PLAN_ONLY_FACTS.intersection(check.scripts)} - {*waived}
+    stops = [
+        f"{entry.check}: {f'{entry.node}: ' if entry.node else ''}{entry.message}"
+        for entry in plan.preflight
+        if entry.result == "blocker" and entry.check in blind
+    ]
+    if stops:
+        raise PreflightError(
+            f"this plan had {several(len(stops), 'blocker')} when it was created:\n{_indented(stops)}",
+            fix="fix the problems listed above, then create a new plan: only `plan` runs these checks",
+        )
+
+
+def _require_valid_waivers(world: World, plan: Plan) -> None:
+    today = world.clock.now().date().isoformat()
+    for waiver in plan.waivers:
+        if waiver.until < today:
+            raise PlanError(
+                f"the waiver for {waiver.check} expired on {waiver.until} ({waiver.reason})",
+                fix="fix the cause, or create a new plan with a new waiver",
+            )
+
+
+def _check_context(plan: Plan, facts: Facts, run: str) -> CheckContext:
+    """The properties of the plan that checks depend on."""
+    drains = _steps_of(plan, DrainNode)
+    keeps = any(drain.unmanaged_pods != "delete" for drain in drains)
+    stops = tuple(hop.to for hop in plan.hops[:-1])
+    planned = {worker.name for pool in plan.pools for worker in pool.nodes}
+    return CheckContext(
+        plan.cluster.to,
+        run[:8],
+        stops=stops,
+        drains=bool(drains),
+        keeps_unmanaged=keeps,
+        surge=frozenset(plan.surge),
+        etcd_tags=dict(_etcd_tags(plan)),
+        rollback=plan.is_rollback,
+        same_version=plan.is_maintenance,
+        drains_all=plan.drains_all,
+        updates=next((step.take for step in _steps_of(plan, InstallUpdates)), ""),
+        reboots=bool(_steps_of(plan, RebootNode)),
+        reconfigures=plan.reviewed_configuration is not None,
+        renews_certificates=plan.renews_certificates,
+        left_out=frozenset(node.name for node in facts.workers) - planned - set(facts.machines.owners),
+    )
+
+
+def _steps_of(plan: Plan, kind: type[Kind]) -> list[Kind]:
+    return [step for hop in plan.hops for stage in hop.stages for step in stage.steps_of(kind)]
+
+
+def _etcd_tags(plan: Plan) -> Iterator[tuple[str, str]]:
+    """For each minor, the etcd tag that the plan installs before that hop.
+
+    Validation ensures that every older member is upgraded to it.
+    """
+    for hop in plan.hops:
+        for stage in hop.stages:
+            tagged: tuple[PinEtcd | ReplaceEtcd, ...] = (*stage.steps_of(PinEtcd), *stage.steps_of(ReplaceEtcd))
+            for step in tagged:
+                yield hop.to.line.removeprefix("v"), step.tag
+
+
+def _blocking(check_results: Sequence[CheckResult], facts: Facts, begun: frozenset[str]) -> list[CheckResult]:
+    """The blockers that stop this run.
+
+    Once the run has changed nodes, blockers on workers are ignored: a half-finished hop is worse than an unhealthy
+    worker, and the pool's gate counts those workers.
+    """
+    if not begun:
+        return list(blockers(check_results))
+    workers = {node.name for node in facts.nodes if not node.control_plane}
+    return [j for j in blockers(check_results) if not _is_tolerated(j, workers, begun)]
+
+
+def _is_tolerated(check_result: CheckResult, workers: set[str], begun: frozenset[str]) -> bool:
+    node = check_result.finding.node if check_result.finding else None
+    if check_result.check == "no-upgrade-in-process":
+        return False  # two upgrades at once are worse than one that waits
+    if CHECKS[check_result.check].blocks_only_before_start:
+        return True
+    return node in workers or (node in begun and check_result.check in _WHILE_WORKED_ON)
+
+
+def _skippable(plan: Plan) -> Iterator[PoolNode | Managed]:
+    """Targets that are skipped if they are gone."""
+    yield from (worker for pool in plan.pools for worker in pool.nodes)
+    yield from map(Managed.of, plan.managed)
+
+
+def _indented(lines: Sequence[object]) -> str:
+    return "\n".join(f"  {line}" for line in lines)

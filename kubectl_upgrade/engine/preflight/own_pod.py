@@ -1,0 +1,43 @@
+"""Refuses a plan that would evict the pod in which `apply` itself runs."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from kubectl_upgrade.engine.run_state.retry import LOOK_SECONDS, retry_api
+from kubectl_upgrade.facts.shapes import PodShape
+from kubectl_upgrade.model.errors import PreflightError
+from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.planfile.targets import node_targets, stage_targets
+from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.steps.maintenance import RebootNode
+from kubectl_upgrade.world import Json, World
+
+
+async def require_client_outside(world: World, plan: Plan) -> None:
+    """PreflightError if this process runs in a pod of the cluster, on a node that the plan drains or replaces."""
+    if not world.pod_uid:
+        return
+
+    def own(pod: Json) -> Json | None:
+        return pod if pod["metadata"]["uid"] == world.pod_uid else None
+
+    find = partial(world.cluster.reduced, "/api/v1/pods", own, shape=PodShape)
+    for pod in await retry_api(world.clock, find, LOOK_SECONDS):
+        node = pod["spec"].get("nodeName", "")
+        if _is_emptied(plan, node):
+            raise PreflightError(
+                f"apply runs inside the cluster that it would drain: the plan would evict its own pod "
+                f"{pod['metadata']['namespace']}/{pod['metadata']['name']} from node {node}; nothing was changed",
+                fix="run apply in another cluster, or on a machine outside this one",
+                resumable=False,
+            )
+
+
+def _is_emptied(plan: Plan, node: str) -> bool:
+    """A plan does not list the nodes of its MachineDeployments, so any node that it does not name may be one."""
+    if all(target.name != node for target in node_targets(plan)):
+        return bool(plan.managed)
+    return any(
+        place.target.name == node and place.stage.steps_of(DrainNode, RebootNode) for place in stage_targets(plan)
+    )

@@ -1,0 +1,117 @@
+"""Find a run that another client started, to resume it or to end it."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from kubectl_upgrade.engine.on_nodes.fences import run_records
+from kubectl_upgrade.engine.on_nodes.reboots import wait_for_rebooting
+from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.run_state.history import History
+from kubectl_upgrade.engine.run_state.retry import LOOK_SECONDS, retry_api, unanswered
+from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.model.errors import ApiError, LockedError, UsageError
+from kubectl_upgrade.model.facts import HostFacts
+from kubectl_upgrade.model.records import RunRecord
+from kubectl_upgrade.planfile.plan import Plan, digest
+from kubectl_upgrade.planfile.targets import node_targets
+from kubectl_upgrade.steps.base import Worker, machine
+from kubectl_upgrade.world import World
+
+_RUN = re.compile(r"[0-9a-f]{8}|[0-9a-f]{32}")
+
+
+@dataclass(frozen=True, slots=True)
+class FoundRun:
+    """A run that can be taken over."""
+
+    run: str
+    """32 hexadecimal digits"""
+    epoch: int
+    """the epoch to claim: higher than all that were found"""
+    holder: lock.Holder | None
+    """content of the lock; None if there is no lock, or no API server to ask"""
+    offline: bool
+    """the API server is unavailable, so the run is known only from its fences"""
+    everywhere: bool
+    """every control plane that was asked has its fence"""
+
+
+async def find_run(world: World, plan: Plan, wanted: str, without: frozenset[str] = frozenset()) -> FoundRun:
+    """Look for the run in the lock and on every control plane, and on the workers if neither has it. Changes nothing.
+
+    UsageError if there is no such run, LockedError if there is another one, PlanError if it started with another plan.
+    AccessError if a control plane that is not in `without` is unreachable, because it could not be fenced.
+    """
+    if not _RUN.fullmatch(wanted):
+        raise UsageError(f"{wanted!r} is not a run id", fix="pass the 8 or 32 hex digits that `status` prints")
+    offline = False
+    held: lock.Holder | None = None
+    try:
+        held = await retry_api(world.clock, lambda: lock.holder(world.cluster), LOOK_SECONDS)
+    except ApiError as error:
+        if not unanswered(error):
+            raise
+        offline = True
+    if held is not None and not held.run.startswith(wanted):
+        raise lock.locked(held)
+    if held is not None:
+        await wait_for_rebooting(world, plan, {held.step: world.clock.now()})
+    records = await run_records(world, plan, without)
+    left = (
+        {}
+        if held is not None or offline or _matching_runs(records, wanted)
+        else await _left_on_workers(world, plan, without)
+    )
+    run = held.run if held is not None else _only_match({**records, **left}, wanted)
+    for name, record in records.items():
+        if record.run not in {"", run}:
+            raise LockedError(
+                f"{name} is held by another run, {record.run[:8]}",
+                fix=f"end that run where it was started, or with `abort --run {record.run[:8]} PLAN`; "
+                f"to end this run without {name}: `abort --run {wanted[:8]} PLAN --without {name}`",
+            )
+    if held is not None:
+        require_plan_of_lock(held, plan)
+    seen = [record.epoch for record in {**records, **left}.values() if record.run == run]
+    everywhere = all(record.run == run for record in records.values())
+    return FoundRun(run, 1 + max([*seen, held.epoch if held is not None else 0]), held, offline, everywhere)
+
+
+async def _left_on_workers(world: World, plan: Plan, without: frozenset[str]) -> Mapping[str, RunRecord]:
+    """Records on workers. A run that was ended without a worker may be left there alone. Workers that do not answer are
+    ignored.
+    """
+    asked = [machine(t) for t in node_targets(plan) if isinstance(t, Worker) and t.name not in without]
+    hosts = await probe_hosts(world.nodes, asked, ("run",))
+    records = {name: host.run for name, host in hosts.items() if isinstance(host, HostFacts)}
+    return {name: record for name, record in records.items() if isinstance(record, RunRecord)}
+
+
+def _matching_runs(records: Mapping[str, RunRecord], wanted: str) -> set[str]:
+    return {record.run for record in records.values() if record.run.startswith(wanted)}
+
+
+def _only_match(records: Mapping[str, RunRecord], wanted: str) -> str:
+    found = _matching_runs(records, wanted)
+    if len(found) != 1:
+        raise UsageError(
+            f"there is no run {wanted[:8]} on this cluster: it has neither the lock nor a fence",
+            fix="see `status`; without --take-over, apply starts a new run",
+        )
+    return found.pop()
+
+
+def require_plan_of_lock(held: lock.Holder, plan: Plan) -> None:
+    """PlanError unless the lock's run started with this plan."""
+    if held.plan != digest(plan):
+        raise lock.another_plan(held.run, held.plan, digest(plan))
+
+
+def require_plan_of_journal(history: History, plan: Plan) -> None:
+    """PlanError unless the run started with this plan. If its journal is lost, the digest stored beside it decides."""
+    begun_with = history.digest or history.journal.digest
+    if begun_with != digest(plan):
+        raise lock.another_plan(history.journal.run, begun_with, digest(plan))

@@ -1,0 +1,1 @@
+"""The state that all parts of a run share: its options, lock, journal and events."""

@@ -1,0 +1,321 @@
+"""The cluster's lock: a Lease that no other run may overwrite. It is read again before every change."""
+
+from __future__ import annotations
+
+import hashlib
+import re
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Any, TypeAlias, TypeVar
+
+from kubectl_upgrade.engine.run_state.campaign_state import Campaign, CampaignState
+from kubectl_upgrade.model.errors import ConflictError, LockedError, NotFoundError, PlanError
+from kubectl_upgrade.model.names import LOCK_COLLECTION, LOCK_NAME, LOCK_PATH
+from kubectl_upgrade.world import Cluster, Fence, Json
+
+T = TypeVar("T")
+_Annotate: TypeAlias = Callable[["Holder"], Mapping[str, str]]
+
+_RUN, _EPOCH, _PLAN = "upgrade-cp/run", "upgrade-cp/epoch", "upgrade-cp/plan"
+_NONCE, _SINCE, _STEP = "upgrade-cp/nonce-sha256", "upgrade-cp/since", "upgrade-cp/step"
+_PAUSED, _ENDING, _CAMPAIGN = "upgrade-cp/paused", "upgrade-cp/ending", "upgrade-cp/campaign"
+_OWNER_DIGITS = 16
+_RUN_ID = re.compile(r"[0-9a-f]{32}")
+_NUMBER = re.compile(r"[0-9]{1,9}")
+_UNKNOWN = "unknown"
+# conflicts are rare: several targets write at the same moment, or the run is taken over
+_TRIES = 20
+
+
+@dataclass(frozen=True, slots=True)
+class Holder:
+    """The run that holds the lock, according to its Lease."""
+
+    uid: str
+    version: str
+    """resourceVersion of the Lease when it was read"""
+    who: str
+    run: str
+    epoch: int
+    plan: str
+    since: str
+    step: str
+    nonce_hash: str
+    paused: tuple[str, ...]
+    """pauses that the run has passed, as `hop/stage`"""
+    ending: str
+    """how the run is ending: `done` or `aborted`; else empty"""
+    campaign: CampaignState | None = None
+
+    def __str__(self) -> str:
+        at = f", at {self.step}" if self.step else ""
+        campaign = f", campaign {self.campaign.name}" if self.campaign else ""
+        return f"run {self.run[:8]} of {self.who} since {self.since}{at} (plan {self.plan[:19]}{campaign})"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Claim:
+    """What this run writes into the lock."""
+
+    fence: Fence
+    nonce: str
+    plan: str
+    who: str
+    since: str
+    campaign: Campaign | None = None
+    aborting: bool = False
+    """an abort may still be refused, so it leaves the campaign's state to `note_ending`"""
+
+    @property
+    def annotations(self) -> dict[str, str]:
+        """The Lease's annotations that identify its holder."""
+        return {
+            _RUN: self.fence.run,
+            _EPOCH: str(self.fence.epoch),
+            _PLAN: self.plan,
+            _NONCE: hashed(self.nonce),
+            _SINCE: self.since,
+        }
+
+    def campaign_annotation(self, found: CampaignState | None) -> dict[str, str]:
+        """The campaign's state once this claim holds the lock. Raises a recorded stop that is not approved."""
+        if self.campaign is not None:
+            return {_CAMPAIGN: (found or CampaignState(name=self.campaign.name)).resumed(self.campaign).encode()}
+        return {_CAMPAIGN: found.continued_manually().encode()} if found is not None and not self.aborting else {}
+
+    def lease(self) -> Json:
+        """The Lease. It has no renewTime, because the lock never expires."""
+        annotations = self.annotations | self.campaign_annotation(None)
+        return {
+            "apiVersion": "coordination.k8s.io/v1",
+            "kind": "Lease",
+            "metadata": {"name": LOCK_NAME, "namespace": "kube-system", "annotations": annotations},
+            "spec": {"holderIdentity": self.who},
+        }
+
+    def holds(self, found: Holder) -> bool:
+        """Does exactly this claim hold the lock?"""
+        mine = (self.fence.run, self.fence.epoch, hashed(self.nonce))
+        return (found.run, found.epoch, found.nonce_hash) == mine
+
+
+def hashed(nonce: str) -> str:
+    """The nonce's SHA-256. Only this hash is published."""
+    return hashlib.sha256(nonce.encode()).hexdigest()
+
+
+def owner(nonce: str) -> str:
+    """The start of the nonce's hash, which names the owner in fences."""
+    return hashed(nonce)[:_OWNER_DIGITS]
+
+
+def locked(found: Holder) -> LockedError:
+    """The error for every client except the lock's holder."""
+    return LockedError(
+        f"the cluster is locked by {found}",
+        fix="wait until that run has ended. If its operator cannot finish it, apply the same plan with "
+        f"`--take-over {found.run[:8]}`",
+    )
+
+
+def another_plan(run: str, begun_with: str, this: str) -> PlanError:
+    """The error for resuming a run with a plan that is not its own."""
+    return PlanError(
+        f"run {run[:8]} was started with a different plan (digest {begun_with[:19]}; this one has {this[:19]})",
+        fix="pass the original plan, or end the run with `kubectl upgrade-cp abort` and create a new plan",
+    )
+
+
+async def holder(cluster: Cluster) -> Holder | None:
+    """Read the lock's current holder. None if the Lease does not exist."""
+    try:
+        return _parse_holder(await cluster.get(LOCK_PATH))
+    except NotFoundError:
+        return None
+
+
+async def take(cluster: Cluster, claim: Claim, *, create: bool) -> Holder:
+    """Create the lock, confirm that this claim holds it, or raise its epoch to take the same run over.
+
+    `create`: False if the lock existed a moment ago; if it is gone, somebody has ended the run. LockedError in that
+    case, if another run holds the lock, or if another client took the run over first. PlanError if the run started with
+    another plan. In a campaign, a pause or a failure that is not approved is raised.
+    """
+    for _ in range(_TRIES):
+        found = await holder(cluster)
+        try:
+            if found is None and not create:
+                raise LockedError(
+                    f"run {claim.fence.run[:8]} was ended elsewhere a moment ago",
+                    fix="run apply again: it checks the cluster again",
+                    resumable=True,
+                )
+            if found is None:
+                return _parse_holder(await cluster.create(LOCK_COLLECTION, claim.lease()))
+            if found.run == claim.fence.run and found.plan not in {claim.plan, _UNKNOWN}:
+                raise another_plan(found.run, found.plan, claim.plan)
+            if claim.campaign and found.campaign and found.campaign.name != claim.campaign.name:
+                raise locked(found)
+            if claim.holds(found):
+                if claim.campaign or claim.aborting or found.campaign is None or found.campaign.state == "manual":
+                    return found
+                return await _patch(cluster, found, claim.campaign_annotation(found.campaign))
+            if found.run != claim.fence.run or found.epoch >= claim.fence.epoch:
+                raise locked(found)
+            annotations = claim.annotations | claim.campaign_annotation(found.campaign)
+            return await _patch(cluster, found, annotations, claim.who)
+        except ConflictError:
+            continue  # somebody else has changed the lock: read it again
+    raise LockedError("the lock Lease kube-system/upgrade-cp keeps changing", fix="run apply again", resumable=True)
+
+
+async def require(cluster: Cluster, fence: Fence) -> Holder:
+    """Raise LockedError unless this run still holds the lock with this epoch."""
+    found = await holder(cluster)
+    if found is None:
+        raise LockedError(
+            "the lock of this run is gone: someone deleted Lease kube-system/upgrade-cp",
+            fix="run apply again: it checks the cluster, then creates the lock again",
+            resumable=True,
+        )
+    _require_holder(found, fence)
+    return found
+
+
+def _require_holder(found: Holder, fence: Fence) -> None:
+    if (found.run, found.epoch, found.nonce_hash[:_OWNER_DIGITS]) != (fence.run, fence.epoch, fence.owner):
+        raise LockedError(f"the lock was taken over by {found}", fix="let that client finish the run")
+
+
+async def note_step(cluster: Cluster, fence: Fence, step: str) -> None:
+    """Write into the lock what the run is doing, for other operators to read."""
+    await _note(cluster, fence, lambda _: {_STEP: step})
+
+
+async def note_pause(cluster: Cluster, fence: Fence, subject: str, campaign: CampaignState | None = None) -> None:
+    """Record that the run has reached a pause, for a client that takes over without the journal. The campaign's state
+    is part of the same patch: if the client were killed between two patches, the next one would pass the pause.
+    """
+    state = {_CAMPAIGN: campaign.encode()} if campaign is not None else {}
+    await _note(cluster, fence, lambda found: {_PAUSED: ",".join(dict.fromkeys((*found.paused, subject))), **state})
+
+
+async def note_campaign(cluster: Cluster, fence: Fence, campaign: CampaignState) -> None:
+    """Record why the run of a campaign stops."""
+    await _note(cluster, fence, lambda _: {_CAMPAIGN: campaign.encode()})
+
+
+async def note_ending(cluster: Cluster, fence: Fence, how: str) -> None:
+    """Write into the lock that the run is ending. From then on, any client may only finish the clean-up.
+
+    An abort takes the run from its campaign in the same patch.
+    """
+
+    def annotate(found: Holder) -> dict[str, str]:
+        if how == "aborted" and found.campaign is not None:
+            return {_ENDING: how, _CAMPAIGN: found.campaign.continued_manually().encode()}
+        return {_ENDING: how}
+
+    await _note(cluster, fence, annotate)
+
+
+async def release(cluster: Cluster, fence: Fence) -> None:
+    """Delete the lock if this run still holds it. A missing lock is no error."""
+    for _ in range(_TRIES):
+        held = await holder(cluster)
+        if held is None:
+            return
+        _require_holder(held, fence)
+        try:
+            await cluster.delete(LOCK_PATH, uid=held.uid, version=held.version)
+        except NotFoundError:
+            return
+        except ConflictError:
+            continue
+        return
+
+
+@dataclass(frozen=True, slots=True)
+class GuardedCluster:
+    """The Cluster that steps use. Every change first checks that this run still holds the lock; reads and dry runs do
+    not.
+    """
+
+    inner: Cluster
+    fence: Fence
+
+    async def get(self, path: str) -> Json:
+        return await self.inner.get(path)
+
+    async def list(self, path: str, *, labels: str = "", fields: str = "") -> list[Json]:
+        return await self.inner.list(path, labels=labels, fields=fields)
+
+    async def reduced(
+        self,
+        path: str,
+        keep: Callable[[Json], T | None],
+        *,
+        shape: type[Any] = dict,
+        labels: str = "",
+        fields: str = "",
+    ) -> tuple[T, ...]:
+        return await self.inner.reduced(path, keep, shape=shape, labels=labels, fields=fields)
+
+    async def rehearse_create(self, path: str, body: Json) -> Json:
+        return await self.inner.rehearse_create(path, body)
+
+    async def rehearse_patch(self, path: str, body: Json) -> Json:
+        return await self.inner.rehearse_patch(path, body)
+
+    async def create(self, path: str, body: Json) -> Json:
+        await require(self.inner, self.fence)
+        return await self.inner.create(path, body)
+
+    async def patch(self, path: str, body: Json) -> Json:
+        await require(self.inner, self.fence)
+        return await self.inner.patch(path, body)
+
+    async def delete(self, path: str, *, uid: str, version: str = "") -> None:
+        await require(self.inner, self.fence)
+        await self.inner.delete(path, uid=uid, version=version)
+
+    async def close(self) -> None:
+        await self.inner.close()
+
+
+async def _note(cluster: Cluster, fence: Fence, annotate: _Annotate) -> None:
+    for _ in range(_TRIES):
+        held = await require(cluster, fence)
+        try:
+            await _patch(cluster, held, annotate(held))
+        except ConflictError:
+            continue
+        return
+
+
+async def _patch(cluster: Cluster, held: Holder, annotations: Mapping[str, str], who: str = "") -> Holder:
+    """ConflictError when the lock has changed since it was read."""
+    metadata = {"uid": held.uid, "resourceVersion": held.version, "annotations": dict(annotations)}
+    spec = {"spec": {"holderIdentity": who}} if who else {}
+    return _parse_holder(await cluster.patch(LOCK_PATH, {"metadata": metadata, **spec}))
+
+
+def _parse_holder(lease: Json) -> Holder:
+    metadata = lease["metadata"]
+    annotations = metadata.get("annotations") or {}
+    run, epoch = annotations.get(_RUN, ""), annotations.get(_EPOCH, "0")
+    return Holder(
+        uid=metadata["uid"],
+        version=metadata["resourceVersion"],
+        who=(lease.get("spec") or {}).get("holderIdentity") or "somebody",
+        # untrusted: anybody who may write this Lease may write anything, and operators copy the run's id into commands
+        run=run if _RUN_ID.fullmatch(run) else "",
+        epoch=int(epoch) if _NUMBER.fullmatch(epoch) else 0,
+        plan=annotations.get(_PLAN, _UNKNOWN),
+        since=annotations.get(_SINCE, _UNKNOWN),
+        step=annotations.get(_STEP, ""),
+        nonce_hash=annotations.get(_NONCE, ""),
+        paused=tuple(word for word in annotations.get(_PAUSED, "").split(",") if word),
+        ending=annotations.get(_ENDING, ""),
+        campaign=CampaignState.decode(annotations.get(_CAMPAIGN, "")),
+    )

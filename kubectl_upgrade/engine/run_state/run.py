@@ -1,0 +1,235 @@
+"""One execution of a plan: the operator's options, and the state that all its targets share."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from functools import partial
+
+from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.run_state.campaign_state import Campaign, CampaignState
+from kubectl_upgrade.engine.run_state.drain_turns import DrainTurns
+from kubectl_upgrade.engine.run_state.events import Note, StepSays, StepWaits, Watch
+from kubectl_upgrade.engine.run_state.history import History
+from kubectl_upgrade.engine.run_state.lock import GuardedCluster
+from kubectl_upgrade.engine.run_state.node_list import SharedNodeList
+from kubectl_upgrade.engine.run_state.retry import retry_api, until
+from kubectl_upgrade.model.errors import LockedError, StoppedError
+from kubectl_upgrade.planfile.plan import Hop, Plan, Stage, StepId, digest
+from kubectl_upgrade.planfile.write import write
+from kubectl_upgrade.steps.base import Act, StepContext, Target, machine
+from kubectl_upgrade.workloads.last_replicas import LastReplicas
+from kubectl_upgrade.workloads.read_health import HealthReader
+from kubectl_upgrade.world import Fence, Journal, World
+from kubectl_upgrade.world.backup_directory import BackupDirectory
+
+
+@dataclass(frozen=True, slots=True)
+class Limits:
+    """Where one apply stops. Without limits it runs the plan to its end."""
+
+    pause_after: str = ""
+    """stop after this stage: a name, for every hop that has it, or `hop/stage`"""
+    only: frozenset[str] = frozenset()
+    """upgrade only these workers and MachineDeployments, and leave the others for a later apply"""
+
+
+@dataclass(slots=True)
+class Stop:
+    """A request to stop at the next safe point: between two steps."""
+
+    reason: str = ""
+    begun: bool = False
+    """the run has started: from now on it finishes the running step before it stops"""
+    command: str = "apply"
+    """the subcommand that continues after a stop"""
+    sigterm_exits_143: bool = False
+    """in a campaign, SIGTERM has an exit code of its own"""
+
+    def ask(self, reason: str) -> None:
+        """Request a stop. If there are several requests, the first reason is kept."""
+        self.reason = self.reason or reason
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ApplyOptions:
+    """Options of one apply."""
+
+    who: str
+    """the operator's name, as recorded in the lock"""
+    watch: Watch
+    """receives the engine's events"""
+    stop: Stop
+    limits: Limits = field(default_factory=Limits)
+    backup_to: BackupDirectory | None = None
+    """the local directory for copies of the backups"""
+    ignored_workloads: frozenset[str] = frozenset()
+    """names of workloads that neither the health gate nor a drain waits for"""
+    campaign: Campaign | None = None
+
+
+@dataclass(slots=True)
+class SeenBatches:
+    """What the checks between batches of workers remember during one apply."""
+
+    looking: asyncio.Lock = field(default_factory=asyncio.Lock)
+    judged: dict[str, int] = field(default_factory=dict)
+    """`hop/stage` → how many workers of the hop were done at its last check"""
+
+
+@dataclass(slots=True, kw_only=True)
+class Run:
+    """One execution of a plan."""
+
+    world: World
+    plan: Plan
+    fence: Fence
+    history: History
+    watch: Watch
+    stop: Stop
+    working_on: set[str] = field(default_factory=set)
+    """names of the workers in progress"""
+    failed: set[str] = field(default_factory=set)
+    """names of targets that have failed in this apply; they count towards maxFailures"""
+    drains: DrainTurns = field(default_factory=DrainTurns)
+    drain_seconds: defaultdict[str, float] = field(default_factory=lambda: defaultdict(float))
+    """`hop/stage` → seconds that its drains took in this apply"""
+    batches: SeenBatches = field(default_factory=SeenBatches)
+    pod_tests: defaultdict[str, list[bool]] = field(default_factory=lambda: defaultdict(list))
+    """`hop/pool` → for each worker that finished try-pod in this apply, whether it could start the pod"""
+    fenced: set[str] = field(default_factory=set)
+    """names of nodes that were fenced in this apply"""
+    reported: set[str] = field(default_factory=set)
+    """the messages that notify_once has already reported"""
+    etcd_settled_at: float = float("-inf")
+    """when a wait for etcd last succeeded, by the monotonic clock"""
+    backup_to: BackupDirectory | None = None
+    """the local directory for copies of the backups"""
+    ignored_workloads: frozenset[str] = frozenset()
+    """as in ApplyOptions"""
+    baseline_is_fresh: bool = False
+    """this apply has taken the health baseline, and has started no target since"""
+    campaign: CampaignState | None = None
+    """the state of the campaign that this run belongs to, as last written to the lock"""
+    stage: tuple[Hop, Stage] | None = None
+    """the stage that this apply has reached"""
+    failed_units: set[str] = field(default_factory=set)
+    """systemd units whose failure this apply has reported"""
+    health: HealthReader = field(init=False)
+    replicas: LastReplicas = field(init=False)
+    node_list: SharedNodeList = field(init=False)
+    pool_of: Mapping[str, str] = field(init=False)
+    """uid of a worker → name of its pool"""
+
+    def __post_init__(self) -> None:
+        machines = [machine(node) for node in self.plan.control_planes]
+        self.health = HealthReader(
+            world=self.world, short_run_id=self.fence.run[:8], control_planes=machines, notify=self.notify_once
+        )
+        self.replicas = LastReplicas(self.health)
+        self.node_list = SharedNodeList(self.world)
+        self.pool_of = {node.uid: pool.name for pool in self.plan.pools for node in pool.nodes}
+
+    @property
+    def cluster(self) -> GuardedCluster:
+        return GuardedCluster(self.world.cluster, self.fence)
+
+    def raise_if_stopped(self, subject: str = "") -> None:
+        """Raise StoppedError if a stop was requested. `subject` is the work that will not continue."""
+        if self.stop.reason:
+            why = f"{subject}: {self.stop.reason}" if subject else self.stop.reason
+            raise StoppedError(why, fix="run apply again to continue")
+
+    def notify_once(self, line: str) -> None:
+        """Report a message, unless it was reported before."""
+        if line not in self.reported:
+            self.reported.add(line)
+            self.watch(Note(line))
+
+
+def step_context(
+    run: Run,
+    target: Target,
+    step_id: StepId,
+    act: Act | None = None,
+    record: Callable[[str], None] = lambda _: None,
+) -> StepContext:
+    """The context of one step on one target. `act` runs the step's action; `record` adds lines to the report."""
+    plan = run.plan
+    return StepContext(
+        configuration=plan.cluster_configuration,
+        control_planes=plan.control_planes,
+        machine_deployments=plan.machine_deployments,
+        hop_ends=tuple(hop.to for hop in plan.hops),
+        target=target,
+        short_run_id=run.fence.run[:8],
+        nodes=run.world.nodes,
+        cluster=run.cluster,
+        clock=run.world.clock,
+        act=act or _no_action,
+        until=partial(until, run.world.clock, on_failure=lambda missing: run.watch(StepWaits(step_id, missing))),
+        replicas=run.replicas,
+        surge=plan.surge,
+        progress=lambda line: run.watch(StepSays(step_id, line)),
+        notify=lambda line: run.watch(Note(f"{target.name}: {line}")),
+        record=record,
+    )
+
+
+async def _no_action() -> str:
+    raise TypeError("this step has no action")
+
+
+async def open_run(world: World, plan: Plan, journal: Journal, apply_options: ApplyOptions, epoch: int = 0) -> Run:
+    """Load the journal and create the Run. Takes neither lock nor fences. `epoch`: the new epoch of a takeover."""
+    history = await History.load(journal, world.clock)
+    if journal.damaged:
+        apply_options.watch(Note(f"the journal was damaged; the unreadable part was saved in {journal.damaged}"))
+    await history.record("apply-begins", apply_options.who)
+    if not history.digest:
+        about = {"cluster": plan.cluster.name, "to": str(plan.cluster.to)}
+        await history.record("run-begins", digest(plan), plan=write(plan), **about)
+    if epoch > history.epoch:
+        await history.record("takes-over", str(epoch))
+    fence = Fence(journal.run, history.epoch, lock.owner(journal.nonce))
+    return Run(
+        world=world,
+        plan=plan,
+        fence=fence,
+        history=history,
+        watch=apply_options.watch,
+        stop=apply_options.stop,
+        backup_to=apply_options.backup_to,
+        ignored_workloads=apply_options.ignored_workloads,
+        campaign=CampaignState(name=apply_options.campaign.name) if apply_options.campaign else None,
+    )
+
+
+async def take_lock(
+    run: Run, who: str, *, create: bool, campaign: Campaign | None = None, aborting: bool = False
+) -> lock.Holder:
+    """Take the lock, or confirm that this run holds it. Raises LockedError if another run does.
+
+    With `create`, the Lease is created if it does not exist.
+    """
+    since = run.world.clock.now().isoformat(timespec="seconds")
+    journal = run.history.journal
+    wanted = lock.Claim(
+        fence=run.fence,
+        nonce=journal.nonce,
+        plan=digest(run.plan),
+        who=who,
+        since=since,
+        campaign=campaign,
+        aborting=aborting,
+    )
+    try:
+        held = await retry_api(run.world.clock, lambda: lock.take(run.world.cluster, wanted, create=create))
+    except LockedError:
+        if not run.history.nodes_begun():
+            await journal.finish()
+        raise
+    run.campaign = held.campaign
+    return held

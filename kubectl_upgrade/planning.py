@@ -1,0 +1,314 @@
+"""Creates a plan: for the version that the user requested, or for a rollback of the last upgrade."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime
+
+from kubectl_upgrade.checks import CheckResult, run_checks
+from kubectl_upgrade.checks.base import CheckContext
+from kubectl_upgrade.checks.external_etcd import snapshot_images
+from kubectl_upgrade.checks.kubelets import shrinking_nodes
+from kubectl_upgrade.checks.single_replicas import drained_single_replicas
+from kubectl_upgrade.facts.api_writers import read_api_writers
+from kubectl_upgrade.facts.config_maps import read_config_maps, read_replaced_objects
+from kubectl_upgrade.facts.forbidden import FORBIDDEN
+from kubectl_upgrade.facts.gather import (
+    ProbeWorkers,
+    ask_for_drains,
+    ask_for_images,
+    ask_others_for_objects,
+    gather,
+    read_kubeadm_config,
+)
+from kubectl_upgrade.facts.hosts.kubeadm import configured_paths_question
+from kubectl_upgrade.facts.hosts.packages import images_question, offers_question, updates_question
+from kubectl_upgrade.model.errors import AccessError, ApiError, PreflightError
+from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.records import Backup
+from kubectl_upgrade.model.text import several
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.model.versions import RequestedVersion, Version
+from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.planner.backups import backups_of, choose_backups, target_of, with_objects
+from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags, etcd_candidates, etcd_images
+from kubectl_upgrade.planner.choose_target import choose_stops, choose_target, newest_minor_to_ask_for, offers_of
+from kubectl_upgrade.planner.inventory import leader_first
+from kubectl_upgrade.planner.maintenance import version_to_stay_at
+from kubectl_upgrade.planner.make_plan import has_a_way, make_plan
+from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.planner.rollback import make_rollback_plan, newest_apiserver
+from kubectl_upgrade.planner.workers import left_out_of
+from kubectl_upgrade.rules import needed_images, rules_between
+from kubectl_upgrade.steps.hooks import MOMENTS
+from kubectl_upgrade.workloads.running_images import read_running_images
+from kubectl_upgrade.workloads.single_replicas import read_single_replicas
+from kubectl_upgrade.world import World
+
+_HOW_TO_UPGRADE = "to upgrade it as well, pass --to latest-patch or --to vX.Y"
+
+
+async def check_upgrade(
+    world: World,
+    requested: RequestedVersion,
+    options: Options | None = None,
+    *,
+    probe_workers: ProbeWorkers = "auto",
+) -> CheckedUpgrade:
+    """Inspect the cluster, choose the versions and run the checks. This changes nothing.
+
+    Pass the result to `plan_upgrade`. `requested` is ignored if `options.same_version` is set. Raises PreflightError if
+    no target version can be chosen, and AccessError if the API server is unreachable.
+    """
+    options = await _with_hooks(world, options or Options())
+    if options.same_version:
+        return await _check_maintenance(world, options, probe_workers)
+    facts = await _gather(world, requested, options, probe_workers)
+    choice = choose_target(facts, offers_of(facts), requested)
+    no_stop = None
+    try:
+        stops = choose_stops(facts, choice.target, options.via)
+    except PreflightError as error:
+        stops, no_stop = options.via, error
+    facts = await _with_images(world, facts, (*stops, choice.target))
+    facts = await _with_compatibility(world, await ask_others_for_objects(world, facts), choice.target)
+    context = CheckContext(
+        choice.target,
+        stops=stops,
+        # with a waiver for an old etcd, the plan does not upgrade etcd first
+        etcd_tags={} if "etcd-minimum" in options.waived else choose_etcd_tags(facts, choice.target),
+        left_out=left_out_of(facts, options.selection),
+        one_restart=options.one_restart,
+    )
+    facts, context = await _with_drains_for_settings(world, facts, context)
+    facts, context, options = await _with_surge(world, facts, _maintaining(context, options), options)
+    check_results = run_checks(facts, context, options.waived)
+    return CheckedUpgrade(
+        facts=facts,
+        target=choice.target,
+        options=replace(options, via=stops),
+        why=(*choice.why, *(_why_stop(stop) for stop in stops if stop not in options.via)),
+        check_results=check_results,
+        no_stop=no_stop if has_a_way(check_results) else None,
+    )
+
+
+async def _with_compatibility(world: World, facts: Facts, target: Version) -> Facts:
+    """Add what may not work with a new minor: add-ons, and the clients that write through APIs which it removes."""
+    current = facts.kubeadm_config.kubernetes_version
+    if target.minors_above(current) <= 0:
+        return facts
+    removed = {api.group_version for rules in rules_between(current, target) for api in rules.removed_apis}
+    images, writers = await asyncio.gather(read_running_images(world.cluster), read_api_writers(world.cluster, removed))
+    return replace(facts, running_images=images, api_writers=writers)
+
+
+def _maintenance_questions(options: Options) -> Iterator[str]:
+    """The additional facts that maintenance needs from nodes."""
+    if options.maintenance:
+        yield "etcd-services"
+    if options.maintenance and options.maintenance.updates:
+        yield updates_question(options.maintenance.updates)
+    if options.maintenance and options.maintenance.reboots:
+        yield "reboot"
+    if options.reconfigure:
+        yield from ("rendered", "kubelet-settings", "kubeadm-objects")
+
+
+def _maintaining(context: CheckContext, options: Options) -> CheckContext:
+    """Add the plan's maintenance options to the context of the checks."""
+    chosen = options.maintenance
+    if chosen is None:
+        return context
+    return replace(context, updates=chosen.updates or "", reboots=chosen.reboots, drains_all=True)
+
+
+async def _with_drains_for_settings(world: World, facts: Facts, context: CheckContext) -> tuple[Facts, CheckContext]:
+    """Include in the checks any drains that new kubelet settings require."""
+    if not shrinking_nodes(facts.without(context.left_out), context):
+        return facts, context
+    return await ask_for_drains(world, facts), replace(context, drains=True, drains_all=True)
+
+
+async def _with_surge(
+    world: World, facts: Facts, context: CheckContext, options: Options
+) -> tuple[Facts, CheckContext, Options]:
+    """Choose the Deployments for `--surge`. AccessError if they may not be listed."""
+    if not options.surge or not context.drained(facts.nodes):
+        return facts, context, options
+    try:
+        facts = replace(facts, single_replicas=await read_single_replicas(world.cluster))
+    except ApiError as error:
+        if error.status != FORBIDDEN:
+            raise
+        raise AccessError(
+            f"--surge could not find the Deployments with one replica: {error.message}",
+            fix="bind the ClusterRole upgrade-cp-surge that `kubectl upgrade-cp rbac` prints, or plan without --surge",
+        ) from error
+    names = tuple(one.name for one in drained_single_replicas(facts, context) if not one.obstacle)
+    return facts, replace(context, surge=frozenset(names)), replace(options, surged=names)
+
+
+async def _check_maintenance(world: World, options: Options, probe_workers: ProbeWorkers) -> CheckedUpgrade:
+    facts = await _gather_for_maintenance(world, options, probe_workers)
+    target = version_to_stay_at(facts)
+    facts = await ask_for_images(world, facts, snapshot_images(facts, target))
+    context = CheckContext(
+        target,
+        left_out=left_out_of(facts, options.selection),
+        same_version=True,
+        drains=options.maintenance is not None or not options.renews,
+        reconfigures=options.reconfigure,
+        renews_certificates=options.renew_certificates,
+    )
+    facts, context = await _with_drains_for_settings(world, facts, context)
+    facts, context, options = await _with_surge(world, facts, _maintaining(context, options), options)
+    more = "an upgrade would also do this" if options.renews else _HOW_TO_UPGRADE
+    owned = len(facts.machines.owners)
+    alone = (f"maintenance skips {several(owned, 'worker')} managed by Machines: update their machine image instead",)
+    return CheckedUpgrade(
+        facts=facts,
+        target=target,
+        options=options,
+        why=(f"Kubernetes stays at {target}; {more}", *(alone if owned and options.maintenance else ())),
+        check_results=run_checks(facts, context, options.waived),
+        no_stop=None,
+    )
+
+
+async def _gather_for_maintenance(world: World, options: Options, probe_workers: ProbeWorkers) -> Facts:
+    """Gather facts; for a reconfiguration also what kubeadm would write on each node."""
+    # hash them first, so that a change during the comparison makes the plan stale
+    objects = await read_replaced_objects(world.cluster) if options.reconfigure else None
+    config = await read_kubeadm_config(world.cluster)
+    paths = configured_paths_question(config) if options.reconfigure else ()
+    facts = await gather(
+        world,
+        probe_workers=probe_workers,
+        # with a version, pods are read only if a kubelet of another minor would be drained
+        target=config.kubernetes_version if options.renews and options.maintenance is None else None,
+        config=config,
+        on_demand=(*_maintenance_questions(options), *paths),
+    )
+    if not options.reconfigure:
+        return facts
+    return await ask_others_for_objects(world, replace(facts, replaced_objects=objects))
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CheckedUpgrade:
+    """The result of choosing the versions of an upgrade and running its checks."""
+
+    facts: Facts
+    target: Version
+    options: Options
+    """the user's options, with a version for every intermediate minor in `via` and this machine's hooks in `hooks`"""
+    why: tuple[str, ...]
+    """why these versions were chosen, in lines to print; empty if the user named them all"""
+    check_results: tuple[CheckResult, ...]
+    no_stop: PreflightError | None
+    """set if an intermediate minor has no installable release, in which case no plan can be created"""
+
+
+def plan_upgrade(checked: CheckedUpgrade) -> Plan:
+    """Create the plan, even if a check found a blocker, so that the user can review all steps.
+
+    Raises PreflightError if an intermediate minor has no installable release, or if facts about a control plane are
+    missing.
+    """
+    if checked.no_stop is not None:
+        raise checked.no_stop
+    return make_plan(checked.facts, checked.target, checked.check_results, checked.options)
+
+
+async def _with_hooks(world: World, options: Options) -> Options:
+    """Add the operator's hooks, unless the options already list them."""
+    if options.hooks is not None:
+        return options
+    return replace(options, hooks=await world.hooks.found([moment.NAME for moment in MOMENTS]))
+
+
+async def _gather(world: World, requested: RequestedVersion, options: Options, probe_workers: ProbeWorkers) -> Facts:
+    """Gather facts, including those that only this upgrade needs. Images are only checked for known versions."""
+    config = await read_kubeadm_config(world.cluster)
+    images: list[str] = []
+    if requested.version is not None:
+        for version in (*options.via, requested.version):
+            images += needed_images(config, version)
+        images += etcd_images(config, requested.version)
+    on_demand = (
+        "changed-files",
+        "rendered",
+        "kubelet-settings",
+        "kubeadm-objects",
+        offers_question(newest_minor_to_ask_for(config.kubernetes_version, requested)),
+        *images_question(images),
+        *configured_paths_question(config),
+        *_maintenance_questions(options),
+    )
+    # without a target, pods are also read on nodes that the upgrade alone would not drain
+    target = None if options.maintenance else requested.version
+    return await gather(world, probe_workers=probe_workers, target=target, config=config, on_demand=on_demand)
+
+
+async def _with_images(world: World, facts: Facts, versions: tuple[Version, ...]) -> Facts:
+    """Add which images of these versions are available to the control planes. The last version is the target."""
+    wanted = [image for version in versions for image in needed_images(facts.kubeadm_config, version)]
+    return await ask_for_images(
+        world, facts, (*wanted, *etcd_candidates(facts, versions[-1]), *snapshot_images(facts, versions[0]))
+    )
+
+
+def _why_stop(version: Version) -> str:
+    return (
+        f"intermediate version {version}: the newest {version.line} available to every control plane; use --via to "
+        "choose another"
+    )
+
+
+async def plan_rollback(world: World, options: Options, short_run_id: str = "") -> PlannedRollback:
+    """Inspect the cluster and its backups, run the checks, and create a plan that rolls back the last upgrade.
+
+    With `short_run_id`, roll back that run's upgrade instead. Raises PreflightError if there is nothing to roll back.
+    """
+    options = await _with_hooks(world, options)
+    facts = await gather(world, probe_workers="none", on_demand=("backups",))
+    names = [node.name for node in leader_first(facts)]
+    chosen = choose_backups(newest_apiserver(facts), backups_of(facts.hosts, names), short_run_id)
+    target = target_of(chosen)
+    source = with_objects(chosen, names)
+    further = (f"saved-config-maps {chosen[source].name}", "rendered", offers_question(target.line))
+    # probe every worker: it may have a newer kubelet installed that is not running yet
+    facts = await gather(world, probe_workers="all", target=target, on_demand=further)
+    # hash them first, so that a change during the comparison makes the plan stale
+    facts = replace(facts, replaced_objects=await read_replaced_objects(world.cluster))
+    facts = replace(facts, config_maps=await read_config_maps(world.cluster))
+    host = facts.hosts[source]
+    saved = host if isinstance(host, Unknown) else host.saved_config_maps
+    context = CheckContext(
+        target,
+        rollback=True,
+        config_maps_before=saved if isinstance(saved, Unknown) else saved.settings,
+        left_out=left_out_of(facts, options.selection, rollback=True),
+    )
+    facts, context, options = await _with_surge(world, facts, context, options)
+    check_results = run_checks(facts, context, options.waived)
+    return PlannedRollback(make_rollback_plan(facts, chosen, check_results, options), check_results, chosen[source])
+
+
+@dataclass(frozen=True, slots=True)
+class PlannedRollback:
+    """The plan, and the results of its checks."""
+
+    plan: Plan
+    check_results: tuple[CheckResult, ...]
+    backup: Backup
+    """the backup from which kubeadm's ConfigMaps and add-ons are restored"""
+
+    def undoes(self) -> str:
+        """Describe the upgrade that the plan rolls back."""
+        short_run_id, _, version = self.backup.name.partition("-")
+        day = datetime.fromtimestamp(self.backup.made, UTC).date()
+        return f"this plan rolls back the upgrade to {version} from {day} (run {short_run_id})"

@@ -1,0 +1,1 @@
+"""Cordons and drains a node, and uncordons it afterwards."""

@@ -1,0 +1,223 @@
+"""Steps that take a node out of service and back: label, cordon, drain and uncordon it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import field
+from typing import Literal
+
+from kubectl_upgrade.facts.pods import Guard, controller, keeps_empty_dir, moving_pod, must_move, read_guards
+from kubectl_upgrade.model.errors import NodeSkippedError, StepError
+from kubectl_upgrade.model.names import CORDON_ANNOTATION, EPOCH_ANNOTATION, RUN_LABEL
+from kubectl_upgrade.model.nodes import MovingPod
+from kubectl_upgrade.model.text import several, some_of
+from kubectl_upgrade.model.types import Seconds
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.steps.api_objects import change_node, read_node
+from kubectl_upgrade.steps.base import SHOWN, EvictionRefusedError, Permission, Step, StepContext, step
+from kubectl_upgrade.steps.draining.evictions import Evictions, pod_name
+from kubectl_upgrade.steps.draining.surge import cancel_restarts, surged_deployment
+from kubectl_upgrade.world import Cluster, Json
+
+
+@step(
+    "cordon and drain",
+    before_actions=True,
+    undo="uncordon-node",
+    changes={"cordoned"},
+    permissions=(
+        Permission(verb="list", resource="pods"),
+        Permission(verb="create", resource="pods/eviction"),
+    ),
+)
+class DrainNode(Step):
+    """Cordon the node and evict its pods, except those of DaemonSets and static pods. PodDisruptionBudgets and each
+    pod's own grace period are respected. A drain only uses the API; nothing runs on the node.
+
+    Only pods that are on the node at the cordon are evicted. The last Ready replica of a workload stays until another
+    one is Ready, unless no other node can take the workload. The only pod of a Deployment in the plan's `surge` is
+    not evicted: a rolling restart replaces it.
+
+    If the drain times out, the node is uncordoned, provided that this run cordoned it. The run then stops, or continues
+    with the other nodes.
+    """
+
+    timeout_seconds: Seconds = field(default=900, metadata=SHOWN)
+    on_timeout: Literal["stop", "skip-node"] = field(default="stop", metadata=SHOWN)
+    """`skip-node`: leave this worker at its version and continue with the others; the run ends with a list of skipped
+    nodes
+    """
+    empty_dir: Literal["delete", "stop"] = field(default="delete", metadata=SHOWN)
+    """what to do with pods that have emptyDir volumes, whose data an eviction deletes"""
+    unmanaged_pods: Literal["delete", "stop"] = field(default="stop", metadata=SHOWN)
+    """what to do with pods that no controller would recreate on another node"""
+
+    async def run(self, context: StepContext) -> None:
+        name, evictions = context.node.name, Evictions(context, self._refuse)
+        try:
+            await self._look_ahead(context)
+            resumed = (await read_node(context))["metadata"].get("annotations", {}).get(CORDON_ANNOTATION)
+            await cordon(context)
+            await evictions.begin(resumed=resumed == context.short_run_id)
+            # The list of pods is a consistent read, and a pod that is gone never comes back with the same UID.
+            await context.until(f"{name} drained", self.timeout_seconds, evictions.round, conclusive=True)
+        except EvictionRefusedError as error:
+            where = await _give_up(context)
+            raise StepError(
+                f"drain of {name}: {error.message}; {where}", f"{error.fix}, then run apply again"
+            ) from error
+        except StepError as error:
+            kind = NodeSkippedError if self.on_timeout == "skip-node" else StepError
+            message = f"drain of {name}: {error.message}; {await _give_up(context)}"
+            raise kind(message, fix=evictions.fix) from error
+
+    async def _look_ahead(self, context: StepContext) -> None:
+        """Print what will delay the drain. Raises EvictionRefusedError, before anything is evicted, if the plan forbids
+        an eviction.
+        """
+        found = await context.cluster.list("/api/v1/pods", fields=f"spec.nodeName={context.node.name}")
+        pods = [pod for pod in found if must_move(pod) and not pod["metadata"].get("deletionTimestamp")]
+        self._refuse(pods)
+        evicted = [pod for pod in pods if not surged_deployment(context, pod)]
+        for line in await forecast(context.cluster, evicted, self.timeout_seconds):
+            context.notify(f"this will delay the drain: {line}")
+
+    def _refuse(self, pods: Sequence[Json]) -> None:
+        alone = [pod_name(pod) for pod in pods if controller(pod) is None] if self.unmanaged_pods == "stop" else []
+        if alone:
+            raise EvictionRefusedError(
+                f"no controller would recreate {some_of(alone)}",
+                fix="delete or move them, or abort and make a new plan with `unmanagedPods: delete`",
+            )
+        keeping = [pod_name(pod) for pod in pods if keeps_empty_dir(pod)] if self.empty_dir == "stop" else []
+        if keeping:
+            raise EvictionRefusedError(
+                f"{some_of(keeping)} would lose the data in emptyDir volumes",
+                fix="move them, or abort and make a new plan with `emptyDir: delete`",
+            )
+
+
+@step("uncordon", changes={"cordoned"})
+class UncordonNode(Step):
+    """Uncordon the node if this run cordoned it. A node that somebody else cordoned stays cordoned."""
+
+    async def done(self, context: StepContext) -> bool:
+        node = await read_node(context)
+        return bool(node["metadata"].get("annotations", {}).get(CORDON_ANNOTATION) != context.short_run_id)
+
+    async def run(self, context: StepContext) -> None:
+        await uncordon(context)
+
+
+async def cordon(context: StepContext) -> None:
+    """Cordon the node, and annotate it with this run in the same patch. Does nothing if it is already cordoned."""
+
+    def cordon_patch(node: Json) -> Json | None:
+        if node.get("spec", {}).get("unschedulable"):
+            return None
+        return {"metadata": {"annotations": {CORDON_ANNOTATION: context.short_run_id}}, "spec": {"unschedulable": True}}
+
+    await change_node(context, cordon_patch)
+
+
+async def uncordon(context: StepContext) -> bool:
+    """Uncordon the node if this run cordoned it. Returns whether it did."""
+
+    def lift(node: Json) -> Json | None:
+        if node["metadata"].get("annotations", {}).get(CORDON_ANNOTATION) != context.short_run_id:
+            return None
+        return {"metadata": {"annotations": {CORDON_ANNOTATION: None}}, "spec": {"unschedulable": None}}
+
+    return await change_node(context, lift)
+
+
+async def _give_up(context: StepContext) -> str:
+    """Uncordon the node if this run cordoned it. Returns the state in which the node is left."""
+    context.replicas.give_up(context.node.name)
+    await cancel_restarts(context)
+    lifted = await uncordon(context)
+    return f"{'the node was uncordoned' if lifted else 'this run did not cordon it'}; its kubelet is still running"
+
+
+async def forecast(cluster: Cluster, pods: Sequence[Json], limit_seconds: int) -> list[str]:
+    """Predict what will delay the drain of these pods: one line for each PodDisruptionBudget and each slow pod."""
+    slow = [pod for pod in pods if pod["spec"].get("terminationGracePeriodSeconds", 0) > limit_seconds]
+    lines = [
+        f"{pod['metadata']['namespace']}/{pod['metadata']['name']} may take "
+        f"{pod['spec']['terminationGracePeriodSeconds']} s to terminate; the drain times out after {limit_seconds} s"
+        for pod in slow
+    ]
+    guards = await read_guards(cluster)
+    if isinstance(guards, Unknown):
+        return [*lines, f"PodDisruptionBudgets could not be read: {guards.reason}"]
+    return [*lines, *_budgets(guarded(pods, guards))]
+
+
+def guarded(pods: Sequence[Json], guards: Sequence[Guard]) -> dict[Guard, list[MovingPod]]:
+    """Map each PodDisruptionBudget to the pods that it selects."""
+    found: dict[Guard, list[MovingPod]] = {}
+    by_namespace: dict[str, list[Guard]] = {}
+    for guard in guards:
+        by_namespace.setdefault(guard.budget.namespace, []).append(guard)
+    for pod in pods:
+        near = by_namespace.get(pod["metadata"]["namespace"], [])
+        moving = moving_pod(pod, near)
+        for guard in near:
+            if guard.budget.name in moving.budgets:
+                found.setdefault(guard, []).append(moving)
+    return found
+
+
+def _budgets(found: Mapping[Guard, Sequence[MovingPod]]) -> Iterator[str]:
+    for guard, pods in found.items():
+        budget = guard.budget
+        twice = [str(pod) for pod in pods if len(pod.budgets) > 1]
+        if twice:
+            names = " and ".join(pods[0].budgets)
+            yield f"PDBs {names} both select {some_of(twice)}: the Eviction API never evicts such a pod"
+            continue
+        held = [str(pod) for pod in pods if budget.holds(pod)]
+        if held:
+            never = "never allows an eviction" if budget.never else "allows no eviction now"
+            yield f"PDB {budget} ({budget.rule}) {never}, {budget.lack}: {some_of(held)}"
+        elif len(pods) > budget.allowed > 0:
+            allowed = several(budget.allowed, "eviction")
+            yield f"PDB {budget} ({budget.rule}) allows {allowed} at a time, but covers {len(pods)} pods on this node"
+
+
+@step("label the node with the run ID", before_actions=True, ahead=True, undo="unmark-node removes the label")
+class MarkNode(Step):
+    """Label the node with this run. Other runs refuse to plan or apply while the label is there."""
+
+    async def done(self, context: StepContext) -> bool:
+        node = await read_node(context)
+        return bool(node["metadata"].get("labels", {}).get(RUN_LABEL) == context.short_run_id)
+
+    async def run(self, context: StepContext) -> None:
+        await change_node(context, lambda _: {"metadata": {"labels": {RUN_LABEL: context.short_run_id}}})
+
+
+@step("remove the run ID label")
+class UnmarkNode(Step):
+    """Remove the label that mark-node set, and no other run's."""
+
+    async def done(self, context: StepContext) -> bool:
+        return not _marks(await read_node(context), context.short_run_id)
+
+    async def run(self, context: StepContext) -> None:
+        def remove(node: Json) -> Json | None:
+            marks = _marks(node, context.short_run_id)
+            return {"metadata": {kind: dict.fromkeys(names) for kind, names in marks.items()}} if marks else None
+
+        await change_node(context, remove)
+
+
+def _marks(node: Json, short_run_id: str) -> dict[str, list[str]]:
+    """Return this run's marks on the Node: its label, and the annotation that a take-over sets."""
+    metadata = node["metadata"]
+    found: dict[str, list[str]] = {}
+    if (metadata.get("labels") or {}).get(RUN_LABEL) == short_run_id:
+        found["labels"] = [RUN_LABEL]
+    if (metadata.get("annotations") or {}).get(EPOCH_ANNOTATION, "").startswith(f"{short_run_id}-"):
+        found["annotations"] = [EPOCH_ANNOTATION]
+    return found

@@ -1,0 +1,260 @@
+"""Evicts a node's pods, round by round, and reports what delays the drain."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+
+from kubectl_upgrade.facts.forbidden import unless_forbidden
+from kubectl_upgrade.facts.pods import Guard, is_ready, must_move, read_guards
+from kubectl_upgrade.model.errors import ApiError, NotFoundError, StepError
+from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.steps.api_objects import read_node
+from kubectl_upgrade.steps.base import EvictionRefusedError, StepContext
+from kubectl_upgrade.steps.draining.surge import Surge, accept_downtime, surged_deployment
+from kubectl_upgrade.workloads.replicas import reason_of, replica
+from kubectl_upgrade.world import Json
+
+_FORBIDDEN = 403
+_SHOWN = 5
+# seconds before an eviction that was refused is tried again; the pause grows each time (kubectl drain: always 5 s)
+_FIRST_PAUSE, _LONGEST_PAUSE = 0.5, 15.0
+# Most refusals end within seconds, when a replacement becomes Ready. Doubling the pause would idle for as long again.
+_PAUSE_GROWTH = 1.3
+# seconds that the API gives a pod that sets no grace period
+_GRACE = 30
+# seconds; a pod with a longer grace period is named once
+_LONG_GRACE = 60
+# seconds past its grace period when a pod counts as stuck: clocks differ, and the kubelet has to clean up
+_STUCK_SECONDS = 15
+# seconds for which an explanation is cached: many pods may wait for the same PodDisruptionBudget
+_FRESH_SECONDS = 10.0
+
+
+@dataclass(slots=True)
+class Evictions:
+    """The evictions of one drain. Each pod has its own pause between attempts."""
+
+    context: StepContext
+    refuse: Callable[[Sequence[Json]], None]
+    """raises EvictionRefusedError for pods that the plan forbids to evict"""
+    _refusals: Refusals = field(init=False)
+    _surge: Surge = field(init=False)
+    _next: dict[str, float] = field(default_factory=dict)
+    """pod's uid → when its eviction may be tried again"""
+    _pauses: dict[str, float] = field(default_factory=dict)
+    _holding: dict[str, str] = field(default_factory=dict)
+    """pod's uid → why its last eviction was refused"""
+    _reported: set[str] = field(default_factory=set)
+    _to_evict: frozenset[str] = frozenset()
+    """uids of the pods that were on the node at the cordon"""
+    _last_replica: Json | None = None
+    """a pod that the last round kept because it is the last Ready replica"""
+    _replacing: str = ""
+    """a Deployment whose replacement the last round waited for"""
+
+    def __post_init__(self) -> None:
+        self._refusals = Refusals(self.context)
+        self._surge = Surge(self.context)
+
+    async def begin(self, *, resumed: bool = False) -> None:
+        """Record the pods to evict. A replacement that tolerates the cordon would come back after every eviction."""
+        pods = await self._pods()
+        self._to_evict = frozenset(pod["metadata"]["uid"] for pod in pods)
+        staying = [pod for pod in pods if not pod["metadata"].get("deletionTimestamp")]
+        evicted = [pod for pod in staying if not surged_deployment(self.context, pod)]
+        await self.context.replicas.begin(self.context.node.name, evicted, resumed=resumed)
+
+    @property
+    def fix(self) -> str:
+        """What to do if the drain times out."""
+        if self._replacing:
+            return f"fix what keeps the new pod from starting, or {accept_downtime(self._replacing)}; then apply again"
+        last = replica(self._last_replica) if self._last_replica else None
+        if last is None:
+            return "fix what blocks the eviction of these pods, then run apply again"
+        return (
+            f"repair the other replicas of {last.workload}, then run apply again; to evict its last replica anyway,"
+            f" add `--ignore-workload {last.workload.name}`"
+        )
+
+    async def round(self) -> str | None:
+        """Evict the pods whose turn it is. Return None when no pod is left, else which are left and why."""
+        found = await self._pods()
+        pods = [pod for pod in found if pod["metadata"]["uid"] in self._to_evict]
+        if not pods:
+            for pod in found:
+                self._report(f"{pod_name(pod)} was placed here despite the cordon, and is not evicted")
+            return None
+        staying = [pod for pod in pods if not pod["metadata"].get("deletionTimestamp")]
+        self.refuse(staying)
+        replacing = await self._surge.held(staying)
+        others = [pod for pod in staying if pod["metadata"]["uid"] not in replacing]
+        last = await self.context.replicas.held(self.context.node.name, others)
+        self._last_replica, self._replacing = None, ""
+        for pod in staying:
+            uid = pod["metadata"]["uid"]
+            if uid in replacing:
+                self._holding[uid], self._replacing = replacing[uid], surged_deployment(self.context, pod)
+                self._report(f"waiting for {pod_name(pod)}: {replacing[uid]}", once=uid)
+            elif uid in last:
+                self._holding[uid], self._last_replica = last[uid], pod
+                self._report(f"waiting for {pod_name(pod)}: {last[uid]}", once=uid)
+            elif self.context.clock.monotonic() >= self._next.get(uid, 0.0):
+                await self._try_to_evict(pod)
+        held = {uid: self._holding[uid] for uid in (p["metadata"]["uid"] for p in staying) if uid in self._holding}
+        lines = self._describe_held([pod for pod in staying if pod["metadata"]["uid"] in held])
+        lines += await self._describe_terminating([pod for pod in pods if pod["metadata"].get("deletionTimestamp")])
+        left = "1 pod" if len(pods) == 1 else f"{len(pods)} pods"
+        return f"{left} left ({'; '.join(lines[:_SHOWN]) or 'evicted just now'})"
+
+    async def _pods(self) -> list[Json]:
+        found = await self.context.cluster.list("/api/v1/pods", fields=f"spec.nodeName={self.context.node.name}")
+        return [pod for pod in found if must_move(pod)]
+
+    async def _try_to_evict(self, pod: Json) -> None:
+        uid = pod["metadata"]["uid"]
+        try:
+            await self._evict(pod)
+        except NotFoundError:
+            return
+        except ApiError as error:
+            # The API refuses evictions in a namespace that is being deleted. Its pods terminate anyway: wait, as
+            # kubectl
+            # drain does.
+            ending = "is being terminated" in error.message
+            if error.status == _FORBIDDEN and not error.starting and not ending:
+                raise EvictionRefusedError(error.message, error.fix) from error
+            self._pauses[uid] = min(_PAUSE_GROWTH * self._pauses.get(uid, _FIRST_PAUSE / _PAUSE_GROWTH), _LONGEST_PAUSE)
+            self._next[uid] = self.context.clock.monotonic() + max(self._pauses[uid], error.retry_after)
+            self._holding[uid] = await self._refusals.why(pod, error)
+            self._report(f"waiting for {pod_name(pod)}: {self._holding[uid]}", once=self._holding[uid])
+        else:
+            self._holding.pop(uid, None)
+            grace = pod["spec"].get("terminationGracePeriodSeconds", _GRACE)
+            if grace > _LONG_GRACE:
+                self._report(f"{pod_name(pod)} may take {grace} s to terminate (its grace period)")
+
+    async def _evict(self, pod: Json) -> None:
+        metadata = pod["metadata"]
+        body = {
+            "apiVersion": "policy/v1",
+            "kind": "Eviction",
+            "metadata": {"name": metadata["name"], "namespace": metadata["namespace"]},
+            # without gracePeriodSeconds the pod's own applies
+            "deleteOptions": {"preconditions": {"uid": metadata["uid"]}},
+        }
+        path = f"/api/v1/namespaces/{metadata['namespace']}/pods/{metadata['name']}/eviction"
+        await self.context.cluster.create(path, body)
+
+    def _report(self, line: str, *, once: str = "") -> None:
+        """Print a line once. Of lines with the same `once`, only the first is printed."""
+        if (once or line) not in self._reported:
+            self._reported.add(once or line)
+            self.context.notify(line)
+
+    def _describe_held(self, pods: Sequence[Json]) -> list[str]:
+        """Group the pods by the reason for which their eviction was refused."""
+        by_reason: dict[str, list[str]] = {}
+        for pod in pods:
+            by_reason.setdefault(self._holding[pod["metadata"]["uid"]], []).append(pod_name(pod))
+        return [f"{some_of(names)}: {reason}" for reason, names in by_reason.items()]
+
+    async def _describe_terminating(self, pods: Sequence[Json]) -> list[str]:
+        """Describe each terminating pod. A late one waits for a finalizer, or for a kubelet that is down."""
+        late = {pod["metadata"]["uid"]: seconds for pod in pods if (seconds := self._late(pod)) > _STUCK_SECONDS}
+        silent = bool(late) and not _is_ready(await read_node(self.context))
+        lines = []
+        for pod in sorted(pods, key=lambda pod: -late.get(pod["metadata"]["uid"], 0)):
+            uid = pod["metadata"]["uid"]
+            if uid not in late:
+                lines.append(f"{pod_name(pod)} is terminating")
+                continue
+            seconds = late[uid]
+            finalizers = pod["metadata"].get("finalizers") or []
+            causes = [f"finalizers {', '.join(finalizers)}"] if finalizers else []
+            causes += [f"the kubelet of {self.context.node.name} does not answer"] if silent else []
+            why = f": {'; '.join(causes)}" if causes else ""
+            self._report(f"{pod_name(pod)} is stuck terminating{why}")
+            lines.append(f"{pod_name(pod)} should have terminated {seconds:.0f} s ago{why}")
+        return lines
+
+    def _late(self, pod: Json) -> float:
+        """Seconds past the end of the pod's grace period, which is its deletionTimestamp."""
+        end = datetime.fromisoformat(pod["metadata"]["deletionTimestamp"])
+        return (self.context.clock.now() - end).total_seconds()
+
+
+def _is_ready(node: Json) -> bool:
+    conditions = node.get("status", {}).get("conditions") or []
+    return any(c["type"] == "Ready" and c["status"] == "True" for c in conditions)
+
+
+@dataclass(slots=True)
+class Refusals:
+    """Explains the refused evictions of one drain."""
+
+    context: StepContext
+    _known: dict[str, tuple[float, str]] = field(default_factory=dict)
+    """a pod's namespace and labels → when its explanation expires, and the explanation"""
+
+    async def why(self, pod: Json, error: ApiError) -> str:
+        """Name the PodDisruptionBudget that protects the pod, what it lacks, and which of its pods are not Ready.
+
+        Raises StepError when two PDBs select the pod, because the Eviction API never evicts such a pod
+        (https://kubernetes.io/docs/tasks/run-application/configure-pdb/).
+        """
+        metadata = pod["metadata"]
+        key = f"{metadata['namespace']} {sorted((metadata.get('labels') or {}).items())}"
+        now = self.context.clock.monotonic()
+        until, reason = self._known.get(key, (0.0, ""))
+        if now >= until:
+            reason = await self._explain(pod, error)
+            self._known[key] = now + _FRESH_SECONDS, reason
+        return reason
+
+    async def _explain(self, pod: Json, error: ApiError) -> str:
+        namespace = pod["metadata"]["namespace"]
+        guards = await read_guards(self.context.cluster, namespace)
+        if isinstance(guards, Unknown):
+            return f"{error.message} (its PDB could not be read: {guards.reason})"
+        labels = pod["metadata"].get("labels") or {}
+        holding = [guard for guard in guards if guard.selects(labels)]
+        if len(holding) > 1:
+            names = " and ".join(guard.budget.name for guard in holding)
+            raise StepError(
+                f"PDBs {names} both select {pod_name(pod)}: the Eviction API never evicts such a pod",
+                fix=f"make sure that only one PDB selects each pod: kubectl -n {namespace} get pdb",
+            )
+        if not holding:
+            return error.message
+        budget = holding[0].budget
+        if budget.allowed > 0:  # it has changed since the refusal, or was not its cause
+            return f"{error.message} (PDB {budget} allows an eviction now; trying again)"
+        not_ready = await self._not_ready(namespace, holding[0])
+        allowed = f"allows {budget.allowed} evictions now, {budget.lack}"
+        return f"PDB {budget} ({budget.rule}) {allowed}{f'; not Ready: {some_of(not_ready)}' if not_ready else ''}"
+
+    async def _not_ready(self, namespace: str, guard: Guard) -> list[str]:
+        """The PDB's pods that are not Ready, and why."""
+
+        def describe(pod: Json) -> str | None:
+            mine = guard.selects(pod["metadata"].get("labels") or {})
+            return f"{pod_name(pod)} ({_state(pod)})" if mine and not is_ready(pod) else None
+
+        path = f"/api/v1/namespaces/{namespace}/pods"
+        found = await unless_forbidden(self.context.cluster.reduced(path, describe), f"list pods in {namespace}")
+        return [] if isinstance(found, Unknown) else sorted(found)
+
+
+def pod_name(pod: Json) -> str:
+    """`namespace/name`."""
+    return f"{pod['metadata']['namespace']}/{pod['metadata']['name']}"
+
+
+def _state(pod: Json) -> str:
+    """Why it is not Ready, in one word, and where."""
+    where = f" on {pod['spec']['nodeName']}" if pod["spec"].get("nodeName") else ""
+    return f"{reason_of(pod).partition(':')[0]}{where}"

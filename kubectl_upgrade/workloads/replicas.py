@@ -1,0 +1,182 @@
+"""Reads pods as replicas of workloads: their owner, whether they are Ready, and the desired number."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from datetime import datetime
+from functools import lru_cache
+from math import inf
+from sys import intern
+from typing import NamedTuple
+
+from kubectl_upgrade.facts.pods import MIRROR, controller, is_ready
+from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
+from kubectl_upgrade.model.text import redacted, visible
+from kubectl_upgrade.workloads.health import (
+    DAEMON_SET,
+    DEPLOYMENT,
+    STATIC_POD,
+    UNSTABLE_SECONDS,
+    Instance,
+    Owner,
+    Workload,
+)
+from kubectl_upgrade.world import Json
+
+# the resource that has the desired state of each kind of workload
+OWNER_RESOURCES = {
+    DEPLOYMENT: "replicasets",
+    "ReplicaSet": "replicasets",
+    "StatefulSet": "statefulsets",
+    DAEMON_SET: "daemonsets",
+}
+# kubeadm updates their templates during the run, so a new template does not exempt them from the health gate
+_ADD_ONS = frozenset({Workload(DEPLOYMENT, "kube-system/coredns"), Workload(DAEMON_SET, "kube-system/kube-proxy")})
+# labels by which Deployments and Argo's Rollouts name the template of a ReplicaSet
+_TEMPLATE_HASHES = ("pod-template-hash", "rollouts-pod-template-hash")
+_REVISION = "controller-revision-hash"
+_MANAGED_BY = "app.kubernetes.io/managed-by"
+_RESTARTS = 3
+# a container that ran for less than this before its last crash has to outlive that run before it counts as Ready
+_SHORT_RUN_SECONDS = 60
+_LONGEST_REASON = 400
+# all pods of a workload share one object
+_workload = lru_cache(20_000)(Workload)
+
+
+class _Crash(NamedTuple):
+    at: float
+    after_seconds: float
+    restarted_at: float
+
+    def may_recur(self, now: float) -> bool:
+        """A crash-looping container without a readiness probe is Ready whenever it runs."""
+        return self.after_seconds < _SHORT_RUN_SECONDS and abs(now - self.restarted_at) <= 2 * self.after_seconds + 2
+
+
+def replica(pod: Json, now: float = inf) -> Instance | None:
+    """The pod as an instance of its workload. None for a pod that is meant to finish, such as a Job's.
+
+    `now`: seconds since 1970, to recognise a pod that is Ready only between two crashes.
+    """
+    metadata, spec = pod["metadata"], pod["spec"]
+    if spec.get("restartPolicy", "Always") != "Always":
+        return None
+    if (metadata.get("labels") or {}).get(_MANAGED_BY) == "upgrade-cp":  # the pod of try-pod
+        return None
+    workload, revision = _identity(pod)
+    crashes = list(_crashes(pod))
+    reason = "" if is_ready(pod) else reason_of(pod)
+    if not reason and any(crash.may_recur(now) for crash in crashes):
+        reason = "a container keeps restarting"
+    ready = not reason
+    unschedulable = _condition(pod, "PodScheduled").get("reason") == "Unschedulable"
+    return Instance(
+        workload=workload,
+        node=intern(spec.get("nodeName", "")),
+        ready=ready,
+        reason=reason,
+        pod="" if ready else metadata["name"],
+        uid=metadata["uid"],
+        revision="" if workload in _ADD_ONS else intern(revision),
+        terminating=bool(metadata.get("deletionTimestamp")),
+        unschedulable=unschedulable and not spec.get("nodeName"),
+        starting=not ready and workload.kind == STATIC_POD and _is_starting_component(pod),
+        crashed_at=max((crash.at for crash in crashes), default=0),
+    )
+
+
+def _identity(pod: Json) -> tuple[Workload, str]:
+    """The pod's workload, and the revision of its template."""
+    metadata, owner = pod["metadata"], controller(pod)
+    namespace, labels = metadata["namespace"], metadata.get("labels") or {}
+    if MIRROR in (metadata.get("annotations") or {}):
+        name = metadata["name"].removesuffix(f"-{pod['spec'].get('nodeName', '')}")
+        return _workload(STATIC_POD, f"{namespace}/{name}"), ""
+    if owner is None:
+        return _workload("Pod", f"{namespace}/{metadata['name']}"), ""
+    if owner["kind"] == "ReplicaSet":
+        return _of_replica_set(namespace, owner["name"], labels)
+    # other projects have kinds of the same names, which the built-in resources do not list
+    group = owner.get("apiVersion", "apps/v1").partition("/")[0]
+    kind = f"{owner['kind']}.{group}" if owner["kind"] in OWNER_RESOURCES and group != "apps" else owner["kind"]
+    return _workload(kind, f"{namespace}/{owner['name']}"), labels.get(_REVISION, "")
+
+
+def _of_replica_set(namespace: str, name: str, labels: dict[str, str]) -> tuple[Workload, str]:
+    """A ReplicaSet that is named after its template's hash belongs to a Deployment, which outlives a rollout."""
+    revision = next((labels[key] for key in _TEMPLATE_HASHES if key in labels), "")
+    if revision and name.endswith(f"-{revision}"):
+        return _workload(DEPLOYMENT, f"{namespace}/{name.removesuffix(f'-{revision}')}"), revision
+    return _workload("ReplicaSet", f"{namespace}/{name}"), ""
+
+
+def reason_of(pod: Json) -> str:
+    """Why a pod is not Ready, as its status says."""
+    if pod["metadata"].get("deletionTimestamp"):
+        return "Terminating"
+    waiting = [found for one in _containers(pod) if (found := one.get("state", {}).get("waiting"))]
+    # containers that wait for a failing init container say less than that one
+    causes = (*waiting, _condition(pod, "PodScheduled"), _condition(pod, "Ready"))
+    return next(filter(None, map(said, causes)), pod.get("status", {}).get("phase", "Pending"))
+
+
+def said(status: Json) -> str:
+    """`reason: message` of a condition, a container's state or an event, safe to print."""
+    text = ": ".join(filter(None, (status.get("reason"), status.get("message"))))
+    return visible(redacted(text))[:_LONGEST_REASON]
+
+
+def _containers(pod: Json) -> list[Json]:
+    status = pod.get("status", {})
+    return [*(status.get("initContainerStatuses") or []), *(status.get("containerStatuses") or [])]
+
+
+def _condition(obj: Json, kind: str) -> Json:
+    return next((one for one in obj.get("status", {}).get("conditions") or [] if one["type"] == kind), {})
+
+
+def _is_starting_component(pod: Json) -> bool:
+    component = (pod["metadata"].get("labels") or {}).get("component")
+    containers = pod.get("status", {}).get("containerStatuses") or []
+    running = bool(containers) and all("running" in one.get("state", {}) for one in containers)
+    return running and component in {"etcd", *CONTROL_PLANE_COMPONENTS}
+
+
+def _crashes(pod: Json) -> Iterator[_Crash]:
+    """The last crash of each container that has restarted several times, if that ended a short run."""
+    for container in _containers(pod):
+        last = container.get("lastState", {}).get("terminated") or {}
+        if container.get("restartCount", 0) < _RESTARTS or not (last.get("startedAt") and last.get("finishedAt")):
+            continue
+        restarted = container.get("state", {}).get("running", {}).get("startedAt") or last["finishedAt"]
+        began, ended, again = (
+            datetime.fromisoformat(text).timestamp() for text in (last["startedAt"], last["finishedAt"], restarted)
+        )
+        if ended - began < UNSTABLE_SECONDS:
+            yield _Crash(ended, ended - began, again)
+
+
+def owner_of(resource: str, obj: Json) -> tuple[Workload, Owner]:
+    """The desired state of a ReplicaSet, StatefulSet or DaemonSet."""
+    metadata, status = obj["metadata"], obj.get("status", {})
+    name = f"{metadata['namespace']}/{metadata['name']}"
+    if resource == "daemonsets":
+        lacking = status.get("desiredNumberScheduled", 0) - status.get("currentNumberScheduled", 0)
+        return Workload(DAEMON_SET, name), Owner(replicas=max(lacking, 0))
+    replicas = 0 if metadata.get("deletionTimestamp") else obj["spec"].get("replicas", 1)
+    if resource == "statefulsets":
+        return Workload("StatefulSet", name), Owner(replicas=replicas)
+    workload, revision = _of_replica_set(metadata["namespace"], metadata["name"], metadata.get("labels") or {})
+    revisions = frozenset({revision} if replicas and revision and workload not in _ADD_ONS else ())
+    return workload, Owner(replicas=replicas, revisions=revisions, failure=said(_condition(obj, "ReplicaFailure")))
+
+
+def combined(owners: Iterable[Owner]) -> Owner:
+    """The combined desired state of a Deployment's ReplicaSets. A workload without any has been deleted."""
+    parts = list(owners)
+    return Owner(
+        replicas=sum(part.replicas for part in parts),
+        revisions=frozenset().union(*(part.revisions for part in parts)),
+        failure=next((part.failure for part in parts if part.failure), ""),
+    )
