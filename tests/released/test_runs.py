@@ -103,10 +103,11 @@ async def test_an_unfinished_run_can_be_taken_over_without_its_state_folder(mode
 CAMPAIGNS = [release for release in RELEASES if (release / "campaign-paused").exists()]
 
 
-async def _replayed(sample):
+async def _replayed(sample, only=""):
+    """The plan, and its cluster after the recorded calls that contain `only`."""
     plan = load_checked((sample / "plan.yaml").read_bytes(), str(sample))
     model = from_plan(plan)
-    await _send(model, json.loads((sample / "sent.json").read_text()))
+    await _send(model, [call for call in json.loads((sample / "sent.json").read_text()) if only in str(call)])
     return model, plan
 
 
@@ -124,7 +125,7 @@ async def test_a_paused_campaign_continues_with_its_approval(release):
 
 @pytest.mark.parametrize("release", CAMPAIGNS, ids=lambda release: release.name)
 async def test_the_result_of_a_finished_campaign_is_read(release):
-    model, plan = await _replayed(release / "campaign-done")
+    model, plan = await _replayed(release / "campaign-done", only=names.RESULTS_NAME)
     assert (await standing(simulated_world(model), plan, "2027-01")).state == "done"
 
 
