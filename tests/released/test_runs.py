@@ -11,12 +11,14 @@ from typer.testing import CliRunner
 from kubectl_upgrade.cli.app import app
 from kubectl_upgrade.engine.apply import execute, look
 from kubectl_upgrade.engine.campaigns.campaign import standing
+from kubectl_upgrade.engine.campaigns.campaign_results import read_result
 from kubectl_upgrade.engine.cleanup.abort import abort
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign
 from kubectl_upgrade.engine.run_state.lock import holder
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.model import names
 from kubectl_upgrade.model.errors import LockedError
+from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.sample import from_plan
@@ -126,7 +128,7 @@ async def test_a_paused_campaign_continues_with_its_approval(release):
 @pytest.mark.parametrize("release", CAMPAIGNS, ids=lambda release: release.name)
 async def test_the_result_of_a_finished_campaign_is_read(release):
     model, plan = await _replayed(release / "campaign-done", only=names.RESULTS_NAME)
-    assert (await standing(simulated_world(model), plan, "2027-01")).state == "done"
+    assert (await read_result(simulated_world(model).cluster, "2027-01", digest(plan))).result == "done"
 
 
 def test_labels_and_annotations_keep_their_names(release):
