@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from heapq import heapreplace
 
 from bench.figures import MIB, print_figure
-from kubectl_upgrade.engine.apply import execute, look
+from kubectl_upgrade.engine.apply import execute, preflight
 from kubectl_upgrade.engine.run_state.events import Event, StageBegins, StepEnds
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
@@ -70,7 +70,7 @@ async def _apply(model: ModelCluster, observed: Observed) -> tuple[Plan, History
     options = Options(availability_probe=False, max_unavailable="10%")
     plan = plan_upgrade(await check_upgrade(simulated_world(model), _TARGET, options))
     world = simulated_world(model)
-    ready = await look(world, plan)
+    ready = await preflight(world, plan)
     history = await execute(world, ready, ApplyOptions(who="bench", watch=observed.watch, stop=Stop()))
     return plan, history, asyncio.get_running_loop().time()
 

@@ -37,7 +37,7 @@ from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags, etcd_candidate
 from kubectl_upgrade.planner.choose_target import choose_stops, choose_target, newest_minor_to_ask_for, offers_of
 from kubectl_upgrade.planner.inventory import leader_first
 from kubectl_upgrade.planner.maintenance import version_to_stay_at
-from kubectl_upgrade.planner.make_plan import has_a_way, make_plan
+from kubectl_upgrade.planner.make_plan import is_reachable, make_plan
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.planner.rollback import make_rollback_plan, newest_apiserver
 from kubectl_upgrade.planner.workers import left_out_of
@@ -67,16 +67,16 @@ async def check_upgrade(
         return await _check_maintenance(world, options, probe_workers)
     facts = await _gather(world, requested, options, probe_workers)
     choice = choose_target(facts, offers_of(facts), requested)
-    no_stop = None
+    intermediate_error = None
     try:
-        stops = choose_stops(facts, choice.target, options.via)
+        intermediate_versions = choose_stops(facts, choice.target, options.via)
     except PreflightError as error:
-        stops, no_stop = options.via, error
-    facts = await _with_images(world, facts, (*stops, choice.target))
+        intermediate_versions, intermediate_error = options.via, error
+    facts = await _with_images(world, facts, (*intermediate_versions, choice.target))
     facts = await _with_compatibility(world, await ask_others_for_objects(world, facts), choice.target)
     context = CheckContext(
         choice.target,
-        stops=stops,
+        intermediate_versions=intermediate_versions,
         # with a waiver for an old etcd, the plan does not upgrade etcd first
         etcd_tags={} if "etcd-minimum" in options.waived else choose_etcd_tags(facts, choice.target),
         left_out=left_out_of(facts, options.selection),
@@ -88,10 +88,10 @@ async def check_upgrade(
     return CheckedUpgrade(
         facts=facts,
         target=choice.target,
-        options=replace(options, via=stops),
-        why=(*choice.why, *(_why_stop(stop) for stop in stops if stop not in options.via)),
+        options=replace(options, via=intermediate_versions),
+        why=(*choice.why, *(_why_stop(stop) for stop in intermediate_versions if stop not in options.via)),
         check_results=check_results,
-        no_stop=no_stop if has_a_way(check_results) else None,
+        intermediate_error=intermediate_error if is_reachable(check_results) else None,
     )
 
 
@@ -174,7 +174,7 @@ async def _check_maintenance(world: World, options: Options, probe_workers: Prob
         options=options,
         why=(f"Kubernetes stays at {target}; {more}", *(alone if owned and options.maintenance else ())),
         check_results=run_checks(facts, context, options.waived),
-        no_stop=None,
+        intermediate_error=None,
     )
 
 
@@ -208,7 +208,7 @@ class CheckedUpgrade:
     why: tuple[str, ...]
     """why these versions were chosen, in lines to print; empty if the user named them all"""
     check_results: tuple[CheckResult, ...]
-    no_stop: PreflightError | None
+    intermediate_error: PreflightError | None
     """set if an intermediate minor has no installable release, in which case no plan can be created"""
 
 
@@ -218,8 +218,8 @@ def plan_upgrade(checked: CheckedUpgrade) -> Plan:
     Raises PreflightError if an intermediate minor has no installable release, or if facts about a control plane are
     missing.
     """
-    if checked.no_stop is not None:
-        raise checked.no_stop
+    if checked.intermediate_error is not None:
+        raise checked.intermediate_error
     return make_plan(checked.facts, checked.target, checked.check_results, checked.options)
 
 

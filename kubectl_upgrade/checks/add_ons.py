@@ -53,7 +53,7 @@ def _judge(add_on: AddOn, line: str, workloads: Sequence[str], context: CheckCon
         newer = [one for one in add_on.releases if _minor(one.up_to) >= context.target.minor]
         oldest = min(newer, key=lambda one: Version.parse(f"{one.line}.0"), default=None)
         to = f"{oldest.line} or later" if oldest else f"a release that supports {context.target.line}"
-        when = ", between two hops if necessary (hook before-hop)" if context.stops else " first"
+        when = ", between two hops if necessary (hook before-hop)" if context.intermediate_versions else " first"
         yield Finding(Level.WARN, message, fix=f"upgrade it to {to}{when}; {release.source}")
 
 

@@ -52,8 +52,8 @@ def _finding(same: Sequence[Rehearsal], admission: Admission) -> Finding:
     acts = some_of([rehearsal.act for rehearsal in same], len(same))
     if one.outcome in _BLOCKING_OUTCOMES:
         errors = sorted({rehearsal.kubeadm_error for rehearsal in same} - {""})
-        stops = f" (kubeadm would fail with {', '.join(errors)})" if errors else ""
-        return Finding(Level.BLOCKER, f"{_refusal(one)} to {acts}{stops}: {one.said}", fix=_fix(same))
+        intermediate_versions = f" (kubeadm would fail with {', '.join(errors)})" if errors else ""
+        return Finding(Level.BLOCKER, f"{_refusal(one)} to {acts}{intermediate_versions}: {one.said}", fix=_fix(same))
     if one.outcome == "untried":
         message = f"{one.by} does not support dry runs, so it is unknown whether it allows the upgrade to {acts}"
         return Finding(

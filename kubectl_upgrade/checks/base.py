@@ -125,7 +125,7 @@ class CheckContext:
     target: Version
     short_run_id: str = ""
     """first 8 digits of the id of the run that is being resumed; checks accept that run's labels and fences"""
-    stops: tuple[Version, ...] = ()
+    intermediate_versions: tuple[Version, ...] = ()
     """the intermediate versions that have been chosen so far"""
     drains: bool = True
     """the plan drains nodes; users can remove those steps"""

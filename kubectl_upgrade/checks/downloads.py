@@ -37,7 +37,7 @@ def packages_offered(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         if not isinstance(host.packages, Packages) or host.packages.family not in FAMILIES or host.packages.trouble:
             continue  # os-supported reports it
         # workers skip most intermediate versions, so only the target is checked for them
-        for version in (*context.stops, context.target) if node.control_plane else (context.target,):
+        for version in (*context.intermediate_versions, context.target) if node.control_plane else (context.target,):
             if not _installed(host.packages, version):
                 for problem in _problems(host.offers, version, host.packages.family):
                     nodes_by_problem[problem].append(node.name)
@@ -123,7 +123,7 @@ def images_offered(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     # `apply` does not read this fact, because it pulls the images before it changes anything
     asked = [(node.name, host.images) for node, host in answering(facts) if host.images != NOT_ASKED]
     alike = defaultdict[tuple[ImageState, tuple[str, ...], str], list[str]](list)
-    versions = (*context.stops, context.target)
+    versions = (*context.intermediate_versions, context.target)
     wanted = [image for version in versions for image in needed_images(facts.kubeadm_config, version)]
     for name, images in asked:
         for (state, why), names in _lacking(images, wanted).items():

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.nodes import Budget, MovingPod
+from kubectl_upgrade.model.nodes import MovingPod, Pdb
 from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.unknown import Unknown
 
@@ -99,7 +99,7 @@ def disruption_budgets(facts: Facts, context: CheckContext) -> Iterator[Finding]
     yield from _held(guarded, budgets, replicas)
 
 
-def _guarded_twice(guarded: Sequence[MovingPod], budgets: dict[tuple[str, str], Budget]) -> Iterator[Finding]:
+def _guarded_twice(guarded: Sequence[MovingPod], budgets: dict[tuple[str, str], Pdb]) -> Iterator[Finding]:
     pods: dict[tuple[str, tuple[str, ...]], list[MovingPod]] = {}
     for pod in guarded:
         if len(pod.budgets) > 1:
@@ -116,7 +116,7 @@ def _guarded_twice(guarded: Sequence[MovingPod], budgets: dict[tuple[str, str], 
 
 
 def _held(
-    guarded: Sequence[MovingPod], budgets: dict[tuple[str, str], Budget], replicas: Counter[tuple[str, str]]
+    guarded: Sequence[MovingPod], budgets: dict[tuple[str, str], Pdb], replicas: Counter[tuple[str, str]]
 ) -> Iterator[Finding]:
     held: dict[tuple[str, str], list[MovingPod]] = {}
     for pod in guarded:
@@ -131,7 +131,7 @@ def _held(
             yield _finding(budget, pods)
 
 
-def _managed(budget: Budget, pods: Sequence[MovingPod], *, alone: bool) -> Finding:
+def _managed(budget: Pdb, pods: Sequence[MovingPod], *, alone: bool) -> Finding:
     """For a PodDisruptionBudget by which an operator holds a pod until it has moved that pod's role to another one."""
     message = f"PodDisruptionBudget {budget} ({budget.rule}) is managed by {budget.owner}"
     if alone:
@@ -147,7 +147,7 @@ def _managed(budget: Budget, pods: Sequence[MovingPod], *, alone: bool) -> Findi
     )
 
 
-def _finding(budget: Budget, pods: Sequence[MovingPod]) -> Finding:
+def _finding(budget: Pdb, pods: Sequence[MovingPod]) -> Finding:
     """For a PDB that allows no eviction now."""
     where = _stopped(pods)
     if budget.trouble:
@@ -171,7 +171,7 @@ def _stopped(pods: Sequence[MovingPod]) -> str:
     return f"the drain of {some_of(nodes)} waits for {some_of([str(pod) for pod in pods])}"
 
 
-def _look(budget: Budget) -> str:
+def _look(budget: Pdb) -> str:
     return f"find and fix the cause: kubectl -n {budget.namespace} describe pdb {budget.name}"
 
 

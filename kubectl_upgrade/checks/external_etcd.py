@@ -37,7 +37,7 @@ def external_etcd_backup(facts: Facts, context: CheckContext) -> Iterator[Findin
         elif (
             not endpoint.has_tools and host.images != NOT_ASKED
         ):  # `apply` does not probe images; the step reports this
-            wanted = _images(facts, endpoint, (*context.stops, context.target)[0])
+            wanted = _images(facts, endpoint, (*context.intermediate_versions, context.target)[0])
             if not _can_pull_one(host.images, wanted):
                 message = (
                     f"the backup may have no snapshot of the external etcd: etcd {endpoint.version} is not installed, "

@@ -154,8 +154,10 @@ def _full_disks(node: NodeObject, host: HostFacts, system: System, hops: int, et
 def _needs(folder: str, node: NodeObject, host: HostFacts, hops: int, etcd_upgrades: int) -> dict[str, int]:
     if folder not in {KUBEADM_FOLDER, BACKUPS_FOLDER}:
         # a kubelet may be three minor versions behind, so workers are upgraded only in every third hop
-        stops = hops if node.control_plane else -(-hops // KUBELET_MAY_LAG)
-        return {"images": stops * (_IMAGES_OF_CONTROL_PLANE if node.control_plane else _IMAGES_OF_WORKER)}
+        intermediate_versions = hops if node.control_plane else -(-hops // KUBELET_MAY_LAG)
+        return {
+            "images": intermediate_versions * (_IMAGES_OF_CONTROL_PLANE if node.control_plane else _IMAGES_OF_WORKER)
+        }
     if not isinstance(host.etcd, Etcd):
         return {}  # etcd is external, or node-answers reports that it does not answer
     database = -(-host.etcd.db_size // _MIB)

@@ -6,9 +6,9 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering, finding_on, systems
+from kubectl_upgrade.model.capacity_drains import shrinking_in_reconfiguration, shrinking_in_upgrade
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.kubelet_config import CONFIG_MAP, KUBEADM_CONFIG_FILE, KubeletConfig, ManagerState, Setting
-from kubectl_upgrade.model.shrinking import shrinking_in_reconfiguration, shrinking_in_upgrade
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.rules import rules_for
 
@@ -117,7 +117,7 @@ def shrinking_nodes(facts: Facts, context: CheckContext) -> Mapping[str, Maybe[t
     """The nodes that the plan drains because of new kubelet settings."""
     if context.reconfigures:
         return shrinking_in_reconfiguration(facts)
-    versions = () if context.same_version else (*context.stops, context.target)
+    versions = () if context.same_version else (*context.intermediate_versions, context.target)
     return {node: settings for to in versions for node, settings in shrinking_in_upgrade(facts, to).items()}
 
 

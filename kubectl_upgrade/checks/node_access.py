@@ -135,7 +135,9 @@ def node_identity(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     to a node. In addition, kubeadm before 1.32 cannot determine the name of a node whose kubelet authenticates without
     a client certificate.
     """
-    needs_certificate = [version for version in (*context.stops, context.target) if version < _NAME_FROM_API_SINCE]
+    needs_certificate = [
+        version for version in (*context.intermediate_versions, context.target) if version < _NAME_FROM_API_SINCE
+    ]
     for node, host in answering(facts):
         if host.identity == NOT_ASKED:
             continue

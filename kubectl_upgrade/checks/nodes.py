@@ -164,7 +164,9 @@ def windows_workers(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             "https://kubernetes.io/docs/tasks/administer-cluster/kubeadm/upgrading-windows-nodes/",
         )
     schedulable = [node.name for node in facts.nodes if node.windows and not (node.cordoned or node.tainted)]
-    short_timeout = [version for version in (*context.stops, context.target) if version.minor < _LONGER_TIMEOUT_SINCE]
+    short_timeout = [
+        version for version in (*context.intermediate_versions, context.target) if version.minor < _LONGER_TIMEOUT_SINCE
+    ]
     if schedulable and short_timeout and not context.rollback:
         yield Finding(
             Level.WARN,

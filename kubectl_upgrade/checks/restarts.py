@@ -24,7 +24,7 @@ def one_restart(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     kubelet will connect only to the new API server on its own node, and never to an older one. Otherwise the plan uses
     kubeadm's standard procedure.
     """
-    versions = (*context.stops, context.target)
+    versions = (*context.intermediate_versions, context.target)
     for obstacle, hops in _one_restart_obstacles(facts, versions).items() if context.one_restart else ():
         where = "" if len(hops) == len(versions) else f" in the upgrade to {' and '.join(map(str, hops))}"
         message = f"kubeadm restarts the components of each control plane one at a time{where}: {obstacle}"
@@ -52,7 +52,7 @@ def kubelets_via_endpoint(facts: Facts, context: CheckContext) -> Iterator[Findi
     """
     if context.same_version:
         return
-    if context.one_restart and not _one_restart_obstacles(facts, (*context.stops, context.target)):
+    if context.one_restart and not _one_restart_obstacles(facts, (*context.intermediate_versions, context.target)):
         return  # kubeadm replaces nothing
     obstacle = endpoint_obstacle(facts) if endpoint_helps(facts) else None
     if obstacle:

@@ -47,7 +47,7 @@ def known_bad_patch(_: Facts, context: CheckContext) -> Iterator[Finding]:
     leaves the file in that state, so an interrupted upgrade can never be completed
     (https://github.com/kubernetes/kubeadm/issues/3279).
     """
-    for version in (*context.stops, context.target):
+    for version in (*context.intermediate_versions, context.target):
         rules = rules_for(version)
         for bad in rules.bad_patches if rules else ():
             if bad.version == version:

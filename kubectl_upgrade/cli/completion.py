@@ -134,7 +134,7 @@ def nodes(ctx: typer.Context) -> list[tuple[str, str]]:
         return node["metadata"]["name"], "control plane" if _CONTROL_PLANE in labels else "worker"
 
     async def ask(world: World) -> list[tuple[str, str]]:
-        return list(await world.cluster.reduced("/api/v1/nodes", about, shape=NodeShape))
+        return list(await world.cluster.list_mapped("/api/v1/nodes", about, shape=NodeShape))
 
     return _from_cluster(ctx, ask)
 

@@ -15,14 +15,13 @@ from kubectl_upgrade.engine.cleanup.undo import release_skipped_rollouts
 from kubectl_upgrade.engine.offline import finish_in_flight
 from kubectl_upgrade.engine.on_nodes.fences import fence_control_planes
 from kubectl_upgrade.engine.preflight.examine import Examined, examine
-from kubectl_upgrade.engine.ready_plan import ReadyPlan, look
+from kubectl_upgrade.engine.ready_plan import ReadyPlan, preflight
 from kubectl_upgrade.engine.run_state import lock
-from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.engine.run_state.history import History
-from kubectl_upgrade.engine.run_state.retry import LOOK_SECONDS, retry_api
+from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Run, open_run, take_lock
 from kubectl_upgrade.engine.schedule import run_stages
-from kubectl_upgrade.facts.add_ons import read_neighbours
+from kubectl_upgrade.facts.add_ons import read_unmanaged_add_ons
 from kubectl_upgrade.model.errors import (
     AccessError,
     ApiError,
@@ -38,7 +37,7 @@ from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.world import Journal, World
 
-__all__ = ["execute", "look"]
+__all__ = ["execute", "preflight"]
 
 # checks this recent are not repeated under the lock: no other run could have changed the cluster and ended since
 _RECENT = timedelta(seconds=10)
@@ -56,7 +55,7 @@ async def execute(world: World, ready: ReadyPlan, apply_options: ApplyOptions) -
     journal = ready.journal or await _open_journal(world, ready)
     run: Run | None = None
     try:
-        run = await open_run(world, ready.plan, journal, apply_options, ready.taking.epoch if ready.taking else 0)
+        run = await open_run(world, ready.plan, journal, apply_options, ready.takeover.epoch if ready.takeover else 0)
         held = await _take_lock(run, ready, apply_options)
         if ready.ending or held.ending:
             await finish_ending(run, ready.ending or held.ending)
@@ -79,10 +78,10 @@ async def _take_lock(run: Run, ready: ReadyPlan, apply_options: ApplyOptions) ->
     """Take the lock. If the API server is down, finish running actions over ssh first."""
     try:
         if ready.offline:
-            await finish_in_flight(run, known=ready.taking is None)
+            await finish_in_flight(run, known=ready.takeover is None)
         return await take_lock(run, apply_options.who, create=not ready.locked, campaign=apply_options.campaign)
     except PlanError:
-        if ready.taking is not None:
+        if ready.takeover is not None:
             # never resume from a journal that started with another plan
             await run.history.journal.finish()
         raise
@@ -97,15 +96,15 @@ async def _require_not_finished(run: Run, campaign: Campaign | None) -> None:
 
 async def _open_journal(world: World, ready: ReadyPlan) -> Journal:
     plan = ready.plan
-    if ready.taking is None:
+    if ready.takeover is None:
         return await world.state.begin(plan.cluster.uid, digest(plan))
-    return await world.state.adopt(plan.cluster.uid, ready.taking.run, digest(plan))
+    return await world.state.adopt(plan.cluster.uid, ready.takeover.run, digest(plan))
 
 
 async def _run_plan(run: Run, held: lock.Holder, ready: ReadyPlan, limits: Limits) -> None:
     """Fence the nodes, run the stages, clean up."""
     # the journal of a new run is complete, so it can prove that no node was changed
-    fresh = ready.journal is None and ready.taking is None
+    fresh = ready.journal is None and ready.takeover is None
     for pause in set(held.paused) - run.history.pauses:
         await run.history.record("pause", pause)
     try:
@@ -130,7 +129,7 @@ async def _run_plan(run: Run, held: lock.Holder, ready: ReadyPlan, limits: Limit
             run.campaign.with_approval(error)
         raise
     await _note_neighbours(run, examined)
-    run.watch(Note("all steps are done; removing the lock and the files of this run on the nodes"))
+    run.note("all steps are done; removing the lock and the files of this run on the nodes")
     await announce_ending(run, "done")
     await clean_up(run)
 
@@ -159,20 +158,20 @@ def _note_drained(run: Run) -> None:
     """List the nodes that this stop leaves drained: they run no workloads until somebody continues."""
     done = run.history.steps_done
     drained = []
-    for place in stage_targets(run.plan):
-        if str(place) in run.history.targets_done:
+    for stage_target in stage_targets(run.plan):
+        if str(stage_target) in run.history.targets_done:
             continue  # such as a worker that has left the cluster
-        ids = {type(planned.step): str(place.id_of(planned)) for planned in place.stage.steps}
+        ids = {type(planned.step): str(stage_target.id_of(planned)) for planned in stage_target.stage.steps}
         if ids.get(DrainNode) in done and ids.get(UncordonNode) not in done:
-            drained.append(place.target.name)
+            drained.append(stage_target.target.name)
     if drained:
-        run.watch(Note(f"these drained nodes stay cordoned until you run apply again or abort: {some_of(drained)}"))
+        run.note(f"these drained nodes stay cordoned until you run apply again or abort: {some_of(drained)}")
 
 
 async def _note_neighbours(run: Run, examined: Examined) -> None:
     """Record the add-ons that the run has not upgraded. Nothing is recorded if the API refuses to list the add-ons."""
     with suppress(ApiError):
-        found = await retry_api(run.world.clock, lambda: read_neighbours(run.world.cluster), LOOK_SECONDS)
+        found = await run.api(lambda: read_unmanaged_add_ons(run.world.cluster), PREFLIGHT_RETRY_SECONDS)
         found = replace(found, serving_certificates=examined.serving_certificates)
         await run.history.record("neighbours", "", **asdict(found))
 
@@ -182,4 +181,4 @@ async def _clean_up_unchanged(run: Run) -> None:
     try:
         await clean_up(run)
     except (AccessError, LockedError, StepError) as error:
-        run.watch(Note(f"lock and fences stay for the next apply: {error.message}"))
+        run.note(f"lock and fences stay for the next apply: {error.message}")

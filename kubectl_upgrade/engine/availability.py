@@ -9,8 +9,8 @@ from dataclasses import asdict, dataclass, field
 from datetime import datetime, timedelta
 from typing import Literal
 
-from kubectl_upgrade.engine.run_state.events import ApiAsked, Note, Watch
-from kubectl_upgrade.engine.run_state.retry import retry_api, unanswered
+from kubectl_upgrade.engine.run_state.events import ApiAsked, Watch
+from kubectl_upgrade.engine.run_state.retry import unanswered
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import AccessError, ApiError, ConflictError, UpgradeError
 from kubectl_upgrade.model.names import LOCK_COLLECTION, PROBE_NAME, PROBE_PATH
@@ -122,12 +122,12 @@ async def measured(run: Run) -> AsyncIterator[None]:
         task.cancel()
         (ended,) = await asyncio.gather(task, return_exceptions=True)
         if isinstance(ended, Exception):
-            run.watch(Note(f"the availability probe stopped early: {ended!r}"))
+            run.note(f"the availability probe stopped early: {ended!r}")
         if probe.refused:
-            run.watch(Note(f"the availability probe stopped early: {probe.refused}"))
+            run.note(f"the availability probe stopped early: {probe.refused}")
         if stopped:  # a successful run prints a summary
             reads, writes = probe.reads.describe("reads"), probe.writes.describe("writes")
-            run.watch(Note(f"API requests during the run: {reads}; {writes}"))
+            run.note(f"API requests during the run: {reads}; {writes}")
         with suppress(UpgradeError):  # the first error matters more
             figures = {"since": since, "reads": probe.reads.entry(), "writes": probe.writes.entry()}
             await run.history.record("availability", wanted.write, **figures)
@@ -139,7 +139,7 @@ async def _create_lease(run: Run) -> str:
         "apiVersion": "coordination.k8s.io/v1",
         "kind": "Lease",
         "metadata": {"name": PROBE_NAME, "namespace": "kube-system"},
-        "spec": {"holderIdentity": run.fence.run[:8]},
+        "spec": {"holderIdentity": run.short_id},
     }
 
     async def make() -> Json:
@@ -149,8 +149,8 @@ async def _create_lease(run: Run) -> str:
             return await run.world.cluster.get(PROBE_PATH)
 
     try:
-        made = await retry_api(run.world.clock, make, _CREATE_SECONDS)
+        made = await run.api(make, _CREATE_SECONDS)
     except ApiError as error:
-        run.watch(Note(f"availability is not measured: {error.message}"))
+        run.note(f"availability is not measured: {error.message}")
         return ""
     return str(made["metadata"]["uid"])

@@ -9,7 +9,6 @@ from kubectl_upgrade.engine.gates.gate import control_plane_may_stop
 from kubectl_upgrade.engine.on_nodes.fences import fence_node
 from kubectl_upgrade.engine.on_nodes.past_actions import PROOFS, PastActions
 from kubectl_upgrade.engine.one_node import do_step
-from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
@@ -30,34 +29,28 @@ async def finish_in_flight(run: Run, *, known: bool) -> None:
     verified against the lock yet, so only actions that were already started continue. Raises PlanError if the node
     recorded different arguments than the plan has.
     """
-    run.watch(
-        Note(
-            "the API server is unavailable; this run has fenced the control planes and continues over ssh as far "
-            "as it can"
-        )
+    run.note(
+        "the API server is unavailable; this run has fenced the control planes and continues over ssh as far as it can"
     )
     await run_limited(partial(fence_node, run), run.plan.control_planes)
     found = await _in_flight(run)
     if found is None:
-        run.watch(Note("no action is unfinished; waiting for the API server"))
+        run.note("no action is unfinished; waiting for the API server")
         return
     for planned in found.actions:
         past = found.past
-        run.raise_if_stopped(str(past.place))
+        run.raise_if_stopped(str(past.stage_target))
         attempt = past.attempt(planned)
         if not known and not _was_started(past, planned):
-            run.watch(
-                Note(
-                    f"not starting {planned.name}: without the API server, this plan cannot be verified as the "
-                    "run's plan"
-                )
+            run.note(
+                f"not starting {planned.name}: without the API server, this plan cannot be verified as the run's plan"
             )
             break
         if attempt is None or attempt.state != "running":
-            name, short_run_id = past.place.target.name, run.fence.run[:8]
+            name, short_run_id = past.stage_target.target.name, run.short_id
             await control_plane_may_stop(run.world, run.plan, name, short_run_id=short_run_id, begun=True, api=False)
         await do_step(run, past, planned)
-    run.watch(Note("all steps that work without the API server are done; waiting for the API server"))
+    run.note("all steps that work without the API server are done; waiting for the API server")
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,9 +64,9 @@ class _InFlight:
 async def _in_flight(run: Run) -> _InFlight | None:
     machines = [machine(node) for node in run.plan.control_planes]
     hosts = await probe_hosts(run.world.nodes, machines, PROOFS)
-    for place in stage_targets(run.plan):
-        if isinstance(place.target, ControlPlane):
-            found = _unfinished(PastActions(run, place, hosts[place.target.name]))
+    for stage_target in stage_targets(run.plan):
+        if isinstance(stage_target.target, ControlPlane):
+            found = _unfinished(PastActions(run, stage_target, hosts[stage_target.target.name]))
             if found is not None:
                 return found
     return None
@@ -85,7 +78,7 @@ def _unfinished(past: PastActions) -> _InFlight | None:
     A step that needs the API server counts as done if a later action has started. Otherwise the list ends there, so
     that a control plane is never replaced before it is drained.
     """
-    steps = past.place.stage.steps
+    steps = past.stage_target.stage.steps
     begun = False
     left: list[PlannedStep] = []
     for index, planned in enumerate(steps):
@@ -107,8 +100,8 @@ def _was_started(past: PastActions, planned: PlannedStep) -> bool:
         return False
     if attempt.action != (wanted.name, *wanted.args):
         raise PlanError(
-            f"{past.place.id_of(planned)} was started as `{' '.join(attempt.action)}`, but this plan has "
-            f"`{' '.join((wanted.name, *wanted.args))}`: run {past.run.fence.run[:8]} was started with a different "
+            f"{past.stage_target.id_of(planned)} was started as `{' '.join(attempt.action)}`, but this plan has "
+            f"`{' '.join((wanted.name, *wanted.args))}`: run {past.run.short_id} was started with a different "
             "plan",
             fix="pass the plan that the run was started with",
         )

@@ -15,7 +15,7 @@ from kubectl_upgrade.engine.preflight.permissions import require_permissions
 from kubectl_upgrade.engine.preflight.take_over import FoundRun, find_run, require_plan_of_journal
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.history import History
-from kubectl_upgrade.engine.run_state.retry import LOOK_SECONDS, retry_api, unanswered
+from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api, unanswered
 from kubectl_upgrade.model.errors import (
     ApiError,
     LockedError,
@@ -34,7 +34,7 @@ class ReadyPlan:
     plan: Plan
     journal: Journal | None = None
     """of the run to resume; None for a new run or a takeover"""
-    taking: FoundRun | None = None
+    takeover: FoundRun | None = None
     """the run to take over"""
     examined: Examined | None = None
     """None if the cluster was not checked: the run is ending, or the API server is down"""
@@ -48,7 +48,7 @@ class ReadyPlan:
     """how the run was ending when it was interrupted: `done` or `aborted`; else empty"""
 
 
-async def look(world: World, plan: Plan, take_over: str = "", campaign: Campaign | None = None) -> ReadyPlan:
+async def preflight(world: World, plan: Plan, take_over: str = "", campaign: Campaign | None = None) -> ReadyPlan:
     """Check that no other run holds the lock, that the cluster still matches the plan, and that no check blocks.
     Changes nothing.
 
@@ -77,7 +77,7 @@ async def _check_campaign(world: World, plan: Plan, campaign: Campaign) -> Ready
         if found is None:
             return await _check_new_run(world, plan, campaign)
         if found.redundant:
-            return ReadyPlan(plan=plan, taking=await find_run(world, plan, found.run), locked=True)
+            return ReadyPlan(plan=plan, takeover=await find_run(world, plan, found.run), locked=True)
         return await _check_taken_over_run(world, plan, found.run, campaign)
     except (PlanError, PreflightError, UsageError) as error:
         # another client may have started or finished the run during these checks
@@ -90,7 +90,7 @@ async def _check_campaign(world: World, plan: Plan, campaign: Campaign) -> Ready
 async def _check_new_run(world: World, plan: Plan, campaign: Campaign | None = None) -> ReadyPlan:
     await _require_hooks(world, plan)
     looked_at = world.clock.now()
-    found = await retry_api(world.clock, lambda: lock.holder(world.cluster), LOOK_SECONDS)
+    found = await retry_api(world.clock, lambda: lock.holder(world.cluster), PREFLIGHT_RETRY_SECONDS)
     if found is not None:
         raise lock.locked(found)
     await _require_able_client(world, plan, campaign)
@@ -106,7 +106,7 @@ async def _require_hooks(world: World, plan: Plan) -> None:
 async def _require_able_client(world: World, plan: Plan, campaign: Campaign | None = None) -> None:
     """Raise unless this client has every permission that the plan needs, and survives its drains."""
     check = partial(require_permissions, world.cluster, plan, campaign=campaign is not None)
-    await retry_api(world.clock, check, LOOK_SECONDS)
+    await retry_api(world.clock, check, PREFLIGHT_RETRY_SECONDS)
     await require_client_outside(world, plan)
 
 
@@ -120,13 +120,15 @@ async def _check_taken_over_run(world: World, plan: Plan, wanted: str, campaign:
         )
     ending = found.holder.ending if found.holder is not None else ""
     if found.offline or ending:
-        return ReadyPlan(plan=plan, taking=found, offline=found.offline, ending=ending, locked=found.holder is not None)
+        return ReadyPlan(
+            plan=plan, takeover=found, offline=found.offline, ending=ending, locked=found.holder is not None
+        )
     await _require_hooks(world, plan)
     if campaign is not None and (result := await result_of(world, plan, campaign)) is not None:
         raise await finished(world, plan, result)
     await _require_able_client(world, plan, campaign)
     examined = await examine(world, plan, run=found.run)
-    return ReadyPlan(plan=plan, taking=found, examined=examined, locked=found.holder is not None)
+    return ReadyPlan(plan=plan, takeover=found, examined=examined, locked=found.holder is not None)
 
 
 async def _check_resumed_run(world: World, plan: Plan, journal: Journal) -> ReadyPlan:
@@ -134,7 +136,7 @@ async def _check_resumed_run(world: World, plan: Plan, journal: Journal) -> Read
     require_plan_of_journal(history, plan)
     await wait_for_rebooting(world, plan, history.steps_open)
     try:
-        held = await retry_api(world.clock, lambda: lock.holder(world.cluster), LOOK_SECONDS)
+        held = await retry_api(world.clock, lambda: lock.holder(world.cluster), PREFLIGHT_RETRY_SECONDS)
     except ApiError as error:
         fence = Fence(journal.run, history.epoch, lock.owner(journal.nonce))
         if not unanswered(error) or not all_fenced(await run_records(world, plan), fence):

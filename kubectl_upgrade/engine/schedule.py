@@ -16,8 +16,8 @@ from kubectl_upgrade.engine.on_nodes.backups import fetch_backups
 from kubectl_upgrade.engine.on_nodes.pod_test import is_baseline_stage
 from kubectl_upgrade.engine.one_node import work_on
 from kubectl_upgrade.engine.run_state import lock
-from kubectl_upgrade.engine.run_state.events import Note, StageBegins, TargetBegins, TargetEnds
-from kubectl_upgrade.engine.run_state.retry import retry_api, run_limited
+from kubectl_upgrade.engine.run_state.events import StageBegins, TargetBegins, TargetEnds
+from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import Limits, Run
 from kubectl_upgrade.engine.worker_queue import Turn, WorkerQueue
 from kubectl_upgrade.facts.machines import objects_of_cluster, read_machines
@@ -102,12 +102,12 @@ def _require_none_skipped(run: Run, hop: Hop, absent: frozenset[str]) -> None:
 def _unfinished(run: Run, hop: Hop, absent: frozenset[str]) -> list[str]:
     """Names of the hop's targets that are not done. They must be done before the next hop starts."""
     left = (
-        place.target.name
-        for place in stage_targets(run.plan)
-        if place.hop is hop
-        and not place.stage.steps_of(AfterHop)
-        and getattr(place.target, "uid", "") not in absent
-        and str(place) not in run.history.targets_done
+        stage_target.target.name
+        for stage_target in stage_targets(run.plan)
+        if stage_target.hop is hop
+        and not stage_target.stage.steps_of(AfterHop)
+        and getattr(stage_target.target, "uid", "") not in absent
+        and str(stage_target) not in run.history.targets_done
     )
     return list(dict.fromkeys(left))
 
@@ -119,14 +119,14 @@ def _can_be_deferred(target: Target) -> bool:
 
 async def _run_stage(run: Run, hop: Hop, stage: Stage, targets: Sequence[Target]) -> None:
     places_of_stage = (StageTarget(hop, stage, target) for target in targets)
-    left = [place for place in places_of_stage if str(place) not in run.history.targets_done]
+    left = [stage_target for stage_target in places_of_stage if str(stage_target) not in run.history.targets_done]
     if not left:
         return
     await require_control_plane_window(run, hop, stage)
     alone = len(run.plan.control_planes) == 1 and isinstance(left[0].target, ControlPlane)
     if alone and not stage.is_harmless and not stage.steps_of(UpgradeAddOns):
-        run.watch(Note("there is only one control plane: the API is unavailable while it restarts"))
-    run.watch(StageBegins(str(hop.to), stage.stage, tuple(place.target.name for place in left)))
+        run.note("there is only one control plane: the API is unavailable while it restarts")
+    run.watch(StageBegins(str(hop.to), stage.stage, tuple(stage_target.target.name for stage_target in left)))
     if not stage.is_harmless:
         await ensure_baseline(run)
     _raise_errors(run, stage, left, await _run_targets(run, stage, await _unavailable_first(run, stage, left)))
@@ -138,11 +138,11 @@ async def _unavailable_first(run: Run, stage: Stage, left: Sequence[StageTarget]
     """
     if stage.is_harmless or not any(isinstance(p.target, Worker) and run.history.has_begun(p) for p in left):
         return left
-    nodes = await retry_api(run.world.clock, run.node_list.fresh)
+    nodes = await run.api(run.node_list.fresh)
 
-    def serves(place: StageTarget) -> bool:
-        target = place.target
-        return not (isinstance(target, Worker) and run.history.has_begun(place) and is_down(run, target, nodes))
+    def serves(stage_target: StageTarget) -> bool:
+        target = stage_target.target
+        return not (isinstance(target, Worker) and run.history.has_begun(stage_target) and is_down(run, target, nodes))
 
     return sorted(left, key=serves)
 
@@ -155,30 +155,30 @@ async def _run_targets(run: Run, stage: Stage, left: Sequence[StageTarget]) -> l
     down together, and a load balancer may drop every one of them.
     """
     errors: list[UpgradeError] = []
-    targets = [place.target for place in left]
-    by_name = {place.target.name: place for place in left}
+    targets = [stage_target.target for stage_target in left]
+    by_name = {stage_target.target.name: stage_target for stage_target in left}
     queue = WorkerQueue(list(by_name), nodes_at_once(stage, targets)) if stage.prepare_ahead else None
 
-    async def perform(place: StageTarget) -> None:
+    async def perform(stage_target: StageTarget) -> None:
         try:
-            async with queue.enter(place.target.name) if queue else nullcontext() as turn:
-                await _run_target(run, place, turn)
+            async with queue.enter(stage_target.target.name) if queue else nullcontext() as turn:
+                await _run_target(run, stage_target, turn)
         except UpgradeError as error:
-            if _can_be_prepared_later(run, place, error):
-                run.watch(Note(f"{place.target.name} is not prepared; this is retried during its upgrade: {error}"))
+            if _can_be_prepared_later(run, stage_target, error):
+                run.note(f"{stage_target.target.name} is not prepared; this is retried during its upgrade: {error}")
                 return
             errors.append(error)
             if not isinstance(error, StoppedError):
-                run.failed.add(place.target.name)
+                run.failed.add(stage_target.target.name)
             failed = sum(not isinstance(e, StoppedError) for e in errors)
             if failed > stage.max_failures:
-                run.stop.ask(f"stopped because {place} failed")
+                run.stop.ask(f"stopped because {stage_target} failed")
             if not isinstance(error, StoppedError):
                 # record it now: this client may be killed while other targets finish
                 await record_stop(run, error)
         except BaseException:
             # after a bug, start no other node
-            run.stop.ask(f"stopped because {place} failed")
+            run.stop.ask(f"stopped because {stage_target} failed")
             raise
 
     await for_each_target(lambda target: perform(by_name[target.name]), stage, targets)
@@ -210,15 +210,15 @@ def _lanes(stage: Stage, targets: Sequence[Target]) -> list[tuple[Sequence[Targe
     return [(targets, nodes_at_once(stage, targets) * (2 if stage.prepare_ahead else 1))]
 
 
-async def _run_target(run: Run, place: StageTarget, turn: Turn | None) -> None:
+async def _run_target(run: Run, stage_target: StageTarget, turn: Turn | None) -> None:
     """Work on one target, and report its start and its end. After a stop request it does not start."""
-    run.raise_if_stopped(str(place))
-    names = str(place.hop.to), place.stage.stage, place.target.name
+    run.raise_if_stopped(str(stage_target))
+    names = str(stage_target.hop.to), stage_target.stage.stage, stage_target.target.name
     how: Literal["done", "skipped", "failed", "stopped"] = "failed"
     run.watch(TargetBegins(*names))
     try:
-        await work_on(run, place, turn)
-        how = "skipped" if str(place) in run.history.skipped else "done"
+        await work_on(run, stage_target, turn)
+        how = "skipped" if str(stage_target) in run.history.skipped else "done"
     except StoppedError:
         how = "stopped"
         raise
@@ -226,13 +226,13 @@ async def _run_target(run: Run, place: StageTarget, turn: Turn | None) -> None:
         run.watch(TargetEnds(*names, how))
 
 
-def _can_be_prepared_later(run: Run, place: StageTarget, error: UpgradeError) -> bool:
+def _can_be_prepared_later(run: Run, stage_target: StageTarget, error: UpgradeError) -> bool:
     """May the run continue although this worker could not be prepared? Yes, if the hop has changed nodes already: a
     half-done hop is worse, and what is missing is downloaded during installation.
     """
-    if isinstance(error, StoppedError | LockedError) or not isinstance(place.target, Worker):
+    if isinstance(error, StoppedError | LockedError) or not isinstance(stage_target.target, Worker):
         return False
-    return place.stage.is_harmless and bool(run.history.changed_nodes(run.plan, place.hop))
+    return stage_target.stage.is_harmless and bool(run.history.changed_nodes(run.plan, stage_target.hop))
 
 
 def _raise_errors(run: Run, stage: Stage, left: Sequence[StageTarget], errors: Sequence[UpgradeError]) -> None:
@@ -246,7 +246,7 @@ def _raise_errors(run: Run, stage: Stage, left: Sequence[StageTarget], errors: S
         # too few failures to stop the stage: say what else stopped it, such as a window
         further = [] if run.stop.reason else [error for error in errors if isinstance(error, StoppedError)][:1]
         told = "\n".join(f"  {error}" for error in [*failures, *further])
-        done = sum(str(place) in history.targets_done for place in left)
+        done = sum(str(stage_target) in history.targets_done for stage_target in left)
         raise StepError(
             f"{len(failures)} of {len(left)} targets of {stage.stage} failed, {done} are done:\n{told}",
             fix=failures[0].fix,
@@ -254,7 +254,7 @@ def _raise_errors(run: Run, stage: Stage, left: Sequence[StageTarget], errors: S
         )
     if errors:
         raise (failures or errors)[0]
-    if stage.after is not None and all(str(place) in history.skipped for place in left):
+    if stage.after is not None and all(str(stage_target) in history.skipped for stage_target in left):
         raise StepError(
             f"every node of {stage.stage} was skipped, so there is nothing to check before others are upgraded",
             fix="make sure that the pods listed above can be evicted, then run apply again",
@@ -271,7 +271,7 @@ async def _soak_and_pause(run: Run, hop: Hop, stage: Stage) -> None:
     if not await require_canary(run, hop, stage):
         return
     if stage.after.soak_seconds:
-        run.watch(Note(f"{stage.stage} is done; soaking for {stage.after.soak_seconds} s"))
+        run.note(f"{stage.stage} is done; soaking for {stage.after.soak_seconds} s")
         await _soak(run, stage.after.soak_seconds)
         await require_canary(run, hop, stage)
     await _record_pause(run, subject, _pause(hop, stage) if stage.after.pause else None)
@@ -294,7 +294,7 @@ async def _record_pause(run: Run, subject: str, pause: StoppedError | None) -> N
     """Record in the lock and the journal that the run has reached this point, then raise `pause` if there is one."""
     state = state_after(run, pause) if pause is not None else None
     run.campaign = state or run.campaign
-    await retry_api(run.world.clock, lambda: lock.note_pause(run.world.cluster, run.fence, subject, state))
+    await run.api(lambda: lock.note_pause(run.world.cluster, run.fence, subject, state))
     await run.history.record("pause", subject)
     if pause is not None:
         raise pause
@@ -328,7 +328,7 @@ async def _report_joined(run: Run) -> None:
         return
     known = {node.uid for pool in run.plan.pools for node in pool.nodes}
     try:
-        found = await retry_api(run.world.clock, lambda: read_nodes(run.world.cluster))
+        found = await run.api(lambda: read_nodes(run.world.cluster))
         others = [node for node in found if not node.control_plane and not node.windows and node.uid not in known]
         old = [node for node in others if node.kubelet < run.plan.cluster.to]
         owned = objects_of_cluster(await read_machines(run.world.cluster), found).owners if old else {}
@@ -336,4 +336,4 @@ async def _report_joined(run: Run) -> None:
         return  # not worth a failure: the plan is done
     joined = [f"{node.name} ({node.kubelet})" for node in old if node.name not in owned]
     if joined:
-        run.watch(Note(f"not in the plan, so not upgraded: {some_of(joined)}; make a new plan for them"))
+        run.note(f"not in the plan, so not upgraded: {some_of(joined)}; make a new plan for them")

@@ -8,7 +8,7 @@ from functools import partial
 
 from kubectl_upgrade.engine.on_nodes.between_runs import open_node, release_node, require_no_run
 from kubectl_upgrade.engine.run_state import lock
-from kubectl_upgrade.engine.run_state.retry import LOOK_SECONDS, retry_api, run_limited
+from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api, run_limited
 from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.facts.certificates import CA_PATH, ca_hash
 from kubectl_upgrade.facts.gather import probe_nodes
@@ -76,7 +76,7 @@ class FoundBackups:
 async def find_backups(world: World) -> FoundBackups:
     """List the backups on every control plane. Raises ApiError if the API server is unreachable."""
     cluster = world.cluster
-    held = await retry_api(world.clock, lambda: lock.holder(cluster), LOOK_SECONDS)
+    held = await retry_api(world.clock, lambda: lock.holder(cluster), PREFLIGHT_RETRY_SECONDS)
     nodes = [node for node in await read_nodes(cluster) if node.control_plane]
     cluster_ca = ca_hash(await cluster.get(CA_PATH))
     images = [pod.image for pod in await read_static_pods(cluster) if pod.component == "kube-apiserver"]

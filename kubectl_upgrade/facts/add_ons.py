@@ -182,7 +182,7 @@ _CLOUD = re.compile(r"cloud-controller-manager|cloud-provider-|openstack-ccm")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Neighbours:
+class UnmanagedAddOns:
     """Software that an upgrade does not change, and certificates that it does not renew. Each is a line for the
     summary: `calico/node:v3.29.1 (DaemonSet calico-system/calico-node)`.
     """
@@ -198,21 +198,21 @@ class Neighbours:
     """KubeOne has deployed something here; only the JSON report shows it"""
 
     @classmethod
-    def of(cls, entry: Json) -> Neighbours:
+    def of(cls, entry: Json) -> UnmanagedAddOns:
         """Reads them from an entry of the journal."""
         # journals of earlier releases lack the last two
         kinds = ("network", "storage", "cloud", "runtimes", "serving_certificates")
         return cls(**{kind: tuple(map(str, entry.get(kind, ()))) for kind in kinds}, kubeone=bool(entry["kubeone"]))
 
 
-async def read_neighbours(cluster: Cluster) -> Neighbours:
+async def read_unmanaged_add_ons(cluster: Cluster) -> UnmanagedAddOns:
     """Raises ApiError when the API does not answer, or refuses to list DaemonSets or kube-system's Deployments."""
     found = [
-        *await cluster.reduced(_DAEMON_SETS, lambda obj: _Workload.of("DaemonSet", obj)),
-        *await cluster.reduced(DEPLOYMENTS, lambda obj: _Workload.of("Deployment", obj)),
+        *await cluster.list_mapped(_DAEMON_SETS, lambda obj: _Workload.of("DaemonSet", obj)),
+        *await cluster.list_mapped(DEPLOYMENTS, lambda obj: _Workload.of("Deployment", obj)),
     ]
     runtimes = Counter(node.runtime.replace("://", " ") for node in await read_nodes(cluster) if node.runtime)
-    return Neighbours(
+    return UnmanagedAddOns(
         runtimes=tuple(f"{runtime} ({several(count, 'node')})" for runtime, count in sorted(runtimes.items())),
         network=tuple(_describe(found, _NETWORK, "DaemonSet")),
         storage=tuple(str(one) for one in found if any(map(_STORAGE.search, one.images))),

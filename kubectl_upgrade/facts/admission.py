@@ -93,7 +93,7 @@ async def _configurations(
     resource = f"{kind.lower()}s"
     try:
         return await unless_forbidden(
-            cluster.reduced(
+            cluster.list_mapped(
                 f"{place}/{resource}", lambda raw: (f"{kind} {raw['metadata']['name']}", tuple(_required(raw)))
             ),
             f"list {resource} in {place}",
@@ -131,7 +131,7 @@ def _created(webhook: Json) -> Iterator[str]:
 
 async def _rehearse(cluster: Cluster, act: _Request) -> Rehearsal | None:
     """The result of the dry run; None when the object does not exist."""
-    rehearse = cluster.rehearse_create if act.create else cluster.rehearse_patch
+    rehearse = cluster.dry_run_create if act.create else cluster.dry_run_patch
     try:
         try:
             await rehearse(act.path, act.body)

@@ -56,7 +56,9 @@ async def _writers(
 
     permission = f"list {resource}.{wanted.partition('/')[0]}"
     for version in versions:
-        objects = await if_there(cluster.reduced(f"/apis/{version}/{resource}", keep, shape=ManagedShape), permission)
+        objects = await if_there(
+            cluster.list_mapped(f"/apis/{version}/{resource}", keep, shape=ManagedShape), permission
+        )
         if objects is not None:
             if isinstance(objects, Unknown):
                 # without the advice to use the roles of `rbac`, which do not cover alpha APIs

@@ -47,7 +47,7 @@ class _Request:
 
 async def read_unsigned_kubelets(cluster: Cluster) -> Maybe[tuple[str, ...]]:
     """Nodes whose newest request has neither been approved nor denied; Unknown when requests may not be listed."""
-    asked = cluster.reduced(_REQUESTS, _request, fields=f"spec.signerName={_SIGNER}")
+    asked = cluster.list_mapped(_REQUESTS, _request, fields=f"spec.signerName={_SIGNER}")
     found = await if_there(asked, "list certificatesigningrequests")
     return found if isinstance(found, Unknown) else _unsigned(found or ())
 

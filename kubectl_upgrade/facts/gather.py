@@ -16,7 +16,13 @@ from kubectl_upgrade.facts.hosts import FACTS, OF_CONTROL_PLANES, OF_ONE, ON_DEM
 from kubectl_upgrade.facts.hosts.packages import images_question
 from kubectl_upgrade.facts.machines import objects_of_cluster, read_machines
 from kubectl_upgrade.facts.nodes import read_nodes_apart
-from kubectl_upgrade.facts.pods import Guard, read_advertised_endpoint, read_guards, read_moving_pods, read_static_pods
+from kubectl_upgrade.facts.pods import (
+    PdbMatcher,
+    read_advertised_endpoint,
+    read_moving_pods,
+    read_pdbs,
+    read_static_pods,
+)
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.endpoint import may_be_a_node
 from kubectl_upgrade.model.errors import NotFoundError, PreflightError
@@ -24,7 +30,7 @@ from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.machines import Machines
 from kubectl_upgrade.model.names import NAMESPACE
-from kubectl_upgrade.model.nodes import Budget, MovingPod, NodeObject, drained
+from kubectl_upgrade.model.nodes import MovingPod, NodeObject, Pdb, drained
 from kubectl_upgrade.model.system import ImageSeen
 from kubectl_upgrade.model.unknown import NOT_ASKED, Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
@@ -235,19 +241,19 @@ async def probe_nodes(world: World, objects: Sequence[NodeObject], facts: Sequen
 
 async def _drains(
     api: Cluster, nodes: Sequence[NodeObject], target: Version | None
-) -> tuple[Maybe[tuple[MovingPod, ...]], Maybe[tuple[Budget, ...]]]:
+) -> tuple[Maybe[tuple[MovingPod, ...]], Maybe[tuple[Pdb, ...]]]:
     """The pods that drains will evict, and the PodDisruptionBudgets. All pods are listed in pages, because one request
     per node would mean thousands of requests.
     """
     if target is not None and not drained(nodes, target):
         return _NOTHING_DRAINED, _NOTHING_DRAINED
-    guards = await read_guards(api)
-    if isinstance(guards, Unknown):
-        return await read_moving_pods(api, {}), guards
-    by_namespace: dict[str, list[Guard]] = {}
-    for guard in guards:
-        by_namespace.setdefault(guard.budget.namespace, []).append(guard)
-    return await read_moving_pods(api, by_namespace), tuple(guard.budget for guard in guards)
+    matchers = await read_pdbs(api)
+    if isinstance(matchers, Unknown):
+        return await read_moving_pods(api, {}), matchers
+    by_namespace: dict[str, list[PdbMatcher]] = {}
+    for matcher in matchers:
+        by_namespace.setdefault(matcher.budget.namespace, []).append(matcher)
+    return await read_moving_pods(api, by_namespace), tuple(matcher.budget for matcher in matchers)
 
 
 async def _required_config_map(api: Cluster, path: str) -> Json:

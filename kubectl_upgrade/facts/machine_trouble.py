@@ -46,7 +46,7 @@ async def _selected(cluster: Cluster, api: str, resource: str, deployment: Json)
         labels = raw["metadata"].get("labels") or {}
         return raw if selects(labels) else None
 
-    found = await if_there(cluster.reduced(path, keep), f"list {resource}.{api.partition('/')[0]}")
+    found = await if_there(cluster.list_mapped(path, keep), f"list {resource}.{api.partition('/')[0]}")
     return () if found is None or isinstance(found, Unknown) else found
 
 

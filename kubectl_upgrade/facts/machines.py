@@ -54,7 +54,7 @@ class _Reading:
 
     async def all(self, resource: str, read: Callable[[Json], T]) -> tuple[T, ...]:
         group = self.api.partition("/")[0]
-        asked = self.cluster.reduced(f"/apis/{self.api}/{resource}", read)
+        asked = self.cluster.list_mapped(f"/apis/{self.api}/{resource}", read)
         found = await if_there(asked, f"list {resource}.{group} in all namespaces")
         if isinstance(found, Unknown):
             self.unread.append(f"{resource}.{group}: {found.reason}")

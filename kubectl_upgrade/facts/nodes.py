@@ -27,7 +27,7 @@ async def read_nodes(cluster: Cluster) -> tuple[NodeObject, ...]:
 
 async def read_nodes_apart(cluster: Cluster) -> tuple[tuple[NodeObject, ...], tuple[str, ...]]:
     """Like read_nodes, but also return the names of virtual nodes, which have no real kubelet."""
-    found = await cluster.reduced(_PATH, _real_or_name, shape=NodeShape)
+    found = await cluster.list_mapped(_PATH, _real_or_name, shape=NodeShape)
     real = [node for node in found if isinstance(node, NodeObject)]
     virtual = [name for name in found if isinstance(name, str)]
     return tuple(sorted(real, key=lambda node: node.name)), tuple(sorted(virtual))

@@ -15,7 +15,7 @@ from kubectl_upgrade.facts.nodes import CONTROL_PLANE_LABEL
 from kubectl_upgrade.facts.shapes import PodShape
 from kubectl_upgrade.model.facts import StaticPod
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, emulated_line
-from kubectl_upgrade.model.nodes import Budget, MovingPod
+from kubectl_upgrade.model.nodes import MovingPod, Pdb
 from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.world import Cluster, Json
 
@@ -26,15 +26,17 @@ _LABELS_KEPT = 10_000
 MIRROR = "kubernetes.io/config.mirror"
 
 
-async def read_moving_pods(cluster: Cluster, guards: Mapping[str, Sequence[Guard]]) -> Maybe[tuple[MovingPod, ...]]:
-    """The pods to evict on all nodes. `guards`: PodDisruptionBudgets by namespace. They are matched immediately, so
+async def read_moving_pods(
+    cluster: Cluster, matchers: Mapping[str, Sequence[PdbMatcher]]
+) -> Maybe[tuple[MovingPod, ...]]:
+    """The pods to evict on all nodes. `matchers`: PodDisruptionBudgets by namespace. They are matched immediately, so
     that the labels need not be kept in memory.
     """
 
     # cached, because all pods of a workload have the same labels, and there may be many PDBs
     @lru_cache(_LABELS_KEPT)
     def budgets(namespace: str, labels: frozenset[tuple[str, str]]) -> tuple[str, ...]:
-        return _names(guards.get(namespace, ()), dict(labels))
+        return _names(matchers.get(namespace, ()), dict(labels))
 
     def keep(pod: Json) -> MovingPod | None:
         metadata = pod["metadata"]
@@ -44,17 +46,17 @@ async def read_moving_pods(cluster: Cluster, guards: Mapping[str, Sequence[Guard
         return _moving_pod(pod, budgets(metadata["namespace"], labels))
 
     return await unless_forbidden(
-        cluster.reduced(_PODS, keep, shape=PodShape, fields=UNFINISHED), "list pods in all namespaces"
+        cluster.list_mapped(_PODS, keep, shape=PodShape, fields=UNFINISHED), "list pods in all namespaces"
     )
 
 
-def moving_pod(pod: Json, guards: Sequence[Guard]) -> MovingPod:
+def moving_pod(pod: Json, matchers: Sequence[PdbMatcher]) -> MovingPod:
     """The pod's fields that matter for a drain."""
-    return _moving_pod(pod, _names(guards, pod["metadata"].get("labels") or {}))
+    return _moving_pod(pod, _names(matchers, pod["metadata"].get("labels") or {}))
 
 
-def _names(guards: Sequence[Guard], labels: Mapping[str, str]) -> tuple[str, ...]:
-    return tuple(guard.budget.name for guard in guards if guard.selects(labels))
+def _names(matchers: Sequence[PdbMatcher], labels: Mapping[str, str]) -> tuple[str, ...]:
+    return tuple(matcher.budget.name for matcher in matchers if matcher.selects(labels))
 
 
 def _moving_pod(pod: Json, budgets: tuple[str, ...]) -> MovingPod:
@@ -110,32 +112,34 @@ _BUDGETS = "/apis/policy/v1/poddisruptionbudgets"
 
 
 @dataclass(frozen=True, slots=True)
-class Guard:
+class PdbMatcher:
     """A PodDisruptionBudget, and a function that checks whether it selects a pod's labels."""
 
-    budget: Budget
+    budget: Pdb
     selects: Selector
 
 
-async def read_guards(cluster: Cluster, namespace: str = "") -> Maybe[tuple[Guard, ...]]:
+async def read_pdbs(cluster: Cluster, namespace: str = "") -> Maybe[tuple[PdbMatcher, ...]]:
     """The PodDisruptionBudgets of one namespace, or of the whole cluster."""
     if namespace:
         path = f"/apis/policy/v1/namespaces/{namespace}/poddisruptionbudgets"
-        return await unless_forbidden(cluster.reduced(path, guard), f"list poddisruptionbudgets.policy in {namespace}")
+        return await unless_forbidden(
+            cluster.list_mapped(path, pdb_matcher), f"list poddisruptionbudgets.policy in {namespace}"
+        )
     return await unless_forbidden(
-        cluster.reduced(_BUDGETS, guard), "list poddisruptionbudgets.policy in all namespaces"
+        cluster.list_mapped(_BUDGETS, pdb_matcher), "list poddisruptionbudgets.policy in all namespaces"
     )
 
 
-def guard(raw: Json) -> Guard:
+def pdb_matcher(raw: Json) -> PdbMatcher:
     """Never raises: a PDB that cannot be parsed selects nothing, and has the reason in `trouble`."""
     metadata = raw["metadata"]
     namespace, name = metadata["namespace"], metadata["name"]
     try:
-        return Guard(_budget(namespace, name, raw), selector(raw["spec"].get("selector")))
+        return PdbMatcher(_budget(namespace, name, raw), selector(raw["spec"].get("selector")))
     except (KeyError, TypeError, ValueError, AttributeError) as error:
         trouble = f"it cannot be read: {error!r}"
-        return Guard(Budget(namespace=namespace, name=name, rule="", trouble=trouble), lambda _: False)
+        return PdbMatcher(Pdb(namespace=namespace, name=name, rule="", trouble=trouble), lambda _: False)
 
 
 def selector(raw: Json | None) -> Selector:
@@ -162,9 +166,9 @@ def _test(expression: Json) -> Selector:
     return tests[expression["operator"]]
 
 
-def _budget(namespace: str, name: str, raw: Json) -> Budget:
+def _budget(namespace: str, name: str, raw: Json) -> Pdb:
     spec, status, owner = raw["spec"], raw.get("status") or {}, controller(raw)
-    return Budget(
+    return Pdb(
         namespace=namespace,
         name=name,
         owner=f"{owner['kind']} {owner['name']}" if owner else "",

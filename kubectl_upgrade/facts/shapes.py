@@ -1,4 +1,4 @@
-"""The fields of Nodes, pods and their owners that may be read from long lists: Cluster.reduced drops all others."""
+"""The fields of Nodes, pods and their owners that may be read from long lists: Cluster.list_mapped drops all others."""
 
 from __future__ import annotations
 

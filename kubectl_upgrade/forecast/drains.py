@@ -8,14 +8,14 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
-from kubectl_upgrade.facts.pods import UNFINISHED, Guard, is_ready, read_guards
+from kubectl_upgrade.facts.pods import UNFINISHED, PdbMatcher, is_ready, read_pdbs
 from kubectl_upgrade.facts.shapes import ReplicaShape
 from kubectl_upgrade.forecast.cluster_copy import ClusterCopy, CopyError, Relay, TimeLimitError
 from kubectl_upgrade.forecast.result import Forecast
 from kubectl_upgrade.forecast.scheduler import Scheduler
 from kubectl_upgrade.forecast.workloads import Move, Workloads, allowed_evictions
 from kubectl_upgrade.model.errors import AccessError
-from kubectl_upgrade.model.nodes import Budget
+from kubectl_upgrade.model.nodes import Pdb
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.workloads.health import Workload
 from kubectl_upgrade.workloads.replicas import replica
@@ -60,27 +60,27 @@ async def rehearse(  # noqa: PLR0913 - the two clusters, and what to do with the
 ) -> Forecast:
     """Rehearse the drains on the copy behind `relay`. Of the real `cluster`, only pods and PDBs are listed."""
     began = clock.monotonic()
-    guards = await read_guards(cluster)
+    matchers = await read_pdbs(cluster)
     ready = await unless_forbidden(
-        cluster.reduced("/api/v1/pods", _ready_workload, shape=ReplicaShape, fields=UNFINISHED),
+        cluster.list_mapped("/api/v1/pods", _ready_workload, shape=ReplicaShape, fields=UNFINISHED),
         "list pods in all namespaces",
     )
     if isinstance(ready, Unknown):
         return Forecast(drains=drains.count, incomplete=ready.reason)
-    by_namespace: dict[str, list[Guard]] = {}
-    for guard in () if isinstance(guards, Unknown) else guards:
-        by_namespace.setdefault(guard.budget.namespace, []).append(guard)
+    by_namespace: dict[str, list[PdbMatcher]] = {}
+    for matcher in () if isinstance(matchers, Unknown) else matchers:
+        by_namespace.setdefault(matcher.budget.namespace, []).append(matcher)
     workloads = Workloads(
         scheduler=Scheduler(ClusterCopy(relay, clock, began + drains.limit_seconds)),
         scheduler_names=scheduler_names,
         ready=Counter(ready),
-        guards=by_namespace,
+        matchers=by_namespace,
         surge=drains.surge,
     )
     rehearsal = _Rehearsal(drains=drains, workloads=workloads, began=began, progress=progress)
     incomplete = [await rehearsal.run()]
-    if isinstance(guards, Unknown):
-        incomplete.append(f"without PodDisruptionBudgets: {guards.reason}")
+    if isinstance(matchers, Unknown):
+        incomplete.append(f"without PodDisruptionBudgets: {matchers.reason}")
     return Forecast(
         drains=drains.count,
         rehearsed=rehearsal.rehearsed,
@@ -102,7 +102,7 @@ class _Node:
     name: str
     drained: bool
     """False if it is only cordoned"""
-    needs: Counter[Budget] = field(default_factory=Counter)
+    needs: Counter[Pdb] = field(default_factory=Counter)
     """evictions that its drain needs from each PodDisruptionBudget"""
     moves: list[Move] | None = None
     """None until it is cordoned"""
@@ -171,7 +171,7 @@ class _Rehearsal:
         added = [_Node(queue.popleft(), drained=i < free) for i in range(min(at_once - len(batch), len(queue)))]
         self._taken += len(added)
         batch += added
-        if len(batch) > 1 and self.workloads.guards:
+        if len(batch) > 1 and self.workloads.matchers:
             drained = [node for node in added if node.drained]
             for node, pods in zip(drained, await self._copy.pods_on([node.name for node in drained]), strict=True):
                 node.needs.update(pdb for move in self.workloads.moves(pods) for pdb in move.pdbs if not pdb.never)

@@ -9,12 +9,12 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from kubectl_upgrade.facts.pods import Guard, controller, is_ready, must_move
+from kubectl_upgrade.facts.pods import PdbMatcher, controller, is_ready, must_move
 from kubectl_upgrade.forecast.cluster_copy import deletion
 from kubectl_upgrade.forecast.replacement import replacement, why_not_judged
 from kubectl_upgrade.forecast.result import Effect
 from kubectl_upgrade.forecast.scheduler import Placement, Scheduler
-from kubectl_upgrade.model.nodes import Budget
+from kubectl_upgrade.model.nodes import Pdb
 from kubectl_upgrade.workloads.health import DEPLOYMENT, Workload
 from kubectl_upgrade.workloads.replicas import replica
 from kubectl_upgrade.world import Json
@@ -29,7 +29,7 @@ class Move:
     serves: bool
     """it is a Ready replica; a Job's pod is none"""
     ready: bool
-    pdbs: tuple[Budget, ...]
+    pdbs: tuple[Pdb, ...]
     surge: bool
     """its replacement starts first, and it is not evicted"""
     gone: bool = False
@@ -43,7 +43,7 @@ class Move:
         return str(self.pod["spec"]["nodeName"])
 
 
-def allowed_evictions(pdb: Budget) -> int:
+def allowed_evictions(pdb: Pdb) -> int:
     """A PodDisruptionBudget that allows none today is the subject of the check disruption-budgets. The forecast assumes
     that it allows one by the time of the drain.
     """
@@ -58,14 +58,14 @@ class Workloads:
     scheduler_names: Collection[str]
     ready: Mapping[Workload, int]
     """Ready replicas before the first drain"""
-    guards: Mapping[str, Sequence[Guard]]
+    matchers: Mapping[str, Sequence[PdbMatcher]]
     """by namespace"""
     surge: Collection[str]
     """`namespace/name` of Deployments whose replacement starts before the old pod is deleted"""
     effects: defaultdict[Workload, Counter[Effect]] = field(default_factory=lambda: defaultdict(Counter))
     pending: list[Move] = field(default_factory=list)
     """moves whose replacement has no node"""
-    _missing: Counter[Workload | Budget] = field(default_factory=Counter)
+    _missing: Counter[Workload | Pdb] = field(default_factory=Counter)
     """Ready pods that are gone and not replaced yet"""
     _ready_replacements: set[str] = field(default_factory=set)
     """uids"""
@@ -136,11 +136,11 @@ class Workloads:
             workload=workload,
             serves=ready and instance is not None,
             ready=ready,
-            pdbs=tuple(guard.budget for guard in self.guards.get(namespace, ()) if guard.selects(labels)),
+            pdbs=tuple(matcher.budget for matcher in self.matchers.get(namespace, ()) if matcher.selects(labels)),
             surge=is_only_replica and workload.name in self.surge,
         )
 
-    def _exhausted(self, move: Move) -> list[Budget]:
+    def _exhausted(self, move: Move) -> list[Pdb]:
         """The PodDisruptionBudgets that refuse the pod's eviction now."""
         if not move.ready or move.surge:
             return []

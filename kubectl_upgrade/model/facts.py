@@ -23,7 +23,7 @@ from kubectl_upgrade.model.kubeadm_config import AddOns, KubeadmConfig, behaves_
 from kubectl_upgrade.model.kubelet_config import KubeletConfig
 from kubectl_upgrade.model.machines import Machines
 from kubectl_upgrade.model.names import KUBERNETES_PACKAGES, MANIFESTS_FOLDER
-from kubectl_upgrade.model.nodes import Budget, MovingPod, NodeObject
+from kubectl_upgrade.model.nodes import MovingPod, NodeObject, Pdb
 from kubectl_upgrade.model.records import Backup, LastOutput, RunRecord, SavedConfigMaps
 from kubectl_upgrade.model.system import Boot, Host, ImageSeen, Offers, Packages, Reboot, System, Updates
 from kubectl_upgrade.model.unknown import NOT_ASKED, Maybe
@@ -66,7 +66,7 @@ class Facts:
     """ConfigMap → its feature gates: of kubelet-config, and of kube-proxy if kubeadm manages it"""
     pods: Maybe[tuple[MovingPod, ...]] = NOT_ASKED
     """pods that a drain of their node has to evict"""
-    budgets: Maybe[tuple[Budget, ...]] = NOT_ASKED
+    budgets: Maybe[tuple[Pdb, ...]] = NOT_ASKED
     single_replicas: tuple[SingleReplica, ...] = ()
     """read only for `--surge`"""
     running_images: Maybe[tuple[RunningImage, ...]] = NOT_ASKED

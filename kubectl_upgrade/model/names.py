@@ -23,7 +23,7 @@ SURGE_ANNOTATION = "upgrade-cp/restarted"
 KUBEONE_LABELS = ("kubeone.io/upgrade-in-process", "kubeone.io/upgrade-in-progress")
 
 # run id under which nodes are prepared before an upgrade. Its fence blocks no other run (node/helper.sh)
-AHEAD = "0" * 32
+PREPARE_RUN_ID = "0" * 32
 
 # its uid identifies the cluster
 NAMESPACE = "/api/v1/namespaces/kube-system"

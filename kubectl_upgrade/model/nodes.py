@@ -102,7 +102,7 @@ class MovingPod:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Budget:
+class Pdb:
     """A PodDisruptionBudget, with the status that the disruption controller wrote last."""
 
     namespace: str

@@ -76,7 +76,7 @@ def visible(text: str) -> str:
     return re.sub(rf"[{UNSEEN}]+", " ", text)[:1000]
 
 
-def harmless(text: str) -> str:
+def escape_for_terminal(text: str) -> str:
     """Make any text safe for a terminal: control and invisible characters are escaped. Line breaks stay."""
     return _UNSAFE_CHARACTER.sub(lambda found: f"\\u{ord(found[0]):04x}", text.replace("\t", " "))
 

@@ -78,7 +78,7 @@ def _move(found: Expected, pin: str, step: Step, *, settled: bool) -> None:
 
 def _settled(pin: str, step_id: StepId, progress: Progress) -> bool:
     """Whether the old value is certainly gone. The API, unlike the node, may show it until the target's waits end."""
-    return pin == "repository" or step_id.place in progress.targets_done
+    return pin == "repository" or step_id.stage_target in progress.targets_done
 
 
 def etcd_tags(plan: Plan, progress: Progress) -> tuple[str, ...]:
@@ -106,14 +106,18 @@ def objects_restored(plan: Plan, progress: Progress) -> Literal["no", "perhaps",
 
 
 def _is_done(step_id: StepId, progress: Progress) -> bool:
-    return str(step_id) in progress.steps_done or step_id.place in progress.targets_done
+    return str(step_id) in progress.steps_done or step_id.stage_target in progress.targets_done
 
 
 def _moves(plan: Plan, line: str) -> Iterator[StepId]:
     """Steps of this hop that upgrade etcd members."""
-    for place in stage_targets(plan):
-        if str(place.hop.to) == line:
-            yield from (place.id_of(planned) for planned in place.stage.steps if isinstance(planned.step, MoveEtcd))
+    for stage_target in stage_targets(plan):
+        if str(stage_target.hop.to) == line:
+            yield from (
+                stage_target.id_of(planned)
+                for planned in stage_target.stage.steps
+                if isinstance(planned.step, MoveEtcd)
+            )
 
 
 def _changing(plan: Plan, target: Target) -> Iterator[tuple[StepId, Step]]:

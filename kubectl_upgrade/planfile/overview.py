@@ -20,7 +20,7 @@ from kubectl_upgrade.steps.renewal import ReconfigureNode
 
 def title(plan: Plan) -> str:
     """`Upgrade of prod: v1.36.3 -> v1.37.3`."""
-    way = " -> ".join(map(str, dict.fromkeys((*plan.way, plan.cluster.to))))
+    way = " -> ".join(map(str, dict.fromkeys((*plan.version_path, plan.cluster.to))))
     versions = f"Kubernetes stays at {way}" if plan.is_maintenance else way
     return f"{plan.purpose.capitalize()} of {plan.cluster.name}: {versions}"
 

@@ -123,7 +123,7 @@ class Plan:
         return "rollback" if self.is_rollback else "upgrade"
 
     @property
-    def way(self) -> tuple[Version, ...]:
+    def version_path(self) -> tuple[Version, ...]:
         """The versions that the cluster goes through, in order; only one if the version does not change."""
         return tuple(dict.fromkeys((self.cluster.from_, *(hop.to for hop in self.hops))))
 
@@ -250,7 +250,7 @@ class Stage:
     @property
     def is_harmless(self) -> bool:
         """Are all steps non-disruptive? Such a stage needs no health gates."""
-        return all(planned.step.HARMLESS for planned in self.steps)
+        return all(planned.step.NON_DISRUPTIVE for planned in self.steps)
 
     @property
     def works_on_pool(self) -> bool:
@@ -260,7 +260,7 @@ class Stage:
     @property
     def steps_ahead(self) -> tuple[PlannedStep, ...]:
         """The first steps, which a worker may do while others are upgraded."""
-        return tuple(takewhile(lambda planned: planned.step.AHEAD, self.steps)) if self.prepare_ahead else ()
+        return tuple(takewhile(lambda planned: planned.step.RUNS_BEFORE_TURN, self.steps)) if self.prepare_ahead else ()
 
     @property
     def steps_in_turn(self) -> tuple[PlannedStep, ...]:
@@ -361,7 +361,7 @@ class StepId:
     step: str
 
     @property
-    def place(self) -> str:
+    def stage_target(self) -> str:
         """Names the target in its stage: `v1.35.4/first-control-plane/cp1`."""
         return f"{self.hop}/{self.stage}/{self.target}"
 
@@ -371,7 +371,7 @@ class StepId:
         return f"{self}.txt".replace("/", "_")
 
     def __str__(self) -> str:
-        return f"{self.place}/{self.step}"
+        return f"{self.stage_target}/{self.step}"
 
 
 def digest(plan: Plan) -> str:

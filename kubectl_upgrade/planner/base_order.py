@@ -33,7 +33,7 @@ from kubectl_upgrade.steps.kubelet import (
     flags_left,
 )
 from kubectl_upgrade.steps.waits import (
-    ENOUGH,
+    KUBE_PROXY_NODES_AWAITED,
     WaitAddOns,
     WaitControlPlane,
     WaitEtcd,
@@ -149,7 +149,7 @@ class BaseOrder:
         return planned(self._wait_add_ons(), WaitKubeletConfigAccess())
 
     def _wait_add_ons(self) -> WaitAddOns:
-        return WaitAddOns(version=self.to, timeout_seconds=600 + 15 * min(self.nodes, ENOUGH))
+        return WaitAddOns(version=self.to, timeout_seconds=600 + 15 * min(self.nodes, KUBE_PROXY_NODES_AWAITED))
 
     def _control_plane_kubelets(self, nodes: tuple[ControlPlane, ...], *steps: Step) -> Stage:
         """The stage that replaces control plane kubelets. It drains the nodes if a kubelet's minor version changes."""

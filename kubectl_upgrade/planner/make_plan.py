@@ -8,6 +8,7 @@ from typing import TypeVar
 
 from kubectl_upgrade.checks import CHECKS, CheckResult, blockers
 from kubectl_upgrade.checks.manifest_edits import kept_manifest_edits
+from kubectl_upgrade.model.capacity_drains import shrinking_in_reconfiguration, shrinking_in_upgrade
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.inventory import (
@@ -19,7 +20,6 @@ from kubectl_upgrade.model.inventory import (
 )
 from kubectl_upgrade.model.kept_settings import settings_to_keep
 from kubectl_upgrade.model.kubelet_endpoint import may_use_endpoint, one_restart_obstacle
-from kubectl_upgrade.model.shrinking import shrinking_in_reconfiguration, shrinking_in_upgrade
 from kubectl_upgrade.model.text import visible
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
@@ -96,7 +96,7 @@ def make_plan(facts: Facts, target: Version, check_results: tuple[CheckResult, .
         pools=pools,
     )
     hops = _renewal_hops(basis, target, renewal)
-    if has_a_way(check_results):
+    if is_reachable(check_results):
         if not options.same_version:
             hops = _hops(basis, start, target, managed)
         if options.maintenance or (options.same_version and not options.renews):
@@ -283,7 +283,7 @@ def _ignored_errors(facts: Facts, check_results: Sequence[CheckResult]) -> Mappi
     return ignored
 
 
-def has_a_way(check_results: Sequence[CheckResult]) -> bool:
+def is_reachable(check_results: Sequence[CheckResult]) -> bool:
     """Whether the target is reachable, which it is unless a check in `_TARGET_CHECKS` blocks."""
     return not any(check_result.check in _TARGET_CHECKS for check_result in blockers(check_results))
 

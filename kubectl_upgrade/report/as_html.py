@@ -45,7 +45,7 @@ def html_of(report: RunReport) -> str:
         tag("meta", http_equiv="Content-Security-Policy", content=policy),
         tag("meta", name="viewport", content="width=device-width, initial-scale=1"),
         tag("meta", name="color-scheme", content="light dark"),
-        tag("title", f"{cluster.name}: {' to '.join(map(str, report.plan.way))}"),
+        tag("title", f"{cluster.name}: {' to '.join(map(str, report.plan.version_path))}"),
         _style(style),
     )
     body = tag(
@@ -68,7 +68,7 @@ def _rehearsal(report: RunReport) -> Element | None:
 
 
 def _header(report: RunReport) -> Element:
-    way = " → ".join(map(str, report.plan.way))
+    way = " → ".join(map(str, report.plan.version_path))
     began = f"Started {begun(report.applies[0])}" if report.applies else ""
     return tag(
         "header",

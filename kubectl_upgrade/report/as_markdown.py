@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from shlex import quote
 
-from kubectl_upgrade.model.text import duration, harmless, some_of
+from kubectl_upgrade.model.text import duration, escape_for_terminal, some_of
 from kubectl_upgrade.report.figures import (
     REHEARSAL,
     api_availability,
@@ -31,7 +31,7 @@ _MENTIONS = re.compile(r"([@#])(?=\w)")
 
 def plain(text: str) -> str:
     """Escape a text for a paragraph or a table's cell."""
-    visible = _MENTIONS.sub("\\1\u2060", harmless(text).replace(" -> ", " → "))
+    visible = _MENTIONS.sub("\\1\u2060", escape_for_terminal(text).replace(" -> ", " → "))
     escaped = _SPECIAL.sub(lambda found: f"&#{ord(found[0])};", visible)
     return " ".join(escaped.split())
 
@@ -40,7 +40,7 @@ def block(text: str, language: str = "text") -> str:
     """Put a text into a code block that it cannot close."""
     longest = max((len(ticks) for ticks in re.findall(r"`+", text)), default=0)
     fence = "`" * max(3, longest + 1)
-    return f"{fence}{language}\n{harmless(text)}\n{fence}"
+    return f"{fence}{language}\n{escape_for_terminal(text)}\n{fence}"
 
 
 def table(names: Sequence[str], rows: Iterable[Sequence[str]]) -> Iterator[str]:
@@ -62,7 +62,7 @@ def _lines(report: RunReport) -> Iterator[str]:
     yield ""
     if report.rehearsal:
         yield f"**{REHEARSAL}**\n"
-    yield f"- {' to '.join(map(str, report.plan.way))}, run `{report.run[:8]}`, plan `{report.digest}`"
+    yield f"- {' to '.join(map(str, report.plan.version_path))}, run `{report.run[:8]}`, plan `{report.digest}`"
     yield f"- {done} of {planned} nodes done, run time {duration(report.seconds)}"
     yield f"- API: {api_availability(report)}"
     for target in needing_attention(report):
@@ -103,7 +103,7 @@ def review_lines(review: Review, stages: Iterable[StageReview]) -> list[str]:
 
 def apply_hint(what: str, path: str, digest: str) -> str:
     """The command that applies what was reviewed. The path is untrusted: the plan's author may have chosen it."""
-    word = quote(harmless(path.replace("`", "").replace("\n", " ")))
+    word = quote(escape_for_terminal(path.replace("`", "").replace("\n", " ")))
     return f"To run exactly {what}: `kubectl upgrade-cp apply {word} --digest {digest}`"
 
 

@@ -5,19 +5,19 @@ from __future__ import annotations
 from typing import TypeAlias
 from xml.etree.ElementTree import Element, tostring
 
-from kubectl_upgrade.model.text import harmless
+from kubectl_upgrade.model.text import escape_for_terminal
 
 Child: TypeAlias = Element | str | None
 
 
 def tag(name: str, /, *children: Child, **attributes: object) -> Element:
     """An element; `class_` is its class. Texts and values are escaped when it is written."""
-    given = {key.rstrip("_").replace("_", "-"): harmless(str(value)) for key, value in attributes.items()}
+    given = {key.rstrip("_").replace("_", "-"): escape_for_terminal(str(value)) for key, value in attributes.items()}
     element = Element(name, given)
     last: Element | None = None
     for child in children:
         if isinstance(child, str):
-            text = harmless(child)
+            text = escape_for_terminal(child)
             if last is None:
                 element.text = (element.text or "") + text
             else:

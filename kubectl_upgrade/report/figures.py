@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import Literal, TypeAlias
 
 from kubectl_upgrade.engine.run_state.history import JournalState
-from kubectl_upgrade.facts.add_ons import Neighbours
+from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model.text import duration, some_of
 from kubectl_upgrade.planfile.targets import left_behind
 from kubectl_upgrade.report.run_report import Apply, RunReport, TargetReport
@@ -165,7 +165,7 @@ def headline(report: RunReport) -> str:
     return f"The {what} has not finished"
 
 
-def other_add_ons(neighbours: Neighbours) -> Iterator[tuple[str, tuple[str, ...]]]:
+def other_add_ons(neighbours: UnmanagedAddOns) -> Iterator[tuple[str, tuple[str, ...]]]:
     """The add-ons that the upgrade does not change, by kind."""
     unknown = ("none detected by image name",)
     if neighbours.runtimes:

@@ -103,12 +103,12 @@ class ProgressTracker:
     """number of the stage, from 1; 0 before the first"""
     _left: list[Target] = field(default_factory=list)
     _stages: list[tuple[Hop, Stage, tuple[Target, ...]]] = field(default_factory=list)
-    _forecast: Forecast = field(init=False)
+    _estimate: DurationEstimate = field(init=False)
     _after: float = 0.0
     """expected seconds for the stages after this one"""
 
     def __post_init__(self) -> None:
-        self._forecast = Forecast(self.plan)
+        self._estimate = DurationEstimate(self.plan)
         self._stages = list(stages_of(self.plan))
 
     @property
@@ -138,14 +138,14 @@ class ProgressTracker:
 
     def expected(self, one: TargetInProgress) -> float:
         """Expected seconds for the target's step; 0 before its first step."""
-        return self._forecast.step(one.target, one.step) if one.step else 0.0
+        return self._estimate.step(one.target, one.step) if one.step else 0.0
 
     def left(self, now: float) -> float:
         """The expected seconds until the end. A step that is already late counts as nearly finished."""
         if not self.number:
-            return sum(self._forecast.stage(stage, targets) for _, stage, targets in self._stages)
+            return sum(self._estimate.stage(stage, targets) for _, stage, targets in self._stages)
         _, stage, _ = self._stages[self.number - 1]
-        here = self._forecast.stage(stage, self._left)
+        here = self._estimate.stage(stage, self._left)
         begun = sum(min(now - one.since, self.expected(one)) for one in self.at_work.values())
         done = sum(self._done(stage, one) for one in self.at_work.values())
         concurrent = max(1, len(self.at_work))
@@ -154,7 +154,7 @@ class ProgressTracker:
     def _done(self, stage: Stage, one: TargetInProgress) -> float:
         """Expected seconds of the steps that the target has finished."""
         return sum(
-            self._forecast.step(one.target, planned.step.NAME) for planned in stage.steps[: max(0, one.number - 1)]
+            self._estimate.step(one.target, planned.step.NAME) for planned in stage.steps[: max(0, one.number - 1)]
         )
 
     def take(self, event: Event, now: float) -> None:
@@ -177,7 +177,7 @@ class ProgressTracker:
         self.number = next(n for n in range(1, self.stages + 1) if self._name(n - 1) == name)
         self._left = [target for target in self._stages[self.number - 1][2] if target.name in targets]
         self.ended.clear()
-        self._after = sum(self._forecast.stage(stage, targets) for _, stage, targets in self._stages[self.number :])
+        self._after = sum(self._estimate.stage(stage, targets) for _, stage, targets in self._stages[self.number :])
 
     def _asked(self, event: ApiAsked) -> None:
         self.api.requests[event.kind] += 1
@@ -201,12 +201,12 @@ class ProgressTracker:
                 one.said = f"waiting: {missing}"
             case StepEnds(step_id, how, seconds):
                 if how == "done":
-                    self._forecast.learn(step_id.target, step_id.step, seconds)
+                    self._estimate.learn(step_id.target, step_id.step, seconds)
                 if one.number and one.number == len(self._stages[self.number - 1][1].steps_ahead) and how != "failed":
                     one.step, one.title, one.since, one.said = "", "prepared, waiting for its turn", now, ""
 
 
-class Forecast:
+class DurationEstimate:
     """Estimates step durations from earlier steps of this run, or else from measurements on a small lab cluster."""
 
     def __init__(self, plan: Plan) -> None:

@@ -14,7 +14,7 @@ from kubectl_upgrade.planfile.overview import node_counts, overview, title, with
 from kubectl_upgrade.planfile.plan import DRAIN, Plan, PoolTargets, digest
 from kubectl_upgrade.planfile.targets import left_behind, stages_of
 from kubectl_upgrade.report.departures import Departure, departures
-from kubectl_upgrade.report.progress import Forecast
+from kubectl_upgrade.report.progress import DurationEstimate
 from kubectl_upgrade.steps.binaries import TryControlPlane
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.kubeadm import KeepSettings
@@ -153,9 +153,9 @@ def findings(plan: Plan) -> list[tuple[FindingText, list[str]]]:
 
 def estimate(plan: Plan) -> str:
     """A rough duration, based on small nodes that drain quickly."""
-    forecast, stages = Forecast(plan), list(stages_of(plan))
-    seconds = sum(forecast.stage(stage, targets) for _, stage, targets in stages)
-    each = [forecast.target(stage, targets[0]) for _, stage, targets in stages if stage.works_on_pool and targets]
+    durations, stages = DurationEstimate(plan), list(stages_of(plan))
+    seconds = sum(durations.stage(stage, targets) for _, stage, targets in stages)
+    each = [durations.target(stage, targets[0]) for _, stage, targets in stages if stage.works_on_pool and targets]
     per_worker = f" ({duration(max(each))} per worker)" if each else ""
     slow = "; longer if drains are slow" if plan.steps_of(DrainNode) else ""
     return f"estimated {duration(60 * max(1, round(seconds / 60)))}{per_worker}{slow}"

@@ -9,7 +9,7 @@ from typing import Literal, TypeAlias
 
 from kubectl_upgrade.engine.on_nodes.backups import kept_backups
 from kubectl_upgrade.engine.run_state.history import JournalState
-from kubectl_upgrade.facts.add_ons import Neighbours
+from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.text import redacted
 from kubectl_upgrade.planfile.plan import Plan
@@ -138,7 +138,7 @@ class RunReport:
 
     backups: list[str] = field(default_factory=list)
     """lines that say where the backups are"""
-    neighbours: Neighbours | None = None
+    neighbours: UnmanagedAddOns | None = None
     """the add-ons that plans do not upgrade; None if the run did not list them"""
 
     @property

@@ -207,7 +207,7 @@ class RecommendedContainerd:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class LosingContainerd:
+class ContainerdEndOfSupport:
     """Releases of containerd that work with this minor, but not with a later one."""
 
     below: Release
@@ -219,7 +219,7 @@ class ContainerdRules:
     """What is known about containerd's compatibility with this minor version."""
 
     recommended: RecommendedContainerd | None = None
-    losing: LosingContainerd | None = None
+    losing: ContainerdEndOfSupport | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

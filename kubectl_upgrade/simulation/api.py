@@ -46,7 +46,7 @@ class SimulatedApi:
             found = self._cluster.store.select(at, labels, fields)
             return [self._show(at, obj) for obj in found]
 
-    async def reduced(
+    async def list_mapped(
         self,
         path: str,
         keep: Callable[[Json], T | None],
@@ -61,19 +61,19 @@ class SimulatedApi:
             made = (keep(shaped(self._show(at, obj), shape)) for obj in found)
             return tuple(one for one in made if one is not None)
 
-    async def rehearse_create(self, path: str, body: Json) -> Json:
+    async def dry_run_create(self, path: str, body: Json) -> Json:
         async with self._request("rehearse", path):
             if path == _ACCESS_REVIEWS:
                 return {**body, "status": {"allowed": _requested_permission(body) not in self._cluster.denied}}
             at = _collection(path)
             self._cluster.admission.review(at, dry_run=True)
-            return self._cluster.store.rehearse_create(at, body)
+            return self._cluster.store.dry_run_create(at, body)
 
-    async def rehearse_patch(self, path: str, body: Json) -> Json:
+    async def dry_run_patch(self, path: str, body: Json) -> Json:
         async with self._request("rehearse", path):
             at = _object(path)
             self._cluster.admission.review(at, dry_run=True)
-            return self._show(at, self._cluster.store.rehearse_patch(at, body))
+            return self._show(at, self._cluster.store.dry_run_patch(at, body))
 
     async def create(self, path: str, body: Json) -> Json:
         async with self._request("create", path):

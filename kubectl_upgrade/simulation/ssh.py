@@ -10,7 +10,7 @@ from hashlib import sha256
 from pathlib import Path
 
 from kubectl_upgrade.model.errors import LockedError, NodeUnreachableError, StepError
-from kubectl_upgrade.model.names import AHEAD
+from kubectl_upgrade.model.names import PREPARE_RUN_ID
 from kubectl_upgrade.simulation.actions import model_of, run_unit
 from kubectl_upgrade.simulation.client import Client
 from kubectl_upgrade.simulation.facts import observe
@@ -124,7 +124,7 @@ class SimulatedNodes:
             node.fence = None
             node.units.clear()
             node.kept_manifests.clear()
-            if fence.run != AHEAD:
+            if fence.run != PREPARE_RUN_ID:
                 node.fetched.clear()
                 node.fetched_updates = node.pod_baseline = None
             node.kept_kubelet, node.stepped_back = None, False
@@ -182,7 +182,12 @@ def _write(target: Path, content: bytes) -> str:
 
 def _may_replace(held: Fence | None, fence: Fence) -> bool:
     """Whether `fence` may replace `held`: none, a preparation's, the same one, or a lower epoch of the same run."""
-    return held is None or held == fence or held.run == AHEAD or (held.run == fence.run and held.epoch < fence.epoch)
+    return (
+        held is None
+        or held == fence
+        or held.run == PREPARE_RUN_ID
+        or (held.run == fence.run and held.epoch < fence.epoch)
+    )
 
 
 def _locked(node: Node) -> LockedError:

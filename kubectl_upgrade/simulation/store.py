@@ -185,9 +185,9 @@ class Store:
 
     def create(self, at: Location, body: Json) -> Json:
         """Add an object to a collection, as a POST does; ConflictError when its name is taken."""
-        return self.add(at.collection, self.rehearse_create(at, body))
+        return self.add(at.collection, self.dry_run_create(at, body))
 
-    def rehearse_create(self, at: Location, body: Json) -> Json:
+    def dry_run_create(self, at: Location, body: Json) -> Json:
         """Return what `create` would add."""
         metadata = body.get("metadata", {})
         if "name" not in metadata:
@@ -230,7 +230,7 @@ class Store:
             self.touch(obj)
         return obj
 
-    def rehearse_patch(self, at: Location, body: Json) -> Json:
+    def dry_run_patch(self, at: Location, body: Json) -> Json:
         """Return the object as `patch` would change it."""
         obj: Json = copied(self.get(at))
         _merge(obj, _change(at, obj, body))

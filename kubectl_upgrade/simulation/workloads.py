@@ -75,7 +75,7 @@ class Workloads:
         return {"apiVersion": "v1", "kind": "Status", "metadata": {}, "status": "Success"}
 
     def end(self, obj: Json) -> None:
-        """Delete a pod. It uses a grace period of its own in full. Its ReplicaSet starts another pod now."""
+        """Delete a pod. It terminates at the end of its grace period. Its ReplicaSet starts another pod now."""
         if "deletionTimestamp" in obj["metadata"]:
             return
         store = self._cluster.store

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 from typing import ClassVar, Protocol, TypeAlias, TypeVar, dataclass_transform
 
@@ -11,7 +11,8 @@ from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane, Pool, PoolNode
 from kubectl_upgrade.model.machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.world import Clock, Cluster, Json, Machine, Nodes
+from kubectl_upgrade.workloads.last_replicas import LastReplicas
+from kubectl_upgrade.world import Clock, Cluster, Machine, Nodes
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,22 +144,6 @@ class EvictionRefusedError(Exception):
         self.fix = fix
 
 
-class ReplicaGuard(Protocol):
-    """Decides for all drains of a run which pods are the last Ready replica of their workload."""
-
-    async def begin(self, node: str, pods: Sequence[Json], *, resumed: bool) -> None:
-        """Start draining these pods. `resumed` means that this run had already cordoned the node."""
-
-    async def held(self, node: str, pods: Sequence[Json]) -> Mapping[str, str]:
-        """The pods that must not be evicted yet, as a mapping from uid to the reason."""
-
-    def give_up(self, node: str) -> None:
-        """End a drain that did not evict all pods."""
-
-    def is_ignored(self, name: str) -> bool:
-        """Whether the operator accepts downtime of this workload (--ignore-workload)."""
-
-
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StepContext:
     """Everything that a step may use."""
@@ -177,7 +162,7 @@ class StepContext:
     clock: Clock
     act: Act
     until: Until
-    replicas: ReplicaGuard
+    replicas: LastReplicas
     surge: Collection[str] = ()
     """the Deployments that a drain may restart"""
     progress: Callable[[str], None]
@@ -216,9 +201,9 @@ class Step:
     """changes nothing, and runs again whenever a run is resumed"""
     BEFORE_ACTIONS: ClassVar[bool]
     """an API step that prepares the target's actions: a resumed run skips it once those are done"""
-    HARMLESS: ClassVar[bool]
+    NON_DISRUPTIVE: ClassVar[bool]
     """does not disrupt its node or change pinned state, so it needs no gate and may run on many nodes at once"""
-    AHEAD: ClassVar[bool]
+    RUNS_BEFORE_TURN: ClassVar[bool]
     """keeps a worker in service indefinitely, so at the start of a stage it may run before the worker's turn"""
     CHANGES: ClassVar[frozenset[str]]
     """the pinned state that it changes, such as `kubelet` or `manifests`; `held` changes only while it runs"""
@@ -278,8 +263,8 @@ def step(  # noqa: PLR0913 - one argument for each attribute of Step
     undo: str | None = None,
     waits: bool = False,
     before_actions: bool = False,
-    harmless: bool = False,
-    ahead: bool = False,
+    non_disruptive: bool = False,
+    runs_before_turn: bool = False,
     changes: Collection[str] = (),
     action: str = "",
     reads: tuple[str, ...] = (),
@@ -291,7 +276,11 @@ def step(  # noqa: PLR0913 - one argument for each attribute of Step
         made = dataclass(frozen=True, slots=True, kw_only=True)(cls)
         made.NAME = re.sub("(?<!^)([A-Z])", r"-\1", cls.__name__).lower()
         made.TITLE, made.ON, made.UNDO, made.WAITS = title, on, undo, waits
-        made.BEFORE_ACTIONS, made.HARMLESS, made.AHEAD = before_actions, harmless, ahead
+        made.BEFORE_ACTIONS, made.NON_DISRUPTIVE, made.RUNS_BEFORE_TURN = (
+            before_actions,
+            non_disruptive,
+            runs_before_turn,
+        )
         made.CHANGES, made.PERMISSIONS = frozenset(changes), permissions
         made.ACTION, made.READS = action or made.NAME, reads
         REGISTERED[made.NAME] = made

@@ -17,7 +17,7 @@ from kubectl_upgrade.steps.kubeadm import kubeadm_upgrade
 from kubectl_upgrade.steps.renewal import manifest_arguments
 
 
-@step("download packages", undo="the downloads are deleted when the run ends", harmless=True)
+@step("download packages", undo="the downloads are deleted when the run ends", non_disruptive=True)
 class FetchPackages(Step):
     """Download the packages that will be installed. Also download the package of the running kubelet, so that it can be
     reinstalled. The node's package sources, installed packages and holds do not change.
@@ -38,7 +38,7 @@ class FetchPackages(Step):
         return (FAMILIES[target.packages].download_command(self.version.bare),)
 
 
-@step("pull images", undo="the kubelet removes unused images", harmless=True)
+@step("pull images", undo="the kubelet removes unused images", non_disruptive=True)
 class PullImages(Step):
     """Pull the images of the new version: on a control plane all that kubeadm lists, on a worker kube-proxy, CoreDNS
     and pause.
@@ -58,7 +58,7 @@ class PullImages(Step):
 
 @step(
     "install kubeadm",
-    ahead=True,
+    runs_before_turn=True,
     undo="the previous repository file is restored; the new kubeadm remains installed, which is harmless",
     changes={"repository", "held"},
 )
@@ -164,7 +164,7 @@ class Trial(Step):
                 context.notify(f"{self.NAME} was skipped: {line.removeprefix(_LEFT_OUT)}")
 
 
-@step("test the new control plane on a copy of the data", undo=_UNDO, harmless=True)
+@step("test the new control plane on a copy of the data", undo=_UNDO, non_disruptive=True)
 class TryControlPlane(Trial):
     """Before anything changes, start the new etcd, API server, controller manager and scheduler on a copy of this
     node's data. They run in their own network namespace, with the flags that the new kubeadm generates. This detects
@@ -199,7 +199,7 @@ class TryControlPlane(Trial):
         return () if is_rollback else render_manifests(configuration)
 
 
-@step("test that the new kubelet starts", undo=_UNDO, harmless=True)
+@step("test that the new kubelet starts", undo=_UNDO, non_disruptive=True)
 class TryKubelet(Trial):
     """Before anything changes, start the new kubelet for a second with this node's flags and the configuration that the
     new kubeadm would generate. It has no network, no kubeconfig and no container runtime.

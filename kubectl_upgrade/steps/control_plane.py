@@ -19,7 +19,7 @@ _LIMIT_SECONDS = 7200
 _STATIC_PODS = frozenset({"apiserver", "controllerManager", "scheduler", "etcd", "manifests"})
 
 
-@step("run kubeadm's preflight checks", harmless=True, undo="not needed: it changes nothing")
+@step("run kubeadm's preflight checks", non_disruptive=True, undo="not needed: it changes nothing")
 class KubeadmPreflight(Step):
     """Run `kubeadm upgrade apply phase preflight`, before anything changes on the first control plane."""
 

@@ -26,7 +26,7 @@ CANCEL_BY_HAND = f"{_DOWNGRADE} cancel"
 @step(
     "back up etcd and /etc/kubernetes",
     undo="not needed: the backup changes nothing, and stays on the node",
-    harmless=True,
+    non_disruptive=True,
 )
 class BackupEtcd(Step):
     """Save a snapshot of etcd, /etc/kubernetes and kubeadm's objects on each control plane's own disk. Any one of these
@@ -57,7 +57,7 @@ class BackupEtcd(Step):
         return f"{_ETCDCTL} snapshot save /var/lib/etcd/snapshot.db"
 
 
-@step("pull etcd's image", undo="the kubelet removes unused images", harmless=True, action="pull-images")
+@step("pull etcd's image", undo="the kubelet removes unused images", non_disruptive=True, action="pull-images")
 class PullEtcd(Step):
     """Pull etcd's image with the installed kubeadm, which uses the container runtime's mirrors, proxies and
     credentials. kubeadm also checks the other images of its version, which are already on the node.

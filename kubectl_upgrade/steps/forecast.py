@@ -16,7 +16,7 @@ _START_SECONDS = 7200
 @step(
     "forecast the drains on a copy of the data",
     undo="not needed: it works on a copy, which is deleted when it ends",
-    harmless=True,
+    non_disruptive=True,
 )
 class ForecastDrains(Step):
     """Rehearse this hop's drains on a new copy of the cluster, with the new kube-scheduler and the cluster's own

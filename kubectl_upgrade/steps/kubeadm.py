@@ -87,7 +87,7 @@ class KubeadmNode(Step):
 GIVE_BACK = Action("give-settings-back", (), 120)
 
 
-@step("preserve settings that kubeadm would overwrite", undo="not needed: it changes nothing", harmless=True)
+@step("preserve settings that kubeadm would overwrite", undo="not needed: it changes nothing", non_disruptive=True)
 class KeepSettings(Step):
     """Record the current values of these settings, on this node or in the API. Every later step of this run that runs
     kubeadm on this node preserves them: manifest and kubelet settings become kubeadm patches, and settings of API

@@ -25,8 +25,8 @@ ENDPOINT_LIMIT = 600
 
 @step(
     "prepare the new kubelet and its configuration",
-    harmless=True,
-    ahead=True,
+    non_disruptive=True,
+    runs_before_turn=True,
     undo="the prepared files are deleted when the run ends",
 )
 class PrepareKubelet(Step):
@@ -68,7 +68,7 @@ class ReplaceKubelet(Step):
 
 @step(
     "remove obsolete kubelet flags",
-    ahead=True,
+    runs_before_turn=True,
     undo="not needed: older kubelets start without these flags, and the run's directory has a copy of the file",
 )
 class CleanKubeletFlags(Step):

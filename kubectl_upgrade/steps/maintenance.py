@@ -30,7 +30,7 @@ When: TypeAlias = Literal["needed", "always"]
 _DETACHED_SECONDS = 120
 
 
-@step("download OS updates", undo="the downloads are deleted when the run ends", harmless=True)
+@step("download OS updates", undo="the downloads are deleted when the run ends", non_disruptive=True)
 class FetchUpdates(Step):
     """Download the updates that the node's package sources offer, and record their versions. Held packages are not
     updated. The step fails if an update would remove a package, change a Kubernetes package, or move the container

@@ -15,7 +15,7 @@ _UNDO = "not needed: the node removes the pod, even if the step is killed or the
 _SPARE_SECONDS = 300
 
 
-@step("test pod networking before any change", undo=_UNDO, harmless=True)
+@step("test pod networking before any change", undo=_UNDO, non_disruptive=True)
 class TakePodBaseline(Step):
     """Before anything changes, run the test pod of try-pod on each worker, and record on the node which parts of the
     test pass. A part that already fails, for example because of a NetworkPolicy, is skipped later and does not stop the
@@ -26,7 +26,7 @@ class TakePodBaseline(Step):
         return Action(self.NAME, (), _SPARE_SECONDS) if isinstance(target, Worker) else None
 
 
-@step("test the node with a pod", undo=_UNDO, harmless=True)
+@step("test the node with a pod", undo=_UNDO, non_disruptive=True)
 class TryPod(Step):
     """Start a static `pause` pod in kube-system, and require everything that worked in take-pod-baseline: the pod gets
     an IP address, reaches the `kubernetes` Service and resolves that Service's name. No image is pulled. Each `apply`

@@ -31,7 +31,9 @@ Resource = Annotated[str, Pattern(RESTORABLE, "a resource such as limits.memory=
 
 
 @step(
-    "restore the resources of CoreDNS", undo="not needed: these are the values from before the upgrade", harmless=True
+    "restore the resources of CoreDNS",
+    undo="not needed: these are the values from before the upgrade",
+    non_disruptive=True,
 )
 class KeepDnsResources(Step):
     """Restore the resource requests and limits that CoreDNS had before the upgrade. New plans use keep-settings."""

@@ -9,7 +9,11 @@ from kubectl_upgrade.model.types import Pattern
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, step
 
 
-@step("refresh the repository's signing key", undo="not needed: the node trusts the same key as before", harmless=True)
+@step(
+    "refresh the repository's signing key",
+    undo="not needed: the node trusts the same key as before",
+    non_disruptive=True,
+)
 class RefreshRepositoryKey(Step):
     """Download Release.key from the node's apt repository, and update the expiry date of the key that the node already
     trusts. Other keys in that file are ignored. The keyring is replaced only after apt has verified the repository with

@@ -23,7 +23,7 @@ from kubectl_upgrade.steps.base import SHOWN, Permission, Step, StepContext, mac
 from kubectl_upgrade.world import Clock, Json
 
 # The wait ends once kube-proxy is updated on this many nodes. A larger rollout continues during the next steps.
-ENOUGH = 100
+KUBE_PROXY_NODES_AWAITED = 100
 # seconds without progress before all Nodes are read, to see whether one of them holds up the rollout
 _STILL_SECONDS = 15
 _APPS = "/apis/apps/v1/namespaces/kube-system"
@@ -181,7 +181,7 @@ class WaitAddOns(Step):
         await context.until("add-ons rolled out", self.timeout_seconds, missing)
 
     def proxy_missing(self, daemon_set: Json, *, stuck: bool) -> str | None:
-        """Say what is missing at the right version, as `kubectl rollout status` does, but for at most ENOUGH nodes.
+        """Say what is missing at the right version, as `kubectl rollout status` does, for a limited number of nodes.
 
         `stuck`: a node that is not Ready, or a virtual one, holds up the rollout. The version and the controller's
         notice of it are then enough, as the rollout continues by itself when the node is back.
@@ -193,7 +193,7 @@ class WaitAddOns(Step):
         status = daemon_set["status"]
         if status.get("observedGeneration", 0) < daemon_set["metadata"]["generation"]:
             return "kube-proxy: the controller has not observed the new spec yet"
-        wanted = 0 if stuck else min(status.get("desiredNumberScheduled", 0), ENOUGH)
+        wanted = 0 if stuck else min(status.get("desiredNumberScheduled", 0), KUBE_PROXY_NODES_AWAITED)
         updated, available = status.get("updatedNumberScheduled", 0), status.get("numberAvailable", 0)
         if updated < wanted or available < wanted:
             return f"kube-proxy: {updated} updated, {available} available of {wanted}"

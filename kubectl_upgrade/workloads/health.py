@@ -43,7 +43,7 @@ class Workload(NamedTuple):
 ENDPOINT = Workload("control plane", "endpoint")
 
 
-class Instance(NamedTuple):
+class Replica(NamedTuple):
     """One pod of a workload, or its equivalent, such as a driver on a node or an APIService. There may be 150,000."""
 
     workload: Workload
@@ -78,7 +78,7 @@ class Owner:
 class Health:
     """The state of all workloads at one moment."""
 
-    instances: Mapping[Workload, Sequence[Instance]]
+    instances: Mapping[Workload, Sequence[Replica]]
     owners: Mapping[Workload, Owner] = field(default_factory=dict)
     """only of workloads that have fewer pods than expected, and only if their owner could be read"""
     unread: frozenset[str] = frozenset()
@@ -88,7 +88,7 @@ class Health:
     in_process: frozenset[str] = frozenset()
     """nodes that have this run's label"""
 
-    def live(self, workload: Workload) -> list[Instance]:
+    def live(self, workload: Workload) -> list[Replica]:
         """The workload's instances that are not being deleted."""
         return [instance for instance in self.instances.get(workload, ()) if not instance.terminating]
 
@@ -104,7 +104,7 @@ class Health:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Served:
+class BaselineEntry:
     """A workload's health before the run."""
 
     replicas: int = 0
@@ -119,7 +119,7 @@ class Served:
 class Baseline:
     """The workloads that were healthy before the run's first change."""
 
-    served: Mapping[Workload, Served]
+    served: Mapping[Workload, BaselineEntry]
     ignored: frozenset[str] = frozenset()
     """names of workloads whose failure the operator has chosen to ignore"""
 
@@ -130,9 +130,11 @@ class Baseline:
         for workload in health.instances:
             ready = [one for one in health.live(workload) if one.ready and now - one.crashed_at > UNSTABLE_SECONDS]
             if ready and workload.is_per_node:
-                served[workload] = Served(nodes=frozenset(one.node for one in ready), revisions=_revisions(ready))
+                served[workload] = BaselineEntry(
+                    nodes=frozenset(one.node for one in ready), revisions=_revisions(ready)
+                )
             elif ready:
-                served[workload] = Served(replicas=len(ready), revisions=_revisions(ready))
+                served[workload] = BaselineEntry(replicas=len(ready), revisions=_revisions(ready))
         return cls(served=served)
 
     def is_redeployed(self, workload: Workload, health: Health) -> bool:
@@ -152,5 +154,5 @@ class Baseline:
         return replace(self, served={**self.served, **finished}) if finished else self
 
 
-def _revisions(instances: Iterable[Instance]) -> frozenset[str]:
+def _revisions(instances: Iterable[Replica]) -> frozenset[str]:
     return frozenset(instance.revision for instance in instances if instance.revision)

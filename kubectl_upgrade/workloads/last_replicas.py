@@ -12,7 +12,7 @@ from dataclasses import dataclass, field, replace
 
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
-from kubectl_upgrade.workloads.health import Baseline, Health, Instance, Workload
+from kubectl_upgrade.workloads.health import Baseline, Health, Replica, Workload
 from kubectl_upgrade.workloads.read_health import HealthReader
 from kubectl_upgrade.workloads.regressions import why_not_ready
 from kubectl_upgrade.workloads.replicas import replica
@@ -113,7 +113,7 @@ class LastReplicas:
             return False
         return count.spare > 0 or (count.evicted_at is None and max(count.most, self._before(workload)) <= 1)
 
-    async def _why_it_stays(self, pod: Instance) -> str:
+    async def _why_it_stays(self, pod: Replica) -> str:
         workload, health = pod.workload, await self._pods_in(pod.workload.namespace)
         if health is None or any(one.uid != pod.uid for one in self._serving(workload, health)):
             return ""
@@ -127,7 +127,7 @@ class LastReplicas:
         if wanted <= 1 or not ours:
             return ""
         unready = [one for one in health.live(workload) if not one.ready]
-        if unready and all(one.unschedulable for one in unready) and await self._only_place(pod, wanted):
+        if unready and all(one.unschedulable for one in unready) and await self._needs_this_node(pod, wanted):
             self.health.notify(f"{workload} is down until {pod.node} is uncordoned: no other node can take its pods")
             return ""
         leaving = any(one.uid in self._claimed for one in health.instances.get(workload, ())) and not unready
@@ -137,7 +137,7 @@ class LastReplicas:
         return f"it is the last Ready replica of {workload} ({why}{f'; last warning: {warning}' if warning else ''})"
 
     def _wanted(self, workload: Workload, health: Health) -> int:
-        """How many replicas the workload wants. If its owner is unknown, evicted pods count for a while."""
+        """How many replicas the workload wants. Without an owner, expect evicted pods to be replaced within 30 s."""
         count, now = self._counts[workload], self.health.world.clock.monotonic()
         if workload in health.owners or count.evicted_at is None:
             return health.replicas_wanted(workload)
@@ -145,7 +145,7 @@ class LastReplicas:
             count.evicted_at = now
         return count.most if now - count.evicted_at < _RECREATE_SECONDS else health.replicas_wanted(workload)
 
-    async def _only_place(self, pod: Instance, wanted: int) -> bool:
+    async def _needs_this_node(self, pod: Replica, wanted: int) -> bool:
         """Do the missing replicas wait for this pod's own node? Then waiting for them would never end."""
         drain = self._drains[pod.node]
         if not drain.resumed and len(drain.found[pod.workload]) < wanted:
@@ -169,7 +169,7 @@ class LastReplicas:
                 self.observe(health)
         return self._listed[namespace][1]
 
-    def _serving(self, workload: Workload, health: Health) -> list[Instance]:
+    def _serving(self, workload: Workload, health: Health) -> list[Replica]:
         return [one for one in health.live(workload) if one.ready and one.uid not in self._claimed]
 
     def _before(self, workload: Workload) -> int:

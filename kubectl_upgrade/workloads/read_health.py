@@ -27,11 +27,11 @@ from kubectl_upgrade.workloads.health import (
     NODE,
     Baseline,
     Health,
-    Instance,
     Owner,
+    Replica,
     Workload,
 )
-from kubectl_upgrade.workloads.replicas import OWNER_RESOURCES, combined, owner_of, replica, said
+from kubectl_upgrade.workloads.replicas import OWNER_RESOURCES, combined, owner_of, reason_and_message, replica
 from kubectl_upgrade.world import Json, Machine, World
 
 T = TypeVar("T")
@@ -49,7 +49,7 @@ _NEEDED_FOR = {
 
 class _Node(NamedTuple):
     name: str
-    instances: tuple[Instance, ...]
+    instances: tuple[Replica, ...]
     cordoned_by: str
     labelled_by: str
 
@@ -68,7 +68,7 @@ class HealthReader:
         """The whole cluster, or what belongs to one node. Owners are read where pods of the baseline are missing."""
         named, on_node = (f"metadata.name={node}", f",spec.nodeName={node}") if node else ("", "")
         nodes, pods, drivers, services, endpoint = await _all(
-            self.world.cluster.reduced("/api/v1/nodes", _node, shape=NodeHealthShape, fields=named),
+            self.world.cluster.list_mapped("/api/v1/nodes", _node, shape=NodeHealthShape, fields=named),
             self._pods("/api/v1/pods", UNFINISHED + on_node),
             self._list(_CSI_NODES, _drivers, fields=named),
             _nothing() if node else self._list(_API_SERVICES, _api_service),
@@ -109,15 +109,17 @@ class HealthReader:
                 found |= {workload: combined(owners) for workload, owners in parts.items()}
         return found
 
-    async def last_warning(self, pod: Instance) -> str:
+    async def last_warning(self, pod: Replica) -> str:
         """The pod's latest Warning event, or nothing. Only events say why a sandbox or a volume is missing."""
         path = f"/api/v1/namespaces/{pod.workload.namespace}/events"
         with suppress(ApiError):
             events = await self.world.cluster.list(path, fields=f"involvedObject.uid={pod.uid},type=Warning")
-            return said(max(events, key=lambda one: one.get("lastTimestamp") or one.get("eventTime") or "", default={}))
+            return reason_and_message(
+                max(events, key=lambda one: one.get("lastTimestamp") or one.get("eventTime") or "", default={})
+            )
         return ""
 
-    async def _pods(self, path: str, fields: str) -> tuple[Instance, ...] | None:
+    async def _pods(self, path: str, fields: str) -> tuple[Replica, ...] | None:
         keep = partial(replica, now=self.world.clock.now().timestamp())
         return await self._list(path, keep, shape=ReplicaShape, fields=fields)
 
@@ -125,7 +127,7 @@ class HealthReader:
         self, path: str, keep: Callable[[Json], T | None], *, shape: type[Any] = dict, fields: str = ""
     ) -> tuple[T, ...] | None:
         try:
-            return await self.world.cluster.reduced(path, keep, shape=shape, fields=fields)
+            return await self.world.cluster.list_mapped(path, keep, shape=shape, fields=fields)
         except ApiError as error:
             if error.status != FORBIDDEN or error.starting:
                 raise
@@ -136,12 +138,12 @@ class HealthReader:
             )
             return None
 
-    async def _endpoint(self) -> list[Instance]:
+    async def _endpoint(self) -> list[Replica]:
         """The endpoint as control planes see it: the operator's kubeconfig may name another address."""
         hosts = await probe_hosts(self.world.nodes, self.control_planes, ("endpoint",))
         seen = {name: host.endpoint for name, host in hosts.items() if isinstance(host, HostFacts)}
         return [
-            Instance(ENDPOINT, name, one.ready, said({"reason": one.endpoint, "message": one.said}))
+            Replica(ENDPOINT, name, one.ready, reason_and_message({"reason": one.endpoint, "message": one.said}))
             for name, one in seen.items()
             if isinstance(one, EndpointSeen)
         ]
@@ -160,8 +162,8 @@ async def _nothing() -> tuple[()]:
     return ()
 
 
-def _grouped(instances: Iterable[Instance]) -> Mapping[Workload, Sequence[Instance]]:
-    found: defaultdict[Workload, list[Instance]] = defaultdict(list)
+def _grouped(instances: Iterable[Replica]) -> Mapping[Workload, Sequence[Replica]]:
+    found: defaultdict[Workload, list[Replica]] = defaultdict(list)
     for instance in instances:
         found[instance.workload].append(instance)
     return dict(found)
@@ -185,32 +187,35 @@ def _node(raw: Json) -> _Node:
     name = metadata["name"]
     condition: Json = next((one for one in status.get("conditions") or [] if one["type"] == "Ready"), {})
     ready = condition.get("status") == "True"
-    reason = "" if ready else said(condition) or "its kubelet has not reported a status"
+    reason = "" if ready else reason_and_message(condition) or "its kubelet has not reported a status"
     # extended resources have a domain. Only their presence counts, because some amounts follow the node's load
     devices = (key for key, amount in (status.get("allocatable") or {}).items() if "/" in key and amount != "0")
     cordoned = raw.get("spec", {}).get("unschedulable")
     return _Node(
         name=name,
         instances=(
-            Instance(Workload(NODE, name), name, ready, reason),
-            *(Instance(Workload(DEVICE, device), name, ready=True) for device in devices),
+            Replica(Workload(NODE, name), name, ready, reason),
+            *(Replica(Workload(DEVICE, device), name, ready=True) for device in devices),
         ),
         cordoned_by=(metadata.get("annotations") or {}).get(CORDON_ANNOTATION, "") if cordoned else "",
         labelled_by=(metadata.get("labels") or {}).get(RUN_LABEL, ""),
     )
 
 
-def _drivers(csi_node: Json) -> tuple[Instance, ...]:
+def _drivers(csi_node: Json) -> tuple[Replica, ...]:
     name, drivers = csi_node["metadata"]["name"], csi_node.get("spec", {}).get("drivers") or []
-    return tuple(Instance(Workload(CSI_DRIVER, driver["name"]), name, ready=True) for driver in drivers)
+    return tuple(Replica(Workload(CSI_DRIVER, driver["name"]), name, ready=True) for driver in drivers)
 
 
-def _api_service(raw: Json) -> Instance | None:
+def _api_service(raw: Json) -> Replica | None:
     """None for an API that kube-apiserver serves itself, which is always Available."""
     if not raw.get("spec", {}).get("service"):
         return None
     conditions = raw.get("status", {}).get("conditions") or []
     available: Json = next((one for one in conditions if one["type"] == "Available"), {})
-    return Instance(
-        Workload(API_SERVICE, raw["metadata"]["name"]), "", available.get("status") == "True", said(available)
+    return Replica(
+        Workload(API_SERVICE, raw["metadata"]["name"]),
+        "",
+        available.get("status") == "True",
+        reason_and_message(available),
     )

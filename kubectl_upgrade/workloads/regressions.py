@@ -13,9 +13,9 @@ from kubectl_upgrade.workloads.health import (
     NODE,
     STATIC_POD,
     Baseline,
+    BaselineEntry,
     Health,
-    Instance,
-    Served,
+    Replica,
     Workload,
 )
 
@@ -40,7 +40,7 @@ class Regression:
     """such as `has 1 of 4 replicas Ready`"""
     reason: str
     """the reason that Kubernetes reports"""
-    pod: Instance | None = None
+    pod: Replica | None = None
     """a pod that is not Ready, whose events may say more"""
 
     @property
@@ -110,14 +110,16 @@ def _should_be_there(workload: Workload, health: Health) -> bool:
     return workload.kind in _MISSING
 
 
-def _of_replicas(workload: Workload, served: Served, health: Health, excused: frozenset[str]) -> Iterator[Regression]:
+def _of_replicas(
+    workload: Workload, served: BaselineEntry, health: Health, excused: frozenset[str]
+) -> Iterator[Regression]:
     wanted = min(served.replicas, health.replicas_wanted(workload))
     live = health.live(workload)
     ready = sum(one.ready for one in live)
     if ready >= wanted:
         return
 
-    def waits_for_node(one: Instance) -> bool:
+    def waits_for_node(one: Replica) -> bool:
         return one.node in excused or (one.unschedulable and bool(excused))
 
     unready = [one for one in live if not one.ready]
@@ -140,7 +142,7 @@ def _of_replicas(workload: Workload, served: Served, health: Health, excused: fr
     )
 
 
-def why_not_ready(workload: Workload, pod: Instance | None, health: Health) -> str:
+def why_not_ready(workload: Workload, pod: Replica | None, health: Health) -> str:
     """The pod with its node and reason. Without a pod: why the workload's controller has created none."""
     if pod is not None:
         return f"{pod.pod}{f' on {pod.node}' if pod.node else ''}: {pod.reason}"

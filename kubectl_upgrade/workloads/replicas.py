@@ -17,8 +17,8 @@ from kubectl_upgrade.workloads.health import (
     DEPLOYMENT,
     STATIC_POD,
     UNSTABLE_SECONDS,
-    Instance,
     Owner,
+    Replica,
     Workload,
 )
 from kubectl_upgrade.world import Json
@@ -54,7 +54,7 @@ class _Crash(NamedTuple):
         return self.after_seconds < _SHORT_RUN_SECONDS and abs(now - self.restarted_at) <= 2 * self.after_seconds + 2
 
 
-def replica(pod: Json, now: float = inf) -> Instance | None:
+def replica(pod: Json, now: float = inf) -> Replica | None:
     """The pod as an instance of its workload. None for a pod that is meant to finish, such as a Job's.
 
     `now`: seconds since 1970, to recognise a pod that is Ready only between two crashes.
@@ -71,7 +71,7 @@ def replica(pod: Json, now: float = inf) -> Instance | None:
         reason = "a container keeps restarting"
     ready = not reason
     unschedulable = _condition(pod, "PodScheduled").get("reason") == "Unschedulable"
-    return Instance(
+    return Replica(
         workload=workload,
         node=intern(spec.get("nodeName", "")),
         ready=ready,
@@ -118,10 +118,10 @@ def reason_of(pod: Json) -> str:
     waiting = [found for one in _containers(pod) if (found := one.get("state", {}).get("waiting"))]
     # containers that wait for a failing init container say less than that one
     causes = (*waiting, _condition(pod, "PodScheduled"), _condition(pod, "Ready"))
-    return next(filter(None, map(said, causes)), pod.get("status", {}).get("phase", "Pending"))
+    return next(filter(None, map(reason_and_message, causes)), pod.get("status", {}).get("phase", "Pending"))
 
 
-def said(status: Json) -> str:
+def reason_and_message(status: Json) -> str:
     """`reason: message` of a condition, a container's state or an event, safe to print."""
     text = ": ".join(filter(None, (status.get("reason"), status.get("message"))))
     return visible(redacted(text))[:_LONGEST_REASON]
@@ -169,7 +169,9 @@ def owner_of(resource: str, obj: Json) -> tuple[Workload, Owner]:
         return Workload("StatefulSet", name), Owner(replicas=replicas)
     workload, revision = _of_replica_set(metadata["namespace"], metadata["name"], metadata.get("labels") or {})
     revisions = frozenset({revision} if replicas and revision and workload not in _ADD_ONS else ())
-    return workload, Owner(replicas=replicas, revisions=revisions, failure=said(_condition(obj, "ReplicaFailure")))
+    return workload, Owner(
+        replicas=replicas, revisions=revisions, failure=reason_and_message(_condition(obj, "ReplicaFailure"))
+    )
 
 
 def combined(owners: Iterable[Owner]) -> Owner:

@@ -23,7 +23,7 @@ async def read_running_images(cluster: Cluster) -> Maybe[tuple[RunningImage, ...
 
 async def _read(cluster: Cluster) -> tuple[RunningImage, ...]:
     lists = await asyncio.gather(
-        *(cluster.reduced(f"/apis/apps/v1/{one}", partial(_images, one), shape=TemplateShape) for one in _RESOURCES)
+        *(cluster.list_mapped(f"/apis/apps/v1/{one}", partial(_images, one), shape=TemplateShape) for one in _RESOURCES)
     )
     return tuple(sorted({image for found in lists for images in found for image in images}))
 

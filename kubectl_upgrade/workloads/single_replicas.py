@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from kubectl_upgrade.facts.pods import Guard, controller, guard
+from kubectl_upgrade.facts.pods import PdbMatcher, controller, pdb_matcher
 from kubectl_upgrade.model.workloads import SingleReplica
 from kubectl_upgrade.world import Cluster, Json
 
@@ -33,7 +33,7 @@ async def read_single_replicas(cluster: Cluster) -> tuple[SingleReplica, ...]:
             return None
         return SingleReplica(name=_name(deployment), obstacle=constraints.obstacle(deployment))
 
-    return tuple(sorted(await cluster.reduced(collection("/apis/apps/v1", "deployments"), keep)))
+    return tuple(sorted(await cluster.list_mapped(collection("/apis/apps/v1", "deployments"), keep)))
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +43,7 @@ class Constraints:
     autoscaled: frozenset[str]
     access_modes: Mapping[str, Sequence[str]]
     """of each PersistentVolumeClaim"""
-    guards: Sequence[Guard]
+    matchers: Sequence[PdbMatcher]
 
     def obstacle(self, deployment: Json) -> str:
         """Why a rolling restart would not keep this Deployment available, or is not ours to start. Empty if none."""
@@ -56,8 +56,8 @@ class Constraints:
         if owner := controller(deployment):
             yield f"a controller manages it ({owner['kind']})"
         labels = deployment["spec"]["template"]["metadata"].get("labels") or {}
-        for one in self.guards:
-            # a rollout ignores PodDisruptionBudgets, so it must not override one that says "never without me"
+        for one in self.matchers:
+            # a rollout ignores PodDisruptionBudgets, so it must not override one that allows no disruption
             forbids = one.budget.forbids_disruption or one.budget.owner
             if forbids and one.budget.namespace == deployment["metadata"]["namespace"] and one.selects(labels):
                 yield "its PodDisruptionBudget forbids any disruption, or belongs to a controller"
@@ -80,12 +80,14 @@ class Constraints:
 
 async def read_constraints(cluster: Cluster, namespace: str = "") -> Constraints:
     """Read the constraints of one namespace, or of all. Raises ApiError if a list is forbidden."""
-    autoscaled, claims, guards = await asyncio.gather(
-        cluster.reduced(collection("/apis/autoscaling/v2", "horizontalpodautoscalers", namespace), _scaled_deployment),
-        cluster.reduced(collection("/api/v1", "persistentvolumeclaims", namespace), _access_modes),
-        cluster.reduced(collection("/apis/policy/v1", "poddisruptionbudgets", namespace), guard),
+    autoscaled, claims, matchers = await asyncio.gather(
+        cluster.list_mapped(
+            collection("/apis/autoscaling/v2", "horizontalpodautoscalers", namespace), _scaled_deployment
+        ),
+        cluster.list_mapped(collection("/api/v1", "persistentvolumeclaims", namespace), _access_modes),
+        cluster.list_mapped(collection("/apis/policy/v1", "poddisruptionbudgets", namespace), pdb_matcher),
     )
-    return Constraints(frozenset(autoscaled), dict(claims), guards)
+    return Constraints(frozenset(autoscaled), dict(claims), matchers)
 
 
 def _in_strategy(spec: Json) -> Iterator[str]:

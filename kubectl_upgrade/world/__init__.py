@@ -133,7 +133,7 @@ class Cluster(Protocol):
     async def list(self, path: str, *, labels: str = "", fields: str = "") -> list[Json]:
         """All items of a collection, page by page, filtered by label and field selectors."""
 
-    async def reduced(
+    async def list_mapped(
         self,
         path: str,
         keep: Callable[[Json], T | None],
@@ -149,10 +149,10 @@ class Cluster(Protocol):
         which is four times as fast.
         """
 
-    async def rehearse_create(self, path: str, body: Json) -> Json:
+    async def dry_run_create(self, path: str, body: Json) -> Json:
         """Create an object as a dry run: the server validates it and asks admission webhooks, but does not store it."""
 
-    async def rehearse_patch(self, path: str, body: Json) -> Json:
+    async def dry_run_patch(self, path: str, body: Json) -> Json:
         """Patch an object as a dry run."""
 
     async def create(self, path: str, body: Json) -> Json:

@@ -78,7 +78,7 @@ class KubernetesCluster(Cluster):
             # the list expired between two pages: get all of it at once, as client-go's pager does
             return await self._pages(path, selectors, dict, lambda raw: raw)
 
-    async def reduced(
+    async def list_mapped(
         self,
         path: str,
         keep: Callable[[Json], T | None],
@@ -120,10 +120,10 @@ class KubernetesCluster(Cluster):
 
         return await asyncio.get_running_loop().run_in_executor(self._pool, make)
 
-    async def rehearse_create(self, path: str, body: Json) -> Json:
+    async def dry_run_create(self, path: str, body: Json) -> Json:
         return await self._request("POST", path, _DRY_RUN, body=body)
 
-    async def rehearse_patch(self, path: str, body: Json) -> Json:
+    async def dry_run_patch(self, path: str, body: Json) -> Json:
         return await self._request("PATCH", path, _DRY_RUN, body=body, content_type=_MERGE_PATCH)
 
     async def create(self, path: str, body: Json) -> Json:

@@ -25,7 +25,7 @@ class ListPage:
     """Iterate over it for the items. `token` requests the next page, and is empty on the last one."""
 
     def __init__(self, body: bytes, shape: type[Any]) -> None:
-        """`shape` is that of Cluster.reduced. NoListError when the body is not a list, also while iterating."""
+        """`shape` is that of Cluster.list_mapped. NoListError when the body is not a list, also while iterating."""
         page = _decoded(_PAGE, body)
         self._items: list[msgspec.Raw] = page.items or []
         self._item = msgspec.json.Decoder(shape)

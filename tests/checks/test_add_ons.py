@@ -60,7 +60,7 @@ def test_a_release_that_does_not_list_the_target_warns_and_names_one_that_does()
     expected = "Calico 3.30 (DaemonSet net/agent) lists Kubernetes up to v1.33 as tested or supported, not v1.36"
     assert (finding.level.value, finding.message) == ("warn", expected)
     assert finding.fix.startswith("upgrade it to 3.32 or later first; https://")
-    assert "before-hop" in findings_of(facts, "add-ons", "v1.36.1", stops=(TARGET,))[0].fix
+    assert "before-hop" in findings_of(facts, "add-ons", "v1.36.1", intermediate_versions=(TARGET,))[0].fix
 
 
 def test_a_retired_add_on_warns():

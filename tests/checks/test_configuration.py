@@ -228,7 +228,9 @@ def test_one_restart_says_why_kubeadm_restarts_each_program() -> None:
     assert "disables ControlPlaneKubeletLocalMode" in found(replace(facts, kubeadm_config=config))[0]
     assert "before v1.33" in found(facts, "v1.32.13")[0]
     stops = (Version.parse("v1.32.13"),)
-    (one_hop,) = messages_of(facts, "one-restart", Version.parse("v1.33.9"), one_restart=True, stops=stops)
+    (one_hop,) = messages_of(
+        facts, "one-restart", Version.parse("v1.33.9"), one_restart=True, intermediate_versions=stops
+    )
     assert "one at a time in the upgrade to v1.32.13: before v1.33" in one_hop
     assert "kubeadm is missing" in found(with_host(facts, "cp1", rendered=Unknown("kubeadm is missing")))[0]
 

@@ -11,7 +11,7 @@ from kubectl_upgrade.checks import run_checks
 from kubectl_upgrade.checks.base import CheckContext, Level
 from kubectl_upgrade.facts.pods import moving_pod
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.nodes import Budget, MovingPod, drained
+from kubectl_upgrade.model.nodes import MovingPod, Pdb, drained
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.make_plan import make_plan
@@ -28,13 +28,13 @@ def pod(name: str, node: str, **changes: Any) -> MovingPod:
     return MovingPod(name=name, node=node, **(standard | changes))
 
 
-def budget(rule: str, name: str = "web", **changes: Any) -> Budget:
+def budget(rule: str, name: str = "web", **changes: Any) -> Pdb:
     """A budget for three healthy pods."""
     standard: dict[str, Any] = {"namespace": "shop", "current": 3, "desired": 2, "expected": 3, "allowed": 1}
-    return Budget(name=name, rule=rule, **(standard | changes))
+    return Pdb(name=name, rule=rule, **(standard | changes))
 
 
-def with_pods(facts: Facts, *pods: MovingPod, budgets: tuple[Budget, ...] = ()) -> Facts:
+def with_pods(facts: Facts, *pods: MovingPod, budgets: tuple[Pdb, ...] = ()) -> Facts:
     return replace(facts, pods=pods, budgets=budgets)
 
 
@@ -84,7 +84,7 @@ def test_the_planner_drains_the_same_nodes() -> None:
     ],
     ids=lambda rule: rule.rule,
 )
-def test_a_budget_that_never_allows_an_eviction_blocks(rule: Budget) -> None:
+def test_a_budget_that_never_allows_an_eviction_blocks(rule: Pdb) -> None:
     pods = [pod(name, node, budgets=("web",)) for name, node in (("c", "w2"), ("a", "w1"), ("b", "w1"))]
     (finding,) = findings_of(with_pods(sample_facts(), *pods, budgets=(rule,)), "disruption-budgets")
     assert finding.level is Level.BLOCKER
@@ -154,9 +154,7 @@ def test_two_budgets_over_one_pod_block_although_both_allow_it() -> None:
         ({"ready": False}, budget("minAvailable: 3", desired=3, current=2, allowed=0, unready_may_go=True), False),
     ],
 )
-def test_evictions_are_predicted_as_the_eviction_api_decides(
-    changes: dict[str, Any], rule: Budget, *, held: bool
-) -> None:
+def test_evictions_are_predicted_as_the_eviction_api_decides(changes: dict[str, Any], rule: Pdb, *, held: bool) -> None:
     facts = with_pods(sample_facts(), pod("a", "w1", budgets=("web",), **changes), budgets=(rule,))
     assert bool(findings_of(facts, "disruption-budgets")) == held
 

@@ -212,7 +212,7 @@ def test_excluded_workers_and_binaries_need_no_repository(healthy: Facts) -> Non
 
 
 def test_control_planes_need_the_versions_in_between_too(healthy: Facts) -> None:
-    context = CheckContext(Version.parse("v1.35.4"), stops=(Version.parse("v1.34.9"),))
+    context = CheckContext(Version.parse("v1.35.4"), intermediate_versions=(Version.parse("v1.34.9"),))
     ((level, node, message),) = findings(healthy, "packages-offered", context)
     assert (level, node) == ("warn", None)
     assert message.startswith("cp1, cp2, cp3: v1.34.9 is not in the node's package lists")

@@ -40,7 +40,7 @@ class Api:
             f"/apis/{OLD}": {"resources": resources},
         }[path]
 
-    async def reduced(self, path, keep, *, shape):
+    async def list_mapped(self, path, keep, *, shape):
         assert path == f"/apis/{NEW}/deviceclasses", "a request to the old version would count as its use"
         if self.forbidden:
             raise ApiError("forbidden", status=403)

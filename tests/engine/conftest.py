@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from kubectl_upgrade.engine.apply import execute, look
+from kubectl_upgrade.engine.apply import execute, preflight
 from kubectl_upgrade.engine.cleanup.abort import abort
 from kubectl_upgrade.engine.run_state.events import Event, Note, StageBegins, StepBegins, StepEnds
 from kubectl_upgrade.engine.run_state.history import History
@@ -60,9 +60,9 @@ def assert_upgraded(model: ModelCluster, to: str = "v1.35.4") -> None:
 
 def changed_nodes(model: ModelCluster) -> set[str]:
     """Nodes where more than preparation has run."""
-    harmless = {"apt-fetch-packages", "pull-images", "backup-etcd", "try-kubelet", "try-control-plane"}
-    harmless |= {"take-pod-baseline", "forecast-drains"}
-    return {record.node for record in model.trace if record.action not in harmless}
+    non_disruptive = {"apt-fetch-packages", "pull-images", "backup-etcd", "try-kubelet", "try-control-plane"}
+    non_disruptive |= {"take-pod-baseline", "forecast-drains"}
+    return {record.node for record in model.trace if record.action not in non_disruptive}
 
 
 @dataclass
@@ -89,7 +89,7 @@ class Operator:
         """Apply the plan as a new process would."""
         self.stop = Stop()
         world = simulated_world(self.model, self.folder, self.hooks)
-        ready = await look(world, plan, take_over)
+        ready = await preflight(world, plan, take_over)
         apply_options = ApplyOptions(
             who="ops@test", watch=self._watch, stop=self.stop, limits=self.limits, ignored_workloads=self.ignored
         )

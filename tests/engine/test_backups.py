@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.engine.apply import execute, look
+from kubectl_upgrade.engine.apply import execute, preflight
 from kubectl_upgrade.engine.on_nodes.backups import kept_backups
 from kubectl_upgrade.engine.run_state.events import Event, Note
 from kubectl_upgrade.engine.run_state.history import History
@@ -28,7 +28,7 @@ async def _apply(operator: Operator, plan: Plan, folder: Path, events: list[Even
     apply_options = ApplyOptions(
         who="ops@test", watch=watch, stop=Stop(), limits=operator.limits, backup_to=BackupDirectory.at(folder)
     )
-    return await execute(world, await look(world, plan), apply_options)
+    return await execute(world, await preflight(world, plan), apply_options)
 
 
 def _assert_copied(operator: Operator, folder: Path) -> None:

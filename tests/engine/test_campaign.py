@@ -11,8 +11,8 @@ from random import Random
 
 import pytest
 
-from kubectl_upgrade.engine.apply import execute, look
-from kubectl_upgrade.engine.campaigns.campaign import Campaign, Standing, standing
+from kubectl_upgrade.engine.apply import execute, preflight
+from kubectl_upgrade.engine.campaigns.campaign import Campaign, ClusterState, standing
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Stop
 from kubectl_upgrade.engine.status import status_of
 from kubectl_upgrade.model.errors import StepError, UpgradeError
@@ -52,7 +52,7 @@ class Scheduler:
             who=f"job@pod-{number}", watch=lambda _: None, stop=Stop(), limits=self.limits, campaign=campaign
         )
         try:
-            await execute(world, await look(world, self.plan, take_over, campaign), options)
+            await execute(world, await preflight(world, self.plan, take_over, campaign), options)
         except ClientKilled:
             return KILLED
         except UpgradeError as error:
@@ -60,7 +60,7 @@ class Scheduler:
             return error.exit_code
         return 0
 
-    async def standing(self, name: str = "jan") -> Standing:
+    async def standing(self, name: str = "jan") -> ClusterState:
         return await standing(simulated_world(self.model), self.plan, name)
 
     async def approval(self) -> str:
@@ -106,7 +106,7 @@ async def test_a_killed_run_is_resumed_from_another_machine(kill: Fault) -> None
 
 async def test_a_finished_reboot_is_not_repeated_even_after_another_campaign() -> None:
     job = await scheduler(REBOOT, workers=1)
-    assert (await job.standing()).state == "new"
+    assert (await job.standing()).state == "pending"
     assert await job.apply() == 0
     once = job.started("reboot-node")
     assert set(once) == {"cp1", "w1"}
@@ -296,7 +296,7 @@ async def test_a_client_that_was_suspended_before_it_took_the_lock(
     other = asyncio.create_task(job.apply()) if first_ahead else None
     await asyncio.sleep(first_ahead)
     world, campaign = simulated_world(job.model, Folder(9, "late")), Campaign("jan")
-    ready = await look(world, job.plan, "", campaign)
+    ready = await preflight(world, job.plan, "", campaign)
     assert await (other or job.apply()) == code
     actions = len(job.model.trace)
     with pytest.raises(UpgradeError) as late:
@@ -309,7 +309,7 @@ async def test_hooks_get_the_name_of_the_context() -> None:
     model, hooks = cluster(1, 1), {"before-drain": f"sha256:{'0' * 64}"}
     plan = await Operator(model, hooks=hooks).plan()
     world = replace(simulated_world(model, hooks=hooks), context="eu-1")
-    await execute(world, await look(world, plan), ApplyOptions(who="ops", watch=lambda _: None, stop=Stop()))
+    await execute(world, await preflight(world, plan), ApplyOptions(who="ops", watch=lambda _: None, stop=Stop()))
     assert {call.environment["UPGRADE_CP_CONTEXT"] for call in model.hook_calls} == {"eu-1"}
 
 

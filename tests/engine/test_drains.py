@@ -249,7 +249,7 @@ class OnePod:
         metadata = {"namespace": "shop", "name": "a", "uid": "u", "ownerReferences": [owner]}
         return [{"metadata": metadata, "spec": {"nodeName": "w1"}, "status": {"phase": "Running"}}]
 
-    async def reduced(self, path: str, keep: object) -> tuple[()]:
+    async def list_mapped(self, path: str, keep: object) -> tuple[()]:
         assert path.endswith("/shop/poddisruptionbudgets"), keep
         return ()
 

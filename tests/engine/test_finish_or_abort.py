@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.engine.apply import execute, look
+from kubectl_upgrade.engine.apply import execute, preflight
 from kubectl_upgrade.engine.run_state.events import Note, StageBegins, StepBegins
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.model.errors import AccessError, PlanError, StepError, StoppedError, UsageError
@@ -159,7 +159,7 @@ async def test_the_first_error_is_reported_when_the_clean_up_fails_too(operator:
 async def test_changes_made_during_the_prompt_are_noticed(operator: Operator) -> None:
     late = await operator.plan("v1.34.9")
     world = simulated_world(operator.model, operator.folder)
-    ready = await look(world, late)
+    ready = await preflight(world, late)
     await operator.apply(await operator.plan())
     with pytest.raises(PlanError, match="stale"):
         await execute(world, ready, ApplyOptions(who="late@test", watch=lambda _: None, stop=Stop()))

@@ -11,7 +11,7 @@ from urllib.parse import unquote
 
 import pytest
 
-from kubectl_upgrade.engine.apply import execute, look
+from kubectl_upgrade.engine.apply import execute, preflight
 from kubectl_upgrade.engine.on_nodes.forecast import require_no_deadlock
 from kubectl_upgrade.engine.preparation import Preparation
 from kubectl_upgrade.engine.run_state.events import Note
@@ -76,7 +76,9 @@ def operator():
 async def apply(world, plan):
     """Returns the notes of the run."""
     events = []
-    await execute(world, await look(world, plan, ""), ApplyOptions(who="ops@test", watch=events.append, stop=Stop()))
+    await execute(
+        world, await preflight(world, plan, ""), ApplyOptions(who="ops@test", watch=events.append, stop=Stop())
+    )
     return "\n".join(event.line for event in events if isinstance(event, Note))
 
 

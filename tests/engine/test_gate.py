@@ -325,16 +325,16 @@ async def _pass(*, begun: bool = False, history: History | None = None, spent: f
     """Ask whether w1 may start, in a stage with these settings, at midnight."""
     pool = await _pool()
     hop = pool.plan.hops[0]
-    place = StageTarget(
+    stage_target = StageTarget(
         hop, replace(hop.stages[-1], **stage), next(t for t in node_targets(pool.plan) if t.name == "w1")
     )
     pool.run.history = history or _history()
-    pool.run.drain_seconds[f"{hop.to}/{place.stage.stage}"] = spent
+    pool.run.drain_seconds[f"{hop.to}/{stage_target.stage.stage}"] = spent
     if begun:
         _cordon("w1", RUN8)(pool.model)
-        pool.run.history.steps_done.add(f"{place}/drain-node")
+        pool.run.history.steps_done.add(f"{stage_target}/drain-node")
     pool.run.baseline_is_fresh = True  # tests of the health gate are elsewhere
-    await pass_gate(pool.run, place, begun=begun)
+    await pass_gate(pool.run, stage_target, begun=begun)
     assert pool.run.working_on == {"w1"}
 
 

@@ -49,7 +49,7 @@ class ContestedApi(Cluster):
     async def list(self, path: str, *, labels: str = "", fields: str = "") -> list[Json]:
         return await self.inner.list(path, labels=labels, fields=fields)
 
-    async def reduced(
+    async def list_mapped(
         self,
         path: str,
         keep: Callable[[Json], T | None],
@@ -58,13 +58,13 @@ class ContestedApi(Cluster):
         labels: str = "",
         fields: str = "",
     ) -> tuple[T, ...]:
-        return await self.inner.reduced(path, keep, shape=shape, labels=labels, fields=fields)
+        return await self.inner.list_mapped(path, keep, shape=shape, labels=labels, fields=fields)
 
-    async def rehearse_create(self, path: str, body: Json) -> Json:
-        return await self.inner.rehearse_create(path, body)
+    async def dry_run_create(self, path: str, body: Json) -> Json:
+        return await self.inner.dry_run_create(path, body)
 
-    async def rehearse_patch(self, path: str, body: Json) -> Json:
-        return await self.inner.rehearse_patch(path, body)
+    async def dry_run_patch(self, path: str, body: Json) -> Json:
+        return await self.inner.dry_run_patch(path, body)
 
     async def create(self, path: str, body: Json) -> Json:
         await self._somebody()
@@ -272,4 +272,4 @@ async def test_steps_change_the_cluster_only_while_their_run_holds_the_lock(clus
         with pytest.raises(LockedError, match="taken over"):
             await change
     assert (await guarded.get(path))["metadata"]["labels"] == {"by": "us"}
-    assert (await guarded.rehearse_patch(path, other))["metadata"]["labels"] == {"by": "another"}
+    assert (await guarded.dry_run_patch(path, other))["metadata"]["labels"] == {"by": "another"}

@@ -56,7 +56,7 @@ async def test_kubernetes_stays_and_kubelets_may_stay_behind() -> None:
     operator.model.store.touch(operator.model.node_object(old))
     before = versions(operator.model)
     plan = await planned(operator, replace(NIGHT, pool_options=PoolOptions(canary=1, soak_seconds=60)))
-    assert plan.way == (Version.parse(AT),)
+    assert plan.version_path == (Version.parse(AT),)
     await operator.apply(plan)
     assert versions(operator.model) == before
     assert set(boots(operator.model).values()) == {1}

@@ -61,9 +61,9 @@ class Api(SimulatedApi):
             return self._rollout.daemon_set(self._model.now)
         raise NotFoundError("none", status=404)
 
-    async def reduced(self, path: str, *args: Any, **options: Any) -> tuple[Any, ...]:
+    async def list_mapped(self, path: str, *args: Any, **options: Any) -> tuple[Any, ...]:
         self._rollout.reads.append(self._model.now)
-        return await super().reduced(path, *args, **options)
+        return await super().list_mapped(path, *args, **options)
 
 
 async def _wait(operator: Operator, rollout: Rollout) -> float:

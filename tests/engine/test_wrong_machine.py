@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from kubectl_upgrade.engine.apply import execute, look
+from kubectl_upgrade.engine.apply import execute, preflight
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.model.errors import NodeUnreachableError, PlanError, StepError
 from kubectl_upgrade.model.names import RUN_LABEL
@@ -52,7 +52,7 @@ async def test_a_control_plane_that_becomes_another_machine_is_not_touched(opera
     events: list[str] = []
 
     world = simulated_world(model)
-    ready = await look(world, await operator.plan())
+    ready = await preflight(world, await operator.plan())
     model.nodes["cp3"].joined = ("cp3", OTHER_CLUSTER)
     with pytest.raises(StepError, match="cannot be identified as cp3"):
         await execute(world, ready, ApplyOptions(who="ops", watch=lambda event: events.append(str(event)), stop=Stop()))
@@ -114,7 +114,7 @@ async def test_a_replaced_control_plane_makes_the_plan_stale_and_a_worker_is_ski
             await operator.apply(made)
         assert model.landed == []
     else:
-        ready = await look(simulated_world(model), made)
+        ready = await preflight(simulated_world(model), made)
         assert ready.examined is not None
         assert "w2 was replaced since the plan was made: skipped" in ready.examined.notes
 

@@ -115,15 +115,15 @@ class RefusingApi:
     def __init__(self, listing: ApiError | None, answer: ApiError) -> None:
         self.listing, self.answer = listing, answer
 
-    async def reduced(self, path: str, keep: Callable[[Json], str], **_: str) -> tuple[str, ...]:
+    async def list_mapped(self, path: str, keep: Callable[[Json], str], **_: str) -> tuple[str, ...]:
         if self.listing is not None:
             raise self.listing
         return (keep({"metadata": {"name": "mesh"}}),) if path == VALIDATING_WEBHOOKS else ()
 
-    async def rehearse_create(self, *_: object) -> Json:
+    async def dry_run_create(self, *_: object) -> Json:
         raise self.answer
 
-    rehearse_patch = rehearse_create
+    dry_run_patch = dry_run_create
 
 
 async def refused(listing: ApiError | None, answer: ApiError) -> Admission:

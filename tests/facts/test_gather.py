@@ -140,7 +140,7 @@ class FakeCluster:
         assert labels in {"tier=control-plane", "component=kube-apiserver"}
         return [api_server("cp1")]
 
-    async def reduced(
+    async def list_mapped(
         self,
         path: str,
         keep: Callable[[Json], T | None],

@@ -59,7 +59,7 @@ class Api:
     async def list(self, path: str, **_: str) -> Any:
         return self._answer(path)
 
-    async def reduced(self, path: str, keep: Callable[[Json], Any], **_: str) -> Any:
+    async def list_mapped(self, path: str, keep: Callable[[Json], Any], **_: str) -> Any:
         return tuple(one for raw in self._answer(path) if (one := keep(raw)) is not None)
 
     def _answer(self, path: str) -> Any:

@@ -4,21 +4,21 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubectl_upgrade.facts.add_ons import Neighbours, read_neighbours
+from kubectl_upgrade.facts.add_ons import UnmanagedAddOns, read_unmanaged_add_ons
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.store import DAEMON_SETS, DEPLOYMENTS
 from kubectl_upgrade.simulation.world import simulated_world
 
 
-async def _found(*workloads: tuple[str, str, str, str], labels: dict[str, str] | None = None) -> Neighbours:
+async def _found(*workloads: tuple[str, str, str, str], labels: dict[str, str] | None = None) -> UnmanagedAddOns:
     """What is found in a sample cluster with these workloads added."""
     model = sample(1, 1)
     for kind, space, name, image in workloads:
         obj: dict[str, Any] = objects.workload(kind, name, space, image, labels={"k8s-app": name})
         obj["metadata"]["labels"] = labels or {}
         model.store.add({"DaemonSet": DAEMON_SETS, "Deployment": DEPLOYMENTS}[kind], obj)
-    return await read_neighbours(simulated_world(model).cluster)
+    return await read_unmanaged_add_ons(simulated_world(model).cluster)
 
 
 async def test_kubeadms_own_add_ons_are_left_out() -> None:
@@ -34,7 +34,9 @@ async def test_container_runtimes_are_counted() -> None:
 
 
 def test_a_journal_of_an_earlier_release_has_no_runtimes() -> None:
-    assert Neighbours.of({"network": ["a"], "storage": [], "cloud": [], "kubeone": False}) == Neighbours(network=("a",))
+    assert UnmanagedAddOns.of({"network": ["a"], "storage": [], "cloud": [], "kubeone": False}) == UnmanagedAddOns(
+        network=("a",)
+    )
 
 
 async def test_every_known_program_is_named_with_its_version() -> None:

@@ -9,7 +9,7 @@ import pytest
 
 from kubectl_upgrade.engine.gates.baseline_store import decoded, encoded
 from kubectl_upgrade.facts.shapes import ReplicaShape
-from kubectl_upgrade.workloads.health import ENDPOINT, Baseline, Health, Instance, Owner, Served, Workload
+from kubectl_upgrade.workloads.health import ENDPOINT, Baseline, BaselineEntry, Health, Owner, Replica, Workload
 from kubectl_upgrade.workloads.regressions import Allowance, regressions
 from kubectl_upgrade.workloads.replicas import replica
 from kubectl_upgrade.world.list_page import shaped
@@ -32,7 +32,7 @@ def pod(name, node="w1", *, owner=DB, ready=True, status=None, **metadata):
 
 def health(*pods, others=(), **more):
     found = defaultdict(list)
-    nodes = [Instance(Workload("Node", name), name, ready=True) for name in ("w1", "w2")]
+    nodes = [Replica(Workload("Node", name), name, ready=True) for name in ("w1", "w2")]
     for one in filter(None, [*nodes, *others, *(replica(shaped(one, ReplicaShape), NOW) for one in pods)]):
         found[one.workload].append(one)
     return Health(instances=dict(found), **more)
@@ -126,17 +126,17 @@ def test_a_running_control_plane_component_has_until_the_end_to_become_ready():
 
 
 def test_the_endpoint_is_judged_from_the_nodes_that_can_be_asked():
-    before = health(others=[Instance(ENDPOINT, name, ready=True) for name in ("w1", "w2")])
-    after = health(others=[Instance(ENDPOINT, "w2", ready=False, reason="connection refused")])
+    before = health(others=[Replica(ENDPOINT, name, ready=True) for name in ("w1", "w2")])
+    after = health(others=[Replica(ENDPOINT, "w2", ready=False, reason="connection refused")])
     assert lost(before, after) == ["control plane endpoint is not Ready on w2: connection refused"]
 
 
 def test_the_baseline_of_5000_nodes_fits_into_a_lease():
     nodes = frozenset(f"ip-10-{number * 7919 % 65_536}.eu-central-1.compute.internal" for number in range(5000))
-    served = {Workload("Node", name): Served(nodes=frozenset({name})) for name in nodes}
-    served |= {Workload("DaemonSet", f"shop/agent-{number}"): Served(nodes=nodes) for number in range(20)}
+    served = {Workload("Node", name): BaselineEntry(nodes=frozenset({name})) for name in nodes}
+    served |= {Workload("DaemonSet", f"shop/agent-{number}"): BaselineEntry(nodes=nodes) for number in range(20)}
     served |= {
-        Workload("Deployment", f"a/b{n}"): Served(replicas=3, revisions=frozenset({f"{n}"})) for n in range(3000)
+        Workload("Deployment", f"a/b{n}"): BaselineEntry(replicas=3, revisions=frozenset({f"{n}"})) for n in range(3000)
     }
     baseline = Baseline(served=served, ignored=frozenset({"a/b1"}))
     assert len(encoded(baseline)) < 250_000

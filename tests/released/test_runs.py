@@ -9,7 +9,7 @@ import pytest
 from typer.testing import CliRunner
 
 from kubectl_upgrade.cli.app import app
-from kubectl_upgrade.engine.apply import execute, look
+from kubectl_upgrade.engine.apply import execute, preflight
 from kubectl_upgrade.engine.campaigns.campaign import standing
 from kubectl_upgrade.engine.campaigns.campaign_results import read_result
 from kubectl_upgrade.engine.cleanup.abort import abort
@@ -121,7 +121,7 @@ async def test_a_paused_campaign_continues_with_its_approval(release):
     assert approval in (release / "campaign-paused/sent.json").read_text()
     campaign = Campaign.of("2027-01", [approval])
     options = ApplyOptions(who="job@example", watch=lambda _: None, stop=Stop(), campaign=campaign)
-    await execute(world, await look(world, plan, "", campaign), options)
+    await execute(world, await preflight(world, plan, "", campaign), options)
     assert_upgraded(model, str(plan.cluster.to))
 
 
@@ -134,7 +134,8 @@ async def test_the_result_of_a_finished_campaign_is_read(release):
 def test_labels_and_annotations_keep_their_names(release):
     """Otherwise the marks of an earlier version would be neither recognised nor removed."""
     released = json.loads((release / "names.json").read_text())
-    assert {name: getattr(names, name) for name in released} == released
+    renamed = {"AHEAD": "PREPARE_RUN_ID"}
+    assert {name: getattr(names, renamed.get(name, name)) for name in released} == released
 
 
 async def test_an_unfinished_run_can_be_aborted(model, folder):

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from kubectl_upgrade.engine.apply import execute, look
+from kubectl_upgrade.engine.apply import execute, preflight
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.planner.options import Options
@@ -48,7 +48,7 @@ def simulate_run(control_planes: int, workers: int, *faults: str, one_restart: b
             world = simulated_world(model)
             apply_options = ApplyOptions(who="anna@ops-1", watch=lambda _: None, stop=Stop())
             try:
-                await execute(world, await look(world, plan), apply_options)
+                await execute(world, await preflight(world, plan), apply_options)
             except (ClientKilled, StepError):
                 await asyncio.sleep(3600)
             else:

@@ -101,8 +101,8 @@ async def _maybe_until(random: Random, now: Situation, words: list[str]) -> Sequ
 
 def steps_of(plan: Plan) -> Iterator[StepId]:
     """The steps that change something."""
-    for place in stage_targets(plan):
-        yield from (place.id_of(planned) for planned in place.stage.steps if not planned.step.WAITS)
+    for stage_target in stage_targets(plan):
+        yield from (stage_target.id_of(planned) for planned in stage_target.stage.steps if not planned.step.WAITS)
 
 
 def _with_faults(random: Random, quiet: Lived) -> Life:

@@ -7,7 +7,7 @@ import json
 from dataclasses import dataclass, field
 from typing import Any
 
-from kubectl_upgrade.engine.apply import execute, look
+from kubectl_upgrade.engine.apply import execute, preflight
 from kubectl_upgrade.engine.cleanup.abort import abort
 from kubectl_upgrade.engine.run_state.events import Watch
 from kubectl_upgrade.engine.run_state.history import History
@@ -64,7 +64,7 @@ class Operator:
     async def apply(self, plan: Plan, take_over: str = "") -> History:
         self.stop = Stop()
         world = self.world()
-        ready = await look(world, plan, take_over)
+        ready = await preflight(world, plan, take_over)
         return await execute(world, ready, self.apply_options())
 
     async def go_on(self, plan: Plan) -> History:

@@ -101,7 +101,7 @@ class Remote:
             return journal
         return value
 
-    async def reduced(self, path, keep, *, shape: Any = dict, **selectors):
+    async def list_mapped(self, path, keep, *, shape: Any = dict, **selectors):
         made = (keep(shaped(item, shape)) for item in await self.list(path, **selectors))
         return tuple(one for one in made if one is not None)
 

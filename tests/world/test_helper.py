@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.model.names import AHEAD
+from kubectl_upgrade.model.names import PREPARE_RUN_ID
 
 from .conftest import LocalNode
 
@@ -288,12 +288,12 @@ def test_only_the_holder_of_the_fence_may_fetch_backups(node: LocalNode, fence: 
 @pytest.mark.parametrize("brought", [False, True])
 def test_work_between_runs_leaves_only_what_it_has_brought(local_node: LocalNode, *, brought: bool) -> None:
     local_node.install()
-    assert answer(local_node, "fence", AHEAD, "1", OWNER) == "raised unused"
-    answer(local_node, "start", AHEAD, "1", OWNER, UNIT, "print")
+    assert answer(local_node, "fence", PREPARE_RUN_ID, "1", OWNER) == "raised unused"
+    answer(local_node, "start", PREPARE_RUN_ID, "1", OWNER, UNIT, "print")
     assert ended(local_node)[0] == "exited 0"
     if brought:
-        (local_node.base / f"keep-{AHEAD}" / "package.deb").touch()
-    assert answer(local_node, "release", AHEAD, "1", OWNER) == "released"
+        (local_node.base / f"keep-{PREPARE_RUN_ID}" / "package.deb").touch()
+    assert answer(local_node, "release", PREPARE_RUN_ID, "1", OWNER) == "released"
     assert local_node.base.exists() == brought
 
 

@@ -76,7 +76,7 @@ def test_a_reduced_list_keeps_the_results_of_each_page(api: Api, options: Kubern
     ]
     with asking(options) as ask:
         odd = ask(
-            lambda cluster: cluster.reduced(
+            lambda cluster: cluster.list_mapped(
                 "/api/v1/pods", lambda raw: raw["n"] if raw["n"] % 2 else None, fields="a=b"
             )
         )
@@ -92,11 +92,11 @@ def test_an_expired_reduced_list_starts_again_by_pages(api: Api, options: Kubern
     gone = (410, {"reason": "Expired", "message": "too old"})
     api.answers = [first, gone, first, (200, {"items": [{"n": 2}]})]
     with asking(options) as ask:
-        assert ask(lambda cluster: cluster.reduced("/api/v1/pods", lambda raw: raw["n"])) == (1, 2)
+        assert ask(lambda cluster: cluster.list_mapped("/api/v1/pods", lambda raw: raw["n"])) == (1, 2)
         assert all("limit=5000" in request.path for request in api.requests)
         api.answers = [first, gone, first, gone]
         with pytest.raises(ApiError) as error:
-            ask(lambda cluster: cluster.reduced("/api/v1/pods", lambda raw: raw["n"]))
+            ask(lambda cluster: cluster.list_mapped("/api/v1/pods", lambda raw: raw["n"]))
     assert error.value.status == 410
 
 
@@ -108,7 +108,7 @@ def test_the_next_page_is_requested_while_one_is_read(api: Api, options: Kuberne
         return int(raw["n"])
 
     with asking(options) as ask:
-        assert ask(lambda cluster: cluster.reduced("/api/v1/pods", keep)) == (1, 2)
+        assert ask(lambda cluster: cluster.list_mapped("/api/v1/pods", keep)) == (1, 2)
 
 
 def test_results_of_an_expired_list_are_dropped(api: Api, options: KubernetesOptions) -> None:
@@ -120,7 +120,7 @@ def test_results_of_an_expired_list_are_dropped(api: Api, options: KubernetesOpt
         return int(raw["n"])
 
     with asking(options) as ask:
-        assert ask(lambda cluster: cluster.reduced("/api/v1/pods", keep)) == (1, 2)
+        assert ask(lambda cluster: cluster.list_mapped("/api/v1/pods", keep)) == (1, 2)
 
 
 def test_a_truncated_list_is_an_error(api: Api, options: KubernetesOptions) -> None:
@@ -146,7 +146,7 @@ def test_a_compressed_list_is_read(api: Api, options: KubernetesOptions) -> None
 def test_a_broken_connection_during_a_list_is_an_error(api: Api, options: KubernetesOptions) -> None:
     api.answers = [(200, Body(b'{"metadata":{},"items":[{"n":1},', missing=10))]
     with asking(options) as ask, pytest.raises(ApiError, match="no response from") as error:
-        ask(lambda cluster: cluster.reduced("/api/v1/pods", lambda raw: raw["n"]))
+        ask(lambda cluster: cluster.list_mapped("/api/v1/pods", lambda raw: raw["n"]))
     assert error.value.status == 0
 
 
@@ -154,8 +154,8 @@ def test_an_error_while_reading_an_item_is_raised(api: Api, options: KubernetesO
     api.answers = [(200, {"items": [{"n": 1}, {}]}), (200, {"items": [{"n": 3}]})]
     with asking(options) as ask:
         with pytest.raises(KeyError):
-            ask(lambda cluster: cluster.reduced("/api/v1/pods", lambda raw: raw["n"]))
-        assert ask(lambda cluster: cluster.reduced("/api/v1/pods", lambda raw: raw["n"])) == (3,)
+            ask(lambda cluster: cluster.list_mapped("/api/v1/pods", lambda raw: raw["n"]))
+        assert ask(lambda cluster: cluster.list_mapped("/api/v1/pods", lambda raw: raw["n"])) == (3,)
 
 
 def test_a_forbidden_list_is_reported(api: Api, options: KubernetesOptions) -> None:
@@ -169,8 +169,8 @@ def test_a_forbidden_list_is_reported(api: Api, options: KubernetesOptions) -> N
 def test_a_dry_run_always_has_the_dry_run_parameter(api: Api, options: KubernetesOptions) -> None:
     api.answers = [(200, {})]
     with asking(options) as ask:
-        ask(lambda cluster: cluster.rehearse_create("/api/v1/namespaces/kube-system/pods", {"kind": "Pod"}))
-        ask(lambda cluster: cluster.rehearse_patch(NODE, {"spec": {}}))
+        ask(lambda cluster: cluster.dry_run_create("/api/v1/namespaces/kube-system/pods", {"kind": "Pod"}))
+        ask(lambda cluster: cluster.dry_run_patch(NODE, {"spec": {}}))
     create, patch = api.requests
     assert (create.method, create.path) == ("POST", "/api/v1/namespaces/kube-system/pods?dryRun=All")
     assert (patch.method, patch.path) == ("PATCH", f"{NODE}?dryRun=All")

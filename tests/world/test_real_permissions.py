@@ -15,7 +15,7 @@ import pytest
 import yaml
 
 from kubectl_upgrade.engine.preflight.permissions import REVIEWS, access_review, require_permissions
-from kubectl_upgrade.facts.add_ons import read_neighbours
+from kubectl_upgrade.facts.add_ons import read_unmanaged_add_ons
 from kubectl_upgrade.facts.machine_trouble import rollout_trouble
 from kubectl_upgrade.model.errors import AccessError, ApiError, NodeUnreachableError
 from kubectl_upgrade.model.machines import ClusterTopology
@@ -164,7 +164,7 @@ async def output_before_changes(cluster: KubernetesCluster) -> str:
 
 async def output_afterwards(cluster: KubernetesCluster) -> str:
     try:
-        await read_neighbours(cluster)
+        await read_unmanaged_add_ons(cluster)
     except ApiError as error:
         return error.message
     pool = {"metadata": {"name": "pool", "namespace": "kube-system"}, "spec": {"selector": {}}}
@@ -206,7 +206,7 @@ def _assert_nothing_forbidden(ask: Ask, question: Question) -> None:
 
 def test_no_dangerous_right_is_granted(ask: Ask) -> None:
     async def allowed(cluster: KubernetesCluster) -> list[str]:
-        answers = [await cluster.rehearse_create(REVIEWS, access_review(right)) for right in DANGEROUS]
+        answers = [await cluster.dry_run_create(REVIEWS, access_review(right)) for right in DANGEROUS]
         return [str(right) for right, answer in zip(DANGEROUS, answers, strict=True) if answer["status"]["allowed"]]
 
     assert ask(ALL, allowed) == []

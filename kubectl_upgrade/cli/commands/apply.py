@@ -211,15 +211,15 @@ async def perform(
     world: World, plan: Plan, apply_options: ApplyOptions, *, confirm: bool, take_over: str = ""
 ) -> History:
     """Check the cluster, ask for confirmation, run the plan."""
-    from kubectl_upgrade.engine.apply import execute, look
+    from kubectl_upgrade.engine.apply import execute, preflight
 
-    ready = await look(world, plan, take_over, apply_options.campaign)
+    ready = await preflight(world, plan, take_over, apply_options.campaign)
     if ready.examined is not None:
         print_check_results(ready.examined.check_results)
         for note in ready.examined.notes:
             notify(f"  note  {note}")
-    if ready.taking is not None:
-        notify(f"taking over run {ready.taking.run[:8]}{_held_by(ready.taking)}")
+    if ready.takeover is not None:
+        notify(f"taking over run {ready.takeover.run[:8]}{_held_by(ready.takeover)}")
     if ready.journal is not None:
         notify(f"continuing run {ready.journal.run[:8]}")
     if confirm and not await _confirmed(plan, world.context):
@@ -240,7 +240,7 @@ async def _confirmed(plan: Plan, context: str) -> bool:
     from kubectl_upgrade.report.review import risks, size
 
     name = f"{plan.cluster.name} (context {context})" if context else plan.cluster.name
-    way = " to ".join(map(str, plan.way))
+    way = " to ".join(map(str, plan.version_path))
     does = {
         "upgrade": f"upgrades {name} from {way}",
         "rollback": f"rolls back {name} from {way}",

@@ -78,8 +78,8 @@ def check(
             f"the upgrade to {checked.target} has {several(blocking, 'blocker')}",
             fix="fix the cause; `kubectl upgrade-cp explain CHECK` says whether and how a check can be waived",
         )
-    if checked.no_stop is not None:
-        raise checked.no_stop
+    if checked.intermediate_error is not None:
+        raise checked.intermediate_error
     unsure = {one.check for one in checked.check_results if one.result == "unknown"}
     if unsure:
         raise AccessError(

@@ -14,7 +14,7 @@ from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, notify, writ
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.engine.run_state.api_reachable import require_api_soon
 from kubectl_upgrade.model.errors import AccessError, UsageError
-from kubectl_upgrade.model.text import harmless
+from kubectl_upgrade.model.text import escape_for_terminal
 
 if TYPE_CHECKING:
     from kubectl_upgrade.planfile.drift import Drifts
@@ -58,7 +58,7 @@ def diff(
     if not lines:
         notify(same)
         return
-    typer.echo(harmless("\n".join(lines)))
+    typer.echo(escape_for_terminal("\n".join(lines)))
     raise typer.Exit(DIFFERENT)
 
 
@@ -66,10 +66,10 @@ async def drifted(world: World, plan: Plan) -> list[str]:
     """Changes in the cluster since the plan was created, except those made by a run that is in progress."""
     from kubectl_upgrade.engine.preflight.examine import compare
     from kubectl_upgrade.engine.run_state import lock
-    from kubectl_upgrade.engine.run_state.retry import LOOK_SECONDS, retry_api
+    from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api
 
     await require_api_soon(world)
-    held = await retry_api(world.clock, lambda: lock.holder(world.cluster), LOOK_SECONDS)
+    held = await retry_api(world.clock, lambda: lock.holder(world.cluster), PREFLIGHT_RETRY_SECONDS)
     if held is not None:
         notify(f"run {held.run[:8]} is upgrading this cluster; its own changes are not listed")
     drifts = (await compare(world, plan, run=held.run if held is not None else "")).drifts

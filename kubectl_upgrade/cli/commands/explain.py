@@ -165,7 +165,7 @@ def kind(step: type[Step]) -> str:
     """Describe whether a step is a wait, a non-disruptive change or a change."""
     if step.WAITS:
         return "a wait: changes nothing and runs again on every resume"
-    return "non-disruptive: it may run on many nodes at a time" if step.HARMLESS else "a change"
+    return "non-disruptive: it may run on many nodes at a time" if step.NON_DISRUPTIVE else "a change"
 
 
 def actions_run(step: type[Step]) -> tuple[str, ...]:

@@ -18,7 +18,7 @@ from kubectl_upgrade.cli.plan_file import PlanOrDirectory, is_wave, name_of, pla
 from kubectl_upgrade.cli.terminal.findings import finding_lines
 from kubectl_upgrade.cli.terminal.output import as_text, wrapped
 from kubectl_upgrade.model.errors import UsageError
-from kubectl_upgrade.model.text import harmless, some_of
+from kubectl_upgrade.model.text import escape_for_terminal, some_of
 
 if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan
@@ -105,7 +105,7 @@ def _hooks(plan: Plan, flag: Path | None, *, text: bool) -> Iterator[str]:
         return
     folder = hooks_directory(Settings(config_path()), flag)
     yield ""
-    yield from map(harmless, hook_lines(plan, folder))
+    yield from map(escape_for_terminal, hook_lines(plan, folder))
     if text:
         yield from hook_texts(plan, folder)
 

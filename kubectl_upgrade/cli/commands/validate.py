@@ -10,7 +10,7 @@ import typer
 from kubectl_upgrade.cli.plan_file import is_wave, name_of, plan_bytes
 from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, write_data
 from kubectl_upgrade.model.errors import PlanError
-from kubectl_upgrade.model.text import harmless, several
+from kubectl_upgrade.model.text import escape_for_terminal, several
 
 if TYPE_CHECKING:
     from kubectl_upgrade.cli.waves.directory import Member
@@ -40,7 +40,7 @@ def validate(
             continue
         results.append(result)
         if output is Output.TEXT:
-            typer.echo(harmless("\n".join(lines)))
+            typer.echo(escape_for_terminal("\n".join(lines)))
     if output is not Output.TEXT:
         write_data(results, output)
     if errors:
@@ -83,4 +83,4 @@ def _result(name: str, plan: Plan) -> Json:
 
 
 def _versions(plan: Plan) -> str:
-    return " -> ".join(map(str, plan.way))
+    return " -> ".join(map(str, plan.version_path))

@@ -20,7 +20,7 @@ from kubectl_upgrade.cli.connecting.ssh_flags import ScriptSource, SshFlags, for
 from kubectl_upgrade.cli.flag_groups import grouped
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.suggested import remember
-from kubectl_upgrade.model.text import harmless, redacted
+from kubectl_upgrade.model.text import escape_for_terminal, redacted
 
 if TYPE_CHECKING:
     from kubectl_upgrade.world import World
@@ -135,4 +135,4 @@ class EscapingFormatter(logging.Formatter):
     """Removes secrets and control characters: a URL may contain a password, and an answer anything."""
 
     def format(self, record: logging.LogRecord) -> str:
-        return harmless(redacted(super().format(record)))
+        return escape_for_terminal(redacted(super().format(record)))

@@ -11,7 +11,7 @@ import typer
 from kubectl_upgrade.cli import topics
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.model.errors import PlanError
-from kubectl_upgrade.model.text import harmless
+from kubectl_upgrade.model.text import escape_for_terminal
 
 if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan
@@ -46,4 +46,4 @@ def hook_texts(plan: Plan, directory: HooksDirectory) -> Iterator[str]:
     for name, file in plan.hooks.items():
         with suppress(PlanError):
             path = directory.required(name, file).path
-            yield f"\n===== {path} =====\n{harmless(path.read_text(errors='replace'))}"
+            yield f"\n===== {path} =====\n{escape_for_terminal(path.read_text(errors='replace'))}"

@@ -16,7 +16,7 @@ from rich.text import Text
 
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.engine.run_state.events import Note, StageBegins, StepEnds, StepSays, TargetEnds
-from kubectl_upgrade.model.text import duration, harmless, redacted, some_of
+from kubectl_upgrade.model.text import duration, escape_for_terminal, redacted, some_of
 from kubectl_upgrade.report.progress import ProgressTracker
 
 if TYPE_CHECKING:
@@ -192,7 +192,7 @@ def _rough(seconds: float) -> str:
 
 def _clean(text: str) -> str:
     """Remove secrets and control characters."""
-    return harmless(redacted(text))
+    return escape_for_terminal(redacted(text))
 
 
 def _cut(text: str, style: str = "") -> Text:

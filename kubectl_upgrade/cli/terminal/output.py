@@ -15,7 +15,7 @@ import typer
 
 from kubectl_upgrade.cli.terminal.suggested import completed
 from kubectl_upgrade.model.errors import StoppedError, UpgradeError
-from kubectl_upgrade.model.text import harmless, redacted
+from kubectl_upgrade.model.text import escape_for_terminal, redacted
 
 # in fewer columns, a long word such as a path would be alone on most lines
 _NARROWEST = 40
@@ -25,15 +25,15 @@ def for_display(text: str) -> str:
     """A message as it is printed. It may quote nodes, the API and files, so secrets and control characters are removed.
     Commands in it get the flags that they need.
     """
-    return harmless(completed(redacted(text)))
+    return escape_for_terminal(completed(redacted(text)))
 
 
 def wrapped(prefix: str, text: str, stream: TextIO) -> list[str]:
     """The text after its prefix, with control characters escaped. On a terminal, it is wrapped between words."""
     if not stream.isatty():
-        return [prefix + harmless(text)]
+        return [prefix + escape_for_terminal(text)]
     width = max(get_terminal_size().columns - len(prefix), _NARROWEST)
-    first, *others = wrap(harmless(text), width, break_long_words=False, break_on_hyphens=False) or [""]
+    first, *others = wrap(escape_for_terminal(text), width, break_long_words=False, break_on_hyphens=False) or [""]
     return [prefix + first, *(" " * len(prefix) + line for line in others)]
 
 

@@ -11,7 +11,7 @@ from kubectl_upgrade.model.text import duration, natural, several, some_of
 
 if TYPE_CHECKING:
     from kubectl_upgrade.engine.run_state.history import History
-    from kubectl_upgrade.facts.add_ons import Neighbours
+    from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
     from kubectl_upgrade.planfile.plan import Plan
     from kubectl_upgrade.report.figures import NodeTimes
 
@@ -94,7 +94,7 @@ def _print_run(plan: Plan, history: History, run: str, where: str) -> None:
         notify(line)
 
 
-def _not_touched(neighbours: Neighbours | None) -> Iterator[str]:
+def _not_touched(neighbours: UnmanagedAddOns | None) -> Iterator[str]:
     from kubectl_upgrade.report.figures import NOT_UPGRADED, other_add_ons
 
     if neighbours is None:

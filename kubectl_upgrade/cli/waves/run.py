@@ -153,7 +153,7 @@ class _Summary:
             self.check(plan)
         except UsageError as error:
             raise UsageError(f"{member.file}: {error.message}", error.fix) from error
-        does = f"{plan.purpose} {' -> '.join(map(str, plan.way))}"
+        does = f"{plan.purpose} {' -> '.join(map(str, plan.version_path))}"
         for line in (does, *(f"warning: {risk}" for risk in risks(plan))):
             self.contexts.setdefault(line, []).append(member.context)
 

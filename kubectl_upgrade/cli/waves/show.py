@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from kubectl_upgrade.cli.terminal.output import table_lines, wrapped
 from kubectl_upgrade.cli.waves.counter import Counter
 from kubectl_upgrade.cli.waves.directory import Wave, read_wave
-from kubectl_upgrade.model.text import harmless, several, some_of
+from kubectl_upgrade.model.text import escape_for_terminal, several, some_of
 from kubectl_upgrade.report.as_json import review_data
 from kubectl_upgrade.report.as_markdown import apply_hint, plain, review_lines, table
 from kubectl_upgrade.report.groups import IGNORED, Group, Groups
@@ -49,7 +49,7 @@ class GroupReview(NamedTuple):
     @property
     def row(self) -> tuple[str, ...]:
         group, plan = self.group, self.group.plan
-        way = f"{plan.purpose} {' -> '.join(map(str, plan.way))}"
+        way = f"{plan.purpose} {' -> '.join(map(str, plan.version_path))}"
         nodes, differs = self.screen.summary["Nodes"].partition(";")[0], ", ".join(group.differs_in) or "-"
         return str(self.number), str(len(group.members)), way, nodes, str(len(self.screen.warnings)), differs
 
@@ -73,7 +73,7 @@ def _title(wave: Wave, reviews: Sequence[GroupReview]) -> str:
 
 def overview_text(wave: Wave, reviews: Sequence[GroupReview]) -> Iterator[str]:
     """The digest, and one row for each group."""
-    yield harmless(f"{quote(str(wave.directory))}: {_title(wave, reviews)}")
+    yield escape_for_terminal(f"{quote(str(wave.directory))}: {_title(wave, reviews)}")
     yield f"digest {wave.digest}\n"
     yield from table_lines([[name.upper() for name in _GROUP_COLUMNS], *(one.row for one in reviews)])
     yield ""
@@ -83,7 +83,7 @@ def overview_text(wave: Wave, reviews: Sequence[GroupReview]) -> Iterator[str]:
 def members_text(one: GroupReview) -> Iterator[str]:
     """What precedes the review of a group."""
     yield f"\n===== {one.heading} =====\n"
-    yield from map(harmless, table_lines([[name.upper() for name in _MEMBER_COLUMNS], *one.member_rows]))
+    yield from map(escape_for_terminal, table_lines([[name.upper() for name in _MEMBER_COLUMNS], *one.member_rows]))
     yield f"\n{one.example}\n"
 
 

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from kubectl_upgrade.cli.terminal.output import table_lines
-from kubectl_upgrade.model.text import harmless, redacted
+from kubectl_upgrade.model.text import escape_for_terminal, redacted
 
 if TYPE_CHECKING:
     from kubectl_upgrade.cli.waves.directory import Wave
@@ -34,7 +34,7 @@ def wave_table(wave: Wave, states: Mapping[str, ClusterState], *, nodes: bool) -
             found.at or "-",
             _details(found),
         )
-        rows.append(tuple(" ".join(harmless(redacted(cell)).split()) for cell in cells))
+        rows.append(tuple(" ".join(escape_for_terminal(redacted(cell)).split()) for cell in cells))
     yield from table_lines(rows)
     yield totals(states)
 

@@ -5,14 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import datetime
 from http import HTTPStatus
-from typing import Literal
+from typing import Literal, TypeAlias
 
 from kubectl_upgrade.engine.campaigns.campaign_results import Result, read_result
 from kubectl_upgrade.engine.on_nodes.fences import run_records
 from kubectl_upgrade.engine.preflight.examine import require_planned_cluster
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign
-from kubectl_upgrade.engine.run_state.retry import LOOK_SECONDS, retry_api, unanswered
+from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api, unanswered
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model.errors import (
     AccessError,
@@ -29,40 +29,64 @@ from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.targets import left_behind
 from kubectl_upgrade.world import World
 
-__all__ = ["Campaign", "Standing", "find_campaign_run", "finished", "result_of", "standing"]
+__all__ = ["Campaign", "ClusterState", "find_campaign_run", "finished", "result_of", "standing"]
 
 # how long the only API server may be down while an action of a killed client replaces it
 _RESTART_SECONDS = 600
 
+# docs/fleets.md explains each of them
+State: TypeAlias = Literal[
+    "pending",
+    "running",
+    "waiting",
+    "paused",
+    "stopped",
+    "failed",
+    "blocked",
+    "ready",
+    "done",
+    "aborted",
+    "locked",
+    "unreachable",
+    "invalid",
+    "stale",
+]
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Standing:
-    """The state of one plan in a campaign."""
+class ClusterState:
+    """The state of one plan on its cluster, which is one row of a wave's table."""
 
-    state: Literal["new", "running", "waiting", "paused", "failed", "done", "aborted", "locked"]
+    state: State
     """`running` includes a run whose client was killed. `locked`: by a run that the campaign may not continue"""
     campaign: str = ""
     run: str = ""
     at: str = ""
     """`hop/stage` of a stop, or `hop/stage/target` while it runs"""
-    approval: str = ""
     message: str = ""
+    approval: str = ""
+    """the value of --approve that continues a paused or failed run"""
     changed: bool = False
-    """a run that has stopped has changed a node"""
+    """a failed run has changed a node, or a running one retries such a failure or has no API server"""
+    repeatable: bool = False
+    """the plan changes no version, so another campaign can run it again"""
     opens: datetime | None = None
-    """for `new` and `waiting`: when the maintenance window opens, if it is closed"""
+    """when the maintenance window opens, if it is closed"""
+    nodes: int | None = None
+    """None if the Nodes were not read"""
+    nodes_at_target: int | None = None
 
 
-async def standing(world: World, plan: Plan, name: str = "") -> Standing:
+async def standing(world: World, plan: Plan, name: str = "") -> ClusterState:
     """Read the plan's state in the campaign `name`, or in any campaign if it is empty. Uses only the API.
 
     PlanError if this is another cluster, or if the nodes' versions contradict a recorded `done`.
     """
-    held, result = await _read(world, plan, name, LOOK_SECONDS)
+    held, result = await _read(world, plan, name, PREFLIGHT_RETRY_SECONDS)
     own = held.campaign if held is not None and _belongs_to(held, plan, name) else None
     if held is not None and own is not None and own.state != "manual":
         window = _window_at(plan, own.at) if own.state == "waiting" else None
-        return Standing(
+        return ClusterState(
             state=own.state,
             campaign=own.name,
             run=held.run,
@@ -74,10 +98,10 @@ async def standing(world: World, plan: Plan, name: str = "") -> Standing:
         )
     if result is not None and (name or held is None):
         await _confirm_versions(world, plan, result)
-        return Standing(state=result.result, campaign=result.campaign, run=result.run)
+        return ClusterState(state=result.result, campaign=result.campaign, run=result.run)
     if held is not None:
-        return Standing(state="locked", run=held.run, at=held.step, message=str(held))
-    return Standing(state="new", opens=_opens(world, _window_at(plan, "")))
+        return ClusterState(state="locked", run=held.run, at=held.step, message=str(held))
+    return ClusterState(state="pending", opens=_opens(world, _window_at(plan, "")))
 
 
 @dataclass(frozen=True, slots=True)
@@ -148,7 +172,7 @@ async def _read_when_api_returns(world: World, plan: Plan, name: str) -> tuple[l
     the run belongs to, or whether it has paused, so nothing may be taken over until the lock can be read.
     """
     try:
-        return await _read(world, plan, name, LOOK_SECONDS)
+        return await _read(world, plan, name, PREFLIGHT_RETRY_SECONDS)
     except ApiError as error:
         run = await _fencing_run(world, plan) if unanswered(error) else ""
         if not run:
@@ -180,7 +204,7 @@ async def _confirm_versions(world: World, plan: Plan, result: Result) -> None:
     excluded = set(left_behind(plan))
     old = [
         f"{node.name} ({node.kubelet})"
-        for node in await retry_api(world.clock, lambda: read_nodes(world.cluster), LOOK_SECONDS)
+        for node in await retry_api(world.clock, lambda: read_nodes(world.cluster), PREFLIGHT_RETRY_SECONDS)
         if node.kubelet == before.get((node.uid, node.internal_ip)) != plan.cluster.to and node.name not in excluded
     ]
     if old:

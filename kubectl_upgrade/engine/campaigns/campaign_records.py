@@ -8,8 +8,7 @@ from typing import Literal
 from kubectl_upgrade.engine.campaigns.campaign_results import Result, write_result
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.campaign_state import CampaignState, approval_for
-from kubectl_upgrade.engine.run_state.events import Note
-from kubectl_upgrade.engine.run_state.retry import LOOK_SECONDS, retry_api
+from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import ApiError, LockedError, StoppedError, UpgradeError, WindowClosedError
 from kubectl_upgrade.model.text import redacted
@@ -51,9 +50,9 @@ async def record_stop(run: Run, error: UpgradeError) -> None:
         return  # after Ctrl-C, the next apply continues without an approval
     run.campaign = state
     try:
-        await retry_api(run.world.clock, lambda: lock.note_campaign(run.world.cluster, run.fence, state), LOOK_SECONDS)
+        await run.api(lambda: lock.note_campaign(run.world.cluster, run.fence, state), PREFLIGHT_RETRY_SECONDS)
     except ApiError as failure:
-        run.watch(Note(f"this stop could not be recorded, so the next apply may continue: {failure.message}"))
+        run.note(f"this stop could not be recorded, so the next apply may continue: {failure.message}")
 
 
 async def record_result(run: Run) -> None:
@@ -61,7 +60,7 @@ async def record_result(run: Run) -> None:
     if run.campaign is None:
         return
     clock = run.world.clock
-    held = await retry_api(clock, lambda: lock.holder(run.world.cluster))
+    held = await run.api(lambda: lock.holder(run.world.cluster))
     ending = run.history.ending or (held.ending if held is not None else "")
     if ending:
         result = Result(
@@ -71,4 +70,4 @@ async def record_result(run: Run) -> None:
             run=run.fence.run,
             at=clock.now().isoformat(timespec="seconds"),
         )
-        await retry_api(clock, lambda: write_result(run.world.cluster if held is None else run.cluster, result))
+        await run.api(lambda: write_result(run.world.cluster if held is None else run.cluster, result))

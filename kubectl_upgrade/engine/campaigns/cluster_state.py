@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
-from datetime import datetime
-from typing import Literal, TypeAlias
+from dataclasses import replace
 
-from kubectl_upgrade.engine.campaigns.campaign import standing
+from kubectl_upgrade.engine.campaigns.campaign import ClusterState, State, standing
 from kubectl_upgrade.engine.preflight.examine import require_planned_cluster
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.api_reachable import STATUS_SECONDS
@@ -16,7 +14,7 @@ from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import AccessError, ApiError, PlanError, UpgradeError
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.names import AHEAD, NAMESPACE
+from kubectl_upgrade.model.names import NAMESPACE, PREPARE_RUN_ID
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.planfile.plan import Plan, digest
@@ -24,46 +22,7 @@ from kubectl_upgrade.planfile.targets import left_behind, rolled_out
 from kubectl_upgrade.steps.base import machine
 from kubectl_upgrade.world import World
 
-# docs/fleets.md explains each of them
-State: TypeAlias = Literal[
-    "pending",
-    "running",
-    "waiting",
-    "paused",
-    "stopped",
-    "failed",
-    "blocked",
-    "ready",
-    "done",
-    "aborted",
-    "locked",
-    "unreachable",
-    "invalid",
-    "stale",
-]
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ClusterState:
-    """One row of a wave's table."""
-
-    state: State
-    campaign: str = ""
-    run: str = ""
-    at: str = ""
-    """`hop/stage` of a stop, or `hop/stage/target` while it runs"""
-    message: str = ""
-    approval: str = ""
-    """the value of --approve that continues a paused or failed run"""
-    changed: bool = False
-    """a failed run has changed a node, or a running one retries such a failure or has no API server"""
-    repeatable: bool = False
-    """the plan changes no version, so another campaign can run it again"""
-    opens: datetime | None = None
-    """when the maintenance window opens, if it is closed"""
-    nodes: int | None = None
-    """None if the Nodes were not read"""
-    nodes_at_target: int | None = None
+__all__ = ["ClusterState", "State", "cluster_state"]
 
 
 async def cluster_state(world: World, plan: Plan, campaign: str = "") -> ClusterState:
@@ -87,16 +46,9 @@ async def cluster_state(world: World, plan: Plan, campaign: str = "") -> Cluster
 async def _from_api(world: World, plan: Plan, campaign: str) -> ClusterState:
     found = await standing(world, plan, campaign)
     nodes = await retry_api(world.clock, lambda: read_nodes(world.cluster), STATUS_SECONDS)
-    state = ClusterState(
-        state="pending" if found.state == "new" else found.state,
-        campaign=found.campaign,
-        run=found.run,
-        at=found.at,
-        message=found.message,
-        approval=found.approval,
-        changed=found.changed,
+    state = replace(
+        found,
         repeatable=plan.is_maintenance,
-        opens=found.opens,
         nodes=len(nodes),
         nodes_at_target=sum(node.kubelet == plan.cluster.to for node in nodes),
     )
@@ -126,4 +78,4 @@ async def _run_in_fences(world: World, plan: Plan) -> str:
     """The run that holds a control plane. It may be the reason why the API server does not answer."""
     hosts = await probe_hosts(world.nodes, [machine(node) for node in plan.control_planes], ("run",))
     records = (host.run for host in hosts.values() if isinstance(host, HostFacts))
-    return next((one.run for one in records if isinstance(one, RunRecord) and one.run not in {"", AHEAD}), "")
+    return next((one.run for one in records if isinstance(one, RunRecord) and one.run not in {"", PREPARE_RUN_ID}), "")

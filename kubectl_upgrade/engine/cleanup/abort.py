@@ -26,7 +26,6 @@ from kubectl_upgrade.engine.on_nodes.fences import fence_control_planes, fence_m
 from kubectl_upgrade.engine.preflight.permissions import require_permissions
 from kubectl_upgrade.engine.preflight.take_over import find_run, require_plan_of_journal, require_plan_of_lock
 from kubectl_upgrade.engine.run_state import lock
-from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import retry_api, run_limited
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Run, open_run, take_lock
@@ -126,7 +125,7 @@ async def _end_foreign_run(
 
 async def finish_ending(run: Run, how: str) -> None:
     """Finish an interrupted abort or clean-up. StoppedError after an abort, because its plan is not done."""
-    run.watch(Note(f"run {run.fence.run[:8]} was ending ({how}); finishing that"))
+    run.note(f"run {run.short_id} was ending ({how}); finishing that")
     await fence_control_planes(run)
     # a client that has recorded the end itself knows from its journal which nodes it worked on
     await fence_marked_nodes(run, all_done=how == "done" and not run.history.ending)
@@ -157,7 +156,7 @@ async def abort_run(run: Run, without: frozenset[str]) -> None:
     await release_rollouts(run)
     await clean_up(run, without)
     for line in kept_backups(run.plan, run.history, run.fence.run):
-        run.watch(Note(line))
+        run.note(line)
     await report_remaining_state(run, [target for target in targets if target.name not in without])
 
 
@@ -190,5 +189,5 @@ async def _restore_node(run: Run, without: frozenset[str], target: NodeTarget) -
     if target.name not in without:
         await return_kubelet(run, target)
     elif manual_undo(run, target):
-        run.watch(Note(f"{target.name}: {manual_undo(run, target)}"))
+        run.note(f"{target.name}: {manual_undo(run, target)}")
     await remove_marks(run, target)

@@ -6,7 +6,6 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.add_ons import read_kube_proxy
 from kubectl_upgrade.facts.gather import read_kubeadm_config
@@ -67,11 +66,11 @@ async def report_remaining_state(run: Run, targets: Sequence[NodeTarget]) -> Non
     try:
         seen = await _read_state(run.world, targets)
     except (AccessError, PreflightError) as error:
-        run.watch(Note(f"cannot determine the state of the cluster: {error.message}"))
+        run.note(f"cannot determine the state of the cluster: {error.message}")
         return
     names = [node.name for node in run.plan.control_planes]
     for line in (*_state(seen), *_next_commands(run.plan, seen, names)):
-        run.watch(Note(line))
+        run.note(line)
 
 
 async def _read_state(world: World, targets: Sequence[NodeTarget]) -> _ClusterState:

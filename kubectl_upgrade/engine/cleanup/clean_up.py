@@ -9,8 +9,7 @@ from kubectl_upgrade.engine.campaigns.campaign_records import record_result
 from kubectl_upgrade.engine.on_nodes.fences import require_identity, worked_on
 from kubectl_upgrade.engine.on_nodes.hooks import run_before_undo
 from kubectl_upgrade.engine.run_state import lock
-from kubectl_upgrade.engine.run_state.events import Note
-from kubectl_upgrade.engine.run_state.retry import retry_api, retry_ssh, run_limited
+from kubectl_upgrade.engine.run_state.retry import retry_ssh, run_limited
 from kubectl_upgrade.engine.run_state.run import Run, step_context
 from kubectl_upgrade.facts.nodes import node_object, read_nodes
 from kubectl_upgrade.model.errors import AccessError, ApiError, ConflictError, NotFoundError
@@ -28,9 +27,9 @@ async def announce_ending(run: Run, how: str) -> None:
     """Record in the lock and the journal that the run is ending (`how`: `done` or `aborted`). From now on the nodes'
     records disappear, so nobody may resume the plan's steps.
     """
-    cluster, clock = run.world.cluster, run.world.clock
-    if await retry_api(clock, lambda: lock.holder(cluster)) is not None:
-        await retry_api(clock, lambda: lock.note_ending(cluster, run.fence, how))
+    cluster = run.world.cluster
+    if await run.api(lambda: lock.holder(cluster)) is not None:
+        await run.api(lambda: lock.note_ending(cluster, run.fence, how))
     await run.history.record("run-ending", how)
 
 
@@ -40,19 +39,19 @@ async def clean_up(run: Run, without: frozenset[str] = frozenset()) -> None:
     `without`: names of nodes to leave alone. The lock stays if a node does not answer (AccessError) or another machine
     answers for it (StepError). LockedError if this run has lost the lock.
     """
-    # that includes the fence, which blocks every other run
-    end = f"kubectl upgrade-cp abort --run {run.fence.run[:8]} PLAN"
+    # Files that stay on an unreachable node include the fence, which blocks later runs.
+    end = f"kubectl upgrade-cp abort --run {run.short_id} PLAN"
     stays = f"; this run's files remain in /var/lib/upgrade-cp there. If it comes back: {end}"
 
     async def release(target: NodeTarget) -> None:
-        place = machine(target)
+        host = machine(target)
         try:
             if target.name not in run.fenced:  # fenced by an earlier apply: its address may be another machine's now
-                await retry_ssh(run.world.clock, lambda: require_identity(run.world, place, run.plan.cluster.ca_hash))
-            await retry_ssh(run.world.clock, lambda: run.world.nodes.release(place, run.fence))
+                await retry_ssh(run.world.clock, lambda: require_identity(run.world, host, run.plan.cluster.ca_hash))
+            await retry_ssh(run.world.clock, lambda: run.world.nodes.release(host, run.fence))
         except AccessError as error:
             if only_prepared(run, target):
-                run.watch(Note(f"{target.name} does not answer{stays}"))
+                run.note(f"{target.name} does not answer{stays}")
                 return
             raise AccessError(
                 f"{target.name} cannot be cleaned up: {error.message}",
@@ -61,28 +60,28 @@ async def clean_up(run: Run, without: frozenset[str] = frozenset()) -> None:
 
     await run_limited(release, [target for target in await remaining_nodes(run) if target.name not in without])
     for name in sorted(without):
-        run.watch(Note(f"{name} was left alone{stays}"))
+        run.note(f"{name} was left alone{stays}")
     for name in (PROBE_NAME, BASELINE_NAME) if run.plan.availability else (BASELINE_NAME,):
         await _remove_lease(run, name)
     await record_result(run)
-    await retry_api(run.world.clock, lambda: lock.release(run.world.cluster, run.fence))
+    await run.api(lambda: lock.release(run.world.cluster, run.fence))
     await run.history.record("run-ends", run.fence.run)
     await run.history.journal.finish()
 
 
 async def _remove_lease(run: Run, name: str) -> None:
     """Delete a Lease of the run. Do it while the lock is held, so that it cannot be another run's."""
-    cluster, clock, path = run.world.cluster, run.world.clock, f"{LOCK_COLLECTION}/{name}"
+    cluster, path = run.world.cluster, f"{LOCK_COLLECTION}/{name}"
     try:
-        there = await retry_api(clock, lambda: cluster.get(path))
-        held = await retry_api(clock, lambda: lock.holder(cluster))
+        there = await run.api(lambda: cluster.get(path))
+        held = await run.api(lambda: lock.holder(cluster))
         owner = cluster if held is None else run.cluster
-        await retry_api(clock, lambda: owner.delete(path, uid=there["metadata"]["uid"]))
+        await run.api(lambda: owner.delete(path, uid=there["metadata"]["uid"]))
     except (NotFoundError, ConflictError):
         return
     except ApiError as error:
         if name != BASELINE_NAME:  # the lock owns that one, so it is garbage-collected
-            run.watch(Note(f"Lease kube-system/{name} could not be deleted: {error.message}"))
+            run.note(f"Lease kube-system/{name} could not be deleted: {error.message}")
 
 
 def only_prepared(run: Run, target: NodeTarget) -> bool:
@@ -92,11 +91,11 @@ def only_prepared(run: Run, target: NodeTarget) -> bool:
 
 async def remaining_nodes(run: Run) -> tuple[NodeTarget, ...]:
     """The nodes of this run that are still in the cluster."""
-    found = await retry_api(run.world.clock, lambda: read_nodes(run.world.cluster))
+    found = await run.api(lambda: read_nodes(run.world.cluster))
     uids = {node.uid for node in found}
     for target in _touched(run):
         if target.uid not in uids:
-            run.watch(Note(f"{target.name} has left the cluster; if it comes back: rm -r /var/lib/upgrade-cp there"))
+            run.note(f"{target.name} has left the cluster; if it comes back: rm -r /var/lib/upgrade-cp there")
     return tuple(target for target in _touched(run) if target.uid in uids)
 
 
@@ -109,24 +108,24 @@ def _touched(run: Run) -> tuple[NodeTarget, ...]:
 async def remove_marks(run: Run, target: NodeTarget) -> None:
     """Undo the run's cordon and label on a node, with the hooks that belong to that, and report it."""
     drain = step_context(run, target, StepId("abort", "abort", target.name, DrainNode.NAME))
-    await retry_api(run.world.clock, partial(cancel_restarts, drain))
+    await run.api(partial(cancel_restarts, drain))
     steps: tuple[tuple[type[Hook], Step], ...] = ((BeforeUncordon, UncordonNode()), (AfterUncordon, UnmarkNode()))
     for hook, step in steps:
         context = step_context(run, target, StepId("abort", "abort", target.name, step.NAME))
         try:
-            if await retry_api(run.world.clock, partial(step.done, context)):
+            if await run.api(partial(step.done, context)):
                 continue
             await run_before_undo(run, target, hook)
-            await retry_api(run.world.clock, partial(step.run, context))
+            await run.api(partial(step.run, context))
         except NotFoundError:
             return
-        run.watch(Note(f"{target.name}: {step.TITLE}: done"))
+        run.note(f"{target.name}: {step.TITLE}: done")
 
 
 async def remove_marks_of_absent(run: Run, absent: frozenset[str]) -> None:
     """Do the same for skipped workers that are still in the cluster. `absent`: uids of the skipped ones."""
     if absent:
-        nodes = await retry_api(run.world.clock, lambda: read_nodes(run.world.cluster))
+        nodes = await run.api(lambda: read_nodes(run.world.cluster))
         await _remove_marks_of(run, (t for t in node_targets(run.plan) if t.uid in absent), nodes)
 
 
@@ -136,7 +135,7 @@ async def remove_marks_of_skipped(run: Run, target: Target) -> None:
         return
     path = f"/api/v1/nodes/{target.name}"
     try:
-        node = node_object(await retry_api(run.world.clock, lambda: run.world.cluster.get(path)))
+        node = node_object(await run.api(lambda: run.world.cluster.get(path)))
     except NotFoundError:
         return
     await _remove_marks_of(run, (target,), (node,))
@@ -144,7 +143,7 @@ async def remove_marks_of_skipped(run: Run, target: Target) -> None:
 
 async def _remove_marks_of(run: Run, targets: Iterable[NodeTarget], nodes: Iterable[NodeObject]) -> None:
     """Nodes are compared by uid: another machine may have taken the name."""
-    ours = {node.uid for node in nodes if worked_on(node, run.fence.run[:8])}
+    ours = {node.uid for node in nodes if worked_on(node, run.short_id)}
     for target in targets:
         if target.uid in ours:
             await remove_marks(run, target)

@@ -8,8 +8,7 @@ from functools import partial
 
 from kubectl_upgrade.engine.on_nodes.actions import ActionRunner, newest_attempt, unit_stem
 from kubectl_upgrade.engine.on_nodes.fences import fence_node
-from kubectl_upgrade.engine.run_state.events import Note, StepSays
-from kubectl_upgrade.engine.run_state.retry import retry_api
+from kubectl_upgrade.engine.run_state.events import StepSays
 from kubectl_upgrade.engine.run_state.run import Run, step_context
 from kubectl_upgrade.facts.kubeadm_config import PATH, emulation, etcd_pin
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
@@ -56,7 +55,7 @@ async def return_kubelet(run: Run, target: NodeTarget) -> None:
     except StepError as error:
         fix = f"fix the cause and abort again; or use abort --without {target.name}, and then run {_by_hand(target)}"
         raise StepError(error.message, fix) from error
-    run.watch(Note(f"{target.name}: {_VIA_OWN.TITLE}: done"))
+    run.note(f"{target.name}: {_VIA_OWN.TITLE}: done")
 
 
 def manual_undo(run: Run, target: NodeTarget) -> str:
@@ -65,8 +64,8 @@ def manual_undo(run: Run, target: NodeTarget) -> str:
     # without a journal, any step may have been started
     unsure = target.name in history.adopted or not history.nodes_begun()
     for _, via_own in _pairs(run, target):
-        returned = str(via_own) in history.steps_done or via_own.place in history.targets_done
-        if not returned and (unsure or via_own.place in history.targets_begun):
+        returned = str(via_own) in history.steps_done or via_own.stage_target in history.targets_done
+        if not returned and (unsure or via_own.stage_target in history.targets_begun):
             return f"its kubelet may still use the control plane endpoint; to revert that, run {_by_hand(target)}"
     return ""
 
@@ -80,8 +79,8 @@ def _pairs(run: Run, target: NodeTarget) -> Iterator[tuple[StepId, StepId]]:
     for hop, stage, targets in stages_of(run.plan):
         steps = {type(planned.step): planned for planned in stage.steps}
         if target in targets and KubeletViaEndpoint in steps and KubeletViaOwnApiserver in steps:
-            place = StageTarget(hop, stage, target)
-            yield place.id_of(steps[KubeletViaEndpoint]), place.id_of(steps[KubeletViaOwnApiserver])
+            stage_target = StageTarget(hop, stage, target)
+            yield stage_target.id_of(steps[KubeletViaEndpoint]), stage_target.id_of(steps[KubeletViaOwnApiserver])
 
 
 def _is_via_endpoint(run: Run, host: Maybe[HostFacts], via_endpoint: StepId, via_own: StepId) -> bool:
@@ -119,7 +118,9 @@ async def cancel_etcd_downgrade(run: Run, without: Collection[str]) -> None:
     Otherwise etcd would remain at the older minor version after the next upgrade. Members that were already downgraded
     do not change.
     """
-    allowed = (place for place in stage_targets(run.plan) if place.stage.steps_of(AllowEtcdDowngrade))
+    allowed = (
+        stage_target for stage_target in stage_targets(run.plan) if stage_target.stage.steps_of(AllowEtcdDowngrade)
+    )
     if not any(map(run.history.has_begun, allowed)):
         return
     by_hand = f"to cancel the etcd downgrade manually, run on a control plane: {CANCEL_BY_HAND}"
@@ -133,7 +134,7 @@ async def return_settings(run: Run, without: Collection[str]) -> None:
     """
     steps = [step for hop in run.plan.hops for stage in hop.stages for step in stage.steps_of(KeepSettings)]
     kept = [name for step in steps for name in step.settings if is_in_api(name)]
-    begun = (place for place in stage_targets(run.plan) if place.stage.steps_of(KubeadmApply))
+    begun = (stage_target for stage_target in stage_targets(run.plan) if stage_target.stage.steps_of(KubeadmApply))
     if kept and any(map(run.history.has_begun, begun)):
         by_hand = f"check whether kubeadm has overwritten these settings: {some_of(list(dict.fromkeys(kept)))}"
         done = "the API settings that the plan preserves have their original values"
@@ -149,11 +150,11 @@ async def _on_one_control_plane(run: Run, without: Collection[str], action: Acti
         try:
             await _undo_runner(run, target, host, action.name)(action)
         except StepError as error:
-            run.watch(Note(f"{error.message}; {by_hand}"))
+            run.note(f"{error.message}; {by_hand}")
         else:
-            run.watch(Note(done))
+            run.note(done)
         return
-    run.watch(Note(by_hand))
+    run.note(by_hand)
 
 
 async def undo_pin(run: Run) -> None:
@@ -163,27 +164,23 @@ async def undo_pin(run: Run) -> None:
     """
     context = step_context(run, WholeCluster(), StepId("abort", "abort", "cluster", UnpinEtcd.NAME))
     tags = _tags_in_plan(run)
-    found = await retry_api(run.world.clock, lambda: run.world.cluster.get(PATH))
+    found = await run.api(lambda: run.world.cluster.get(PATH))
     if not tags and etcd_pin(found).short_run_id != context.short_run_id:
         return
-    pin = await retry_api(run.world.clock, lambda: read_pin(context))
+    pin = await run.api(lambda: read_pin(context))
     if not pin.is_of(context):
         if pin.tag in tags and not pin.annotation.short_run_id:
-            run.watch(
-                Note(
-                    f"etcd.local.imageTag is {pin.tag}, as in this plan, but there is no record that this run set it. "
-                    f"It is left unchanged, so kubeadm will keep etcd at that tag; to remove it: {EDIT_KUBEADM_CONFIG}"
-                )
+            run.note(
+                f"etcd.local.imageTag is {pin.tag}, as in this plan, but there is no record that this run set it. "
+                f"It is left unchanged, so kubeadm will keep etcd at that tag; to remove it: {EDIT_KUBEADM_CONFIG}"
             )
         return
     if pin.tag != pin.annotation.set_to:
-        await retry_api(run.world.clock, lambda: forget_pin(context))
-        run.watch(Note(f"etcd.local.imageTag was changed to {pin.tag} after this run set it; leaving it unchanged"))
+        await run.api(lambda: forget_pin(context))
+        run.note(f"etcd.local.imageTag was changed to {pin.tag} after this run set it; leaving it unchanged")
         return
-    await retry_api(run.world.clock, lambda: clear_pin(context))
-    run.watch(
-        Note(f"etcd.local.imageTag is restored to {pin.annotation.before}; upgraded etcd members keep their version")
-    )
+    await run.api(lambda: clear_pin(context))
+    run.note(f"etcd.local.imageTag is restored to {pin.annotation.before}; upgraded etcd members keep their version")
 
 
 def _tags_in_plan(run: Run) -> set[str]:
@@ -197,14 +194,12 @@ async def undo_emulation(run: Run) -> None:
 
     Control planes are not restarted, so they keep emulating it.
     """
-    found = emulation(await retry_api(run.world.clock, lambda: run.world.cluster.get(PATH)))
+    found = emulation(await run.api(lambda: run.world.cluster.get(PATH)))
     context = step_context(run, WholeCluster(), StepId("abort", "abort", "cluster", EndEmulation.NAME))
     if found.short_run_id != context.short_run_id:
         return
-    await retry_api(run.world.clock, lambda: finish_emulation(context))
-    run.watch(
-        Note("emulated-version was removed from kubeadm-config; API servers keep the flag until they are replaced")
-    )
+    await run.api(lambda: finish_emulation(context))
+    run.note("emulated-version was removed from kubeadm-config; API servers keep the flag until they are replaced")
 
 
 async def release_rollouts(run: Run) -> None:
@@ -215,16 +210,14 @@ async def release_rollouts(run: Run) -> None:
     """
     for entry in run.plan.managed:
         try:
-            ours = await retry_api(run.world.clock, partial(_remove_annotation, run, entry))
+            ours = await run.api(partial(_remove_annotation, run, entry))
         except (ApiError, StepError) as error:
-            run.watch(Note(f"{managed_object.named(entry)}: {error.message}: left unchanged"))
+            run.note(f"{managed_object.named(entry)}: {error.message}: left unchanged")
             continue
         if ours:
-            run.watch(
-                Note(
-                    f"{managed_object.named(entry)}: its controllers continue the rollout that this run started (from "
-                    f"{entry.version}); to follow it: {managed_object.get_command(entry)}"
-                )
+            run.note(
+                f"{managed_object.named(entry)}: its controllers continue the rollout that this run started (from "
+                f"{entry.version}); to follow it: {managed_object.get_command(entry)}"
             )
 
 
@@ -234,8 +227,8 @@ async def release_skipped_rollouts(run: Run, absent: frozenset[str]) -> None:
         if entry.uid not in absent:
             continue
         with suppress(ApiError, StepError):  # replaced, gone or not readable: there is no annotation of ours to remove
-            if await retry_api(run.world.clock, partial(_remove_annotation, run, entry)):
-                run.watch(Note(f"{managed_object.named(entry)}: this run no longer tracks it; its rollout continues"))
+            if await run.api(partial(_remove_annotation, run, entry)):
+                run.note(f"{managed_object.named(entry)}: this run no longer tracks it; its rollout continues")
 
 
 async def _remove_annotation(run: Run, entry: MachineDeployment | ClusterTopology) -> bool:

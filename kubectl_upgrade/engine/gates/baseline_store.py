@@ -13,13 +13,13 @@ from itertools import accumulate
 import msgspec
 
 from kubectl_upgrade.engine.run_state import lock
-from kubectl_upgrade.engine.run_state.retry import retry_api, unanswered
+from kubectl_upgrade.engine.run_state.retry import unanswered
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.forbidden import FORBIDDEN
 from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError
 from kubectl_upgrade.model.names import BASELINE_NAME, BASELINE_PATH, LOCK_COLLECTION, LOCK_NAME
 from kubectl_upgrade.model.text import visible
-from kubectl_upgrade.workloads.health import Baseline, Served, Workload
+from kubectl_upgrade.workloads.health import Baseline, BaselineEntry, Workload
 
 _RUN, _BASELINE = "upgrade-cp/run", "upgrade-cp/baseline"
 # the API server allows 256 KiB for all annotations of an object
@@ -61,7 +61,7 @@ def decoded(text: str) -> Baseline | None:
         unpacked = zlib.decompressobj().decompress(b64decode(text), _LONGEST_UNPACKED)
         stored = msgspec.json.decode(unpacked, type=_Stored)
         served = {
-            Workload(visible(entry.kind), visible(entry.name)): Served(
+            Workload(visible(entry.kind), visible(entry.name)): BaselineEntry(
                 replicas=entry.replicas,
                 nodes=frozenset(stored.nodes[position] for position in accumulate(entry.nodes)),
                 revisions=frozenset(entry.revisions),
@@ -78,7 +78,7 @@ async def load(run: Run) -> Baseline | None:
     if run.history.baseline:
         return decoded(run.history.baseline)
     try:
-        lease = await retry_api(run.world.clock, lambda: run.world.cluster.get(BASELINE_PATH))
+        lease = await run.api(lambda: run.world.cluster.get(BASELINE_PATH))
     except ApiError as error:
         if unanswered(error):
             raise
@@ -103,7 +103,7 @@ async def save(run: Run, baseline: Baseline) -> None:
             "largest workloads"
         )
     try:
-        await retry_api(run.world.clock, lambda: _write_lease(run, text))
+        await run.api(lambda: _write_lease(run, text))
     except ConflictError:  # an earlier request created it, but the response was lost
         return
     except ApiError as error:

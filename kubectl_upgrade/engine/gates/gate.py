@@ -10,7 +10,7 @@ from kubectl_upgrade.engine.gates.upgraded_workers import require_healthy_worker
 from kubectl_upgrade.engine.gates.windows import require_worker_window
 from kubectl_upgrade.engine.on_nodes.past_actions import has_started_action
 from kubectl_upgrade.engine.run_state.history import preparing_stages
-from kubectl_upgrade.engine.run_state.retry import GOOD_ANSWERS, retry_api, until
+from kubectl_upgrade.engine.run_state.retry import GOOD_ANSWERS, until
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_node, read_nodes
 from kubectl_upgrade.facts.pods import read_static_pods
@@ -45,8 +45,8 @@ async def require_supported_kubelets(run: Run, hop: Hop) -> None:
     """
     if hop is run.plan.hops[0]:
         return  # the check version-skew covers the first hop
-    cluster, clock = run.world.cluster, run.world.clock
-    nodes = await retry_api(clock, lambda: read_nodes(cluster))
+    cluster = run.world.cluster
+    nodes = await run.api(lambda: read_nodes(cluster))
     behind = [
         node
         for node in nodes
@@ -64,23 +64,23 @@ async def require_supported_kubelets(run: Run, hop: Hop) -> None:
 
 
 def _has_begun(run: Run, hop: Hop) -> bool:
-    harmless = preparing_stages(run.plan)
-    return any(subject.rpartition("/")[0] not in harmless for subject in run.history.begun_in(hop))
+    preparing = preparing_stages(run.plan)
+    return any(subject.rpartition("/")[0] not in preparing for subject in run.history.begun_in(hop))
 
 
 async def _apiserver_versions(run: Run) -> set[Version]:
     """Versions of the running API servers."""
-    pods = await retry_api(run.world.clock, lambda: read_static_pods(run.world.cluster))
+    pods = await run.api(lambda: read_static_pods(run.world.cluster))
     versions = (image_version(pod.image) for pod in pods if pod.component == "kube-apiserver")
     return {version for version in versions if version is not None}
 
 
-async def pass_gate(run: Run, place: StageTarget, *, begun: bool) -> None:
+async def pass_gate(run: Run, stage_target: StageTarget, *, begun: bool) -> None:
     """Wait until the target may be changed, or raise an error with the reason. Preparation stages have no gate.
 
     `begun` means that this run has already started the target.
     """
-    hop, stage, target = place
+    hop, stage, target = stage_target
     if stage.is_harmless:
         return
     if isinstance(target, ControlPlane):
@@ -88,7 +88,7 @@ async def pass_gate(run: Run, place: StageTarget, *, begun: bool) -> None:
         if not (begun and await _is_in_process(run, target)):
             await require_health_before(run, target)
         settled = run.world.clock.monotonic() - run.etcd_settled_at < _JUST_NOW_SECONDS
-        short_run_id = run.fence.run[:8]
+        short_run_id = run.short_id
         await control_plane_may_stop(
             run.world, run.plan, target.name, short_run_id=short_run_id, begun=begun, settled=settled
         )
@@ -99,8 +99,8 @@ async def pass_gate(run: Run, place: StageTarget, *, begun: bool) -> None:
 
 
 async def _is_in_process(run: Run, target: ControlPlane) -> bool:
-    node = await retry_api(run.world.clock, lambda: read_node(run.world.cluster, target.name))
-    return node is not None and node.labels.get(RUN_LABEL) == run.fence.run[:8]
+    node = await run.api(lambda: read_node(run.world.cluster, target.name))
+    return node is not None and node.labels.get(RUN_LABEL) == run.short_id
 
 
 async def control_plane_may_stop(  # noqa: PLR0913 - the node, and the state of the run
@@ -179,10 +179,10 @@ async def _worker_may_begin(run: Run, hop: Hop, stage: Stage, worker: Worker, *,
         require_worker_window(run, hop, stage)
 
 
-async def may_prepare_ahead(run: Run, place: StageTarget) -> bool:
+async def may_prepare_ahead(run: Run, stage_target: StageTarget) -> bool:
     """Whether a worker may prepare before its turn. If its gate is likely to reject it, it is left unchanged."""
-    hop, stage, worker = place
-    if not isinstance(worker, Worker) or run.history.has_begun(place):
+    hop, stage, worker = stage_target
+    if not isinstance(worker, Worker) or run.history.has_begun(stage_target):
         return False
     try:
         nodes = await run.node_list.fresh()
@@ -206,20 +206,22 @@ async def _is_drained(run: Run, hop: Hop, stage: Stage, worker: Worker) -> bool:
 
     After a takeover the journal may lack these steps, so the run's cordon and its actions on the node count, too.
     """
-    place, history, taken_over = StageTarget(hop, stage, worker), run.history, run.fence.epoch > 1
+    stage_target, history, taken_over = StageTarget(hop, stage, worker), run.history, run.fence.epoch > 1
     drains = [planned for planned in stage.steps if isinstance(planned.step, DrainNode)]
     if not drains:
-        had_turn = history.had_turn(place) if stage.prepare_ahead else str(place) in history.targets_begun
-        return had_turn or (taken_over and await has_started_action(run, place, stage.steps_in_turn))
-    recorded = all(str(place.id_of(planned)) in history.steps_done for planned in drains)
+        had_turn = history.had_turn(stage_target) if stage.prepare_ahead else str(stage_target) in history.targets_begun
+        return had_turn or (taken_over and await has_started_action(run, stage_target, stage.steps_in_turn))
+    recorded = all(str(stage_target.id_of(planned)) in history.steps_done for planned in drains)
     if not recorded and not taken_over:
         return False
-    nodes = await retry_api(run.world.clock, run.node_list.fresh)
+    nodes = await run.api(run.node_list.fresh)
     node = next((node for node in nodes if node.uid == worker.uid and node.cordoned), None)
     if node is None:
         return False
     after_drain = stage.steps[stage.steps.index(drains[-1]) + 1 :]
-    return recorded or _is_cordoned_by_run(node, run.fence.run[:8]) or await has_started_action(run, place, after_drain)
+    return (
+        recorded or _is_cordoned_by_run(node, run.short_id) or await has_started_action(run, stage_target, after_drain)
+    )
 
 
 def _require_drain_limit(run: Run, hop: Hop, stage: Stage) -> None:
@@ -244,7 +246,7 @@ async def wait_for_capacity(run: Run, worker: Worker, stage: Stage, *, begun: bo
     max_unavailable = stage.most_unavailable(len(worker.pool.nodes))
     while True:
         run.raise_if_stopped(f"{worker.name} was not started")
-        found = await retry_api(world.clock, run.node_list.fresh)
+        found = await run.api(run.node_list.fresh)
         _require_nobody_else(run, worker, found)
         down = _down(run, worker, found, begun=begun)
         if len(down) >= max_unavailable:
@@ -255,7 +257,7 @@ async def wait_for_capacity(run: Run, worker: Worker, stage: Stage, *, begun: bo
 
             async def missing_capacity() -> str | None:
                 run.raise_if_stopped(f"{worker.name} was not started")
-                found = await retry_api(world.clock, run.node_list.fresh)
+                found = await run.api(run.node_list.fresh)
                 return _missing_capacity(_down(run, worker, found, begun=begun), worker, max_unavailable)
 
             await until(
@@ -290,7 +292,7 @@ def _require_nobody_else(run: Run, worker: Worker, found: Sequence[NodeObject]) 
     if "no-upgrade-in-process" in _waived(run.plan):
         return
     for node in found:
-        marked = mark_of_others(node, run.fence.run[:8]) if node.uid == worker.uid else None
+        marked = mark_of_others(node, run.short_id) if node.uid == worker.uid else None
         if marked:
             raise StepError(
                 f"{node.name} {marked}",
@@ -300,7 +302,7 @@ def _require_nobody_else(run: Run, worker: Worker, found: Sequence[NodeObject]) 
 
 def _down(run: Run, worker: Worker, nodes: Sequence[NodeObject], *, begun: bool) -> list[str]:
     """Names of the pool's nodes that are down, except those that this run is working on."""
-    short_run_id = run.fence.run[:8]
+    short_run_id = run.short_id
     begun = begun and is_down(run, worker, nodes)
     excused = run.working_on | ({worker.name} if begun else set())
     down = (node for node in nodes if not node.ready or (not begun and _is_cordoned_by_run(node, short_run_id)))
@@ -310,9 +312,7 @@ def _down(run: Run, worker: Worker, nodes: Sequence[NodeObject], *, begun: bool)
 
 def is_down(run: Run, worker: Worker, nodes: Sequence[NodeObject]) -> bool:
     """Is the worker not Ready, or cordoned by this run?"""
-    return any(
-        node.uid == worker.uid and (not node.ready or _is_cordoned_by_run(node, run.fence.run[:8])) for node in nodes
-    )
+    return any(node.uid == worker.uid and (not node.ready or _is_cordoned_by_run(node, run.short_id)) for node in nodes)
 
 
 def _is_cordoned_by_run(node: NodeObject, short_run_id: str) -> bool:

@@ -6,7 +6,6 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
 from kubectl_upgrade.engine.gates import baseline_store
-from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.engine.run_state.retry import retry_api, until
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import StepError
@@ -40,21 +39,19 @@ async def ensure_baseline(run: Run) -> Baseline:
     untouched = history.epoch == 1 and not history.journal.damaged and not history.changed_nodes(run.plan)
     baseline = None if untouched else await baseline_store.load(run)
     if baseline is None:
-        health = await retry_api(run.world.clock, run.health.cluster)
+        health = await run.api(run.health.cluster)
         baseline = Baseline.of(health, run.world.clock.now().timestamp())
         run.replicas.observe(health)
         if history.changed_nodes(run.plan):
-            run.watch(
-                Note(
-                    "this run has no health baseline yet, so the health gate cannot detect regressions that it has "
-                    "already caused"
-                )
+            run.note(
+                "this run has no health baseline yet, so the health gate cannot detect regressions that it has "
+                "already caused"
             )
         else:
             run.baseline_is_fresh = True
-        run.watch(Note(f"health baseline: {several(_count(baseline.served), 'workload')} with Ready pods"))
+        run.note(f"health baseline: {several(_count(baseline.served), 'workload')} with Ready pods")
     for name in sorted(run.ignored_workloads - {workload.name for workload in baseline.served}):
-        run.watch(Note(f"--ignore-workload {name}: the health baseline has no workload of this name"))
+        run.note(f"--ignore-workload {name}: the health baseline has no workload of this name")
     run.replicas.baseline = replace(baseline, ignored=baseline.ignored | run.ignored_workloads)
     await baseline_store.save(run, run.replicas.baseline)
     return run.replicas.baseline
@@ -100,14 +97,11 @@ async def require_health_after_boot(run: Run, node: NodeTarget, limit_seconds: i
         await comparison.wait(limit_seconds=min(limit_seconds, _AWAITED_NODE_SECONDS))
     except StepError:
         baseline = await ensure_baseline(run)
-        health = await retry_api(run.world.clock, run.health.cluster)
+        health = await run.api(run.health.cluster)
         lacking = regressions(baseline, health, Allowance())
         if any(pod.unschedulable for one in lacking for pod in health.live(one.workload)):
-            run.watch(
-                Note(
-                    f"uncordoning {node.name} early, because its own pods may depend on pods that are pending "
-                    "until then"
-                )
+            run.note(
+                f"uncordoning {node.name} early, because its own pods may depend on pods that are pending until then"
             )
             return
         await comparison.wait(limit_seconds=max(limit_seconds - _AWAITED_NODE_SECONDS, 0))
@@ -174,7 +168,7 @@ class _Comparison:
             if left and self.run.world.clock.monotonic() >= quiet_until:
                 quiet_until = self.run.world.clock.monotonic() + _REPEAT_SECONDS
                 more = f" (and {len(left) - 1} more)" if len(left) > 1 else ""
-                self.run.watch(Note(f"waiting for workloads to recover: {left[0]}{more}"))
+                self.run.note(f"waiting for workloads to recover: {left[0]}{more}")
             return str(left[0]) if left else None
 
         return problem

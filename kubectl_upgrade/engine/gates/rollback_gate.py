@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kubectl_upgrade.engine.run_state.retry import retry_api
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
@@ -31,7 +30,7 @@ async def require_older_kubelets(run: Run, hop: Hop, stage: Stage) -> None:
     begins = stage.steps_of(AllowEtcdDowngrade, RestoreManifests, RestoreControlPlane)
     if not begins or subjects & run.history.targets_begun:
         return
-    nodes = await retry_api(run.world.clock, lambda: read_nodes(run.world.cluster))
+    nodes = await run.api(lambda: read_nodes(run.world.cluster))
     # a control plane that is restored in one restart rolls back its own kubelet at the same time
     together = any(stage.steps_of(RestoreControlPlane) for stage in hop.stages)
     relevant = [node for node in nodes if not (together and node.control_plane)]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from kubectl_upgrade.engine.gates.health_gate import require_health_before
-from kubectl_upgrade.engine.run_state.retry import retry_api, until
+from kubectl_upgrade.engine.run_state.retry import until
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model.errors import StepError
@@ -29,10 +29,10 @@ async def require_healthy_workers(run: Run, hop: Hop, stage: Stage, worker: Work
     size = len(worker.pool.nodes)
     batch = max(stage.most_unavailable(size), size // _CHECKS_PER_POOL)
     subject = f"{hop.to}/{stage.stage}"
-    async with run.batches.looking:
+    async with run.batches.lock:
         run.raise_if_stopped()
         done = sum(run.history.done_in[f"{hop.to}/{one.stage}"] for one in _worker_stages(hop))
-        before = run.batches.judged.get(subject)
+        before = run.batches.done_at_last_check.get(subject)
         if before is not None and done < before + batch:
             return
 
@@ -48,7 +48,7 @@ async def require_healthy_workers(run: Run, hop: Hop, stage: Stage, worker: Work
             run.stop.ask("stopped because upgraded workers or workloads are not healthy")
             raise
         run.raise_if_stopped()
-        run.batches.judged[subject] = done
+        run.batches.done_at_last_check[subject] = done
 
 
 async def _problem(run: Run, hop: Hop, stage: Stage) -> str | None:
@@ -92,7 +92,7 @@ async def require_canary(run: Run, hop: Hop, stage: Stage) -> bool:
     canaries = [target for target in targets_of(run.plan, hop, stage) if isinstance(target, Worker)]
     if not canaries or not stage.works_on_pool:
         return True
-    nodes = await retry_api(run.world.clock, lambda: read_nodes(run.world.cluster))
+    nodes = await run.api(lambda: read_nodes(run.world.cluster))
     existing = {node.uid for node in nodes if hop.is_maintenance or node.kubelet == hop.to}
     if any(canary.uid in existing for canary in canaries):
         return True

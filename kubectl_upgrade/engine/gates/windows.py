@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from kubectl_upgrade.engine.on_nodes.actions import newest_attempt, unit_stem
 from kubectl_upgrade.engine.on_nodes.fences import run_records
-from kubectl_upgrade.engine.run_state.retry import retry_api
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import WindowClosedError
 from kubectl_upgrade.model.facts import HostFacts
@@ -47,15 +46,15 @@ async def _has_started(run: Run, hop: Hop, sequence: StageSequence) -> bool:
     if any(str(target) in run.history.targets_done for target in targets):
         return True
     names = {target.target.name for target in targets}
-    nodes = await retry_api(run.world.clock, run.node_list.fresh)
-    if any(node.name in names and node.annotations.get(CORDON_ANNOTATION) == run.fence.run[:8] for node in nodes):
+    nodes = await run.api(run.node_list.fresh)
+    if any(node.name in names and node.annotations.get(CORDON_ANNOTATION) == run.short_id for node in nodes):
         return True
     records = await run_records(run.world, run.plan)
     return any(
         newest_attempt(HostFacts(run=records[target.target.name]), unit_stem(run.fence.run, target.id_of(planned)))
         for target in targets
         for planned in target.stage.steps
-        if not (planned.step.HARMLESS or planned.step.AHEAD)
+        if not (planned.step.NON_DISRUPTIVE or planned.step.RUNS_BEFORE_TURN)
     )
 
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import partial
 
-from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.engine.run_state.retry import retry_ssh
 from kubectl_upgrade.engine.run_state.run import Run
@@ -55,10 +54,10 @@ async def fetch_backups(run: Run, hop: Hop, stage: Stage) -> None:
         return
     for target in targets_of(run.plan, hop, stage):
         if isinstance(target, ControlPlane):
-            local = run.backup_to.of(run.plan.cluster.name, run.fence.run[:8], str(hop.to), target.name)
+            local = run.backup_to.of(run.plan.cluster.name, run.short_id, str(hop.to), target.name)
             if not local.complete:
                 await _fetch(run, str(hop.to), target, local)
-            run.watch(Note(f"{target.name}: backup saved in {local.folder}; it contains every Secret of the cluster"))
+            run.note(f"{target.name}: backup saved in {local.folder}; it contains every Secret of the cluster")
 
 
 async def _fetch(run: Run, version: str, target: ControlPlane, local: NodeBackup) -> None:

@@ -8,22 +8,22 @@ from dataclasses import dataclass
 from kubectl_upgrade.engine.on_nodes.actions import ActionRunner, Attend, newest_attempt, unit_stem
 from kubectl_upgrade.engine.on_nodes.fences import require_identity
 from kubectl_upgrade.engine.run_state import lock
-from kubectl_upgrade.engine.run_state.retry import LOOK_SECONDS, retry_api, retry_ssh
+from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api, retry_ssh
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.names import AHEAD
+from kubectl_upgrade.model.names import PREPARE_RUN_ID
 from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.planfile.plan import StepId
 from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.world import Fence, Machine, World
 
-FENCE = Fence(run=AHEAD, epoch=1, owner="0" * 16)
+FENCE = Fence(run=PREPARE_RUN_ID, epoch=1, owner="0" * 16)
 
 
 async def require_no_run(world: World) -> None:
     """Raise LockedError if a run holds the lock."""
-    held = await retry_api(world.clock, lambda: lock.holder(world.cluster), LOOK_SECONDS)
+    held = await retry_api(world.clock, lambda: lock.holder(world.cluster), PREFLIGHT_RETRY_SECONDS)
     if held is not None:
         raise lock.locked(held)
 
@@ -52,7 +52,7 @@ class OpenNode:
             machine=self.machine,
             fence=FENCE,
             id=step_id,
-            last=newest_attempt(self.before, unit_stem(AHEAD, step_id)),
+            last=newest_attempt(self.before, unit_stem(PREPARE_RUN_ID, step_id)),
             progress=progress,
             command=self.command,
         )

@@ -7,8 +7,7 @@ from contextlib import suppress
 from functools import partial
 
 from kubectl_upgrade.engine.run_state import lock
-from kubectl_upgrade.engine.run_state.events import Note
-from kubectl_upgrade.engine.run_state.retry import retry_api, retry_ssh, run_limited
+from kubectl_upgrade.engine.run_state.retry import retry_ssh, run_limited
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.hosts.machine import identity
 from kubectl_upgrade.facts.nodes import read_nodes
@@ -78,14 +77,14 @@ async def fence_control_planes(run: Run, without: frozenset[str] = frozenset()) 
     fenced = [node for node in run.plan.control_planes if node.name not in without]
     await run_limited(partial(fence_node, run), fenced)
     try:
-        await retry_api(run.world.clock, lambda: lock.require(run.world.cluster, run.fence))
+        await run.api(lambda: lock.require(run.world.cluster, run.fence))
     except LockedError:
         await run_limited(partial(remove_late_fence, run), fenced)
         raise
     epoch = str(run.fence.epoch)
     if run.fence.epoch > 1 and epoch not in run.history.taken_over:
-        nodes = await retry_api(run.world.clock, lambda: read_nodes(run.world.cluster))
-        in_flight = {node.name: node for node in nodes if worked_on(node, run.fence.run[:8])}
+        nodes = await run.api(lambda: read_nodes(run.world.cluster))
+        in_flight = {node.name: node for node in nodes if worked_on(node, run.short_id)}
         targets = [target for target in node_targets(run.plan) if target.name in in_flight]
         await run_limited(lambda target: _shut_out_old_client(run, target, in_flight[target.name], without), targets)
         await run.history.record("taken-over", epoch)
@@ -100,18 +99,18 @@ async def _shut_out_old_client(run: Run, target: NodeTarget, node: NodeObject, w
         if target.name not in without:
             await fence_node(run, target)
     except NodeUnreachableError as error:
-        run.watch(Note(f"{target.name} is unreachable and has not been fenced yet: {error.message}"))
+        run.note(f"{target.name} is unreachable and has not been fenced yet: {error.message}")
     except StepError as error:
-        run.watch(Note(f"{target.name} is not fenced: {error.message}"))
+        run.note(f"{target.name} is not fenced: {error.message}")
     await _annotate(run, node)
 
 
 async def _annotate(run: Run, node: NodeObject) -> None:
     """Update the Node object, so that a patch which the old client has already prepared fails with 409."""
-    said = {EPOCH_ANNOTATION: f"{run.fence.run[:8]}-{run.fence.epoch}"}
+    said = {EPOCH_ANNOTATION: f"{run.short_id}-{run.fence.epoch}"}
     body = {"metadata": {"uid": node.uid, "annotations": said}}
     try:
-        await retry_api(run.world.clock, lambda: run.cluster.patch(f"/api/v1/nodes/{node.name}", body))
+        await run.api(lambda: run.cluster.patch(f"/api/v1/nodes/{node.name}", body))
     except (NotFoundError, ConflictError):
         return  # it has left the cluster
 
@@ -124,8 +123,8 @@ async def fence_marked_nodes(run: Run, without: frozenset[str] = frozenset(), *,
     """
     targets = node_targets(run.plan)
     hosts = await probe_hosts(run.world.nodes, [machine(t) for t in targets if t.name not in without], ("run",))
-    nodes = await retry_api(run.world.clock, lambda: read_nodes(run.world.cluster))
-    marked_names = {node.name for node in nodes if worked_on(node, run.fence.run[:8])}
+    nodes = await run.api(lambda: read_nodes(run.world.cluster))
+    marked_names = {node.name for node in nodes if worked_on(node, run.short_id)}
     marked_names |= {name for name, host in hosts.items() if _fenced_by(host, run.fence.run)}
     marked_names |= {name for name, host in hosts.items() if all_done and isinstance(host, Unknown)}
     marked = [target for target in targets if target.name in marked_names]
@@ -138,7 +137,7 @@ async def fence_marked_nodes(run: Run, without: frozenset[str] = frozenset(), *,
     await run_limited(partial(fence_node, run), reached)
     unknown = [n.name for n in nodes if isinstance(hosts.get(n.name), Unknown) and n.name not in marked_names]
     if silent := sorted(set(unknown) - run.history.nodes_begun()):
-        run.watch(Note(f"cannot reach {some_of(silent, 10)}: records of this run may remain there"))
+        run.note(f"cannot reach {some_of(silent, 10)}: records of this run may remain there")
 
 
 def worked_on(node: NodeObject, short_run_id: str) -> bool:

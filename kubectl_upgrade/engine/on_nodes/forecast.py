@@ -9,7 +9,6 @@ from functools import partial
 
 from kubectl_upgrade.checks.drains import disruption_budgets
 from kubectl_upgrade.engine.on_nodes.actions import ActionRunner, Attend, StillRuns
-from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.engine.run_state.retry import retry_ssh
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.forecast import cluster_copy
@@ -79,7 +78,7 @@ async def forecast_in_run(  # noqa: PLR0913, PLR0917 - the step, its action, and
     run.notify_once(forecast.summary())
     require_no_deadlock(run.plan, forecast, "apply")
     for line in forecast.lines("deadlock"):
-        run.watch(Note(line))
+        run.note(line)
     if forecast.rehearsed:
         record(forecast.summary())
 

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from kubectl_upgrade.engine.on_nodes.printed import Printed
-from kubectl_upgrade.engine.run_state.events import Note, StepSays
-from kubectl_upgrade.engine.run_state.retry import retry_api
+from kubectl_upgrade.engine.run_state.events import StepSays
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_node
 from kubectl_upgrade.model.errors import StepError, StoppedError, UpgradeError
@@ -50,22 +49,27 @@ async def _keep(run: Run, step_id: StepId, printed: Printed) -> str:
     try:
         return await run.history.journal.keep(step_id.file, printed.text) if printed.lines else ""
     except StepError as error:  # what the hook has done matters more
-        run.watch(Note(f"the output of {step_id} could not be saved: {error.message}"))
+        run.note(f"the output of {step_id} could not be saved: {error.message}")
         return ""
 
 
-async def return_to_service(run: Run, place: StageTarget, why: UpgradeError) -> None:
+async def return_to_service(run: Run, stage_target: StageTarget, why: UpgradeError) -> None:
     """Run after-uncordon when a drain has failed or was refused (`why`), because other nodes may be drained next. The
     next attempt runs all hooks again. StepError if the hook fails.
     """
-    target, own = place.target, [planned for planned in place.stage.steps if isinstance(planned.step, Hook)]
-    done = [place.id_of(planned) for planned in own if str(place.id_of(planned)) in run.history.steps_done]
+    target, own = (
+        stage_target.target,
+        [planned for planned in stage_target.stage.steps if isinstance(planned.step, Hook)],
+    )
+    done = [
+        stage_target.id_of(planned) for planned in own if str(stage_target.id_of(planned)) in run.history.steps_done
+    ]
     if isinstance(target, WholeCluster) or not own or not (done or isinstance(why, StepError)):
         return
     if isinstance(why, StoppedError) and run.stop.reason:
         return  # somebody has stopped the run, which leaves every node as it is
-    node = await retry_api(run.world.clock, lambda: run.world.cluster.get(f"/api/v1/nodes/{target.name}"))
-    if node["metadata"].get("annotations", {}).get(CORDON_ANNOTATION) == run.fence.run[:8]:
+    node = await run.api(lambda: run.world.cluster.get(f"/api/v1/nodes/{target.name}"))
+    if node["metadata"].get("annotations", {}).get(CORDON_ANNOTATION) == run.short_id:
         return  # it is partly drained, and the next apply continues there
     for step_id in done:
         await run.history.record("step-undone", step_id)
@@ -85,13 +89,13 @@ async def run_before_undo(run: Run, target: NodeTarget, kind: type[Hook]) -> Non
     if hook is None or _stayed_in_service(run, target):
         return
     try:
-        node = await retry_api(run.world.clock, lambda: read_node(run.world.cluster, target.name))
+        node = await run.api(lambda: read_node(run.world.cluster, target.name))
         if node is not None and not node.ready:
-            run.watch(Note(f"{target.name} is not Ready: run your hook {hook.NAME} manually when it is back"))
+            run.note(f"{target.name} is not Ready: run your hook {hook.NAME} manually when it is back")
             return
         await _run_outside(run, target, hook)
     except UpgradeError as error:
-        run.watch(Note(f"{target.name}: {error.message}\n  run this hook manually"))
+        run.note(f"{target.name}: {error.message}\n  run this hook manually")
 
 
 def _stayed_in_service(run: Run, target: NodeTarget) -> bool:
@@ -102,8 +106,14 @@ def _stayed_in_service(run: Run, target: NodeTarget) -> bool:
     if history.epoch > 1 or history.journal.damaged or target.name in history.adopted:
         return False
     own = (StageTarget(hop, stage, target) for hop in run.plan.hops for stage in hop.stages)
-    left = [place for place in own if history.has_begun(place) and str(place) not in history.targets_done]
-    return bool(left) and all(place.stage.prepare_ahead and not history.had_turn(place) for place in left)
+    left = [
+        stage_target
+        for stage_target in own
+        if history.has_begun(stage_target) and str(stage_target) not in history.targets_done
+    ]
+    return bool(left) and all(
+        stage_target.stage.prepare_ahead and not history.had_turn(stage_target) for stage_target in left
+    )
 
 
 def _planned_hook(run: Run, target: NodeTarget, kind: type[Hook]) -> Hook | None:
@@ -114,5 +124,5 @@ def _planned_hook(run: Run, target: NodeTarget, kind: type[Hook]) -> Hook | None
 
 async def _run_outside(run: Run, target: NodeTarget, hook: Hook) -> None:
     """Run a hook of the plan outside its stage."""
-    run.watch(Note(f"{target.name}: {hook.TITLE}"))
+    run.note(f"{target.name}: {hook.TITLE}")
     await run_hook(run, target, StepId("abort", "abort", target.name, hook.NAME), hook)

@@ -32,7 +32,7 @@ class PastActions:
     """Determines which steps of a stage are done on one target."""
 
     run: Run
-    place: StageTarget
+    stage_target: StageTarget
     found: Maybe[HostFacts] = field(default_factory=lambda: Unknown("not asked"))
     """what earlier applies of this run left on the node"""
 
@@ -42,9 +42,9 @@ class PastActions:
         Waits and API changes always run again, because the cluster may have changed in the meantime. There are two
         exceptions: a node is not labelled or drained again for actions that are done, and a hook only runs once.
         """
-        if isinstance(planned.step, Hook) and str(self.place.id_of(planned)) in self.run.history.steps_done:
+        if isinstance(planned.step, Hook) and str(self.stage_target.id_of(planned)) in self.run.history.steps_done:
             return True
-        if skips_pod_test(self.run, self.place, planned, self.attempt):
+        if skips_pod_test(self.run, self.stage_target, planned, self.attempt):
             return True
         if self.action(planned) is not None:
             return self.has_acted(planned)
@@ -55,7 +55,7 @@ class PastActions:
 
     def actions_after(self, planned: PlannedStep) -> list[PlannedStep]:
         """The steps with actions that follow this one; after a drain, only those before the node is uncordoned."""
-        steps = self.place.stage.steps
+        steps = self.stage_target.stage.steps
         following = iter(steps[steps.index(planned) + 1 :])
         if isinstance(planned.step, DrainNode):
             following = takewhile(lambda other: not isinstance(other.step, UncordonNode), following)
@@ -67,7 +67,7 @@ class PastActions:
 
         Raises StepError if it has, but its effect is missing on the node.
         """
-        step, step_id = planned.step, self.place.id_of(planned)
+        step, step_id = planned.step, self.stage_target.id_of(planned)
         last = self.attempt(planned)
         exited = last is not None and (last.state, last.exit_code) == ("exited", 0)
         if not exited and str(step_id) not in self.run.history.steps_done:
@@ -79,7 +79,7 @@ class PastActions:
             if wrong:
                 source = "the node's record" if exited else "the journal"
                 raise StepError(
-                    f"{step_id} is done according to {source}, but on {self.place.target.name} {wrong}",
+                    f"{step_id} is done according to {source}, but on {self.stage_target.target.name} {wrong}",
                     fix="the node was changed after this step: revert that change manually, or end the run with "
                     "`kubectl upgrade-cp abort` and create a new plan",
                 )
@@ -87,23 +87,23 @@ class PastActions:
 
     def action(self, planned: PlannedStep) -> Action | None:
         """The action that the step runs on the node, or None."""
-        target = self.place.target
+        target = self.stage_target.target
         if isinstance(target, WholeCluster):
             return None
         return planned.step.action(target, self.run.plan.cluster_configuration)
 
     def attempt(self, planned: PlannedStep) -> Attempt | None:
         """The last attempt at the step's action, according to the node; None if there was none."""
-        return newest_attempt(self.found, unit_stem(self.run.fence.run, self.place.id_of(planned)))
+        return newest_attempt(self.found, unit_stem(self.run.fence.run, self.stage_target.id_of(planned)))
 
 
-async def has_started_action(run: Run, place: StageTarget, steps: Sequence[PlannedStep]) -> bool:
+async def has_started_action(run: Run, stage_target: StageTarget, steps: Sequence[PlannedStep]) -> bool:
     """Whether the target's node has a record of one of these steps. False if the node is unreachable."""
-    if isinstance(place.target, WholeCluster):
+    if isinstance(stage_target.target, WholeCluster):
         return False
-    hosts = {place.target.name: HostFacts(run=await run_record(run, place.target))}
-    units = _units(hosts, run.fence.run, place)
-    return any(unit_stem(run.fence.run, place.id_of(planned)) in units for planned in steps)
+    hosts = {stage_target.target.name: HostFacts(run=await run_record(run, stage_target.target))}
+    units = _units(hosts, run.fence.run, stage_target)
+    return any(unit_stem(run.fence.run, stage_target.id_of(planned)) in units for planned in steps)
 
 
 def settled_targets(plan: Plan, run: str, facts: Facts) -> tuple[str, ...]:
@@ -114,14 +114,19 @@ def settled_targets(plan: Plan, run: str, facts: Facts) -> tuple[str, ...]:
     order (`--only`), and targets of a parallel stage finish in any order, so only their own records count.
     """
     walked = list(stage_targets(plan))
-    begun = [index for index, place in enumerate(walked) if _stems(plan, run, place) & _units(facts.hosts, run, place)]
+    begun = [
+        index
+        for index, stage_target in enumerate(walked)
+        if _stems(plan, run, stage_target) & _units(facts.hosts, run, stage_target)
+    ]
     last = _last_started(walked, run, facts, begun[-1] if begun else -1)
     if last < 0:
         return ()
     passed = (
-        str(place)
-        for place in walked[:last]
-        if place.hop is not walked[last].hop or not (place.stage.parallel or isinstance(place.target, Worker))
+        str(stage_target)
+        for stage_target in walked[:last]
+        if stage_target.hop is not walked[last].hop
+        or not (stage_target.stage.parallel or isinstance(stage_target.target, Worker))
     )
     return tuple(dict.fromkeys((*passed, *_finished_workers(plan, run, facts, [walked[index] for index in begun]))))
 
@@ -130,12 +135,12 @@ def _finished_workers(plan: Plan, run: str, facts: Facts, begun: Sequence[StageT
     """Workers whose actions have all succeeded, and whose label the stage's last step has removed."""
     marked = {node.name for node in facts.nodes if worked_on(node, run[:8])}
     succeeded = steps_by_units(plan, run, facts.hosts)
-    for place in begun:
-        target, steps = place.target, place.stage.steps
+    for stage_target in begun:
+        target, steps = stage_target.target, stage_target.stage.steps
         if isinstance(target, Worker) and target.name not in marked and isinstance(steps[-1].step, UnmarkNode):
             acting = (p for p in steps if p.step.action(target, plan.cluster_configuration) is not None)
-            if all(str(place.id_of(p)) in succeeded or isinstance(p.step, TryPod) for p in acting):
-                yield str(place)
+            if all(str(stage_target.id_of(p)) in succeeded or isinstance(p.step, TryPod) for p in acting):
+                yield str(stage_target)
 
 
 def _last_started(walked: Sequence[StageTarget], run: str, facts: Facts, last: int) -> int:
@@ -149,18 +154,18 @@ def _last_started(walked: Sequence[StageTarget], run: str, facts: Facts, last: i
     return last if last in drains else next((index for index in drains if index > last), last)
 
 
-def _stems(plan: Plan, run: str, place: StageTarget) -> set[str]:
+def _stems(plan: Plan, run: str, stage_target: StageTarget) -> set[str]:
     """Names (without the attempt's number) of the units that run the target's actions in this stage."""
-    target = place.target
+    target = stage_target.target
     if isinstance(target, WholeCluster):
         return set()
-    acting = (p for p in place.stage.steps if p.step.action(target, plan.cluster_configuration) is not None)
-    return {unit_stem(run, place.id_of(planned)) for planned in acting}
+    acting = (p for p in stage_target.stage.steps if p.step.action(target, plan.cluster_configuration) is not None)
+    return {unit_stem(run, stage_target.id_of(planned)) for planned in acting}
 
 
-def _units(hosts: Mapping[str, Maybe[HostFacts]], run: str, place: StageTarget) -> set[str]:
+def _units(hosts: Mapping[str, Maybe[HostFacts]], run: str, stage_target: StageTarget) -> set[str]:
     """Names (without the attempt's number) of the run's units that the target's node has recorded."""
-    host = hosts.get(place.target.name)
+    host = hosts.get(stage_target.target.name)
     record = host.run if isinstance(host, HostFacts) else None
     if not isinstance(record, RunRecord) or record.run != run:
         return set()
@@ -178,15 +183,15 @@ def steps_by_units(plan: Plan, run: str, hosts: Mapping[str, Maybe[HostFacts]]) 
     }
     if not succeeded:
         return set()
-    ids = (place.id_of(planned) for place in stage_targets(plan) for planned in place.stage.steps)
+    ids = (stage_target.id_of(planned) for stage_target in stage_targets(plan) for planned in stage_target.stage.steps)
     return {str(step_id) for step_id in ids if unit_stem(run, step_id) in succeeded}
 
 
 def preparing_units(plan: Plan, run: str) -> frozenset[str]:
     """Names (without the attempt's number) of all units that only prepare nodes."""
     return frozenset(
-        unit_stem(run, place.id_of(planned))
-        for place in stage_targets(plan)
-        if place.stage.is_harmless
-        for planned in place.stage.steps
+        unit_stem(run, stage_target.id_of(planned))
+        for stage_target in stage_targets(plan)
+        if stage_target.stage.is_harmless
+        for planned in stage_target.stage.steps
     )

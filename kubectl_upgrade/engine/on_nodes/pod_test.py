@@ -28,7 +28,7 @@ def is_baseline_stage(stage: Stage) -> bool:
 
 
 def skips_pod_test(
-    run: Run, place: StageTarget, planned: PlannedStep, attempt: Callable[[PlannedStep], Attempt | None]
+    run: Run, stage_target: StageTarget, planned: PlannedStep, attempt: Callable[[PlannedStep], Attempt | None]
 ) -> bool:
     """Whether this is a test pod step that the target can skip.
 
@@ -36,29 +36,31 @@ def skips_pod_test(
     """
     if not isinstance(planned.step, TakePodBaseline | TryPod):
         return False
-    if not isinstance(place.target, Worker):
+    if not isinstance(stage_target.target, Worker):
         return True
     if isinstance(planned.step, TakePodBaseline) or attempt(planned) is not None:
         return False
-    outcomes = run.pod_tests[_pool_in_hop(place, place.target)]
+    outcomes = run.pod_tests[_pool_in_hop(stage_target, stage_target.target)]
     return any(outcomes) or len(outcomes) >= _MOST_UNTESTED
 
 
 @contextmanager
-def judging_pod_test(run: Run, place: StageTarget, planned: PlannedStep, printed: Printed) -> Iterator[None]:
+def judging_pod_test(run: Run, stage_target: StageTarget, planned: PlannedStep, printed: Printed) -> Iterator[None]:
     """Remember whether try-pod could test this worker. Its failure stops the run even within maxFailures, because the
     next workers of the pool would get the same change.
     """
-    if not isinstance(planned.step, TryPod) or not isinstance(place.target, Worker):
+    if not isinstance(planned.step, TryPod) or not isinstance(stage_target.target, Worker):
         yield
         return
     try:
         yield
     except StepError:
-        run.stop.ask(f"stopped because {place} failed")
+        run.stop.ask(f"stopped because {stage_target} failed")
         raise
-    run.pod_tests[_pool_in_hop(place, place.target)].append(any(line.startswith(PASSED) for line in printed.lines))
+    run.pod_tests[_pool_in_hop(stage_target, stage_target.target)].append(
+        any(line.startswith(PASSED) for line in printed.lines)
+    )
 
 
-def _pool_in_hop(place: StageTarget, worker: Worker) -> str:
-    return f"{place.hop.to}/{worker.pool.name}"
+def _pool_in_hop(stage_target: StageTarget, worker: Worker) -> str:
+    return f"{stage_target.hop.to}/{worker.pool.name}"

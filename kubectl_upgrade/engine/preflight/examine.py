@@ -11,7 +11,7 @@ from kubectl_upgrade.engine.on_nodes.fences import worked_on
 from kubectl_upgrade.engine.on_nodes.past_actions import preparing_units, settled_targets, steps_by_units
 from kubectl_upgrade.engine.on_nodes.pod_test import is_baseline_stage
 from kubectl_upgrade.engine.run_state.history import History, JournalState
-from kubectl_upgrade.engine.run_state.retry import LOOK_SECONDS, retry_api
+from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api
 from kubectl_upgrade.facts.certificates import unrenewed_serving_certificates
 from kubectl_upgrade.facts.config_maps import read_replaced_objects
 from kubectl_upgrade.facts.gather import gather
@@ -55,7 +55,7 @@ class Examined:
     settled: tuple[str, ...]
     """finished targets (`hop/stage/target`), according to the nodes"""
     serving_certificates: tuple[str, ...] = ()
-    """as in Neighbours"""
+    """as in UnmanagedAddOns"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -67,9 +67,11 @@ class Comparison:
     facts: Facts
     drifts: Drifts
     begun: frozenset[str]
+    """names of nodes and rollouts that the run has started, according to its journal or to its marks on them"""
     prepared: frozenset[str]
+    """names of nodes that the run has only prepared, according to its records on them"""
     settled: tuple[str, ...]
-    """these three: see Examined"""
+    """finished targets (`hop/stage/target`), according to the nodes"""
     half_done: frozenset[str]
     """`begun`, or empty between two hops"""
 
@@ -135,15 +137,17 @@ async def compare(world: World, plan: Plan, history: History | None = None, *, r
     """Gather facts, and compare them with the plan and with the run's changes so far. For arguments, see `examine`."""
     run = history.journal.run if history else run
     # an API server may be restarting: the run's client may have died during its upgrade
-    namespace = await retry_api(world.clock, lambda: world.cluster.get(NAMESPACE), LOOK_SECONDS)
+    namespace = await retry_api(world.clock, lambda: world.cluster.get(NAMESPACE), PREFLIGHT_RETRY_SECONDS)
     require_planned_cluster(plan, namespace["metadata"]["uid"])
     target = None if plan.drains_all else plan.cluster.to
     questions: tuple[str, ...] = ("reboot",) if _steps_of(plan, RebootNode) else ()
     if questions or _steps_of(plan, InstallUpdates):
         questions += ("etcd-services",)
-    facts = await retry_api(world.clock, lambda: gather(world, target=target, on_demand=questions), LOOK_SECONDS)
+    facts = await retry_api(
+        world.clock, lambda: gather(world, target=target, on_demand=questions), PREFLIGHT_RETRY_SECONDS
+    )
     if plan.replaced_objects is not None or plan.reviewed_configuration is not None:
-        objects = await retry_api(world.clock, lambda: read_replaced_objects(world.cluster), LOOK_SECONDS)
+        objects = await retry_api(world.clock, lambda: read_replaced_objects(world.cluster), PREFLIGHT_RETRY_SECONDS)
         facts = replace(facts, replaced_objects=objects)
     known = begun = history.changed_nodes(plan) if history else frozenset[str]()
     prepared: frozenset[str] = frozenset()
@@ -190,11 +194,11 @@ def _started_and_prepared(plan: Plan, facts: Facts, run: str) -> tuple[frozenset
     rolling = facts.machines.rolled_out_by
     marked |= {target.name for target in map(Managed.of, plan.managed) if rolling.get(target.uid) == run[:8]}
     prepared: set[str] = set()
-    harmless = preparing_units(plan, run)
+    preparing = preparing_units(plan, run)
     for name, host in facts.hosts.items():
         record = host.run if isinstance(host, HostFacts) else None
         if isinstance(record, RunRecord) and record.run == run and record.units:
-            only_prepared = {unit.unit.rpartition("-")[0] for unit in record.units} <= harmless
+            only_prepared = {unit.unit.rpartition("-")[0] for unit in record.units} <= preparing
             (prepared if only_prepared else marked).add(name)
     return frozenset(marked), frozenset(prepared)
 
@@ -225,7 +229,11 @@ def _has_half_done_hop(plan: Plan, history: History) -> bool:
 
 
 def _is_done(plan: Plan, history: History, hop: Hop) -> bool:
-    needed = (place for place in stage_targets(plan) if place.hop is hop and not is_baseline_stage(place.stage))
+    needed = (
+        stage_target
+        for stage_target in stage_targets(plan)
+        if stage_target.hop is hop and not is_baseline_stage(stage_target.stage)
+    )
     return history.targets_done.issuperset(map(str, needed))
 
 
@@ -258,12 +266,12 @@ def _check_context(plan: Plan, facts: Facts, run: str) -> CheckContext:
     """The properties of the plan that checks depend on."""
     drains = _steps_of(plan, DrainNode)
     keeps = any(drain.unmanaged_pods != "delete" for drain in drains)
-    stops = tuple(hop.to for hop in plan.hops[:-1])
+    intermediate_versions = tuple(hop.to for hop in plan.hops[:-1])
     planned = {worker.name for pool in plan.pools for worker in pool.nodes}
     return CheckContext(
         plan.cluster.to,
         run[:8],
-        stops=stops,
+        intermediate_versions=intermediate_versions,
         drains=bool(drains),
         keeps_unmanaged=keeps,
         surge=frozenset(plan.surge),

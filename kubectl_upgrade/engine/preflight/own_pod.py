@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from kubectl_upgrade.engine.run_state.retry import LOOK_SECONDS, retry_api
+from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api
 from kubectl_upgrade.facts.shapes import PodShape
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.planfile.plan import Plan
@@ -22,8 +22,8 @@ async def require_client_outside(world: World, plan: Plan) -> None:
     def own(pod: Json) -> Json | None:
         return pod if pod["metadata"]["uid"] == world.pod_uid else None
 
-    find = partial(world.cluster.reduced, "/api/v1/pods", own, shape=PodShape)
-    for pod in await retry_api(world.clock, find, LOOK_SECONDS):
+    find = partial(world.cluster.list_mapped, "/api/v1/pods", own, shape=PodShape)
+    for pod in await retry_api(world.clock, find, PREFLIGHT_RETRY_SECONDS):
         node = pod["spec"].get("nodeName", "")
         if _is_emptied(plan, node):
             raise PreflightError(
@@ -39,5 +39,6 @@ def _is_emptied(plan: Plan, node: str) -> bool:
     if all(target.name != node for target in node_targets(plan)):
         return bool(plan.managed)
     return any(
-        place.target.name == node and place.stage.steps_of(DrainNode, RebootNode) for place in stage_targets(plan)
+        stage_target.target.name == node and stage_target.stage.steps_of(DrainNode, RebootNode)
+        for stage_target in stage_targets(plan)
     )

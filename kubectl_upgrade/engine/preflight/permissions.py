@@ -84,7 +84,7 @@ def access_review(permission: Permission) -> Json:
 
 async def _allowed(cluster: Cluster, permission: Permission) -> bool:
     try:
-        answer = await cluster.rehearse_create(REVIEWS, access_review(permission))
+        answer = await cluster.dry_run_create(REVIEWS, access_review(permission))
     except ApiError as error:
         if error.status != _FORBIDDEN or error.starting:
             raise

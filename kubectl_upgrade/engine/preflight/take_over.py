@@ -10,7 +10,7 @@ from kubectl_upgrade.engine.on_nodes.fences import run_records
 from kubectl_upgrade.engine.on_nodes.reboots import wait_for_rebooting
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.history import History
-from kubectl_upgrade.engine.run_state.retry import LOOK_SECONDS, retry_api, unanswered
+from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api, unanswered
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import ApiError, LockedError, UsageError
 from kubectl_upgrade.model.facts import HostFacts
@@ -50,7 +50,7 @@ async def find_run(world: World, plan: Plan, wanted: str, without: frozenset[str
     offline = False
     held: lock.Holder | None = None
     try:
-        held = await retry_api(world.clock, lambda: lock.holder(world.cluster), LOOK_SECONDS)
+        held = await retry_api(world.clock, lambda: lock.holder(world.cluster), PREFLIGHT_RETRY_SECONDS)
     except ApiError as error:
         if not unanswered(error):
             raise

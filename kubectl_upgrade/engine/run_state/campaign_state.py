@@ -69,7 +69,8 @@ class CampaignState:
     """the value of --approve that continues a paused or failed run"""
     message: str = ""
     changed: bool = False
-    """the run had changed a node when it stopped; while it is running: it is retrying such a failure"""
+    """the run had changed a node when it stopped. While the state is `running`, true means that the run is retrying a
+    failure that changed a node"""
     failed_units: tuple[str, ...] = ()
     """systemd units whose failure has been reported, so that an approval covers them"""
 

@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.engine.run_state.retry import retry_api
-from kubectl_upgrade.facts.pods import must_move, read_guards
+from kubectl_upgrade.facts.pods import must_move, read_pdbs
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.draining.drain import guarded
@@ -77,12 +77,12 @@ async def _needs(world: World, name: str) -> dict[str, NeededEvictions]:
 
     Empty if PDBs cannot be read, which is safe because the Eviction API enforces them anyway.
     """
-    guards = await retry_api(world.clock, lambda: read_guards(world.cluster))
-    if isinstance(guards, Unknown) or not guards:
+    matchers = await retry_api(world.clock, lambda: read_pdbs(world.cluster))
+    if isinstance(matchers, Unknown) or not matchers:
         return {}
     pods = await retry_api(world.clock, lambda: world.cluster.list("/api/v1/pods", fields=f"spec.nodeName={name}"))
     moving = [pod for pod in pods if must_move(pod) and not pod["metadata"].get("deletionTimestamp")]
-    found = guarded(moving, guards)
+    found = guarded(moving, matchers)
     # a PDB that never allows evictions blocks both drains anyway, so waiting would not help
     return {
         str(g.budget): NeededEvictions(len(chosen), g.budget.allowed)

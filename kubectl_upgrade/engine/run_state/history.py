@@ -6,7 +6,7 @@ from collections import Counter
 from dataclasses import dataclass, field
 from datetime import datetime
 
-from kubectl_upgrade.facts.add_ons import Neighbours
+from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.planfile.plan import Hop, Plan, StepId
 from kubectl_upgrade.planfile.targets import StageTarget
 from kubectl_upgrade.world import Clock, Journal, Json
@@ -54,7 +54,7 @@ class JournalState:
     """the result of the last comparison with it"""
     availability: list[Json] = field(default_factory=list)
     """measurements, one entry for each apply"""
-    neighbours: Neighbours | None = None
+    neighbours: UnmanagedAddOns | None = None
     """third-party add-ons, which the run does not upgrade; None if they could not be listed"""
     digest: str = ""
     """of the plan that the run started with"""
@@ -118,7 +118,7 @@ class JournalState:
             case "health":
                 self.health = entry
             case "neighbours":
-                self.neighbours = Neighbours.of(entry)
+                self.neighbours = UnmanagedAddOns.of(entry)
 
     def _target_done(self, subject: str, between: float) -> None:
         """Record a finished target. It is not timed if `between` is 0: another client finished it, or it was
@@ -138,29 +138,29 @@ class JournalState:
 
     def nodes_done(self, plan: Plan) -> frozenset[str]:
         """Names of the targets that the run has changed, without workers that left the cluster meanwhile."""
-        harmless = preparing_stages(plan)
+        preparing = preparing_stages(plan)
         split = (subject.rpartition("/") for subject in self.targets_done - self.left)
-        return frozenset(name for stage, _, name in split if stage not in harmless)
+        return frozenset(name for stage, _, name in split if stage not in preparing)
 
     def changed_nodes(self, plan: Plan, hop: Hop | None = None) -> frozenset[str]:
         """Names of nodes that the run has started to change, in this hop or in any. Stages that only prepare nodes do
         not count. Adopted nodes always count, because their stage is unknown.
         """
-        harmless = preparing_stages(plan)
+        preparing = preparing_stages(plan)
         split = (subject.rpartition("/") for subject in (self.targets_begun if hop is None else self.begun_in(hop)))
-        return frozenset(name for stage, _, name in split if stage not in harmless) | self.adopted
+        return frozenset(name for stage, _, name in split if stage not in preparing) | self.adopted
 
     def begun_in(self, hop: Hop) -> frozenset[str]:
         """The hop's targets that were started, as `hop/stage/target`."""
         return frozenset(subject for subject in self.targets_begun if subject.startswith(f"{hop.to}/"))
 
-    def has_begun(self, place: StageTarget) -> bool:
+    def has_begun(self, stage_target: StageTarget) -> bool:
         """Whether the run has started this target, according to the journal or to its marks on the node."""
-        return str(place) in self.targets_begun or place.target.name in self.adopted
+        return str(stage_target) in self.targets_begun or stage_target.target.name in self.adopted
 
-    def had_turn(self, place: StageTarget) -> bool:
+    def had_turn(self, stage_target: StageTarget) -> bool:
         """Does the journal have a step of this target, other than those that it may do ahead of its turn?"""
-        steps = (str(place.id_of(planned)) for planned in place.stage.steps_in_turn)
+        steps = (str(stage_target.id_of(planned)) for planned in stage_target.stage.steps_in_turn)
         return any(step in self.steps_done or step in self.steps_open or step in self.steps_failed for step in steps)
 
 

@@ -250,7 +250,7 @@ class GuardedCluster:
     async def list(self, path: str, *, labels: str = "", fields: str = "") -> list[Json]:
         return await self.inner.list(path, labels=labels, fields=fields)
 
-    async def reduced(
+    async def list_mapped(
         self,
         path: str,
         keep: Callable[[Json], T | None],
@@ -259,13 +259,13 @@ class GuardedCluster:
         labels: str = "",
         fields: str = "",
     ) -> tuple[T, ...]:
-        return await self.inner.reduced(path, keep, shape=shape, labels=labels, fields=fields)
+        return await self.inner.list_mapped(path, keep, shape=shape, labels=labels, fields=fields)
 
-    async def rehearse_create(self, path: str, body: Json) -> Json:
-        return await self.inner.rehearse_create(path, body)
+    async def dry_run_create(self, path: str, body: Json) -> Json:
+        return await self.inner.dry_run_create(path, body)
 
-    async def rehearse_patch(self, path: str, body: Json) -> Json:
-        return await self.inner.rehearse_patch(path, body)
+    async def dry_run_patch(self, path: str, body: Json) -> Json:
+        return await self.inner.dry_run_patch(path, body)
 
     async def create(self, path: str, body: Json) -> Json:
         await require(self.inner, self.fence)

@@ -27,7 +27,7 @@ _SUSPENDED_SECONDS = 120
 # a load balancer drops a stopped API server within seconds; a single control plane's is down for minutes
 API_PATIENCE_SECONDS = 300
 # for checks before a run: long enough for a load balancer to drop a stopped API server; after that, ssh is used
-LOOK_SECONDS = 30
+PREFLIGHT_RETRY_SECONDS = 30
 # an API server that starts has read its RBAC rules within seconds
 _STARTING_SECONDS = 60
 # lost connections and reboots take a minute or two

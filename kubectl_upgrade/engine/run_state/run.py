@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import asyncio
 from collections import defaultdict
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from functools import partial
+from typing import TypeVar
 
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign, CampaignState
@@ -15,7 +16,7 @@ from kubectl_upgrade.engine.run_state.events import Note, StepSays, StepWaits, W
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.lock import GuardedCluster
 from kubectl_upgrade.engine.run_state.node_list import SharedNodeList
-from kubectl_upgrade.engine.run_state.retry import retry_api, until
+from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, retry_api, until
 from kubectl_upgrade.model.errors import LockedError, StoppedError
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage, StepId, digest
 from kubectl_upgrade.planfile.write import write
@@ -24,6 +25,8 @@ from kubectl_upgrade.workloads.last_replicas import LastReplicas
 from kubectl_upgrade.workloads.read_health import HealthReader
 from kubectl_upgrade.world import Fence, Journal, World
 from kubectl_upgrade.world.backup_directory import BackupDirectory
+
+T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,8 +77,8 @@ class ApplyOptions:
 class SeenBatches:
     """What the checks between batches of workers remember during one apply."""
 
-    looking: asyncio.Lock = field(default_factory=asyncio.Lock)
-    judged: dict[str, int] = field(default_factory=dict)
+    lock: asyncio.Lock = field(default_factory=asyncio.Lock)
+    done_at_last_check: dict[str, int] = field(default_factory=dict)
     """`hop/stage` → how many workers of the hop were done at its last check"""
 
 
@@ -126,7 +129,7 @@ class Run:
     def __post_init__(self) -> None:
         machines = [machine(node) for node in self.plan.control_planes]
         self.health = HealthReader(
-            world=self.world, short_run_id=self.fence.run[:8], control_planes=machines, notify=self.notify_once
+            world=self.world, short_run_id=self.short_id, control_planes=machines, notify=self.notify_once
         )
         self.replicas = LastReplicas(self.health)
         self.node_list = SharedNodeList(self.world)
@@ -135,6 +138,19 @@ class Run:
     @property
     def cluster(self) -> GuardedCluster:
         return GuardedCluster(self.world.cluster, self.fence)
+
+    @property
+    def short_id(self) -> str:
+        """The run's ID as it appears in labels, annotations and messages."""
+        return self.fence.run[:8]
+
+    async def api(self, call: Callable[[], Awaitable[T]], limit_seconds: float = API_PATIENCE_SECONDS) -> T:
+        """Make an idempotent API call, and retry it while the API server is unavailable."""
+        return await retry_api(self.world.clock, call, limit_seconds)
+
+    def note(self, line: str) -> None:
+        """Report a message to the operator."""
+        self.watch(Note(line))
 
     def raise_if_stopped(self, subject: str = "") -> None:
         """Raise StoppedError if a stop was requested. `subject` is the work that will not continue."""
@@ -146,7 +162,7 @@ class Run:
         """Report a message, unless it was reported before."""
         if line not in self.reported:
             self.reported.add(line)
-            self.watch(Note(line))
+            self.note(line)
 
 
 def step_context(
@@ -164,7 +180,7 @@ def step_context(
         machine_deployments=plan.machine_deployments,
         hop_ends=tuple(hop.to for hop in plan.hops),
         target=target,
-        short_run_id=run.fence.run[:8],
+        short_run_id=run.short_id,
         nodes=run.world.nodes,
         cluster=run.cluster,
         clock=run.world.clock,
@@ -173,7 +189,7 @@ def step_context(
         replicas=run.replicas,
         surge=plan.surge,
         progress=lambda line: run.watch(StepSays(step_id, line)),
-        notify=lambda line: run.watch(Note(f"{target.name}: {line}")),
+        notify=lambda line: run.note(f"{target.name}: {line}"),
         record=record,
     )
 
@@ -226,7 +242,7 @@ async def take_lock(
         aborting=aborting,
     )
     try:
-        held = await retry_api(run.world.clock, lambda: lock.take(run.world.cluster, wanted, create=create))
+        held = await run.api(lambda: lock.take(run.world.cluster, wanted, create=create))
     except LockedError:
         if not run.history.nodes_begun():
             await journal.finish()

@@ -13,7 +13,7 @@ from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
 from kubectl_upgrade.model.configuration import Settings
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
-from kubectl_upgrade.model.names import AHEAD
+from kubectl_upgrade.model.names import PREPARE_RUN_ID
 from kubectl_upgrade.model.records import Backup, LastOutput, RunRecord, SavedConfigMaps, UnitRecord
 from kubectl_upgrade.model.text import visible
 from kubectl_upgrade.model.types import VERSION
@@ -33,7 +33,7 @@ def run(lines: Lines) -> RunRecord:
     holder, epoch, owner = lines.one("fence").split(" ")
     if not _RUN.fullmatch(holder):
         raise ValueError(f"the fence has the invalid run id {holder!r}")
-    if holder == AHEAD:
+    if holder == PREPARE_RUN_ID:
         holder, epoch, owner = "", "0", ""
     manifests = dict(_pair(line) for line in lines.all("manifest"))
     return RunRecord(

@@ -81,7 +81,7 @@ def _final_versions(resolved: ResolvedPlan, hop: ResolvedHop) -> dict[tuple[str,
     for stage in hop.stages:
         for _, step in stage.steps(Step):
             version = getattr(step, "version", None)
-            if not isinstance(version, Version) or step.HARMLESS:
+            if not isinstance(version, Version) or step.NON_DISRUPTIVE:
                 continue
             for worker in stage.workers:
                 versions.setdefault((worker.name, "kubelet"), hop.kubelets[worker.name])

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import field
 from typing import Literal
 
-from kubectl_upgrade.facts.pods import Guard, controller, keeps_empty_dir, moving_pod, must_move, read_guards
+from kubectl_upgrade.facts.pods import PdbMatcher, controller, keeps_empty_dir, moving_pod, must_move, read_pdbs
 from kubectl_upgrade.model.errors import NodeSkippedError, StepError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, EPOCH_ANNOTATION, RUN_LABEL
 from kubectl_upgrade.model.nodes import MovingPod
@@ -79,7 +79,7 @@ class DrainNode(Step):
         pods = [pod for pod in found if must_move(pod) and not pod["metadata"].get("deletionTimestamp")]
         self._refuse(pods)
         evicted = [pod for pod in pods if not surged_deployment(context, pod)]
-        for line in await forecast(context.cluster, evicted, self.timeout_seconds):
+        for line in await expected_delays(context.cluster, evicted, self.timeout_seconds):
             context.notify(f"this will delay the drain: {line}")
 
     def _refuse(self, pods: Sequence[Json]) -> None:
@@ -139,7 +139,7 @@ async def _give_up(context: StepContext) -> str:
     return f"{'the node was uncordoned' if lifted else 'this run did not cordon it'}; its kubelet is still running"
 
 
-async def forecast(cluster: Cluster, pods: Sequence[Json], limit_seconds: int) -> list[str]:
+async def expected_delays(cluster: Cluster, pods: Sequence[Json], limit_seconds: int) -> list[str]:
     """Predict what will delay the drain of these pods: one line for each PodDisruptionBudget and each slow pod."""
     slow = [pod for pod in pods if pod["spec"].get("terminationGracePeriodSeconds", 0) > limit_seconds]
     lines = [
@@ -147,30 +147,30 @@ async def forecast(cluster: Cluster, pods: Sequence[Json], limit_seconds: int) -
         f"{pod['spec']['terminationGracePeriodSeconds']} s to terminate; the drain times out after {limit_seconds} s"
         for pod in slow
     ]
-    guards = await read_guards(cluster)
-    if isinstance(guards, Unknown):
-        return [*lines, f"PodDisruptionBudgets could not be read: {guards.reason}"]
-    return [*lines, *_budgets(guarded(pods, guards))]
+    matchers = await read_pdbs(cluster)
+    if isinstance(matchers, Unknown):
+        return [*lines, f"PodDisruptionBudgets could not be read: {matchers.reason}"]
+    return [*lines, *_budgets(guarded(pods, matchers))]
 
 
-def guarded(pods: Sequence[Json], guards: Sequence[Guard]) -> dict[Guard, list[MovingPod]]:
+def guarded(pods: Sequence[Json], matchers: Sequence[PdbMatcher]) -> dict[PdbMatcher, list[MovingPod]]:
     """Map each PodDisruptionBudget to the pods that it selects."""
-    found: dict[Guard, list[MovingPod]] = {}
-    by_namespace: dict[str, list[Guard]] = {}
-    for guard in guards:
-        by_namespace.setdefault(guard.budget.namespace, []).append(guard)
+    found: dict[PdbMatcher, list[MovingPod]] = {}
+    by_namespace: dict[str, list[PdbMatcher]] = {}
+    for matcher in matchers:
+        by_namespace.setdefault(matcher.budget.namespace, []).append(matcher)
     for pod in pods:
         near = by_namespace.get(pod["metadata"]["namespace"], [])
         moving = moving_pod(pod, near)
-        for guard in near:
-            if guard.budget.name in moving.budgets:
-                found.setdefault(guard, []).append(moving)
+        for matcher in near:
+            if matcher.budget.name in moving.budgets:
+                found.setdefault(matcher, []).append(moving)
     return found
 
 
-def _budgets(found: Mapping[Guard, Sequence[MovingPod]]) -> Iterator[str]:
-    for guard, pods in found.items():
-        budget = guard.budget
+def _budgets(found: Mapping[PdbMatcher, Sequence[MovingPod]]) -> Iterator[str]:
+    for matcher, pods in found.items():
+        budget = matcher.budget
         twice = [str(pod) for pod in pods if len(pod.budgets) > 1]
         if twice:
             names = " and ".join(pods[0].budgets)
@@ -185,7 +185,9 @@ def _budgets(found: Mapping[Guard, Sequence[MovingPod]]) -> Iterator[str]:
             yield f"PDB {budget} ({budget.rule}) allows {allowed} at a time, but covers {len(pods)} pods on this node"
 
 
-@step("label the node with the run ID", before_actions=True, ahead=True, undo="unmark-node removes the label")
+@step(
+    "label the node with the run ID", before_actions=True, runs_before_turn=True, undo="unmark-node removes the label"
+)
 class MarkNode(Step):
     """Label the node with this run. Other runs refuse to plan or apply while the label is there."""
 

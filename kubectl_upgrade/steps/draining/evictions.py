@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
-from kubectl_upgrade.facts.pods import Guard, is_ready, must_move, read_guards
+from kubectl_upgrade.facts.pods import PdbMatcher, is_ready, must_move, read_pdbs
 from kubectl_upgrade.model.errors import ApiError, NotFoundError, StepError
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
@@ -217,13 +217,13 @@ class Refusals:
 
     async def _explain(self, pod: Json, error: ApiError) -> str:
         namespace = pod["metadata"]["namespace"]
-        guards = await read_guards(self.context.cluster, namespace)
-        if isinstance(guards, Unknown):
-            return f"{error.message} (its PDB could not be read: {guards.reason})"
+        matchers = await read_pdbs(self.context.cluster, namespace)
+        if isinstance(matchers, Unknown):
+            return f"{error.message} (its PDB could not be read: {matchers.reason})"
         labels = pod["metadata"].get("labels") or {}
-        holding = [guard for guard in guards if guard.selects(labels)]
+        holding = [matcher for matcher in matchers if matcher.selects(labels)]
         if len(holding) > 1:
-            names = " and ".join(guard.budget.name for guard in holding)
+            names = " and ".join(matcher.budget.name for matcher in holding)
             raise StepError(
                 f"PDBs {names} both select {pod_name(pod)}: the Eviction API never evicts such a pod",
                 fix=f"make sure that only one PDB selects each pod: kubectl -n {namespace} get pdb",
@@ -237,15 +237,15 @@ class Refusals:
         allowed = f"allows {budget.allowed} evictions now, {budget.lack}"
         return f"PDB {budget} ({budget.rule}) {allowed}{f'; not Ready: {some_of(not_ready)}' if not_ready else ''}"
 
-    async def _not_ready(self, namespace: str, guard: Guard) -> list[str]:
+    async def _not_ready(self, namespace: str, matcher: PdbMatcher) -> list[str]:
         """The PDB's pods that are not Ready, and why."""
 
         def describe(pod: Json) -> str | None:
-            mine = guard.selects(pod["metadata"].get("labels") or {})
+            mine = matcher.selects(pod["metadata"].get("labels") or {})
             return f"{pod_name(pod)} ({_state(pod)})" if mine and not is_ready(pod) else None
 
         path = f"/api/v1/namespaces/{namespace}/pods"
-        found = await unless_forbidden(self.context.cluster.reduced(path, describe), f"list pods in {namespace}")
+        found = await unless_forbidden(self.context.cluster.list_mapped(path, describe), f"list pods in {namespace}")
         return [] if isinstance(found, Unknown) else sorted(found)
 
 

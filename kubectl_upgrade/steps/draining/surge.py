@@ -18,7 +18,7 @@ from kubectl_upgrade.model.names import SURGE_ANNOTATION
 from kubectl_upgrade.steps.api_objects import change_object
 from kubectl_upgrade.steps.base import EvictionRefusedError, StepContext
 from kubectl_upgrade.workloads.health import DEPLOYMENT
-from kubectl_upgrade.workloads.replicas import reason_of, replica, said
+from kubectl_upgrade.workloads.replicas import reason_and_message, reason_of, replica
 from kubectl_upgrade.workloads.single_replicas import collection, read_constraints
 from kubectl_upgrade.world import Json
 
@@ -111,7 +111,7 @@ class Surge:
             and not is_ready(pod)
             and not pod["metadata"].get("deletionTimestamp")
         ]
-        causes += map(said, _conditions(deployment, "ReplicaFailure"))
+        causes += map(reason_and_message, _conditions(deployment, "ReplicaFailure"))
         return f"the new pod of Deployment {name} is not available yet" + (f" ({causes[0]})" if causes else "")
 
 
