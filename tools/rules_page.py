@@ -27,6 +27,8 @@ def page() -> str:
 
 def _section(rules: Rules) -> Iterator[str]:
     yield f"## {rules.minor}"
+    if end := rules.end_of_life:
+        yield f"End of life: {end.date} ([source]({end.source}))."
     yield "\n".join(f"- {line}" for line in (*_needs(rules), *_removes(rules)))
 
 

@@ -1,6 +1,7 @@
 # Rules for upgrades to v1.30. A minor is known to upgrade-cp when it has such a file.
 minor: "1.30"
 cgroupV1: supported
+endOfLife: {date: "2025-07-15", source: "https://github.com/kubernetes/website/blob/main/data/releases/eol.yaml"}
 
 images:
 - first: 1.30.0

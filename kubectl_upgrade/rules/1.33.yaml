@@ -1,6 +1,7 @@
 # Rules for upgrades to v1.33. A minor is known to upgrade-cp when it has such a file.
 minor: "1.33"
 cgroupV1: supported
+endOfLife: {date: "2026-06-28", source: "https://kubernetes.io/releases/1.33/"}
 
 images:
 - first: 1.33.0

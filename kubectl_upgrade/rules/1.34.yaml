@@ -1,6 +1,7 @@
 # Rules for upgrades to v1.34. A minor is known to upgrade-cp when it has such a file.
 minor: "1.34"
 cgroupV1: supported
+endOfLife: {date: "2026-10-27", source: "https://kubernetes.io/releases/1.34/"}
 
 # kubeadm 1.34 installs etcd 3.6; kubeadm 1.33 installs 3.5.24 at most
 etcd:

@@ -3,6 +3,7 @@ minor: "1.35"
 # kubelet-config's failCgroupV1 is true by default: the kubelet refuses to start on cgroup v1, and kubeadm's
 # SystemVerification fails there (https://github.com/kubernetes/kubernetes/pull/134298)
 cgroupV1: refused
+endOfLife: {date: "2027-02-28", source: "https://kubernetes.io/releases/1.35/"}
 
 images:
 - first: 1.35.0

@@ -1,6 +1,7 @@
 # Rules for upgrades to v1.36. A minor is known to upgrade-cp when it has such a file.
 minor: "1.36"
 cgroupV1: refused
+endOfLife: {date: "2027-06-28", source: "https://kubernetes.io/releases/1.36/"}
 
 images:
 - first: 1.36.0

@@ -1,6 +1,7 @@
 # Rules for upgrades to v1.37. A minor is known to upgrade-cp when it has such a file.
 minor: "1.37"
 cgroupV1: refused
+endOfLife: {date: "2027-10-28", source: "https://kubernetes.io/releases/1.37/"}
 
 # kubeadm 1.37 installs etcd 3.7; kubeadm 1.36 installs 3.6.8, at least up to v1.36.5
 etcd:

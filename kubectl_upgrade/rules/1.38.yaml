@@ -2,6 +2,7 @@
 # They come from the sources of v1.37.3 and of the release candidate v1.38.0-rc.0: compare them with v1.38.0.
 minor: "1.38"
 cgroupV1: refused
+endOfLife: {date: "2028-02-28", source: "https://kubernetes.io/releases/1.38/"}
 
 images:
 - first: 1.38.0

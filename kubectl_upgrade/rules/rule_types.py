@@ -7,7 +7,7 @@ from fnmatch import fnmatchcase
 from typing import Annotated, Literal, TypeAlias, TypeVar
 
 from kubectl_upgrade.model.kubeadm_config import SECTIONS
-from kubectl_upgrade.model.types import EtcdTag, OneOf, Pattern, Size
+from kubectl_upgrade.model.types import Date, EtcdTag, OneOf, Pattern, Size
 from kubectl_upgrade.model.versions import Version
 
 T = TypeVar("T")
@@ -238,12 +238,21 @@ class KernelRule:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class EndOfLife:
+    """The day after which this minor gets no more patch releases, not even for security."""
+
+    date: Date
+    source: Source
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Rules:
     """Everything that is known about an upgrade to this minor."""
 
     minor: Minor
     cgroup_v1: Literal["supported", "refused"]
     """`refused`: the kubelet does not start on cgroup v1 unless failCgroupV1 is false"""
+    end_of_life: EndOfLife | None = None
     etcd: EtcdRule | None = None
     images: Some[ImagesRule] = ()
     containerd: ContainerdRules = field(default_factory=ContainerdRules)

@@ -58,6 +58,11 @@ def test_every_minor_names_the_images_of_its_kubeadm(file: Path) -> None:
     assert shipped_with(int(file.stem[2:])), "its CoreDNS is newer than the library that checks/coredns.py is read from"
 
 
+def test_each_minor_reaches_its_end_of_life_after_the_previous_one():
+    dates = [rules_for(Version.parse(f"v{minor}.0")).end_of_life.date for minor in known_minors()]
+    assert dates == sorted(set(dates))
+
+
 @pytest.mark.parametrize("release", ["v1.30.14", "v1.33.6", "v1.34.0", "v1.34.9", "v1.35.3", "v1.36.0", "v1.37.0"])
 def test_images_of_releases_are_known(release: str) -> None:
     assert images_with(Version.parse(release))
