@@ -24,7 +24,6 @@ find_patches "$with_patches"
 info "kubeadm $*, on a copy of this node's files"
 sources=$(kubelet_sources)
 begin_node_copy
-# kubeadm restarts nothing on a worker, so it can keep its PATH
 run_in_node_copy env -u KUBECONFIG "$kubeadm" "$@" ||
     fail "kubeadm exited with code $?" "$fix_error_above; nothing was changed"
 pause=

@@ -40,8 +40,8 @@ trial_args() {
 # has accepted all its settings by then.
 start_isolated_kubelet() {
     # shellcheck disable=SC2016 # the inner shell expands these
-    run_on_overlay 'exec timeout 20 unshare --net "$@" --root-dir=/var/lib/kubelet --cert-dir=/tmp/certificates \
-        --container-runtime-endpoint=unix:///tmp/nobody.sock' "$kubelet" "$@" --config="$config" 2>&1 </dev/null
+    run_on_overlay 'exec unshare --pid --fork --kill-child timeout 20 unshare --net "$@" --root-dir=/var/lib/kubelet \
+        --cert-dir=/tmp/certificates --container-runtime-endpoint=unix:///tmp/nobody.sock' "$kubelet" "$@" --config="$config" 2>&1 </dev/null
 }
 
 # source_of_error ERROR: print the file or ConfigMap that has the setting which the kubelet's error names.

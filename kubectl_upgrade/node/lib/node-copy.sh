@@ -1,6 +1,6 @@
 # Let kubeadm write this node's new files into a copy, `node_copy`, which has the same directories as /. Nothing on the node changes.
 
-include static-pod find-kubeadm render-manifests kept-settings kept-manifests certificate-names
+include static-pod find-kubeadm render-manifests kept-settings kept-manifests certificate-names read-only-systemctl
 
 node_copy=$UPGRADE_CP_KEEP/next
 
@@ -93,17 +93,18 @@ finish_node_copy() {
     rm -rf "$node_copy/etc/kubernetes/tmp" "$node_copy/var/lib/kubelet/pki"
 }
 
-# run_in_node_copy COMMAND…: run it in a private mount namespace, where the copy covers the node's directories.
+# run_in_node_copy COMMAND…: run it in a private mount namespace, where the copy covers the node's directories and
+# systemctl only answers queries.
 run_in_node_copy() {
     local code socket=/var/lib/kubelet/instance-config.yaml
     # shellcheck disable=SC2016 # the inner shell expands these variables
-    unshare --mount --propagation slave /bin/sh -c '
+    unshare --mount --propagation slave /bin/sh -c "$read_only_systemctl"'
         node_copy=$1 pki=$2
         shift 2
         for directory in /etc/kubernetes /var/lib/kubelet "$pki"; do
             mount --bind "$node_copy$directory" "$directory" || exit
         done
-        exec "$@"
+        use_read_only_systemctl /etc/kubernetes/tmp/bin && exec "$@"
     ' sh "$node_copy" "$pki" "$@" </dev/null
     code=$?
     # The first kubeadm that writes this file removes the runtime's socket from the Node. From then on the node needs the file,
@@ -112,10 +113,10 @@ run_in_node_copy() {
     return "$code"
 }
 
-# kubeadm_in_node_copy ARGUMENT…: without systemctl on its PATH, kubeadm restarts nothing.
+# kubeadm_in_node_copy ARGUMENT…
 kubeadm_in_node_copy() {
     local output
-    output=$(run_in_node_copy env -i PATH=/nowhere HOME=/root "$(command -v "$kubeadm")" "$@" 2>&1) ||
+    output=$(run_in_node_copy env -u KUBECONFIG "$kubeadm" "$@" 2>&1) ||
         fail "kubeadm $1 $2 cannot write this node's files: $(printf '%s' "$output" | tail -n 3 | tr '\n' ' ')" \
             "fix that error, then apply again; nothing was changed"
 }

@@ -1,16 +1,19 @@
 # Let kubeadm generate this node's kubelet configuration without changing the node.
 
-# run_on_overlay SCRIPT ARGUMENT…: run a shell script with a private /tmp, and with in-memory overlays on /etc/kubernetes and
-# /var/lib/kubelet. Returns 90 if this node cannot mount them.
+include read-only-systemctl
+
+# run_on_overlay SCRIPT ARGUMENT…: run a shell script with a private /tmp, in-memory overlays on /etc/kubernetes and
+# /var/lib/kubelet, and a systemctl that only answers queries. Returns 90 if this node cannot mount them.
 run_on_overlay() {
     # shellcheck disable=SC2016 # the inner shell expands these
-    unshare --mount --propagation slave --pid --fork --kill-child /bin/sh -c '
+    unshare --mount --propagation slave /bin/sh -c "$read_only_systemctl"'
         copy() {
             over=/tmp/$(basename "$1")
             mkdir -p "$over/upper" "$over/work" &&
                 mount -t overlay overlay -o "lowerdir=$1,upperdir=$over/upper,workdir=$over/work" "$1"
         }
-        mount -t tmpfs -o mode=700 tmpfs /tmp && copy /var/lib/kubelet && copy /etc/kubernetes || exit 90
+        mount -t tmpfs -o mode=700 tmpfs /tmp && copy /var/lib/kubelet && copy /etc/kubernetes &&
+            use_read_only_systemctl /tmp/bin || exit 90
         script=$1
         shift
         eval "$script"
@@ -26,7 +29,7 @@ render_kubelet() {
         mkdir /tmp/configuration
         # kubeadm reads the runtime endpoint from these
         cp /var/lib/kubelet/instance-config.yaml /var/lib/kubelet/kubeadm-flags.env /tmp/configuration/ 2>/dev/null
-        if ! KUBEADM_UPGRADE_DRYRUN_DIR=/tmp/configuration timeout 25 "$kubeadm" upgrade node phase kubelet-config \
+        if ! KUBEADM_UPGRADE_DRYRUN_DIR=/tmp/configuration timeout -k 1 25 "$kubeadm" upgrade node phase kubelet-config \
             --dry-run "$@" >/tmp/said 2>&1 </dev/null; then
             grep -v "To see the stack trace" /tmp/said | tail -n 3
             exit 1
