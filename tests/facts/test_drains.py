@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kubectl_upgrade.facts.pods import guard, keeps_empty_dir, moving_pod, must_move, read_moving_pods, selector
+from kubectl_upgrade.facts.pods import keeps_empty_dir, moving_pod, must_move, pdb_matcher, read_moving_pods, selector
 from kubectl_upgrade.model.nodes import MovingPod
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.store import PODS
@@ -48,15 +48,15 @@ def test_a_drain_moves_only_pods_that_need_it(raw: Json, *, moves: bool) -> None
 def test_a_pod_is_parsed() -> None:
     raw = pod(REPLICA_SET, labels={"app": "web"})
     raw["spec"]["volumes"].append({"name": "cache", "emptyDir": {}})
-    guards = [
-        guard(budget("web", {"matchLabels": {"app": "web"}})),
-        guard(budget("other", {"matchLabels": {"x": "1"}})),
+    matchers = [
+        pdb_matcher(budget("web", {"matchLabels": {"app": "web"}})),
+        pdb_matcher(budget("other", {"matchLabels": {"x": "1"}})),
     ]
     expected = MovingPod(
         namespace="shop", name="a", node="w1", managed=True, owner="web-1", empty_dir=True, budgets=("web",)
     )
-    assert moving_pod(raw, guards) == expected
-    alone = moving_pod(pod(phase="Pending"), guards)
+    assert moving_pod(raw, matchers) == expected
+    alone = moving_pod(pod(phase="Pending"), matchers)
     assert (alone.managed, alone.pending, alone.ready, alone.budgets) == (False, True, False, ())
     assert not keeps_empty_dir({"spec": {"volumes": None}})
 
@@ -98,10 +98,12 @@ def test_a_budget_is_parsed() -> None:
             {"type": "DisruptionAllowed", "status": "False", "reason": "SyncFailed", "message": "no controller ref"}
         ],
     }
-    seen = guard(raw).budget
+    seen = pdb_matcher(raw).budget
     assert (seen.rule, seen.allowed, seen.current, seen.desired, seen.expected) == ("maxUnavailable: 1", 0, 2, 3, 4)
     assert (seen.observed, seen.unready_may_go, seen.trouble) == (False, True, "SyncFailed: no controller ref")
-    fine = guard(budget("web", {}) | {"status": {"conditions": [{"type": "DisruptionAllowed", "status": "True"}]}})
+    fine = pdb_matcher(
+        budget("web", {}) | {"status": {"conditions": [{"type": "DisruptionAllowed", "status": "True"}]}}
+    )
     assert (fine.budget.observed, fine.budget.trouble) == (True, "")
 
 
@@ -115,7 +117,7 @@ def test_a_budget_is_parsed() -> None:
     ],
 )
 def test_an_unreadable_budget_selects_nothing_and_says_why(raw: Json) -> None:
-    odd = guard(raw)
+    odd = pdb_matcher(raw)
     assert odd.budget.trouble.startswith("it cannot be read")
     assert odd.budget.rule == ""
     assert not odd.selects({"app": "web"})
