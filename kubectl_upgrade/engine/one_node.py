@@ -302,7 +302,6 @@ async def _act(  # noqa: PLR0913, PLR0917 - the step, its target, and its lines 
         fence=run.fence,
         id=step_id,
         last=past.attempt(planned),
-        by_hand=planned.step.by_hand(target),
         if_lost=if_lost(run.plan, target),
         may_retry=may_retry,
         on_failure=run.failed_units.add,

@@ -55,7 +55,9 @@ def review_data(plan: Plan, review: Review, stages: Iterable[StageReview]) -> Js
                 "stage": stage.name,
                 "about": list(stage.about),
                 "parts": [
-                    {"targets": names, "steps": [one._asdict() for one in doing]} for doing, names in stage.parts
+                    # `command` is always empty; it remains for programs that read it
+                    {"targets": names, "steps": [{**one._asdict(), "command": ""} for one in doing]}
+                    for doing, names in stage.parts
                 ],
             }
             for stage in stages

@@ -132,8 +132,8 @@ def _collapsed(stage: StageReview) -> Iterator[str]:
     yield from (f"{plain(line)}\n" for line in more)
     for steps, names in stage.parts:
         yield f"**{plain(some_of(names, 20))}**\n"
-        rows = ((step.title, step.arguments, step.command) for step in steps)
-        yield from table(("step", "arguments", "equivalent command"), rows)
+        rows = ((step.step, step.title, step.arguments) for step in steps)
+        yield from table(("step", "what it does", "arguments"), rows)
         yield ""
     yield "</details>\n"
 

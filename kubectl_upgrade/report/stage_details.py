@@ -21,8 +21,6 @@ class StepDetail(NamedTuple):
     title: str
     arguments: str
     """the step's `with`, by name: `version: v1.37.3, timeoutSeconds: 300`"""
-    command: str
-    """the equivalent kubeadm or package manager commands, joined by `&&`; empty if there are none"""
     action: str
     """the script that runs on the node, with its arguments; empty if the step only uses the API"""
 
@@ -50,8 +48,8 @@ def stages(plan: Plan, node: str = "") -> Iterator[StageReview]:
         parts: dict[tuple[StepDetail, ...], list[str]] = {}
         for target in targets:
             if node in {"", target.name}:
-                runs = (_runs(plan, step, target) for step in steps)
-                details = tuple(StepDetail(*head, *run) for head, run in zip(heads, runs, strict=True))
+                actions = (_action(plan, step, target) for step in steps)
+                details = tuple(StepDetail(*head, action) for head, action in zip(heads, actions, strict=True))
                 parts.setdefault(details, []).append(target.name)
         if parts or not node:
             comment = stage_comment(stage, targets, upgrade=plan.purpose == "upgrade")
@@ -60,8 +58,7 @@ def stages(plan: Plan, node: str = "") -> Iterator[StageReview]:
             yield StageReview(f"{hop.to}/{stage.stage}", tuple(about), tuple(parts.items()))
 
 
-def _runs(plan: Plan, step: Step, target: Target) -> tuple[str, str]:
-    """The step's equivalent command and its action."""
+def _action(plan: Plan, step: Step, target: Target) -> str:
     if isinstance(target, WholeCluster) or (action := step.action(target, plan.cluster_configuration)) is None:
-        return "", ""
-    return " && ".join(step.commands(target, plan.cluster_configuration)), " ".join((action.name, *action.args))
+        return ""
+    return " ".join((action.name, *action.args))

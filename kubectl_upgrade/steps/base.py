@@ -233,18 +233,6 @@ class Step:
         """Whether a later action of this run has reverted this one, so that it has to run again."""
         return False
 
-    def by_hand(self, target: NodeTarget) -> str:
-        """The equivalent command that an operator can run on the node, suggested after a failure; empty if none."""
-        return ""
-
-    def commands(self, target: NodeTarget, configuration: ClusterConfiguration) -> tuple[str, ...]:
-        """The kubeadm, package manager and similar commands that the step runs, for `show`.
-
-        Override this where they only work inside the step, for example on a copy of the node's files.
-        """
-        command = self.by_hand(target)
-        return (command,) if command else ()
-
     async def run(self, context: StepContext) -> None:
         """Run the step: by default, its action."""
         await context.act()

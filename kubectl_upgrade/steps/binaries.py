@@ -12,8 +12,6 @@ from kubectl_upgrade.model.types import MinorLine, Pattern, Size
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.packages import FAMILIES
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, StepContext, step
-from kubectl_upgrade.steps.command_lines import kubeadm_images, render_manifests
-from kubectl_upgrade.steps.kubeadm import kubeadm_upgrade
 from kubectl_upgrade.steps.renewal import manifest_arguments
 
 
@@ -34,9 +32,6 @@ class FetchPackages(Step):
             1800,
         )
 
-    def commands(self, target: NodeTarget, configuration: ClusterConfiguration) -> tuple[str, ...]:
-        return (FAMILIES[target.packages].download_command(self.version.bare),)
-
 
 @step("pull images", undo="the kubelet removes unused images", non_disruptive=True)
 class PullImages(Step):
@@ -50,10 +45,6 @@ class PullImages(Step):
         etcd = "external" if configuration.etcd == "external" else configuration.etcd_image_tag
         role: Literal["control-plane", "worker"] = "control-plane" if isinstance(target, ControlPlane) else "worker"
         return Action("pull-images", pull_images_arguments(self.version, etcd, configuration, role), 1800)
-
-    def commands(self, target: NodeTarget, configuration: ClusterConfiguration) -> tuple[str, ...]:
-        # a worker pulls only some of the listed images, through its container runtime
-        return (kubeadm_images("pull" if isinstance(target, ControlPlane) else "list", self.version, configuration),)
 
 
 @step(
@@ -78,9 +69,6 @@ class InstallKubeadm(Step):
 
     def missing_effect(self, host: HostFacts) -> str | None:
         return older_binary(host, "kubeadm", self.version)
-
-    def by_hand(self, target: NodeTarget) -> str:
-        return FAMILIES[target.packages].by_hand("kubeadm", self.version.bare)
 
 
 @step("install kubelet and kubectl", changes={"held"})
@@ -109,9 +97,6 @@ class InstallKubelet(Step):
 
     def missing_effect(self, host: HostFacts) -> str | None:
         return older_binary(host, "kubelet", self.version)
-
-    def by_hand(self, target: NodeTarget) -> str:
-        return FAMILIES[target.packages].by_hand("kubelet", self.version.bare)
 
 
 def pull_images_arguments(
@@ -193,11 +178,6 @@ class TryControlPlane(Trial):
         further = (*manifest_arguments(target), *(() if self.add_ons else ("add-ons=stay",)))
         return Action(self.NAME, (str(self.version), *backup, *emulated, *further), _LIMIT_SECONDS)
 
-    def commands(self, target: NodeTarget, configuration: ClusterConfiguration) -> tuple[str, ...]:
-        # a rollback takes the manifests from the backup
-        is_rollback = isinstance(target, ControlPlane) and target.backup != "none"
-        return () if is_rollback else render_manifests(configuration)
-
 
 @step("test that the new kubelet starts", undo=_UNDO, non_disruptive=True)
 class TryKubelet(Trial):
@@ -207,6 +187,3 @@ class TryKubelet(Trial):
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (str(self.version), target.patches), 300)
-
-    def commands(self, target: NodeTarget, configuration: ClusterConfiguration) -> tuple[str, ...]:
-        return (kubeadm_upgrade("node phase kubelet-config --dry-run", target, ()),)

@@ -6,10 +6,8 @@ from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.model.types import EtcdTag, EtcdTagOrNone, KubeadmError, MinorLine
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.packages import FAMILIES
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, step
 from kubectl_upgrade.steps.binaries import older_binary
-from kubectl_upgrade.steps.command_lines import RENEW_CERTIFICATES, render_manifests, write_kubelet_config
 from kubectl_upgrade.steps.kubeadm import ignored, older_manifest
 from kubectl_upgrade.steps.rollback import PUTS_ITSELF_BACK, FromBackup
 
@@ -28,11 +26,6 @@ class KubeadmPreflight(Step):
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (str(self.version), ignored(self.ignore_preflight_errors)), 900)
-
-    def by_hand(self, target: NodeTarget) -> str:
-        errors = f" --ignore-preflight-errors={ignored(self.ignore_preflight_errors)}"
-        command = f"sudo kubeadm upgrade apply phase preflight {self.version} --yes"
-        return command + errors if self.ignore_preflight_errors else command
 
 
 @step(
@@ -54,10 +47,6 @@ class ReplaceControlPlane(Step):
 
     def missing_effect(self, host: HostFacts) -> str | None:
         return older_manifest(host, self.version) or older_binary(host, "kubelet", self.version)
-
-    def commands(self, target: NodeTarget, configuration: ClusterConfiguration) -> tuple[str, ...]:
-        install = FAMILIES[target.packages].by_hand("kubelet", self.version.bare)
-        return (*render_manifests(configuration), write_kubelet_config(target), RENEW_CERTIFICATES, install)
 
 
 @step(
@@ -82,9 +71,6 @@ class ReplaceStaticPods(Step):
 
     def missing_effect(self, host: HostFacts) -> str | None:
         return older_manifest(host, self.version)
-
-    def commands(self, target: NodeTarget, configuration: ClusterConfiguration) -> tuple[str, ...]:
-        return (*render_manifests(configuration), RENEW_CERTIFICATES)
 
 
 @step("upgrade etcd to a newer patch version", undo=PUTS_ITSELF_BACK, changes={"etcd", "manifests"})
@@ -116,6 +102,3 @@ class RestoreControlPlane(FromBackup):
         etcd = () if self.etcd_tag == "none" else (f"etcd={self.etcd_tag}",)
         args = (self.backup_of(target), str(self.version), target.packages, *etcd)
         return Action(self.NAME, args, _LIMIT_SECONDS)
-
-    def commands(self, target: NodeTarget, configuration: ClusterConfiguration) -> tuple[str, ...]:
-        return (FAMILIES[target.packages].by_hand("kubelet", self.version.bare),)

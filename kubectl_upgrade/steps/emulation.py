@@ -12,11 +12,10 @@ from kubectl_upgrade.model.types import MinorLine
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG, PATCH_KUBEADM_CONFIG, change_kubeadm_config
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, StepContext, step
-from kubectl_upgrade.steps.kubeadm import KUBELETS_GRACE, LIMIT_SECONDS, Grace, kubeadm_upgrade, optional_arguments
+from kubectl_upgrade.steps.kubeadm import KUBELETS_GRACE, LIMIT_SECONDS, Grace, optional_arguments
 from kubectl_upgrade.world import Json
 
 _REMOVE_ANNOTATION = f"kubectl -n kube-system annotate cm kubeadm-config {EMULATION_ANNOTATION}-"
-_COMMAND = "node phase control-plane --certificate-renewal=false --etcd-upgrade=false"
 
 
 @step(
@@ -80,9 +79,6 @@ class RewriteManifests(Step):
         optional = optional_arguments(target, grace_seconds=self.apiserver_grace_seconds, nudge=self.nudge_kubelet)
         return Action(self.NAME, (str(self.version), target.patches, *optional), LIMIT_SECONDS)
 
-    def by_hand(self, target: NodeTarget) -> str:
-        return kubeadm_upgrade(_COMMAND, target, ())
-
 
 @step("upgrade CoreDNS and kube-proxy")
 class UpgradeAddOns(Step):
@@ -95,9 +91,6 @@ class UpgradeAddOns(Step):
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (str(self.version), target.patches), LIMIT_SECONDS)
-
-    def by_hand(self, target: NodeTarget) -> str:
-        return kubeadm_upgrade("node phase addon all", target, ())
 
 
 async def begin_emulation(context: StepContext, line: str) -> None:

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
+from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.model.types import EtcdLine, EtcdTag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, StepContext, step
 from kubectl_upgrade.steps.binaries import pull_images_arguments
-from kubectl_upgrade.steps.command_lines import kubeadm_images
 
 # More than the time limits of etcdctl and etcdutl in the action together.
 _LIMIT_SECONDS = 6000
@@ -17,10 +16,9 @@ _ETCDCTL = (
     "sudo /proc/$(pgrep -xo etcd)/root/usr/local/bin/etcdctl --cacert /etc/kubernetes/pki/etcd/ca.crt "
     "--cert /etc/kubernetes/pki/etcd/healthcheck-client.crt --key /etc/kubernetes/pki/etcd/healthcheck-client.key"
 )
-_DOWNGRADE = f"{_ETCDCTL} --endpoints https://127.0.0.1:2379 downgrade"
 # Undoes allow-etcd-downgrade when a run is aborted.
 CANCEL = Action("cancel-etcd-downgrade", (), 60)
-CANCEL_BY_HAND = f"{_DOWNGRADE} cancel"
+CANCEL_BY_HAND = f"{_ETCDCTL} --endpoints https://127.0.0.1:2379 downgrade cancel"
 
 
 @step(
@@ -51,11 +49,6 @@ class BackupEtcd(Step):
                 then = "A rollback needs them from at least one control plane" if objects else "Take one yourself"
                 context.notify(f"the backup does not include {lacks}. {then}")
 
-    def by_hand(self, target: NodeTarget) -> str:
-        if isinstance(target, ControlPlane) and target.etcd_member == "external":
-            return "etcdctl --endpoints URL --cacert FILE --cert FILE --key FILE snapshot save snapshot.db"
-        return f"{_ETCDCTL} snapshot save /var/lib/etcd/snapshot.db"
-
 
 @step("pull etcd's image", undo="the kubelet removes unused images", non_disruptive=True, action="pull-images")
 class PullEtcd(Step):
@@ -71,9 +64,6 @@ class PullEtcd(Step):
         args = pull_images_arguments(self.version, self.tag, configuration, "control-plane")
         return Action(self.ACTION, args, 1800)
 
-    def commands(self, target: NodeTarget, configuration: ClusterConfiguration) -> tuple[str, ...]:
-        return (kubeadm_images("pull", self.version, configuration),)
-
 
 @step("allow a downgrade of etcd to its previous minor version", undo="`abort` runs `etcdctl downgrade cancel`")
 class AllowEtcdDowngrade(Step):
@@ -87,6 +77,3 @@ class AllowEtcdDowngrade(Step):
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (self.line,), 600)
-
-    def by_hand(self, target: NodeTarget) -> str:
-        return f"{_DOWNGRADE} enable {self.line}"

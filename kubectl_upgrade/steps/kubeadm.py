@@ -49,9 +49,6 @@ class KubeadmApply(Step):
     def missing_effect(self, host: HostFacts) -> str | None:
         return older_manifest(host, self.version)
 
-    def by_hand(self, target: NodeTarget) -> str:
-        return kubeadm_upgrade(f"apply {self.version} --yes", target, self.ignore_preflight_errors, self.emulated)
-
 
 @step("kubeadm upgrade node", changes={"apiserver", "controllerManager", "scheduler", "etcd", "manifests"})
 class KubeadmNode(Step):
@@ -78,9 +75,6 @@ class KubeadmNode(Step):
 
     def missing_effect(self, host: HostFacts) -> str | None:
         return older_manifest(host, self.version)
-
-    def by_hand(self, target: NodeTarget) -> str:
-        return kubeadm_upgrade("node", target, self.ignore_preflight_errors, self.emulated)
 
 
 # run by `abort`, because kubeadm may have been interrupted before the preserved settings were restored
@@ -120,14 +114,6 @@ def optional_arguments(
         f"emulated={emulated.removeprefix('v')}": emulated != "none",
     }
     return tuple(argument for argument, is_wanted in wanted.items() if is_wanted)
-
-
-def kubeadm_upgrade(command: str, target: NodeTarget, errors: tuple[str, ...], emulated: str = "none") -> str:
-    """The kubeadm command line, as an operator would type it on the node."""
-    patches = " --patches /etc/kubernetes/patches" if target.patches == "standard" else ""
-    accepted = f" --ignore-preflight-errors={ignored(errors)}" if errors else ""
-    skipped = " --skip-phases=addon" if emulated != "none" else ""
-    return f"sudo kubeadm upgrade {command}{patches}{accepted}{skipped}"
 
 
 def older_manifest(host: HostFacts, version: Version) -> str | None:

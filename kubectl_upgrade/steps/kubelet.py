@@ -11,9 +11,8 @@ from kubectl_upgrade.model.types import KubeadmError, OneOf, Size
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, step
 from kubectl_upgrade.steps.binaries import older_binary
-from kubectl_upgrade.steps.kubeadm import ignored, kubeadm_upgrade
+from kubectl_upgrade.steps.kubeadm import ignored
 
-_FILE = "/var/lib/kubelet/kubeadm-flags.env"
 _POD_INFRA = "pod-infra-container-image"
 # flags that only the kubeadm of this minor removes from that file when it upgrades a node
 # 1.35: https://github.com/kubernetes/kubernetes/pull/133778; gone again in 1.36: kubernetes/kubeadm#3108
@@ -41,9 +40,6 @@ class PrepareKubelet(Step):
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         args = (str(self.version), target.patches, target.packages, ignored(self.ignore_preflight_errors))
         return Action(self.NAME, args, 900)
-
-    def by_hand(self, target: NodeTarget) -> str:
-        return kubeadm_upgrade("node", target, self.ignore_preflight_errors)
 
 
 @step(
@@ -82,9 +78,6 @@ class CleanKubeletFlags(Step):
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, self.flags, 60)
 
-    def by_hand(self, target: NodeTarget) -> str:
-        return f"sudo sed -i -E 's/ ?--({'|'.join(self.flags)})=[^ \"]*//' {_FILE}"
-
 
 @step(
     "restart the kubelet",
@@ -103,9 +96,6 @@ class RestartKubelet(Step):
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action("restart-kubelet", (str(self.version), target.packages), 900)
 
-    def by_hand(self, target: NodeTarget) -> str:
-        return "sudo systemctl daemon-reload && sudo systemctl restart kubelet"
-
 
 @step(
     "point the kubelet at the control plane endpoint",
@@ -123,6 +113,14 @@ class KubeletViaEndpoint(Step):
         return Action("kubelet-via-endpoint", (host, str(port)), ENDPOINT_LIMIT)
 
 
+# What an operator runs on a node that `abort` cannot reach. The previous server is saved on the node; the plan has
+# neither its address nor its port.
+RESTORE_SERVER_BY_HAND = (
+    "sudo sh -c 'server=$(sed -n 1p /var/lib/upgrade-cp/keep-*/kubelet-server) && "
+    'sed -i "s|^\\( *server: \\).*|\\1$server|" /etc/kubernetes/kubelet.conf && systemctl restart kubelet\''
+)
+
+
 @step("point the kubelet back at its local API server")
 class KubeletViaOwnApiserver(Step):
     """Restore the server that kubelet-via-endpoint replaced in kubelet.conf, unless kubeadm has done so, and restart
@@ -131,13 +129,6 @@ class KubeletViaOwnApiserver(Step):
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action("kubelet-via-own-apiserver", (), ENDPOINT_LIMIT)
-
-    def by_hand(self, target: NodeTarget) -> str:
-        # the previous server is saved on the node; the plan has neither its address nor its port
-        return (
-            "sudo sh -c 'server=$(sed -n 1p /var/lib/upgrade-cp/keep-*/kubelet-server) && "
-            'sed -i "s|^\\( *server: \\).*|\\1$server|" /etc/kubernetes/kubelet.conf && systemctl restart kubelet\''
-        )
 
 
 def flags_left(kubelet: Version, to: Version) -> tuple[str, ...]:

@@ -18,7 +18,6 @@ from kubectl_upgrade.model.system import Boot, Reboot
 from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.types import Seconds
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.packages import FAMILIES
 from kubectl_upgrade.steps.api_objects import read_node
 from kubectl_upgrade.steps.base import SHOWN, Action, NodeTarget, Step, StepContext, machine, step
 from kubectl_upgrade.steps.draining.evictions import pod_name
@@ -48,9 +47,6 @@ class FetchUpdates(Step):
             if line.startswith(("update ", "held ")):
                 context.record(line)
 
-    def commands(self, target: NodeTarget, configuration: ClusterConfiguration) -> tuple[str, ...]:
-        return FAMILIES[target.packages].update_commands(self.take, download=True)
-
 
 @step("install OS updates", undo="not possible: package repositories do not keep previous versions")
 class InstallUpdates(Step):
@@ -63,9 +59,6 @@ class InstallUpdates(Step):
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (self.take,), 3600)
-
-    def commands(self, target: NodeTarget, configuration: ClusterConfiguration) -> tuple[str, ...]:
-        return FAMILIES[target.packages].update_commands(self.take, download=False)
 
 
 @step("reboot", undo="not possible")
@@ -81,9 +74,6 @@ class RebootNode(Step):
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (self.when,), self.timeout_seconds, reboots=True)
-
-    def commands(self, target: NodeTarget, configuration: ClusterConfiguration) -> tuple[str, ...]:
-        return ("sudo systemctl reboot",)
 
     async def run(self, context: StepContext) -> None:
         await _wait_for_volumes(context)

@@ -20,10 +20,9 @@ from kubectl_upgrade.model.types import EtcdTag, Pattern, Size
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG, PATCH_KUBEADM_CONFIG, change_kubeadm_config
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, StepContext, step
-from kubectl_upgrade.steps.kubeadm import LIMIT_SECONDS, kubeadm_upgrade
+from kubectl_upgrade.steps.kubeadm import LIMIT_SECONDS
 from kubectl_upgrade.world import Json
 
-_COMMAND = "node phase control-plane --certificate-renewal=false"
 _FORGET = f"kubectl -n kube-system annotate cm kubeadm-config {ETCD_TAG_ANNOTATION}-"
 # removes the annotation and leaves the tag
 _WITHOUT_ANNOTATION: Json = {"metadata": {"annotations": {ETCD_TAG_ANNOTATION: None}}}
@@ -89,9 +88,6 @@ class MoveEtcd(Step):
         found, wanted = etcd_version(image.rpartition(":")[2]), etcd_version(self.tag)
         older = found is not None and wanted is not None and found < wanted
         return f"the manifest of etcd has the image {image}, not {self.tag}" if older else None
-
-    def by_hand(self, target: NodeTarget) -> str:
-        return kubeadm_upgrade(_COMMAND, target, ())
 
 
 @step("restore etcd.local.imageTag", on="cluster", changes={"etcdImageTag"})

@@ -9,12 +9,6 @@ from typing import Annotated
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
 from kubectl_upgrade.model.types import CertificateName, Size
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, StepContext, step
-from kubectl_upgrade.steps.command_lines import (
-    ISSUE_APISERVER_CERTIFICATE,
-    RENEW_CERTIFICATES,
-    render_manifests,
-    write_kubelet_config,
-)
 from kubectl_upgrade.steps.rollback import PUTS_ITSELF_BACK
 
 _ACTION = "renew-files"
@@ -61,16 +55,6 @@ class ReconfigureNode(Renewal):
             files += ["certificates"] if self.renew_certificates else []
         return Action(self.ACTION, (target.patches, *files), _LIMIT_SECONDS)
 
-    def commands(self, target: NodeTarget, configuration: ClusterConfiguration) -> tuple[str, ...]:
-        commands = [
-            write_kubelet_config(target),
-            *(render_manifests(configuration) if manifest_arguments(target) else ()),
-        ]
-        if isinstance(target, ControlPlane):
-            commands += [ISSUE_APISERVER_CERTIFICATE] if self.names else []
-            commands += [RENEW_CERTIFICATES] if self.renew_certificates else []
-        return tuple(commands)
-
 
 @step("renew certificates in one restart", undo=PUTS_ITSELF_BACK, changes={"etcd"}, action=_ACTION)
 class RenewCertificates(Renewal):
@@ -80,9 +64,6 @@ class RenewCertificates(Renewal):
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.ACTION, ("none", "certificates"), _LIMIT_SECONDS)
-
-    def by_hand(self, target: NodeTarget) -> str:
-        return RENEW_CERTIFICATES
 
 
 def manifest_arguments(target: NodeTarget) -> tuple[str, ...]:

@@ -241,7 +241,7 @@ def test_rehearse_shows_what_faults_do(rehearsed: tuple[Path, str]) -> None:
     message = done.stdout
     assert "the client was killed; rehearsing the next apply" in message
     assert "prepare-kubelet on w1 exited 4" in message
-    assert "to run it manually on w1: sudo kubeadm upgrade node" in message
+    assert "/var/lib/upgrade-cp/units/" in message
     assert "ended at v1.37.3; all locks, labels, cordons and files of this run were removed" in message
     assert f"fault {faults[1]}: fired before the kube-apiserver phase of kubeadm-node on cp2" in message
     assert f"fault {faults[3]}: never fired" in message

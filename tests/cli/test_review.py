@@ -43,37 +43,17 @@ def _run(*words: object, code: int = 0) -> Result:
 def test_show_prints_every_step_and_its_action() -> None:
     out = _run("show", "--text", PLAN).stdout
     assert digest(load_checked(PLAN.read_bytes(), "")) in out
-    assert "      $ sudo apt-get install --allow-change-held-packages 'kubeadm=1.37.3-*'\n" in out
-    assert "      $ sudo kubeadm upgrade apply v1.37.3 --yes\n      script: kubeadm-apply v1.37.3 none none " in out
+    assert "      script: kubeadm-apply v1.37.3 none none " in out
     assert "(timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop)\n" in out
     assert "===== actions/apt-install-kubelet.sh =====\n#!/bin/sh" in out
     # an explanation shared by several stages is printed once
     assert out.count("  # kubeadm first writes the new files to a temporary copy") == 1
 
 
-@pytest.mark.parametrize(
-    ("plan", "step", "command"),
-    [
-        ("three-control-planes", "fetch-packages", "apt-get install --download-only --allow-change-held-packages"),
-        ("three-control-planes", "pull-images", "kubeadm config images pull --kubernetes-version v1.37.3"),
-        ("three-control-planes", "kubeadm-preflight", "kubeadm upgrade apply phase preflight v1.37.3 --yes"),
-        ("three-control-planes", "replace-control-plane", "kubeadm init phase etcd local --dry-run"),
-        ("three-control-planes", "replace-control-plane", "'kubelet=1.37.3-*'"),
-        ("rollback", "restore-control-plane", "apt-get install --allow-change-held-packages 'kubelet="),
-        ("new-settings", "reconfigure-node", "kubeadm upgrade node --skip-phases=preflight,control-plane,addon"),
-        ("patch-night", "fetch-updates", "--with-new-pkgs upgrade --download-only"),
-    ],
-)
-def test_a_step_shows_its_kubeadm_or_package_manager_command(plan, step, command):
-    loaded = load_checked((ROOT / "plans" / f"{plan}.yaml").read_bytes(), "")
-    details = (detail for stage in stages(loaded, "cp1") for steps, _ in stage.parts for detail in steps)
-    assert command in next(detail.command for detail in details if detail.step == step)
-
-
 def test_show_prints_the_steps_of_one_node() -> None:
     out = _run("show", "--node", "w2", PLAN).stdout
     assert "\n  w2\n    - " in out
-    assert "      $ sudo kubeadm upgrade node\n" in out
+    assert "    - prepare-kubelet: " in out
     assert "kubeadm upgrade apply" not in out
     assert "none apt none" not in out
     assert "no node w99" in str(_run("show", "--node", "w99", PLAN, code=1).exception)

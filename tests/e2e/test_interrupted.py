@@ -58,7 +58,6 @@ def test_apply_repairs_a_power_failure_during_kubeadm_and_a_killed_dpkg(cluster:
     assert apply.returncode == 5, output
     assert re.search(r"cp2 .*interrupted by a reboot of the node", output)
     assert f"{TO}/workers/w1/install-kubelet" in output
-    assert "to run it manually on w1: sudo apt-get install" in output
     evidence = re.search(r"diagnostics from w1 \(logs, containers, disk usage\): (\S+)", output)
     assert evidence
     assert "dpkg" in Path(evidence[1]).read_text()

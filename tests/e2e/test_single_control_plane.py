@@ -194,7 +194,7 @@ def test_an_api_server_broken_by_a_wrong_flag_can_be_repaired(single: Lab, tmp_p
     faults.kill(single, "cp1", "kubeadm")
     _, output = apply.communicate(timeout=900)
     assert apply.returncode == 5, output
-    assert f"to run it manually on cp1: sudo kubeadm upgrade apply {TO} --yes" in output
+    assert "kubeadm-apply on cp1 exited" in output
     evidence = re.search(r"diagnostics from cp1 \(logs, containers, disk usage\): (\S+)", output)
     assert evidence
     assert BAD_GATE in Path(evidence[1]).read_text()

@@ -69,7 +69,7 @@ async def test_an_installed_kubelet_is_newer_than_its_api_server():
     operator.model.nodes["cp2"].packages["kubelet"] = Version.parse("v1.37.3")
     assert (
         "cp2: kubelet v1.37.3 is installed and will start when the node restarts; it is newer than the API server that "
-        "it uses (v1.36.3). To revert it: sudo apt-get install --allow-change-held-packages 'kubelet=1.36.3-*'"
+        "it uses (v1.36.3). To revert it, downgrade the kubelet on that node to v1.36.3"
     ) in await operator.abort()
 
 

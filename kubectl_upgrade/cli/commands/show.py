@@ -25,6 +25,8 @@ if TYPE_CHECKING:
     from kubectl_upgrade.report.review import Review
     from kubectl_upgrade.report.stage_details import StageReview
 
+_STEPS = "Steps (`explain STEP` describes each one, and --text prints the scripts that run on the nodes):"
+
 
 class Output(Enum):
     """Output formats of `show`."""
@@ -114,7 +116,7 @@ def review_text(screen: Review, details: list[StageReview], *, scripts: bool = F
     """The review for stdout. `scripts`: also name the script of each step, with its arguments."""
     lines = list(first_screen(screen, sys.stdout))
     if details:
-        lines += ["", *wrapped("", "Steps ($ marks the equivalent command on the node):", sys.stdout)]
+        lines += ["", *wrapped("", _STEPS, sys.stdout)]
     return "\n".join([*lines, *(line for stage in details for line in _stage(stage, scripts=scripts))])
 
 
@@ -148,8 +150,8 @@ def _stage(stage: StageReview, *, scripts: bool) -> Iterator[str]:
     for steps, names in stage.parts:
         yield from wrapped("  ", ", ".join(names), out)
         for step in steps:
-            yield from wrapped("    - ", f"{step.title} ({step.arguments})" if step.arguments else step.title, out)
-            yield from wrapped("      $ ", step.command, out) if step.command else ()
+            arguments = f" ({step.arguments})" if step.arguments else ""
+            yield from wrapped("    - ", f"{step.step}: {step.title}{arguments}", out)
             yield from wrapped("      script: ", step.action, out) if step.action and scripts else ()
 
 

@@ -15,11 +15,9 @@ from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import AccessError, PreflightError
 from kubectl_upgrade.model.facts import HostFacts, Kubeadm
 from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.system import Packages
 from kubectl_upgrade.model.text import natural, some_of
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
-from kubectl_upgrade.packages import FAMILIES
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.backups import backups_of, choose_backups
 from kubectl_upgrade.steps.base import NodeTarget, machine
@@ -108,16 +106,14 @@ def _state(seen: _ClusterState) -> Iterator[str]:
 
 def _not_started(seen: _ClusterState, node: NodeObject) -> Iterator[str]:
     """Report an installed kubelet that is not running yet. The next restart starts it, even if the API is older."""
-    installed, host = seen.installed(node), seen.hosts.get(node.name)
+    installed = seen.installed(node)
     if installed is None or installed == node.kubelet:
         return
     message = f"{node.name}: kubelet {installed} is installed and will start when the node restarts"
     server = seen.servers.get(node.name, min(seen.servers.values()))
     if installed.minors_above(server) > 0:
         message += f"; it is newer than the API server that it uses ({server})"
-        packages = host.packages if isinstance(host, HostFacts) else None
-        if isinstance(packages, Packages) and packages.family in FAMILIES:
-            message += f". To revert it: {FAMILIES[packages.family].by_hand('kubelet', node.kubelet.bare)}"
+        message += f". To revert it, downgrade the kubelet on that node to {node.kubelet}"
     yield message
 
 

@@ -27,7 +27,7 @@ from kubectl_upgrade.steps.base import Action, Managed, NodeTarget, WholeCluster
 from kubectl_upgrade.steps.emulation import EndEmulation, finish_emulation
 from kubectl_upgrade.steps.etcd import CANCEL, CANCEL_BY_HAND, AllowEtcdDowngrade
 from kubectl_upgrade.steps.kubeadm import GIVE_BACK, KeepSettings, KubeadmApply
-from kubectl_upgrade.steps.kubelet import KubeletViaEndpoint, KubeletViaOwnApiserver
+from kubectl_upgrade.steps.kubelet import RESTORE_SERVER_BY_HAND, KubeletViaEndpoint, KubeletViaOwnApiserver
 from kubectl_upgrade.steps.released import PinEtcd, UnpinEtcd, clear_pin, forget_pin, read_pin
 
 _VIA_OWN = KubeletViaOwnApiserver()
@@ -71,7 +71,7 @@ def manual_undo(run: Run, target: NodeTarget) -> str:
 
 
 def _by_hand(target: NodeTarget) -> str:
-    return f"on {target.name}: {_VIA_OWN.by_hand(target)}"
+    return f"on {target.name}: {RESTORE_SERVER_BY_HAND}"
 
 
 def _pairs(run: Run, target: NodeTarget) -> Iterator[tuple[StepId, StepId]]:

@@ -41,8 +41,6 @@ class ActionRunner:
     id: StepId
     last: Attempt | None
     progress: Callable[[str], None]
-    by_hand: str = ""
-    """the equivalent manual command, suggested after a failure"""
     command: str = "apply"
     """the subcommand that retries a failed action"""
     if_lost: str = ""
@@ -142,12 +140,11 @@ class ActionRunner:
         if status.exit_code == 0:
             return self.printed.text
         self.on_failure(unit)
-        instead = f"\n      to run it manually on {self.machine.name}: {self.by_hand}" if self.by_hand else ""
         raise StepError(
             f"{self.id}: {action.name} on {self.machine.name} exited {status.exit_code}. Last "
             f"output:\n{self.printed.tail}",
             fix=f"fix the cause, then run {self.command} again to retry {action.name} and continue (full output on "
-            f"{self.machine.name}: /var/lib/upgrade-cp/units/{unit}/output){instead}",
+            f"{self.machine.name}: /var/lib/upgrade-cp/units/{unit}/output)",
         )
 
 
