@@ -5,6 +5,7 @@ version that kubeadm asks for, and etcdctl and etcdutl are the newest patches, i
 CoreDNS, in coredns/, whose image gets the tag that kubeadm asks for.
 """
 
+import json
 import os
 import re
 from dataclasses import dataclass
@@ -26,6 +27,8 @@ COREDNS_PROGRAM = Path(__file__).parent / "files/coredns.go"
 # omitting DWARF, which is not needed here, and collecting garbage less often saves 15% of a build's CPU time
 FLAGS = ("-mod=readonly", "-trimpath", "-gcflags=all=-dwarf=false")
 ENVIRONMENT = {"CGO_ENABLED": "0", "GOGC": "400"}
+# the Go version that a go.mod file requires → the toolchain that the go command downloads for it
+TOOLCHAINS = {"1.27": "go1.27.3"}
 STRIPPED = "-s -w"
 STAMPED_PACKAGES = ("k8s.io/component-base/version", "k8s.io/client-go/pkg/version")
 # Binaries embed their build time, so a fixed time keeps them reproducible.
@@ -81,8 +84,12 @@ def source_version_in(file: Path, module: str) -> str:
 
 
 def newest(minor: str) -> Version:
-    """The patch version that the minor's directory builds."""
-    return Version.parse(source_version(minor, "kubernetes", "k8s.io/kubernetes"))
+    """The patch version that the minor's directory builds. A release candidate is linked as the release."""
+    return Version.parse(_pinned(minor).partition("-")[0])
+
+
+def _pinned(minor: str) -> str:
+    return source_version(minor, "kubernetes", "k8s.io/kubernetes")
 
 
 def real_release(minor: str) -> Version | None:
@@ -92,7 +99,12 @@ def real_release(minor: str) -> Version | None:
 
 
 def known() -> tuple[str, ...]:
-    """All minors that have a directory, lowest first."""
+    """The minors whose directory has a final release, lowest first. Defaults and CI use only these."""
+    return tuple(minor for minor in buildable() if "-" not in _pinned(minor))
+
+
+def buildable() -> tuple[str, ...]:
+    """All minors that have a directory, including release candidates, lowest first."""
     return tuple(sorted((folder.name for folder in MINORS.iterdir()), key=lambda name: int(name.split(".")[1])))
 
 
@@ -168,18 +180,24 @@ def tools(cache: Cache, name: str, module: Path, linker: str, program: Path | No
         "go.mod": (module / "go.mod").read_text(),
         "go.sum": (module / "go.sum").read_text(),
         "flags": " ".join((*FLAGS, linker)),
-        "go": run(["go", "env", "GOVERSION"]).out,
+        "go": run(["go", "env", "GOVERSION"], env=environment(module)).out,
         **({"program": program.read_text()} if program else {}),
     }
 
     def make(folder: Path) -> None:
         argv = ["go", "build", *FLAGS, "-ldflags", linker, "-o", f"{folder}/", program or "tool"]
-        run(argv, cwd=module, env=ENVIRONMENT, limit=LIMIT)
+        run(argv, cwd=module, env=environment(module), limit=LIMIT)
         server = folder / "server"
         if server.exists():  # Go names a binary after its directory, so etcd's would be called server
             server.rename(folder / "etcd")
 
     return cache.folder(name, inputs, make)
+
+
+def environment(module: Path) -> dict[str, str]:
+    """The environment of the go command for a module."""
+    required = re.findall(r"^go (\d+\.\d+)", (module / "go.mod").read_text(), re.MULTILINE)[0]
+    return ENVIRONMENT | ({"GOTOOLCHAIN": TOOLCHAINS[required]} if required in TOOLCHAINS else {})
 
 
 def _line(version: str) -> str:
@@ -188,5 +206,5 @@ def _line(version: str) -> str:
 
 
 def _pause_source(module: Path) -> Path:
-    where = run(["go", "list", "-mod=readonly", "-m", "-f", "{{.Dir}}", "k8s.io/kubernetes"], cwd=module).out.strip()
-    return Path(where) / "build/pause/linux/pause.c"
+    found = run(["go", "mod", "download", "-json", "k8s.io/kubernetes"], cwd=module, env=environment(module))
+    return Path(json.loads(found.out)["Dir"]) / "build/pause/linux/pause.c"

@@ -7,7 +7,7 @@ from tests.lab.errors import LabError
 from tests.lab.versions import Version
 
 
-@pytest.mark.parametrize("minor", minors.known())
+@pytest.mark.parametrize("minor", minors.buildable())
 def test_a_minor_has_every_part(minor: str) -> None:
     assert minors.newest(minor).minor_name == minor
     assert minors.source_version(minor, "etcd", "go.etcd.io/etcd/server/v3")
@@ -15,8 +15,21 @@ def test_a_minor_has_every_part(minor: str) -> None:
 
 
 def test_minors_follow_each_other_without_a_gap() -> None:
-    numbers = [int(name.split(".")[1]) for name in minors.known()]
+    numbers = [int(name.split(".")[1]) for name in minors.buildable()]
     assert numbers == list(range(numbers[0], numbers[-1] + 1))
+
+
+@pytest.mark.parametrize("minor", minors.buildable())
+def test_a_release_candidate_is_never_a_default(minor: str) -> None:
+    final = minors.source_version(minor, "kubernetes", "k8s.io/kubernetes") == str(minors.newest(minor))
+    assert (minor in minors.known()) is final
+    assert (minors.real_release(minor) is not None) is final
+
+
+@pytest.mark.parametrize(("required", "toolchain"), [("1.26.0", None), ("1.26", None), ("1.27.0", "go1.27.3")])
+def test_a_module_that_needs_a_newer_go_gets_a_pinned_toolchain(tmp_path, required, toolchain) -> None:
+    (tmp_path / "go.mod").write_text(f"module example.invalid/lab\n\ngo {required}\n")
+    assert minors.environment(tmp_path).get("GOTOOLCHAIN") == toolchain
 
 
 def test_an_unknown_minor_says_what_is_missing() -> None:
