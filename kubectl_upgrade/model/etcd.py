@@ -54,7 +54,7 @@ class EtcdEndpoint:
     authenticates: bool = False
     """etcd has authentication enabled, so only a user with the root role may take a snapshot"""
     has_tools: bool = False
-    """etcd, etcdctl and etcdutl of this endpoint's minor are installed on the node"""
+    """etcd and etcdctl of this endpoint's minor, and a binary that restores snapshots, are installed on the node"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -47,7 +47,7 @@ EXPECTED = {
 # what a forecast could leave behind on its node
 LEFTOVERS = (
     "pgrep -c kube-apiserver; losetup --list --noheadings | grep -c private-disk; "
-    "ctr --namespace k8s.io snapshots ls | grep -c trial; find /var/lib/upgrade-cp -type p 2>/dev/null | wc -l"
+    "ctr --namespace k8s.io snapshots ls | grep -c ^upgrade-cp-; find /var/lib/upgrade-cp -type p 2>/dev/null | wc -l"
 )
 
 

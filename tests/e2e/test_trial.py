@@ -18,7 +18,7 @@ PATCHES = "/etc/kubernetes/patches"
 # everything on a node that an upgrade would change
 STATE = (
     "cd / && find etc/kubernetes var/lib/kubelet/config.yaml var/lib/kubelet/kubeadm-flags.env -type f "
-    "-exec sha256sum {} + | sort; ls etc/kubernetes; ctr --namespace k8s.io snapshots ls | grep -c trial; "
+    "-exec sha256sum {} + | sort; ls etc/kubernetes; ctr --namespace k8s.io snapshots ls | grep -c ^upgrade-cp-; "
     "mount | grep -v ' /run/containerd\\|kubelet/pods' | sort; "
     "losetup --list --noheadings | grep -c private-disk; ip netns; pgrep -c kube-apiserver; pgrep -c etcd"
 )

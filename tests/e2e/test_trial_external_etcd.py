@@ -83,7 +83,8 @@ def test_the_new_api_server_starts_on_a_snapshot(lab):
 def test_a_backup_has_a_snapshot_and_a_rollback_is_tried_on_a_new_one(lab):
     code, told = act(lab, "backup-etcd", TO)
     assert (code, "snapshot of etcd: hash" in told) == (0, True), told
-    assert "etcd-image" not in lab.run("cp1", "cat /proc/mounts; ctr --namespace k8s.io snapshots ls").out
+    assert "etcd-image" not in lab.run("cp1", "cat /proc/mounts").out
+    assert "upgrade-cp-" not in lab.run("cp1", "ctr --namespace k8s.io snapshots ls").out
     code, told = act(lab, "try-control-plane", FROM, f"01234567-{TO}")
     assert (code, f"the API server of {FROM} would lose nothing" in told) == (0, True), told
 

@@ -244,7 +244,7 @@ def test_other_backups_are_kept_and_listed(etcd: Machine) -> None:
             f"mkdir -p /var/backups && ln -s /tmp {BACKUPS}",
             f"{BACKUPS} must be owned by root and have mode 0700",
         ),
-        ("rm /usr/local/bin/etcdutl", "etcd's image has no etcdutl"),
+        ("rm /usr/local/bin/etcdutl", "the snapshot does not match its checksum"),
         ("echo nonsense >/says", "etcd did not report its size: nonsense"),
         ("printf '#!/bin/sh\necho broken; exit 1\n' >/usr/local/bin/etcdutl", "etcdutl snapshot status: broken"),
         (

@@ -4,7 +4,7 @@
 # A line `Not saved: …` names a part that is missing from the backup.
 
 . "${0%/*}/../lib/action.sh"
-include await-etcd etcd-tools saved-objects
+include await-etcd etcd-snapshot etcd-tools saved-objects
 
 # Everything written here holds Secrets.
 umask 077
@@ -25,7 +25,10 @@ print_checksums() {
 # A failed attempt removes its files; those that a reboot leaves behind are removed by the next attempt.
 clean_up() {
     rm -rf "$partial"
-    if umount "$tools_mount" 2>/dev/null; then remove_image_snapshot "$tools_mount"; fi
+    if [ -d "$tools_mount" ] && find_image_mounter; then
+        umount "$tools_mount" 2>/dev/null
+        release_images
+    fi
 }
 
 # Only root may read the backup, also while it is written.
@@ -81,21 +84,26 @@ require_backup_space() {
         "free up space there, then apply again; after an abort, \`kubectl upgrade-cp backups prune\` deletes older backups"
 }
 
-# The backup includes etcdutl, which restores the snapshot: when etcd is down, its image may be gone and the registry unreachable.
+# The backup includes the binary that restores the snapshot: when etcd is down, its image may be gone and the registry unreachable.
+# It is always named etcdutl, so that the same commands restore every backup.
 save_snapshot() {
-    local output expected revision keys
+    local output etcdutl expected revision keys
     require_backup_space
     # No time limit of etcdctl's own: it notices a member that dies, and a large database takes long.
     output=$(etcdctl 3000 snapshot save "$partial/etcd.db") || fail_unless_forbidden "snapshot save" "$output" || return 1
-    [ -x "$etcd_bin/etcdutl" ] || fail "etcd's image has no etcdutl to verify the snapshot" \
-        "take a backup by hand and remove this step from the plan"
-    output=$(timeout 1800 "$etcd_bin/etcdutl" snapshot status "$partial/etcd.db" -w json </dev/null 2>&1) ||
-        fail "etcdutl snapshot status: $output" "apply again to take a new snapshot"
+    if ! etcdutl=$(find_etcdutl "$etcd_bin"); then
+        snapshot_is_intact "$partial/etcd.db" || fail "the snapshot does not match its checksum" "apply again to take a new snapshot"
+        warn "etcd's image has no binary that restores a snapshot, so the backup has none. The snapshot's checksum is correct." \
+            "To restore it, you need etcdutl from a release of etcd"
+        return 0
+    fi
+    output=$(timeout 1800 "$etcdutl" snapshot status "$partial/etcd.db" -w json </dev/null 2>&1) ||
+        fail "${etcdutl##*/} snapshot status: $output" "apply again to take a new snapshot"
     expected=$(json_number revision "$status") revision=$(json_number revision "$output") keys=$(json_number totalKey "$output")
     if [ "${revision:-0}" -lt "${expected:-1}" ] || [ "${keys:-0}" -eq 0 ]; then
         fail "the snapshot is empty or older than etcd's revision $expected: $output" "apply again to take a new snapshot"
     fi
-    cp "$etcd_bin/etcdutl" "$partial/etcdutl" || fail_to_write "$partial"
+    cp "$etcdutl" "$partial/etcdutl" || fail_to_write "$partial"
     info "snapshot of etcd: hash $(json_number hash "$output"), revision $revision, $keys keys, $(stat -c %s "$partial/etcd.db") bytes"
 }
 

@@ -12,7 +12,7 @@ is_ready() {
         etcd)
             find_member || return
             version=$(manifest_tag etcd | sed -n 's/^v\{0,1\}\([0-9]*\.[0-9]*\.[0-9]*\)-.*/\1/p')
-            { [ -z "$version" ] || "$member/root/usr/local/bin/etcd" --version </dev/null | grep -Fxq "etcd Version: $version"; } &&
+            { [ -z "$version" ] || "$etcd_bin/etcd" --version </dev/null | grep -Fxq "etcd Version: $version"; } &&
                 etcdctl 6 --command-timeout 5s endpoint health >/dev/null
             ;;
         kube-apiserver)

@@ -1,6 +1,6 @@
 # An external etcd, reached with the endpoints and credentials of this node's API server.
 
-include etcd-member
+include etcd-member etcd-snapshot
 
 etcd_is_external() {
     [ ! -e "$etcd_manifest" ]
@@ -39,9 +39,10 @@ END
     [ -n "$etcd_url" ]
 }
 
-# installed_etcd VERSION: print the directory on PATH that has etcd, etcdctl and etcdutl of that version's minor; fail without one.
+# installed_etcd VERSION: print the directory on PATH that has etcd and etcdctl of that version's minor. Fails without one, or if
+# nothing restores a snapshot.
 installed_etcd() {
     local directory
-    directory=$(command -v etcdutl) && directory=${directory%/*} && [ -x "$directory/etcdctl" ] &&
+    directory=$(command -v etcdctl) && directory=${directory%/*} && find_etcdutl "$directory" >/dev/null &&
         timeout 5 "$directory/etcd" --version 2>/dev/null </dev/null | grep -Fq "etcd Version: $(etcd_minor "$1")." && echo "$directory"
 }

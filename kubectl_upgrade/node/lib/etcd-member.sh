@@ -25,6 +25,15 @@ etcd_option() {
     } 2>/dev/null | tail -n 1
 }
 
+# _etcdctl_directory PROCESS: print the directory on its container's PATH that has etcdctl, as seen from the node.
+_etcdctl_directory() {
+    local directory
+    for directory in $(tr '\0' '\n' <"$1/environ" | sed -n 's/^PATH=//p' | tr ':' '\n' | grep -Ex '(/[A-Za-z0-9_-][A-Za-z0-9._-]*)+/?'); do
+        [ ! -x "$1/root$directory/etcdctl" ] || { echo "$1/root$directory" && return; }
+    done 2>/dev/null
+    echo "$1/root/usr/local/bin"
+}
+
 # Set `member` (/proc/PID), `etcd_url` and `etcd_bin`; or set `why` and return 1. Other etcds may run on the node, and any pod can
 # name a process etcd. Its etcdctl runs as root, so the process must match the manifest's address and user.
 find_member() {
@@ -44,7 +53,7 @@ find_member() {
         [ -z "$member" ] || return 1
         member=$process
     done
-    etcd_bin=$member/root/usr/local/bin
+    [ -z "$member" ] || etcd_bin=$(_etcdctl_directory "$member")
     # shellcheck disable=SC2034 # for the caller
     why="etcd is not running: no process advertises $etcd_url"
     [ -n "$member" ]

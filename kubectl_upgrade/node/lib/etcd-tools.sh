@@ -1,6 +1,6 @@
 # The binaries with which an external etcd is saved and copied. checks/external_etcd.py predicts this choice.
 
-include etcd-external container-runtime image-files
+include etcd-external etcd-snapshot container-runtime image-files
 
 # Print the images that can read this etcd's data: that of its own version, then those that this node's kubeadms name.
 _etcd_images() {
@@ -17,26 +17,27 @@ _etcd_images() {
 }
 
 # find_etcd_tools MOUNT_POINT: after find_external_member, set `etcd_bin`; or set `why` and return 1. Installed binaries are
-# preferred. An image is mounted, so call this in a mount namespace of the action's own, and remove_image_snapshot at the end.
+# preferred. An image is mounted, so call this in a mount namespace of the action's own, and release_images at the end.
+# shellcheck disable=SC2034 # `why` is for the caller
 find_etcd_tools() {
-    local images image obtain output pull_log=/dev/null
+    local images image obtain output pull_log=/dev/null unusable=''
     etcd_bin=$(installed_etcd "$etcd_version") && return
     why="etcd $etcd_version is not installed on this node, and neither containerd nor CRI-O can mount an image of it"
     find_image_mounter || return 1
     images=$(_etcd_images)
     for obtain in has_image pull_image; do
         for image in $images; do
-            find_runtime
             "$obtain" "$image" || continue
-            find_image_mounter
-            remove_image_snapshot "$1"
-            etcd_bin=$1/usr/local/bin
-            output=$(mkdir -p "$1" && mount_image "$image" "$1" 2>&1) && return
-            why="the image $image cannot be mounted: $(last_line "$output")"
-            return 1
+            if ! output=$(mkdir -p "$1" && mount_image "$image" "$1" 2>&1); then
+                unusable="the image $image cannot be mounted: $(last_line "$output")"
+                continue
+            fi
+            etcd_bin=$1$(binary_directory "$1" etcd)
+            [ -x "$etcd_bin/etcdctl" ] && find_etcdutl "$etcd_bin" >/dev/null && return
+            unusable="the image $image lacks the binaries to take and restore a snapshot"
+            umount "$1"
         done
     done
-    # shellcheck disable=SC2034 # for the caller
-    why="etcd $etcd_version is not installed on this node, and the image $image cannot be pulled: $(last_line "$(cat "$pull_log")")"
+    why="etcd $etcd_version is not installed on this node, and ${unusable:-the image $image cannot be pulled: $(last_line "$(cat "$pull_log")")}"
     return 1
 }

@@ -1,14 +1,16 @@
 # Mount the files of a container image.
 
-include container-runtime
+include container-runtime containerd-snapshots
 
-# Returns 1 if this node's runtime does not allow that. Sets `layers` to CRI-O's layer directory; it is empty with containerd, which
-# mounts images itself.
+# From util-linux 2.39, mount passes each option to the kernel separately, which limits the list of layers to 255 characters.
+export LIBMOUNT_FORCE_MOUNT2=always
+
+# Returns 1 if this node's runtime does not allow that. Sets `layers` to CRI-O's layer directory; it is empty with containerd.
 find_image_mounter() {
     find_runtime
     layers=
     case $endpoint in
-        *containerd*) command -v ctr >/dev/null && client=ctr ;;
+        *containerd*) command -v ctr >/dev/null ;;
         *crio*)
             layers=$(sed -n 's/^ *graphroot *= *"\([^"]*\)".*/\1/p' /etc/containers/storage.conf 2>/dev/null | tail -n 1)
             layers=${layers:-/var/lib/containers/storage}/overlay
@@ -23,7 +25,7 @@ mount_image() {
     local top lower
     set -- "$(full_image_name "$1")" "$2"
     if [ -z "$layers" ]; then
-        run_image_client mount "$1" "$2"
+        mount_containerd_image "$1" "$2"
         return
     fi
     top=$(sed 's/{"id":/\n&/g' "$layers-images/images.json" | awk -v image="\"$1\"" '
@@ -42,11 +44,17 @@ mount_image() {
     fi
 }
 
-# remove_image_snapshot DIRECTORY: containerd names a snapshot after its mount point, and would reuse it for the next image.
-remove_image_snapshot() {
-    local kind
-    [ -z "$layers" ] || return 0
-    for kind in snapshots leases; do
-        timeout 60 ctr --address "${endpoint#unix://}" --namespace k8s.io "$kind" rm "$1" </dev/null >/dev/null 2>&1
+# binary_directory ROOT NAME: print the directory in which a mounted image has that binary. An image may set any PATH.
+binary_directory() {
+    local directory
+    for directory in /usr/local/sbin /usr/local/bin /usr/sbin /usr/bin /sbin /bin; do
+        [ ! -f "$1$directory/$2" ] || { echo "$directory" && return; }
     done
+    directory=$(find "$1" -name "$2" -type f -perm -u+x -printf '/%P\n' -quit)
+    echo "${directory%/*}"
+}
+
+# Call this when no image is mounted any more, so that the runtime can delete their layers again.
+release_images() {
+    [ -n "$layers" ] || remove_containerd_views
 }

@@ -54,6 +54,7 @@ build_pod_root() {
     mount_image "$2" "$inside/image" >"$inside/log" 2>&1 || return 1
     mount -t overlay overlay -o "lowerdir=$inside/image,upperdir=$inside/upper,workdir=$inside/work" "$inside/root" ||
         return 1
+    binary_directory "$inside/image" "$(basename -- "$(sed -n 's/^word //p' "$inside/pod" | head -n 1)")" >"$inside/binaries"
     sed -n 's/^mount //p' "$inside/pod" >"$inside/mounts"
     while read -r _ _ path; do remove_links "$inside/root" "$path"; done <"$inside/mounts"
     mkdir -p "$inside/root/dev" "$inside/root/proc" "$inside/root/etc"
@@ -75,6 +76,13 @@ build_pod_root() {
             mount_writable "$source" "$inside/root$path" || return 1
         fi
     done <"$inside/mounts"
+}
+
+# pod_search_path COMPONENT: print a PATH that has the node's chroot and the binaries of the component's image.
+pod_search_path() {
+    local binaries
+    binaries=$(cat "$trial_dir/$1/binaries" 2>/dev/null)
+    echo "/usr/local/sbin:$PATH${binaries:+:$binaries}"
 }
 
 # volume_path FILE NAME, volume_type FILE NAME

@@ -61,7 +61,7 @@ start_component() {
     while IFS= read -r line; do
         case $line in "word "*) set -- "$@" "${line#word }" ;; esac
     done <"$trial_dir/$component/pod"
-    env -i "PATH=/usr/local/sbin:$PATH" chroot "$trial_dir/$component/root" "$@" >"$trial_dir/$component/log" 2>&1 </dev/null &
+    env -i "PATH=$(pod_search_path "$component")" chroot "$trial_dir/$component/root" "$@" >"$trial_dir/$component/log" 2>&1 </dev/null &
     echo "$!" >"$trial_dir/$component/pid"
 }
 
@@ -151,13 +151,13 @@ component_is_ready() {
 
 # trial_etcdctl ARGUMENT…: query the copy. Callers may set `etcdctl_from` to another component, and `value_file` to a file for stdin.
 trial_etcdctl() {
-    local certificates
+    local certificates from="${etcdctl_from:-etcd}"
     if ! etcd_is_external; then
         certificates=$(dirname "$(manifest_flag etcd cert-file)")
         set -- --endpoints "$(manifest_flag etcd advertise-client-urls)" --cacert "$certificates/ca.crt" \
             --cert "$certificates/healthcheck-client.crt" --key "$certificates/healthcheck-client.key" "$@"
     fi
-    timeout 60 env -i "PATH=$PATH" chroot "$trial_dir/${etcdctl_from:-etcd}/root" /usr/local/bin/etcdctl "$@" <"${value_file:-/dev/null}"
+    timeout 60 env -i "PATH=$(pod_search_path "$from")" chroot "$trial_dir/$from/root" etcdctl "$@" <"${value_file:-/dev/null}"
 }
 
 # Print the key below which the API server stores everything.

@@ -1,6 +1,6 @@
 # The manifests that a trial starts, and its copy of a stacked etcd's data.
 
-include etcd-external trial-external-etcd find-kubeadm render-manifests node-copy static-pod pod-root backup-files
+include etcd-external etcd-snapshot trial-external-etcd find-kubeadm render-manifests node-copy static-pod pod-root backup-files
 
 # Those that run from a manifest. trial-external-etcd.sh starts the copy of an external etcd.
 components=$kubernetes_components
@@ -91,8 +91,13 @@ tried_before() {
 # Restore a snapshot as a cluster of this member alone: the one in this run's backup, or a new one. `new_snapshot` asks for a new
 # one: a forecast, or a rollback's last trial, may come hours after the backup.
 copy_data() {
-    local snapshot output peer name
+    local snapshot output peer name etcdutl new_bin
     find_member || fail "$why" "check that etcd runs on this node, then apply again"
+    new_bin=$trial_dir/etcd/image$(cat "$trial_dir/etcd/binaries")
+    [ -x "$new_bin/etcdctl" ] || fail "the image $(cat "$trial_dir/etcd/image-name") has no etcdctl, which is needed to check etcd's health" \
+        "use an image that has etcdctl next to etcd, then apply again; nothing was changed"
+    etcdutl=$(find_etcdutl "$etcd_bin" "$new_bin") ||
+        not_tried "etcd's images have no binary that restores a snapshot; install etcdutl in /usr/local/bin on this node"
     snapshot=/var/backups/upgrade-cp/$(printf '%.8s' "${UPGRADE_CP_KEEP##*/keep-}")-$version/etcd.db
     if [ -n "$new_snapshot" ] || [ ! -e "$snapshot" ]; then
         snapshot=$trial_dir/snapshot
@@ -101,8 +106,8 @@ copy_data() {
     fi
     peer=$(manifest_flag etcd initial-advertise-peer-urls)
     name=$(manifest_flag etcd name)
-    output=$(timeout 3000 "$etcd_bin/etcdutl" snapshot restore "$snapshot" --data-dir "$trial_dir/data" \
+    output=$(timeout 3000 "$etcdutl" snapshot restore "$snapshot" --data-dir "$trial_dir/data" \
         --name "$name" --initial-cluster "$name=$peer" --initial-advertise-peer-urls "$peer" 2>&1 </dev/null) ||
-        fail "etcdutl snapshot restore: $(printf '%s' "$output" | tail -n 2)" "apply again to take a new snapshot"
+        fail "${etcdutl##*/} snapshot restore: $(printf '%s' "$output" | tail -n 2)" "apply again to take a new snapshot"
     rm -f "$trial_dir/snapshot"
 }

@@ -34,8 +34,8 @@ copy_external_data() {
         *) not_tried "the API server's user may not take a snapshot of the external etcd: $(last_line "$output")" ;;
     esac
     output=$(etcdctl 3000 snapshot save "$trial_dir/snapshot") || not_tried "$etcd_url gave no snapshot: $(last_line "$output")"
-    output=$(timeout 3000 "$etcd_bin/etcdutl" snapshot restore "$trial_dir/snapshot" --data-dir "$trial_dir/data" 2>&1 </dev/null) ||
-        not_tried "etcdutl cannot restore the snapshot of the external etcd: $(last_line "$output")"
+    output=$(timeout 3000 "$(find_etcdutl "$etcd_bin")" snapshot restore "$trial_dir/snapshot" --data-dir "$trial_dir/data" 2>&1 </dev/null) ||
+        not_tried "the snapshot of the external etcd cannot be restored: $(last_line "$output")"
     rm "$trial_dir/snapshot"
     { mkdir -p "$trial_dir/etcd" && _prepare_private_etcd; } || not_tried "etcd's binaries cannot be mounted for the copy"
 }

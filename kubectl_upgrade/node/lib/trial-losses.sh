@@ -11,7 +11,7 @@ current_port=16443
 start_current_apiserver() {
     local inside plugins
     inside=$trial_dir/kube-apiserver-today
-    plugins=$(env -i "PATH=/usr/local/sbin:$PATH" chroot "$inside/root" "$(sed -n 's/^word //p' "$inside/pod" | head -n 1)" --help </dev/null |
+    plugins=$(env -i "PATH=$(pod_search_path kube-apiserver-today)" chroot "$inside/root" "$(sed -n 's/^word //p' "$inside/pod" | head -n 1)" --help </dev/null |
         tr '\n' ' ' | sed -n 's/.*although they are in the default enabled plugins list (\([^)]*\)).*/\1/p' | tr -d ' ')
     sed -i '/^word --\(secure-port\|watch-cache\|\(enable\|disable\)-admission-plugins\)=/d' "$inside/pod"
     printf 'word --%s\n' "secure-port=$current_port" watch-cache=false "disable-admission-plugins=$plugins" >>"$inside/pod"

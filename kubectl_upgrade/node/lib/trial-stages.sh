@@ -16,20 +16,12 @@ run_in_namespaces() {
     esac
     find_image_mounter || not_tried "neither containerd nor CRI-O shows the files of an image on this node"
     require_capacity
-    remove_image_snapshots
     # When this process exits, for whatever reason, the kernel kills its children and removes the mounts. Volumes that the kubelet
     # unmounts meanwhile are unmounted in the namespace too.
     UPGRADE_CP_STAGE=copy UPGRADE_CP_DISK=$disk unshare --mount --propagation slave --pid --fork --kill-child /bin/sh "$0" "$@"
     code=$?
-    remove_image_snapshots
+    release_images
     return "$code"
-}
-
-remove_image_snapshots() {
-    local component
-    for component in $today etcd $kubernetes_components; do
-        remove_image_snapshot "$trial_dir/$component/image"
-    done
 }
 
 # The start of stage 2: a disk that only the trial sees, with the components' manifests.

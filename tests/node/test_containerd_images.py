@@ -1,0 +1,122 @@
+"""Mounting images with each real containerd that the lab has. `ctr images mount` fails in 2.2.0 and 2.2.1."""
+
+import hashlib
+import io
+import json
+import tarfile
+
+import pytest
+
+from tests.lab.place import Place
+from tests.node.conftest import KEEP
+
+CACHE = Place.default().cache
+PATTERNS = {"debian": "rootfs-*/usr/bin/ctr", "2.x": "containerd*/ctr"}
+CTR = "ctr --namespace k8s.io"
+IMAGE = "registry.k8s.io/etcd:3.6.4-0"
+START = """
+mkdir /memory && mount -t tmpfs tmpfs /memory && mkdir -p /etc/containerd
+printf 'version = 2\nroot = "/memory/root"\ndisabled_plugins = ["io.containerd.grpc.v1.cri"]\n' >/memory/config.toml
+setsid containerd --config /memory/config.toml >/containerd.log 2>&1 &
+for try in $(seq 100); do ctr version && exit; sleep 0.2; done; cat /containerd.log; exit 1
+"""
+LIBRARY = f"UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh; include image-files; find_image_mounter"
+# The second layer changes one file and deletes another. With the empty layers, the mount options exceed 255 characters.
+LAYERS = [
+    {"changed": "first", "deleted": "first", "opt/etcd/bin/etcd": "first"},
+    {"changed": "second", ".wh.deleted": ""},
+    *({f"empty-{number}": ""} for number in range(8)),
+]
+FILES = ["./changed:second", "./opt/etcd/bin/etcd:first"]
+
+
+def archive(files):
+    data = io.BytesIO()
+    with tarfile.open(fileobj=data, mode="w") as tar:
+        for name, content in files.items():
+            entry = tarfile.TarInfo(name)
+            entry.size, entry.mode = len(content), 0o755
+            tar.addfile(entry, io.BytesIO(content))
+    return data.getvalue()
+
+
+def oci_archive(platforms):
+    """An image with these layers for each `OS/ARCHITECTURE`."""
+    files = {"oci-layout": b'{"imageLayoutVersion": "1.0.0"}'}
+
+    def blob(kind, content):
+        data = content if isinstance(content, bytes) else json.dumps(content).encode()
+        digest = hashlib.sha256(data).hexdigest()
+        files[f"blobs/sha256/{digest}"] = data
+        return {"mediaType": f"application/vnd.oci.image.{kind}", "digest": f"sha256:{digest}", "size": len(data)}
+
+    def manifest(name, contents):
+        platform = dict(zip(("os", "architecture"), name.split("/"), strict=True))
+        layers = [blob("layer.v1.tar", archive({k: v.encode() for k, v in one.items()})) for one in contents]
+        rootfs = {"type": "layers", "diff_ids": [layer["digest"] for layer in layers]}
+        config = blob("config.v1+json", platform | {"rootfs": rootfs})
+        return blob("manifest.v1+json", {"schemaVersion": 2, "config": config, "layers": layers}) | {
+            "platform": platform
+        }
+
+    index = blob("index.v1+json", {"schemaVersion": 2, "manifests": [manifest(*one) for one in platforms.items()]})
+    index["annotations"] = {"io.containerd.image.name": IMAGE}
+    return archive(files | {"index.json": json.dumps({"schemaVersion": 2, "manifests": [index]}).encode()})
+
+
+@pytest.fixture(params=PATTERNS)
+def node(bare, request):
+    found = sorted(CACHE.glob(PATTERNS[request.param]))
+    if not found:
+        pytest.skip("the lab has not built this containerd yet")
+    bare.must(
+        f"rm -rf /var/lib/kubelet /run/containerd; ln -sf {found[-1]} {found[-1].parent}/containerd /usr/local/bin"
+    )
+    bare.must(START)
+    return bare
+
+
+def load(machine, platforms, flags=""):
+    machine.file("/image.tar").write_bytes(oci_archive(platforms))
+    machine.must(f"{CTR} images import --all-platforms {flags} /image.tar")
+
+
+def mounted_files(machine, image=IMAGE):
+    script = f"{LIBRARY}; mkdir -p /seen && mount_image {image} /seen && cd /seen && ! touch new 2>/dev/null"
+    return sorted(machine.must(f"{script} && grep -r . .").splitlines())
+
+
+def views(machine, snapshotter="overlayfs"):
+    return machine.must(f"{CTR} snapshots --snapshotter {snapshotter} ls").count("upgrade-cp-")
+
+
+@pytest.mark.parametrize("flags", ["", "--no-unpack"])
+def test_all_layers_of_this_platform_are_mounted(node, flags):
+    other = [{"changed": "another platform"}]
+    load(node, {"linux/s390x": other, "windows/amd64": other, "linux/amd64": LAYERS}, flags)
+    assert mounted_files(node) == FILES
+    assert node.must(f"{LIBRARY}; binary_directory /seen etcd") == "/opt/etcd/bin\n"
+
+
+def test_an_image_with_one_layer_is_mounted_by_its_digest(node):
+    load(node, {"linux/amd64": [{"only": "layer"}]})
+    digest = node.must(f"{CTR} images ls").splitlines()[1].split()[2]
+    node.must(f"{CTR} images tag {IMAGE} registry.k8s.io/etcd@{digest}")
+    assert mounted_files(node, f"{IMAGE}@{digest}") == ["./only:layer"]
+
+
+@pytest.mark.parametrize("snapshotter", ["overlayfs", "native"])
+def test_an_image_whose_layers_were_discarded_stays_mounted_until_it_is_released(node, snapshotter):
+    """`discard_unpacked_layers` deletes them, and the kubelet may remove an image that no pod uses."""
+    load(node, {"linux/amd64": LAYERS}, f"--snapshotter {snapshotter}")
+    node.must(f"{CTR} content rm $({CTR} content ls | awk '/^sha256:/ && !/gc.ref/ {{ print $1 }}')")
+    assert mounted_files(node) == FILES
+    node.must(f"{CTR} images rm --sync {IMAGE}")
+    assert (views(node, snapshotter), node.must("cat /seen/changed")) == (1, "second")
+    node.must(f"umount /seen; {LIBRARY}; release_images")
+    assert views(node, snapshotter) == 0
+
+
+def test_a_missing_image_is_named(node):
+    done = node.run(f"{LIBRARY}; mount_image {IMAGE} /mnt")
+    assert (done.code, IMAGE in done.text.splitlines()[-1]) == (1, True)
