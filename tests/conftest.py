@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from inspect import iscoroutinefunction
-
 import pytest
 from hypothesis import settings
 
 from kubectl_upgrade.simulation import loop
+from tests.support.async_tests import run_async_test
 
 # Property tests try the same inputs in every run. `--hypothesis-profile default` looks for new ones.
 settings.register_profile("seeded", derandomize=True, database=None, deadline=None, max_examples=25)
@@ -36,11 +35,3 @@ def pytest_terminal_summary(terminalreporter, config):
 def pytest_pyfunc_call(pyfuncitem):
     """Run `async def test_...` in simulated time, in which hours pass at once."""
     return run_async_test(pyfuncitem, loop.run)
-
-
-def run_async_test(pyfuncitem, run):
-    if not iscoroutinefunction(pyfuncitem.obj):
-        return None
-    wanted = pyfuncitem._fixtureinfo.argnames  # noqa: SLF001 - as pytest's own implementation of this hook
-    run(pyfuncitem.obj(**{name: pyfuncitem.funcargs[name] for name in wanted}))
-    return True

@@ -17,8 +17,8 @@ from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.store import DAEMON_SETS, REPLICA_SETS
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.checks.conftest import TARGET, findings_of, results_of
-from tests.sample_facts import sample_facts
+from tests.support.checks import TARGET, findings_of, results_of
+from tests.support.sample_facts import sample_facts
 
 
 def running(image):

@@ -10,8 +10,8 @@ import pytest
 from kubectl_upgrade.checks.base import Finding, Level
 from kubectl_upgrade.model.apiserver import Admission, Rehearsal, RequiredWebhook
 from kubectl_upgrade.model.unknown import Unknown
-from tests.checks.conftest import findings_of, results_of
-from tests.sample_facts import sample_facts
+from tests.support.checks import findings_of, results_of
+from tests.support.sample_facts import sample_facts
 
 JOB = Rehearsal(act="create a Job in kube-system", right="create jobs.batch", kubeadm_error="CreateJob")
 POD = Rehearsal(act="create a Pod in kube-system", right="create pods", kubeadm_error="CreateJob")

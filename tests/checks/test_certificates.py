@@ -10,8 +10,8 @@ from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
 from kubectl_upgrade.model.certificates import Certificate, CertificateAuthority, Certificates
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.unknown import Unknown
-from tests.checks.conftest import findings_of, host_of, results_of, with_host
-from tests.sample_facts import sample_facts
+from tests.support.checks import findings_of, host_of, results_of, with_host
+from tests.support.sample_facts import sample_facts
 
 DAY = 86_400
 

@@ -11,8 +11,8 @@ from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.model.configuration import Difference, Rendered
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
-from tests.checks.conftest import with_host
-from tests.sample_facts import sample_facts
+from tests.support.checks import with_host
+from tests.support.sample_facts import sample_facts
 
 NAME = "changed-since-upgrade"
 V = Version.parse("v1.37.3")

@@ -19,8 +19,8 @@ from kubectl_upgrade.model.kubeadm_config import Broken
 from kubectl_upgrade.model.kubelet_endpoint import may_use_endpoint
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
-from tests.checks.conftest import findings_of, messages_of, results_of, with_add_ons, with_host
-from tests.sample_facts import sample_facts
+from tests.support.checks import findings_of, messages_of, results_of, with_add_ons, with_host
+from tests.support.sample_facts import sample_facts
 
 KUBELET = KubeletSettings(differences=(), runtime="unix:///run/containerd/containerd.sock")
 

@@ -8,8 +8,8 @@ import pytest
 
 from kubectl_upgrade.model.configuration import KubeletSettings
 from kubectl_upgrade.model.unknown import Unknown
-from tests.checks.conftest import findings_of, with_host
-from tests.sample_facts import sample_facts
+from tests.support.checks import findings_of, with_host
+from tests.support.sample_facts import sample_facts
 
 SOCKET = "unix:///run/containerd/containerd.sock"
 CRIO = "unix:///var/run/crio/crio.sock"

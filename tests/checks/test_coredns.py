@@ -13,8 +13,8 @@ from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.kubeadm_config import Broken
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
-from tests.checks.conftest import TARGET, results_of, with_add_ons
-from tests.sample_facts import sample_facts
+from tests.support.checks import TARGET, results_of, with_add_ons
+from tests.support.sample_facts import sample_facts
 
 
 def _dns(facts: Facts, text: str, *images: str) -> Facts:

@@ -20,8 +20,8 @@ from kubectl_upgrade.rules import known_minors
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.checks.conftest import held_to_declaration
-from tests.sample_facts import sample_facts
+from tests.support.checks import held_to_declaration
+from tests.support.sample_facts import sample_facts
 from tools.checks_page import PUBLISHED, page
 
 

@@ -17,8 +17,8 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from tests.checks.conftest import TARGET, findings_of
-from tests.sample_facts import sample_facts, waivers
+from tests.support.checks import TARGET, findings_of
+from tests.support.sample_facts import sample_facts, waivers
 
 DRAIN_CHECKS = ("disruption-budgets", "unmanaged-pods", "empty-dir")
 

@@ -13,7 +13,7 @@ from kubectl_upgrade.model.etcd import EtcdEndpoint
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
-from tests.checks.conftest import (
+from tests.support.checks import (
     TARGET,
     findings_of,
     levels_of,
@@ -23,7 +23,7 @@ from tests.checks.conftest import (
     with_etcd_versions,
     with_host,
 )
-from tests.sample_facts import sample_facts
+from tests.support.sample_facts import sample_facts
 
 
 def test_two_etcd_members_block_and_a_single_one_is_mentioned() -> None:

@@ -7,8 +7,8 @@ from kubectl_upgrade.model.etcd import EtcdEndpoint, EtcdService
 from kubectl_upgrade.model.system import ImageSeen
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
 from kubectl_upgrade.model.versions import Version
-from tests.checks.conftest import levels_of, with_host
-from tests.sample_facts import sample_facts
+from tests.support.checks import levels_of, with_host
+from tests.support.sample_facts import sample_facts
 
 TO = "v1.34.4"
 OWN, KUBEADMS = "registry.k8s.io/etcd:3.5.9-0", "registry.k8s.io/etcd:3.6.5-0"

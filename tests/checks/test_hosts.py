@@ -20,8 +20,8 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.checks.conftest import findings_of, found, free_space, host_of, levels_of, with_host, with_system
-from tests.sample_facts import sample_facts
+from tests.support.checks import findings_of, found, free_space, host_of, levels_of, with_host, with_system
+from tests.support.sample_facts import sample_facts
 
 
 @pytest.mark.parametrize(

@@ -11,8 +11,8 @@ from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.facts.kubelet_config import fields
 from kubectl_upgrade.model.configuration import Difference, KubeletSettings
 from kubectl_upgrade.model.kubelet_config import KubeletConfig, ManagerState, Setting
-from tests.checks.conftest import findings_of, results_of, with_host, with_system
-from tests.sample_facts import sample_facts
+from tests.support.checks import findings_of, results_of, with_host, with_system
+from tests.support.sample_facts import sample_facts
 
 STATE = "/var/lib/kubelet/cpu_manager_state"
 NONE, STATIC = (ManagerState(resource="cpu", policy=policy, file=STATE) for policy in ("none", "static"))

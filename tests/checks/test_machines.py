@@ -10,8 +10,8 @@ from kubectl_upgrade.checks.base import Finding, Level
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.machines import DeploymentObject, Machines, NodeOwner, Rollout
 from kubectl_upgrade.model.versions import Version
-from tests.checks.conftest import TARGET, findings_of
-from tests.sample_facts import sample_facts
+from tests.support.checks import TARGET, findings_of
+from tests.support.sample_facts import sample_facts
 
 SETTLED = Rollout(observed=True, wanted=2, replicas=2, updated=2, ready=2, available=2)
 

@@ -11,8 +11,8 @@ from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
 from kubectl_upgrade.model.configuration import Difference, Rendered, component_flags
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
-from tests.checks.conftest import findings_of, results_of, with_host
-from tests.sample_facts import sample_facts
+from tests.support.checks import findings_of, results_of, with_host
+from tests.support.sample_facts import sample_facts
 
 CHECK = "manifests-as-rendered"
 RUNNING, TARGET = Version.parse("v1.36.3"), Version.parse("v1.37.3")

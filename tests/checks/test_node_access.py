@@ -15,8 +15,8 @@ from kubectl_upgrade.model.configuration import ConfiguredPaths
 from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.facts import Facts, Kubeadm
 from kubectl_upgrade.model.unknown import Unknown
-from tests.checks.conftest import TARGET, findings_of, host_of, messages_of, with_add_ons, with_host
-from tests.sample_facts import sample_facts
+from tests.support.checks import TARGET, findings_of, host_of, messages_of, with_add_ons, with_host
+from tests.support.sample_facts import sample_facts
 
 
 def test_an_unreachable_node_is_reported_with_a_command_to_try():

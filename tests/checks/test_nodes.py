@@ -24,8 +24,8 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.store import NODES
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.checks.conftest import TARGET, findings_of, found, host_of, messages_of, results_of, with_host, with_system
-from tests.sample_facts import sample_facts
+from tests.support.checks import TARGET, findings_of, found, host_of, messages_of, results_of, with_host, with_system
+from tests.support.sample_facts import sample_facts
 
 
 def test_a_node_that_is_not_ready_is_reported() -> None:

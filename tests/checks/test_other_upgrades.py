@@ -10,8 +10,8 @@ from kubectl_upgrade.checks import blockers, run_checks
 from kubectl_upgrade.checks.base import CheckContext, Level
 from kubectl_upgrade.model.records import RunRecord, UnitRecord
 from kubectl_upgrade.model.system import KeptDirectory, Packages
-from tests.checks.conftest import TARGET, findings_of, found, messages_of, with_host, with_system
-from tests.sample_facts import sample_facts
+from tests.support.checks import TARGET, findings_of, found, messages_of, with_host, with_system
+from tests.support.sample_facts import sample_facts
 
 
 @pytest.mark.parametrize(

@@ -17,8 +17,8 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import needed_images
 from kubectl_upgrade.world import FactOutput
-from tests.checks.conftest import TARGET, found, host_of, with_host, with_system
-from tests.sample_facts import sample_facts
+from tests.support.checks import TARGET, found, host_of, with_host, with_system
+from tests.support.sample_facts import sample_facts
 
 
 def test_a_package_lock_that_is_held_for_long_warns() -> None:

@@ -7,8 +7,8 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.model.system import Packages
-from tests.checks.conftest import findings_of, host_of, results_of, with_host, with_system
-from tests.sample_facts import sample_facts
+from tests.support.checks import findings_of, host_of, results_of, with_host, with_system
+from tests.support.sample_facts import sample_facts
 
 
 @pytest.mark.parametrize(

@@ -13,8 +13,8 @@ from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.kubelet_config import KubeletConfig, Setting
 from kubectl_upgrade.model.system import Reboot, Update, Updates
 from kubectl_upgrade.model.versions import Version
-from tests.checks.conftest import results_of, with_host
-from tests.sample_facts import sample_facts
+from tests.support.checks import results_of, with_host
+from tests.support.sample_facts import sample_facts
 
 HEALTHY = Reboot(boot_mib=200, kernel_mib=60)
 

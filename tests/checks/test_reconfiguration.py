@@ -13,8 +13,8 @@ from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.kubelet_config import KubeletConfig
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
-from tests.checks.conftest import findings_of, host_of, results_of, with_host
-from tests.sample_facts import sample_facts
+from tests.support.checks import findings_of, host_of, results_of, with_host
+from tests.support.sample_facts import sample_facts
 
 HERE = Version.parse("v1.34.4")
 PROFILING = Difference(what="--profiling", now="true", later="false")

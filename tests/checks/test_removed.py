@@ -24,8 +24,8 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import FactOutput
-from tests.checks.conftest import TARGET, findings_of, host_of, levels_of, with_host
-from tests.sample_facts import sample_facts
+from tests.support.checks import TARGET, findings_of, host_of, levels_of, with_host
+from tests.support.sample_facts import sample_facts
 
 FLAG = "pod-infra-container-image"
 

@@ -8,8 +8,8 @@ from kubectl_upgrade.facts.api_writers import read_api_writers
 from kubectl_upgrade.model.apiserver import ApiUse, DeprecatedApi
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.world.list_page import shaped
-from tests.checks.conftest import findings_of, messages_of, with_host
-from tests.sample_facts import sample_facts
+from tests.support.checks import findings_of, messages_of, with_host
+from tests.support.sample_facts import sample_facts
 
 OLD, NEW = "resource.k8s.io/v1beta1", "resource.k8s.io/v1"
 REQUEST = DeprecatedApi(

@@ -4,22 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.repository_key import RepositoryKey, SigningKey
-from kubectl_upgrade.model.system import Offers
-from tests.checks.conftest import TARGET, findings_of, results_of, with_host, with_system
-from tests.sample_facts import sample_facts
+from kubectl_upgrade.model.repository_key import SigningKey
+from tests.support.checks import findings_of, results_of
+from tests.support.signing_keys import EXPIRED, EXPIRING, EXTENDED, OTHER, with_key
 
-NOW, DAY = 1_798_243_200, 86_400  # 2026-12-26
-EXPIRED, EXPIRING, EXTENDED = (SigningKey("AAAA", NOW + days * DAY) for days in (-1, 3, 730))
-OTHER = SigningKey("BBBB", None)
 KEY = "the repository's signing key in /k8s.gpg"
-
-
-def with_key(trusted: SigningKey, *published: SigningKey, refused: bool = False) -> Facts:
-    key = RepositoryKey(keyring="/k8s.gpg", trusted=(trusted,), line="v1.35", published=published)
-    offers = Offers(versions=(TARGET,), refused={"v1.35": "NO_PUBKEY"} if refused else {}, key=key)
-    return with_host(with_system(sample_facts(), "w1", clock=NOW), "w1", offers=offers)
 
 
 @pytest.mark.parametrize(

@@ -16,8 +16,8 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.checks.conftest import TARGET, free_space, with_etcd_versions, with_host, with_system
-from tests.sample_facts import sample_facts
+from tests.support.checks import TARGET, free_space, with_etcd_versions, with_host, with_system
+from tests.support.sample_facts import sample_facts
 
 
 def test_a_healthy_cluster_passes_every_check() -> None:

@@ -21,8 +21,8 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.kubeadm import KeepSettings
 from kubectl_upgrade.world import FactOutput
-from tests.checks.conftest import TARGET, findings_of, results_of, with_host
-from tests.sample_facts import sample_facts
+from tests.support.checks import TARGET, findings_of, results_of, with_host
+from tests.support.sample_facts import sample_facts
 
 DATA = Path(__file__).parents[1] / "data" / "facts"
 COREDNS = "deployments/coredns/spec.template.spec"

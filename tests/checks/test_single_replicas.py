@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.simulation.store import AUTOSCALERS, CLAIMS
-from tests.engine.test_drains import add_budget, small
-from tests.engine.test_surge import REBOOT_W1, SURGE, add, add_deployment
+from tests.support.drains import add_budget, small
+from tests.support.surge import REBOOT_W1, SURGE, add, add_deployment
 
 
 def volume(claim):

@@ -10,8 +10,8 @@ from kubectl_upgrade.checks import blockers, run_checks
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.checks.versions import version_skew
 from kubectl_upgrade.model.versions import Version
-from tests.checks.conftest import TARGET, findings_of, messages_of
-from tests.sample_facts import sample_facts
+from tests.support.checks import TARGET, findings_of, messages_of
+from tests.support.sample_facts import sample_facts
 
 
 @pytest.mark.parametrize(

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.facts import Facts
-from tests.checks.conftest import results_of, with_host
-from tests.sample_facts import sample_facts
+from tests.support.checks import results_of, with_host
+from tests.support.sample_facts import sample_facts
 
 
 def _held(facts: Facts, name: str, managers: str) -> Facts:

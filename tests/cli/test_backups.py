@@ -19,7 +19,7 @@ from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.cli.program import run_program
-from tests.engine.conftest import Operator, leftovers
+from tests.support.operator import Operator, leftovers
 
 FIRST, SECOND = "v1.36.3", "v1.37.3"
 NODES = ("cp1", "cp2", "cp3")

@@ -32,7 +32,7 @@ from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
 from kubectl_upgrade.steps.released import MoveEtcd
 from kubectl_upgrade.world import FactOutput, Machine, World
-from tests.sample_facts import waivers
+from tests.support.sample_facts import waivers
 
 TO_1_34 = RequestedVersion.parse("v1.34.4")
 KEYS = ["check", "result", "node", "message", "fix", "diff"]

@@ -9,11 +9,7 @@ import pytest
 from kubectl_upgrade.checks import CheckResult, Result
 from kubectl_upgrade.checks.base import Finding, Level
 from kubectl_upgrade.cli.terminal.findings import print_check_results
-
-
-class Terminal(io.StringIO):
-    def isatty(self) -> bool:
-        return True
+from tests.support.terminal import Terminal
 
 
 def found(check: str, message: str, node: str = "", fix: str = "", result: Result = "warn") -> CheckResult:

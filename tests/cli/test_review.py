@@ -25,9 +25,9 @@ from kubectl_upgrade.report.stage_details import stages
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world.journal import JournalFile
-from tests.cli.test_findings import Terminal
-from tests.engine.conftest import Operator
-from tests.report.conftest import simulate_run
+from tests.support.operator import Operator
+from tests.support.simulated_runs import simulate_run
+from tests.support.terminal import Terminal
 
 ROOT = Path(__file__).parents[2]
 PLANS = sorted((ROOT / "plans").glob("*.yaml"))

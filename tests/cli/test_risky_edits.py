@@ -11,7 +11,7 @@ from markdown_it import MarkdownIt
 from typer.testing import CliRunner
 
 from kubectl_upgrade.cli.app import app
-from tests.report.test_formats import Seen
+from tests.support.html import Seen
 
 PLAN = Path(__file__).parents[2] / "plans" / "three-control-planes.yaml"
 SCREEN = 40  # lines

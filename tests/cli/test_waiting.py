@@ -24,8 +24,8 @@ from kubectl_upgrade.world.ssh import Ssh
 from kubectl_upgrade.world.ssh_options import SshOptions
 from kubectl_upgrade.world.state import DirectoryState
 from tests.cli.program import PROGRAM
+from tests.support.local_node import stub
 from tests.world.api_server import closed_url, kubeconfig, serving
-from tests.world.conftest import stub
 
 __all__ = ["stub"]  # a fixture
 

@@ -3,22 +3,18 @@
 from __future__ import annotations
 
 import asyncio
-import os
 from collections.abc import Iterator
 
 import pytest
 
-from tests.conftest import run_async_test
 from tests.e2e.disturbed_upgrade import UpgradeRecord, upgrade
 from tests.e2e.figures import PRINTED
 from tests.e2e.operator import FROM, TO
 from tests.lab.lab import Lab
 from tests.lab.spec import Spec
 from tests.lab.versions import Version
-
-# By default both versions are built from this minor's source, so Kubernetes is compiled only once. With `LAB_SOURCE=`
-# each is built from its own minor's source, as in `make e2e-full`.
-SOURCE = os.environ.get("LAB_SOURCE", Version.parse(TO).minor_name)
+from tests.support.async_tests import run_async_test
+from tests.support.lab_clusters import SOURCE
 
 
 @pytest.hookimpl(tryfirst=True)

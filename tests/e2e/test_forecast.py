@@ -19,12 +19,12 @@ from tests.e2e.actions import CONFIG_MAPS
 from tests.e2e.figures import PRINTED
 from tests.e2e.least_rights import administrator_grants
 from tests.e2e.operator import WAIVER
-from tests.e2e.test_health_gate import cluster
 from tests.forecast.objects import HOSTNAME, PDBS, PODS, one_per_node
 from tests.lab.api import MERGE
 from tests.lab.errors import LabError
 from tests.lab.lab import Lab
 from tests.lab.until import until
+from tests.support.lab_clusters import cluster
 
 pytestmark = pytest.mark.full
 

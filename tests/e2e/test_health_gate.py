@@ -3,39 +3,23 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
 
 from bench.upgrade import workload
 from kubectl_upgrade.model.names import BASELINE_PATH, LOCK_PATH
-from tests.e2e.conftest import SOURCE
 from tests.e2e.disturbed_upgrade import assert_upgraded
 from tests.e2e.least_rights import administrator_grants
-from tests.e2e.operator import FROM, TO, WAIVER, Operator, edit
+from tests.e2e.operator import WAIVER, Operator, edit
 from tests.lab.api import MERGE
 from tests.lab.lab import Lab
-from tests.lab.spec import Spec
 from tests.lab.until import until
-from tests.lab.versions import Version
+from tests.support.lab_clusters import cluster
 
 pytestmark = pytest.mark.full
 
 BRIDGE = "/usr/lib/cni/bridge"
-
-
-@contextmanager
-def cluster(workers: int) -> Iterator[Lab]:
-    versions = {"version": Version.parse(FROM), "also": (Version.parse(TO),)}
-    lab = Lab(Spec(control_planes=1, workers=workers, load_balancer=False, source=SOURCE, **versions))
-    with lab.hold("the health gate's tests"):
-        lab.up()
-        try:
-            yield lab
-        finally:
-            lab.down()
 
 
 def deploy(lab: Lab, name: str, replicas: int, **spec: object) -> None:

@@ -15,7 +15,6 @@ import pytest
 import yaml
 
 from release.archive import name as archive_name
-from tests.e2e.conftest import SOURCE
 from tests.e2e.least_rights import RBAC, USER
 from tests.e2e.operator import FROM, TO, WAIVER, Operator
 from tests.lab import client_image, keys, registry
@@ -24,6 +23,7 @@ from tests.lab.second_cluster import Cluster, split_off
 from tests.lab.spec import API_PORT, Spec
 from tests.lab.until import until
 from tests.lab.versions import Version
+from tests.support.lab_clusters import SOURCE
 
 pytestmark = pytest.mark.full
 

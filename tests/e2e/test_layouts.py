@@ -7,7 +7,6 @@ from dataclasses import dataclass
 
 import pytest
 
-from tests.e2e.conftest import SOURCE
 from tests.e2e.findings import findings, young_kubelets
 from tests.e2e.inventory import differences, inventory
 from tests.e2e.operator import FROM, TO, WAIVER, Operator
@@ -16,6 +15,7 @@ from tests.lab.layouts.kubeone import EXPERIMENTAL_ETCD_FLAGS
 from tests.lab.spec import LAYOUT_PACKAGES, Spec
 from tests.lab.until import until
 from tests.lab.versions import Version
+from tests.support.lab_clusters import SOURCE
 
 pytestmark = pytest.mark.full
 

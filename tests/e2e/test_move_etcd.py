@@ -16,10 +16,10 @@ from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from tests.e2e.figures import availability
 from tests.e2e.operator import FROM, TO, WAIVER, Operator
-from tests.etcd_stages import with_move_etcd
 from tests.lab.lab import Lab
 from tests.lab.spec import Spec
 from tests.lab.versions import Version
+from tests.support.etcd_stages import with_move_etcd
 from tests.traces.trace import keep
 from tests.traces.trace import load as load_traces
 

@@ -15,11 +15,11 @@ from kubectl_upgrade.steps.released import KeepDnsResources
 from tests.e2e.disturbed_maintenance import MOUNTED
 from tests.e2e.disturbed_upgrade import assert_clean, packages
 from tests.e2e.operator import FROM, TO, WAIVER, Operator
-from tests.etcd_stages import with_move_etcd
 from tests.lab.lab import Lab
 from tests.lab.maintenance import FIRMWARE, NEW, booting_again, offer_updates
 from tests.lab.spec import Spec
 from tests.lab.versions import Version
+from tests.support.etcd_stages import with_move_etcd
 
 pytestmark = pytest.mark.full
 

@@ -31,8 +31,8 @@ from tests.lab.lab import Lab
 from tests.lab.spec import Spec
 from tests.lab.until import until
 from tests.lab.versions import Version
+from tests.support.helper_calls import PLACES
 from tests.traces.trace import keep
-from tests.world.test_payloads import PLACES
 
 pytestmark = pytest.mark.full
 

@@ -13,7 +13,6 @@ import pytest
 
 from kubectl_upgrade import node
 from tests.e2e.actions import config_map
-from tests.e2e.conftest import SOURCE
 from tests.e2e.figures import figure
 from tests.e2e.operator import FROM, TO, WAIVER, Operator, edit, stage
 from tests.lab import faults
@@ -21,6 +20,7 @@ from tests.lab.lab import Lab
 from tests.lab.spec import Spec
 from tests.lab.until import until
 from tests.lab.versions import Version
+from tests.support.lab_clusters import SOURCE
 
 pytestmark = pytest.mark.full
 

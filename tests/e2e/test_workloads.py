@@ -11,7 +11,6 @@ from contextlib import contextmanager
 import pytest
 
 from bench.upgrade import workload
-from tests.e2e.conftest import SOURCE
 from tests.e2e.figures import figure
 from tests.e2e.least_rights import RBAC, USER
 from tests.e2e.operator import FROM, TO, WAIVER, Operator, edit
@@ -19,6 +18,7 @@ from tests.lab.lab import Lab
 from tests.lab.spec import Spec
 from tests.lab.until import until
 from tests.lab.versions import Version
+from tests.support.lab_clusters import SOURCE
 
 pytestmark = pytest.mark.full
 

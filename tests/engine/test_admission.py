@@ -9,8 +9,8 @@ from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.admission import Webhook
 from kubectl_upgrade.simulation.store import BUDGETS, PODS
-from tests.engine.conftest import Operator, assert_upgraded
-from tests.sample_facts import waivers
+from tests.support.operator import Operator, assert_upgraded
+from tests.support.sample_facts import waivers
 
 WEBHOOK = Webhook(name="owners.example.org", kinds=frozenset({"Job", "Pod"}), text="every pod needs an owner")
 

@@ -11,7 +11,7 @@ from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.planning import plan_rollback
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.engine.conftest import Operator, when_step_begins
+from tests.support.operator import Operator, when_step_begins
 
 OPTIONS = Options(availability_probe=False)
 BY_KUBEADM = Options(availability_probe=False, one_restart=False)

@@ -13,8 +13,8 @@ from kubectl_upgrade.planfile.plan import PreflightEntry
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.sample import from_plan, sample
-from tests.engine.conftest import Operator, assert_upgraded, leftovers
-from tests.sample_facts import waivers
+from tests.support.operator import Operator, assert_upgraded, leftovers
+from tests.support.sample_facts import waivers
 
 
 async def test_upgrades_every_node_once_and_leaves_nothing_behind(operator: Operator) -> None:

@@ -16,7 +16,7 @@ from kubectl_upgrade.report.figures import availability_lines, availability_of
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.engine.conftest import Operator, assert_upgraded, leftovers, when_stage_begins
+from tests.support.operator import Operator, assert_upgraded, leftovers, when_stage_begins
 
 MEASURED = Options()
 METADATA = {"name": PROBE_NAME, "namespace": "kube-system"}

@@ -2,49 +2,18 @@
 
 from __future__ import annotations
 
-from hashlib import sha256
 from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.engine.apply import execute, preflight
 from kubectl_upgrade.engine.on_nodes.backups import kept_backups
 from kubectl_upgrade.engine.run_state.events import Event, Note
-from kubectl_upgrade.engine.run_state.history import History
-from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Stop
+from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import PlanError, StepError, StoppedError, UsageError
-from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
-from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world.backup_directory import BackupDirectory
-from tests.engine.conftest import Operator, changed_nodes
-
-NODES = ("cp1", "cp2", "cp3")
-
-
-async def _apply(operator: Operator, plan: Plan, folder: Path, events: list[Event] | None = None) -> History:
-    world = simulated_world(operator.model)
-    watch = (events if events is not None else []).append
-    apply_options = ApplyOptions(
-        who="ops@test", watch=watch, stop=Stop(), limits=operator.limits, backup_to=BackupDirectory.at(folder)
-    )
-    return await execute(world, await preflight(world, plan), apply_options)
-
-
-def _assert_copied(operator: Operator, folder: Path) -> None:
-    """Check that the folder holds every node's files, complete and private."""
-    (of_run,) = folder.iterdir()
-    (name,) = operator.model.nodes["cp1"].backups
-    assert of_run.name == f"sample-{name}"
-    assert sorted(node.name for node in of_run.iterdir()) == list(NODES)
-    for node in NODES:
-        files = {file.name: file.read_bytes() for file in (of_run / node).iterdir()}
-        assert files == operator.model.nodes[node].backups[name]
-        for line in files["SHA256SUMS"].decode().splitlines():
-            value, part = line.split()
-            assert sha256(files[part]).hexdigest() == value
-        assert {file.stat().st_mode & 0o777 for file in (of_run / node).iterdir()} == {0o600}
-        assert (of_run / node).stat().st_mode & 0o777 == 0o700
+from tests.support.backups import NODES, apply_with_backups, assert_copied
+from tests.support.operator import Operator, changed_nodes
 
 
 async def test_backups_stay_on_every_control_plane_and_are_reported(operator: Operator) -> None:
@@ -68,8 +37,8 @@ async def test_backups_are_copied_before_kubeadm_runs(operator: Operator, tmp_pa
     events: list[Event] = []
 
     with pytest.raises(StoppedError):
-        await _apply(operator, await operator.plan(), tmp_path / "new" / "backups", events)
-    _assert_copied(operator, tmp_path / "new" / "backups")
+        await apply_with_backups(operator, await operator.plan(), tmp_path / "new" / "backups", events)
+    assert_copied(operator, tmp_path / "new" / "backups")
     notes = [event.line for event in events if isinstance(event, Note)]
     assert sum("contains every Secret of the cluster" in line for line in notes) == len(NODES)
 
@@ -90,10 +59,10 @@ async def test_a_fetch_that_is_cut_short_is_finished_by_the_next(
     operator.model.faults.add(fault)
     if fault.kind == "client-kill":
         with pytest.raises(ClientKilled):
-            await _apply(operator, plan, tmp_path)
-    await _apply(operator, plan, tmp_path)
+            await apply_with_backups(operator, plan, tmp_path)
+    await apply_with_backups(operator, plan, tmp_path)
     assert operator.model.faults.struck
-    _assert_copied(operator, tmp_path)
+    assert_copied(operator, tmp_path)
 
 
 async def test_a_copy_with_a_wrong_checksum_is_refused(operator: Operator, tmp_path: Path) -> None:
@@ -106,11 +75,11 @@ async def test_a_copy_with_a_wrong_checksum_is_refused(operator: Operator, tmp_p
     with pytest.raises(
         StepError, match=r"cp2: the downloaded etcd\.db has sha256 \w{64}, but the node recorded \w{64}"
     ):
-        await _apply(operator, plan, tmp_path)
+        await apply_with_backups(operator, plan, tmp_path)
     assert not (tmp_path / f"sample-{name}" / "cp2" / "SHA256SUMS").exists()
     del files["etcd.db"]
     with pytest.raises(StepError, match=r"cp2 has no backup for v1\.35\.4"):
-        await _apply(operator, plan, tmp_path)
+        await apply_with_backups(operator, plan, tmp_path)
 
 
 def test_a_folder_that_cannot_be_written_is_refused_before_the_run(tmp_path: Path) -> None:

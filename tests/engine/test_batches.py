@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-from datetime import UTC, datetime, timedelta
 from functools import partial
 
 import pytest
@@ -11,38 +9,14 @@ import pytest
 from kubectl_upgrade.engine.run_state.events import StepBegins
 from kubectl_upgrade.model.errors import StepError, StoppedError
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.model.window import Window
-from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.options import PoolOptions
 from kubectl_upgrade.simulation import identity, objects
-from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.restarts import leave
 from kubectl_upgrade.simulation.sample import sample
-from tests.engine.conftest import Operator, assert_upgraded, leftovers, when_noted, when_stage_begins, when_step_ends
-from tests.engine.test_drains import TO, add_workload, notes, options, small, upgraded_workers
-
-EVENING = Window(from_="22:00", to="23:00", zone="UTC")
-
-
-def set_clock(model: ModelCluster, text: str) -> None:
-    """Set the simulated wall clock."""
-    model.epoch = datetime.fromisoformat(text).replace(tzinfo=UTC) - timedelta(seconds=model.now)
-
-
-def window_for_workers_only(plan: Plan) -> Plan:
-    """The plan as earlier releases wrote it: its control planes are upgraded at any time."""
-    hops = (
-        replace(hop, stages=tuple(s if s.works_on_pool else replace(s, window=None) for s in hop.stages))
-        for hop in plan.hops
-    )
-    return replace(plan, hops=tuple(hops))
-
-
-async def apply_error(operator: Operator, plan: Plan, kind: type[Exception]) -> str:
-    with pytest.raises(kind) as ended:
-        await operator.apply(plan)
-    return str(ended.value)
+from tests.support.drains import TO, add_workload, notes, options, small, upgraded_workers
+from tests.support.operator import Operator, assert_upgraded, leftovers, when_noted, when_stage_begins, when_step_ends
+from tests.support.windows import EVENING, apply_error, set_clock, window_for_workers_only
 
 
 async def test_workers_follow_after_the_canarys_soak_time_and_pause() -> None:

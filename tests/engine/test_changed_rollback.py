@@ -20,9 +20,9 @@ from kubectl_upgrade.simulation.restarts import reboot
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.store import DEPLOYMENTS
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.engine.conftest import Operator, assert_upgraded, when_step_begins
-from tests.engine.test_rollback import BY_KUBEADM, FROM, OPTIONS, TO, rollback_plan, upgraded
 from tests.resilience.world import state_of
+from tests.support.operator import Operator, assert_upgraded, when_step_begins
+from tests.support.rollback import BY_KUBEADM, FROM, OPTIONS, TO, rollback_plan, upgraded
 
 WAIVER = Waiver(check="changed-since-upgrade", reason="we set it again", until="2026-02-01")
 

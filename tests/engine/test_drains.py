@@ -8,57 +8,19 @@ from typing import Any, cast
 
 import pytest
 
-from kubectl_upgrade.engine.run_state.events import Event, Note, StepBegins, StepEnds
+from kubectl_upgrade.engine.run_state.events import Event, StepBegins, StepEnds
 from kubectl_upgrade.model.errors import ApiError, StepError, StoppedError
-from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.options import Options, PoolOptions
 from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.cluster import ModelCluster
-from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.simulation.store import BUDGETS, REPLICA_SETS, Location
+from kubectl_upgrade.simulation.store import BUDGETS
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.base import Worker
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.draining.evictions import Evictions, Refusals
 from kubectl_upgrade.world import Json
-from tests.engine.conftest import Operator, assert_upgraded, leftovers
-from tests.sample_facts import waivers
-from tests.step_context import step_context
-
-TO = Version.parse("v1.35.4")
-WAIVED = waivers("disruption-budgets", "unmanaged-pods")
-
-
-def options(pool_options: PoolOptions | None = None, **changes: Any) -> Options:
-    standard: dict[str, Any] = {"waivers": WAIVED, "availability_probe": False}
-    return Options(pool_options=pool_options or PoolOptions(), **(standard | {"drain_seconds": 60} | changes))
-
-
-def small(workers: int = 3) -> Operator:
-    return Operator(sample(control_planes=1, workers=workers))
-
-
-def add_workload(model: ModelCluster, app: str, *nodes: str) -> list[Json]:
-    """Add a workload with one pod on each of these nodes."""
-    labels = {"k8s-app": app}
-    made = objects.workload("ReplicaSet", app, "shop", f"example.org/{app}:1", labels=labels, replicas=len(nodes))
-    owner = model.store.add(REPLICA_SETS, made)
-    return [model.workloads.start(owner, node, at_once=True) for node in nodes]
-
-
-def add_budget(model: ModelCluster, app: str, most: int, name: str = "") -> None:
-    """Add a disruption budget for that workload."""
-    made = objects.budget(name or app, "shop", labels={"k8s-app": app}, max_unavailable=most)
-    model.store.add(BUDGETS, made)
-
-
-def delete_budget(model: ModelCluster, name: str) -> None:
-    at = Location(BUDGETS, "shop", name)
-    model.store.delete(at, model.store.get(at)["metadata"]["uid"])
-
-
-def notes(operator: Operator) -> str:
-    return "\n".join(event.line for event in operator.events if isinstance(event, Note))
+from tests.support.drains import add_budget, add_workload, delete_budget, notes, options, small, upgraded_workers
+from tests.support.operator import Operator, assert_upgraded, leftovers
+from tests.support.step_context import step_context
 
 
 async def apply_error(operator: Operator, kind: type[Exception], chosen: Options) -> str:
@@ -66,11 +28,6 @@ async def apply_error(operator: Operator, kind: type[Exception], chosen: Options
     with pytest.raises(kind) as ended:
         await operator.apply(await operator.plan(options=chosen))
     return str(ended.value)
-
-
-def upgraded_workers(operator: Operator) -> set[str]:
-    """Workers with the new kubelet."""
-    return {n.name for n in operator.model.nodes.values() if not n.control_plane and n.kubelet.version == TO}
 
 
 async def test_a_worker_that_cannot_be_drained_is_skipped_and_the_next_apply_tries_it_again() -> None:

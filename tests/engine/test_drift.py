@@ -27,7 +27,7 @@ from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.engine.conftest import Operator
+from tests.support.operator import Operator
 
 SHAPES = {"3 + 1": (3, 1, "v1.35.4"), "1 + 1": (1, 1, "v1.35.4"), "a patch": (3, 1, "v1.34.9")}
 

@@ -15,11 +15,11 @@ from kubectl_upgrade.planning import check_upgrade
 from kubectl_upgrade.simulation.restarts import reboot
 from kubectl_upgrade.simulation.sample import from_plan, sample
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.engine.conftest import Operator, when_step_begins
-from tests.engine.test_backups import _apply, _assert_copied
-from tests.engine.test_rollback import BY_KUBEADM, OPTIONS, rollback_plan
 from tests.resilience.world import state_of
-from tests.simulation.test_sample import with_external_etcd
+from tests.support.backups import apply_with_backups, assert_copied
+from tests.support.external_etcd import with_external_etcd
+from tests.support.operator import Operator, when_step_begins
+from tests.support.rollback import BY_KUBEADM, OPTIONS, rollback_plan
 
 FROM, TO = "v1.36.3", "v1.37.3"
 REBOOT = Options(
@@ -74,9 +74,9 @@ async def test_a_backup_without_a_snapshot_is_announced_and_copied(tmp_path):
     plan = await operator.plan(TO)
     assert [entry.result for entry in plan.preflight if entry.check == "external-etcd-backup"] == ["warn"]
     events = []
-    await _apply(operator, plan, tmp_path, events)
+    await apply_with_backups(operator, plan, tmp_path, events)
     assert "the backup does not include a snapshot of the external etcd" in str(events)
-    _assert_copied(operator, tmp_path)
+    assert_copied(operator, tmp_path)
     assert not list(tmp_path.rglob("etcd.db"))
 
 

@@ -17,7 +17,8 @@ from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.restarts import leave
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.engine.conftest import (
+from tests.support.drains import upgraded_workers
+from tests.support.operator import (
     Operator,
     assert_upgraded,
     changed_nodes,
@@ -25,7 +26,6 @@ from tests.engine.conftest import (
     when_stage_begins,
     when_step_begins,
 )
-from tests.engine.test_drains import upgraded_workers
 
 
 async def _stop_at(operator: Operator, plan: Plan, target: str, step: str) -> None:

@@ -23,8 +23,8 @@ from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.forecast import ForecastDrains
-from tests.engine.conftest import Operator, assert_upgraded, changed_nodes, leftovers
-from tests.engine.test_rollback import rollback_plan
+from tests.support.operator import Operator, assert_upgraded, changed_nodes, leftovers
+from tests.support.rollback import rollback_plan
 
 FULL = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": "0/3 nodes. No victims."}
 

@@ -24,7 +24,7 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.base import Worker
 from kubectl_upgrade.world import Clock, Fence, Journal
-from tests.engine.conftest import Operator
+from tests.support.operator import Operator
 
 RUN8 = "0badcafe"
 KUBEONE = "kubeone.io/upgrade-in-process"

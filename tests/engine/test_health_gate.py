@@ -6,9 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.cli.terminal.summary import result_lines
 from kubectl_upgrade.engine.run_state.events import StepBegins
-from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.names import BASELINE_NAME, LOCK_COLLECTION
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planner.options import Maintenance, PoolOptions
@@ -16,31 +14,13 @@ from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.sample import from_plan, sample
 from kubectl_upgrade.simulation.store import API_SERVICES, CSI_NODES, DEPLOYMENTS, EVENTS, LEASES, PODS, Location
-from tests.engine.conftest import Operator, assert_upgraded, leftovers, when_stage_begins, when_step_ends
-from tests.engine.test_drains import add_workload, notes, options, small, upgraded_workers
 from tests.released.samples import RELEASES
+from tests.support.drains import add_workload, notes, options, small, upgraded_workers
+from tests.support.health_gate import crash, finish, place, pods_of, repair, stop
+from tests.support.operator import Operator, assert_upgraded, leftovers, when_stage_begins, when_step_ends
 
 METRICS = "v1beta1.metrics.k8s.io"
 REBOOTS = replace(options(), same_version=True, maintenance=Maintenance(reboot="always"))
-
-
-def pods_of(model, app, node=""):
-    found = (pod for pod in model.store.within(PODS) if pod["metadata"]["labels"].get("k8s-app") == app)
-    return [pod for pod in found if node in {"", pod["spec"].get("nodeName")}]
-
-
-def crash(model, app, node=""):
-    """Let the pods crash-loop, and those that replace them."""
-    if not node:
-        model.workloads.crashing[app] = min(one.kubelet.version for one in model.nodes.values())
-    for pod in pods_of(model, app, node):
-        objects.set_crash_looping(pod)
-
-
-def repair(model, app):
-    model.workloads.crashing.pop(app, None)
-    for pod in pods_of(model, app):
-        objects.set_running(pod, running=True)
 
 
 def delete(model, collection, obj):
@@ -48,29 +28,8 @@ def delete(model, collection, obj):
     model.store.delete(Location(collection, metadata.get("namespace", ""), metadata["name"]), metadata["uid"])
 
 
-def place(model, app, choose):
-    """Let `choose` name the node of each new pod of this workload."""
-    start = model.workloads.start
-    model.workloads.start = lambda owner, node="", **how: start(
-        owner, choose() if owner["metadata"]["name"] == app else node, **how
-    )
-
-
 def started(operator, step="mark-node"):
     return [e.id.target for e in operator.events if isinstance(e, StepBegins) and e.id.step == step]
-
-
-async def stop(operator, plan, take_over=""):
-    with pytest.raises(StepError) as stopped:
-        await operator.apply(plan, take_over)
-    return stopped.value
-
-
-async def finish(operator, plan, take_over=""):
-    """Apply the plan to its end, and return the last lines of the summary."""
-    history = await operator.apply(plan, take_over)
-    assert await leftovers(operator.model) == []
-    return "\n".join(result_lines(plan, history))
 
 
 async def broken_by_the_first_control_plane(operator):

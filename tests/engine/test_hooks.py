@@ -17,16 +17,10 @@ from kubectl_upgrade.planning import plan_rollback
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.engine.conftest import Operator, assert_upgraded, leftovers, when_step_begins
-from tests.engine.test_drains import WAIVED, add_budget, add_workload, delete_budget
+from tests.support.drains import WAIVED, add_budget, add_workload, delete_budget
+from tests.support.hooks import AFTER_DRAIN, AFTER_UNCORDON, BEFORE_DRAIN, BEFORE_UNCORDON, HOOKS, MOMENTS
+from tests.support.operator import Operator, assert_upgraded, leftovers, when_step_begins
 
-BEFORE_DRAIN, AFTER_DRAIN, BEFORE_UNCORDON, AFTER_UNCORDON = MOMENTS = (
-    "before-drain",
-    "after-drain",
-    "before-uncordon",
-    "after-uncordon",
-)
-HOOKS = {name: f"sha256:{number:064x}" for number, name in enumerate(MOMENTS)}
 OPTIONS = Options(availability_probe=False, drain_seconds=60)
 
 

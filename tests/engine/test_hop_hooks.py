@@ -15,8 +15,8 @@ from kubectl_upgrade.planning import plan_rollback
 from kubectl_upgrade.simulation.faults import HOOK_CALL, Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.engine.conftest import Operator, assert_upgraded, changed_nodes, leftovers
-from tests.engine.test_drains import add_budget, add_workload, delete_budget, options
+from tests.support.drains import add_budget, add_workload, delete_budget, options
+from tests.support.operator import Operator, assert_upgraded, changed_nodes, leftovers
 
 HOOKS = {"before-hop": f"sha256:{1:064x}", "after-hop": f"sha256:{2:064x}"}
 

@@ -8,8 +8,8 @@ from kubectl_upgrade.checks import blockers
 from kubectl_upgrade.planning import plan_rollback
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.engine.conftest import Operator
-from tests.engine.test_rollback import BY_KUBEADM, FROM, OPTIONS, TO
+from tests.support.operator import Operator
+from tests.support.rollback import BY_KUBEADM, FROM, OPTIONS, TO
 
 
 @pytest.mark.parametrize("options", [OPTIONS, BY_KUBEADM], ids=["one restart", "by kubeadm"])

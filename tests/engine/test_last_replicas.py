@@ -7,9 +7,9 @@ import asyncio
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.store import BUDGETS
-from tests.engine.conftest import assert_upgraded, when_step_begins
-from tests.engine.test_drains import TO, add_workload, notes, options, small, upgraded_workers
-from tests.engine.test_health_gate import finish, place, pods_of, repair, stop
+from tests.support.drains import TO, add_workload, notes, options, small, upgraded_workers
+from tests.support.health_gate import finish, place, pods_of, repair, stop
+from tests.support.operator import assert_upgraded, when_step_begins
 
 
 def ready(model, app):

@@ -25,7 +25,7 @@ from kubectl_upgrade.simulation.restarts import cut
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.store import locate
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.engine.conftest import Operator, assert_upgraded, leftovers
+from tests.support.operator import Operator, assert_upgraded, leftovers
 
 
 def _crash_on(node: str, action: str = "apt-install-kubeadm") -> Fault:

@@ -12,61 +12,21 @@ from kubectl_upgrade.engine.run_state.events import Note, StepBegins
 from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.model.errors import PreflightError, StepError, StoppedError
-from kubectl_upgrade.model.machines import ClusterTopology, MachineDeployment
+from kubectl_upgrade.model.machines import ClusterTopology
 from kubectl_upgrade.model.names import ROLLOUT_ANNOTATION
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
-from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.engine.conftest import Operator, when_noted
-from tests.sample_facts import waivers
+from tests.support.machine_deployments import START, TO, UID, capi, cluster, kubelets, objects, pool
+from tests.support.operator import Operator, when_noted
+from tests.support.sample_facts import waivers
 
-UID = "00000000-0000-4000-9000-{:012d}"
-START = Version.parse("v1.34.4")
-TO = "v1.35.4"
 TOPOLOGY = ClusterTopology(
     namespace="prod", name="prod", uid=UID.format(1), api="cluster.x-k8s.io/v1beta2", version=START
 )
-
-
-def pool(name: str = "pool1", **changes: Any) -> MachineDeployment:
-    standard: dict[str, Any] = {
-        "namespace": "kube-system",
-        "uid": UID.format(sum(map(ord, name))),
-        "api": "cluster.k8s.io/v1alpha1",
-        "replicas": 2,
-        "version": START,
-        "strategy": "RollingUpdate",
-    }
-    return MachineDeployment(name=name, **(standard | changes))
-
-
-def capi(name: str = "md-0", **changes: Any) -> MachineDeployment:
-    return pool(name, **({"namespace": "prod", "api": "cluster.x-k8s.io/v1beta2", "owner": "Cluster/prod"} | changes))
-
-
-def cluster(
-    *entries: MachineDeployment | ClusterTopology, control_planes: int = 1, workers: int = 0, version: str = "v1.34.4"
-) -> ModelCluster:
-    model = sample(control_planes, workers, version)
-    for entry in entries:
-        if isinstance(entry, ClusterTopology):
-            model.machines.add_topology(entry)
-        else:
-            model.machines.add_deployment(entry)
-    return model
-
-
-def kubelets(model: ModelCluster) -> dict[str, str]:
-    return {name: str(node.kubelet.reported) for name, node in model.nodes.items()}
-
-
-def objects(model: ModelCluster, api: str = "cluster.k8s.io/v1alpha1", kind: str = "machinedeployments") -> list[Any]:
-    return list(model.store.within(f"/apis/{api}/{kind}"))
 
 
 async def test_machine_deployments_of_a_kubeone_cluster_are_upgraded() -> None:

@@ -21,9 +21,9 @@ from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.restarts import leave
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.engine.conftest import Operator, assert_upgraded, leftovers, when_step_begins
-from tests.engine.test_hooks import HOOKS
-from tests.planner.test_examples import with_pools
+from tests.support.hooks import HOOKS
+from tests.support.operator import Operator, assert_upgraded, leftovers, when_step_begins
+from tests.support.pools import with_pools
 
 AT = "v1.36.3"
 OPTIONS = Options(availability_probe=False, maintenance=Maintenance(updates="security"))

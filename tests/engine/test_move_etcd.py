@@ -29,8 +29,8 @@ from kubectl_upgrade.steps.control_plane import ReplaceEtcd
 from kubectl_upgrade.steps.etcd import PullEtcd
 from kubectl_upgrade.steps.released import MoveEtcd, PinEtcd
 from kubectl_upgrade.world import Json
-from tests.engine.conftest import Operator, when_stage_begins
-from tests.etcd_stages import with_move_etcd
+from tests.support.etcd_stages import with_move_etcd
+from tests.support.operator import Operator, when_stage_begins
 
 TO = "v1.34.4"
 STAGES = ("pin-etcd", "etcd-members", "unpin-etcd", "first-control-plane")

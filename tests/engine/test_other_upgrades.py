@@ -20,8 +20,8 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.kubeadm import KubeadmApply
-from tests.engine.conftest import Operator, changed_nodes, leftovers, when_noted, when_step_begins, when_step_ends
-from tests.engine.test_drains import notes, options, small, upgraded_workers
+from tests.support.drains import notes, options, small, upgraded_workers
+from tests.support.operator import Operator, changed_nodes, leftovers, when_noted, when_step_begins, when_step_ends
 
 KUBEONE = "kubeone.io/upgrade-in-process"
 ABOVE = Version.parse("v1.35.6")

@@ -17,7 +17,7 @@ from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.base import Permission
-from tests.engine.conftest import Operator, when_stage_begins
+from tests.support.operator import Operator, when_stage_begins
 
 ROOT = Path(__file__).parents[2]
 PLANS = {path.stem: path for path in (ROOT / "plans").glob("*.yaml")}

@@ -3,18 +3,11 @@
 from __future__ import annotations
 
 from kubectl_upgrade.engine.on_nodes.between_runs import FENCE
-from kubectl_upgrade.engine.preparation import Preparation
-from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.base import machine
-from tests.engine.conftest import Operator, changed_nodes
-
-
-async def prepared(operator, plan):
-    preparation = Preparation(world=simulated_world(operator.model), plan=plan, watch=lambda _: None, stop=Stop())
-    await preparation.prepare()
-    return preparation.found
+from tests.support.operator import Operator, changed_nodes
+from tests.support.preparation import prepared
 
 
 async def test_every_node_is_prepared_and_only_packages_are_left():

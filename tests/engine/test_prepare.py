@@ -15,7 +15,8 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps.draining.drain import MarkNode
-from tests.engine.conftest import (
+from tests.resilience.world import state_of
+from tests.support.operator import (
     Operator,
     assert_upgraded,
     changed_nodes,
@@ -23,7 +24,6 @@ from tests.engine.conftest import (
     when_stage_begins,
     when_step_begins,
 )
-from tests.resilience.world import state_of
 
 OLD = Version.parse("v1.34.4")
 

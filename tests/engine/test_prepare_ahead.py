@@ -12,9 +12,9 @@ from kubectl_upgrade.model.errors import StepError, StoppedError
 from kubectl_upgrade.planner.options import PoolOptions
 from kubectl_upgrade.report.progress import ProgressTracker
 from kubectl_upgrade.simulation.faults import Fault
-from tests.engine.conftest import assert_upgraded, leftovers, when_stage_begins, when_step_ends
-from tests.engine.test_batches import EVENING, apply_error, set_clock, window_for_workers_only
-from tests.engine.test_drains import options, small, upgraded_workers
+from tests.support.drains import options, small, upgraded_workers
+from tests.support.operator import assert_upgraded, leftovers, when_stage_begins, when_step_ends
+from tests.support.windows import EVENING, apply_error, set_clock, window_for_workers_only
 
 
 def _began(operator, step):

@@ -11,7 +11,7 @@ from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.planner.options import Maintenance, Options
 from kubectl_upgrade.simulation.restarts import reboot
 from kubectl_upgrade.simulation.sample import sample
-from tests.engine.conftest import Operator, leftovers, when_step_begins
+from tests.support.operator import Operator, leftovers, when_step_begins
 
 OPTIONS = Options(availability_probe=False)
 DOWN_SECONDS = 900

@@ -10,42 +10,14 @@ from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.model.errors import PlanError, PreflightError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.read import load_checked
-from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Maintenance, Options
-from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault
-from kubectl_upgrade.simulation.objects import KUBE_SYSTEM
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.simulation.store import CONFIG_MAPS
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from tests.engine.conftest import Operator, leftovers
+from tests.support.operator import Operator, leftovers
+from tests.support.renewal import AT, RECONFIGURE, planned, with_new_settings
 
-AT = "v1.36.3"
-RECONFIGURE = Options(availability_probe=False, same_version=True, reconfigure=True)
 RENEW = Options(availability_probe=False, same_version=True, renew_certificates=True)
-
-
-async def planned(operator: Operator, options: Options) -> Plan:
-    """Plan, and read the plan as `apply` does."""
-    return load_checked(write(await operator.plan("", options)).encode(), "p.yaml")
-
-
-def with_new_settings() -> ModelCluster:
-    """Somebody has changed a flag of API servers in kubeadm-config, and maxPods in kubelet-config."""
-    model = sample(3, 2, AT)
-    model.configuration.extra_args["kube-apiserver"] = {"event-ttl": "2h"}
-    model.publish_configuration()
-    for node in model.control_planes:
-        node.static_pods["kube-apiserver"].not_yet = ["--event-ttl=2h"]
-    kubelets = model.store.find(CONFIG_MAPS, "kubelet-config", KUBE_SYSTEM)
-    assert kubelets is not None
-    former = kubelets["data"]["kubelet"]
-    kubelets["data"]["kubelet"] = f"{former}maxPods: 200\n"
-    kubelets["metadata"]["managedFields"] = [{"time": "2026-01-01T00:00:00Z"}]
-    for node in model.nodes.values():
-        node.kubelet.former_settings = former
-    return model
 
 
 def stages(plan: Plan) -> list[str]:

@@ -15,8 +15,8 @@ from kubectl_upgrade.rules.replacements import argument_changes, replaced_flags
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.flags import ReplaceFlags
-from tests.engine.conftest import Operator
-from tests.engine.test_rollback import rollback_plan
+from tests.support.operator import Operator
+from tests.support.rollback import rollback_plan
 
 COMPACT, CORRUPT = "experimental-compact-hash-check-enabled", "experimental-corrupt-check-time"
 INITIAL = "experimental-initial-corrupt-check"

@@ -20,7 +20,8 @@ from kubectl_upgrade.simulation.sample import from_plan, sample
 from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.waits import WaitEtcd
-from tests.engine.conftest import (
+from tests.support.external_etcd import with_external_etcd
+from tests.support.operator import (
     Operator,
     assert_upgraded,
     changed_nodes,
@@ -28,8 +29,7 @@ from tests.engine.conftest import (
     when_stage_begins,
     when_step_begins,
 )
-from tests.sample_facts import waivers
-from tests.simulation.test_sample import with_external_etcd
+from tests.support.sample_facts import waivers
 
 NODES = "/api/v1/nodes/{}"
 

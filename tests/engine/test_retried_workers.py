@@ -20,10 +20,10 @@ from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.binaries import InstallKubelet
 from kubectl_upgrade.steps.kubeadm import KubeadmNode
 from kubectl_upgrade.steps.kubelet import PrepareKubelet, ReplaceKubelet, RestartKubelet
-from tests.engine.conftest import Operator
-from tests.engine.test_batches import EVENING, set_clock, window_for_workers_only
-from tests.engine.test_drains import add_budget, add_workload, delete_budget, options, small, upgraded_workers
-from tests.engine.test_machine_deployments import TO, cluster, pool
+from tests.support.drains import add_budget, add_workload, delete_budget, options, small, upgraded_workers
+from tests.support.machine_deployments import TO, cluster, pool
+from tests.support.operator import Operator
+from tests.support.windows import EVENING, set_clock, window_for_workers_only
 
 
 def _fails(node: str, action: str) -> Fault:

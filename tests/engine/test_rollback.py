@@ -15,7 +15,7 @@ from kubectl_upgrade.model.errors import PreflightError, StepError, StoppedError
 from kubectl_upgrade.planfile.plan import Waiver
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
-from kubectl_upgrade.planner.options import Options, Selection
+from kubectl_upgrade.planner.options import Selection
 from kubectl_upgrade.planning import plan_rollback
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.node import new_node
@@ -24,28 +24,13 @@ from kubectl_upgrade.simulation.restarts import join
 from kubectl_upgrade.simulation.sample import fitted, from_plan, sample
 from kubectl_upgrade.simulation.store import CONFIG_MAPS, DAEMON_SETS, DEPLOYMENTS, Location
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.engine.conftest import Operator, assert_upgraded
-from tests.engine.test_preparation import prepared
 from tests.resilience.world import state_of
+from tests.support.operator import Operator, assert_upgraded
+from tests.support.preparation import prepared
+from tests.support.rollback import BETWEEN, BY_KUBEADM, FROM, OPTIONS, TO, rollback_plan, upgraded
 
 ROOT = Path(__file__).parents[2]
-OPTIONS = Options(availability_probe=False)
-BY_KUBEADM = replace(OPTIONS, one_restart=False)
 NODES = ("cp1", "cp2", "cp3")
-FROM, BETWEEN, TO = "v1.36.3", "v1.36.4", "v1.37.3"
-
-
-async def rollback_plan(operator, short_run_id="", options=OPTIONS):
-    found = await plan_rollback(simulated_world(operator.model, operator.folder), options, short_run_id)
-    return load_checked(write(found.plan).encode(), "rollback.yaml")
-
-
-async def upgraded(control_planes=3, workers=2):
-    operator = Operator(sample(control_planes, workers, version=FROM))
-    before = await state_of(operator.model)
-    plan = await operator.plan(TO)
-    await operator.apply(plan)
-    return operator, plan, before
 
 
 @pytest.mark.parametrize("options", [OPTIONS, BY_KUBEADM], ids=["one restart", "by kubeadm"])

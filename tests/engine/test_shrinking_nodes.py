@@ -19,8 +19,8 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.store import CONFIG_MAPS
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from tests.engine.conftest import Operator, leftovers
-from tests.engine.test_renewal import RECONFIGURE, planned
+from tests.support.operator import Operator, leftovers
+from tests.support.renewal import RECONFIGURE, planned
 
 AT, PATCH = "v1.35.3", "v1.35.4"
 RESERVED = "kubeReserved: {memory: 2Gi}"

@@ -6,8 +6,8 @@ import pytest
 
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.names import ROLLOUT_ANNOTATION
-from tests.engine.conftest import Operator, when_noted
-from tests.engine.test_machine_deployments import TO, capi, cluster, kubelets, objects, pool
+from tests.support.machine_deployments import TO, capi, cluster, kubelets, objects, pool
+from tests.support.operator import Operator, when_noted
 
 
 @pytest.mark.parametrize("how", ["take-over", "abort"])

@@ -15,7 +15,7 @@ from kubectl_upgrade.simulation.restarts import cut
 from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Json
-from tests.engine.conftest import Operator
+from tests.support.operator import Operator
 
 REPLACING = Fault(kind="client-kill", action="replace-control-plane", phase="write")
 

@@ -12,7 +12,7 @@ from kubectl_upgrade.model.names import SURGE_ANNOTATION
 from kubectl_upgrade.planfile.overview import overview
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
-from kubectl_upgrade.planner.options import Maintenance, PoolOptions, Selection
+from kubectl_upgrade.planner.options import PoolOptions
 from kubectl_upgrade.planning import plan_rollback
 from kubectl_upgrade.report.departures import departures
 from kubectl_upgrade.simulation import objects
@@ -20,29 +20,12 @@ from kubectl_upgrade.simulation.admission import Webhook
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.store import BUDGETS, DEPLOYMENTS, REPLICA_SETS
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.engine.conftest import leftovers, when_noted, when_step_begins, when_step_ends
-from tests.engine.test_drains import notes, options, small, upgraded_workers
-from tests.engine.test_health_gate import crash, finish, pods_of, repair, stop
+from tests.support.drains import notes, options, small, upgraded_workers
+from tests.support.health_gate import crash, finish, pods_of, repair, stop
+from tests.support.operator import leftovers, when_noted, when_step_begins, when_step_ends
+from tests.support.surge import REBOOT_W1, SURGE, add, add_deployment
 
 PATH = "/apis/apps/v1/namespaces/shop/deployments/cart"
-SURGE = options(surge=True, waivers=())
-# the shortest plan that drains a node
-REBOOT_W1 = replace(
-    SURGE, same_version=True, maintenance=Maintenance(reboot="always"), selection=Selection(select=("w1",))
-)
-
-
-def add_deployment(model, name="cart", node="w1", pod=None, **spec):
-    made = objects.workload("Deployment", name, "shop", f"example.org/{name}:1", labels={"k8s-app": name}, replicas=1)
-    made["spec"] |= spec
-    made["spec"]["template"]["spec"] |= pod or {}
-    model.store.add(DEPLOYMENTS, made)
-    model.workloads.start(model.workloads.replica_set(made), node, at_once=True)
-    return made
-
-
-def add(model, collection, name, spec):
-    model.store.add(collection, {"metadata": {"name": name, "namespace": "shop"}, "spec": spec})
 
 
 def live(model, app="cart"):

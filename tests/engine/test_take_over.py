@@ -30,7 +30,7 @@ from kubectl_upgrade.simulation.restarts import cut
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Fence
-from tests.engine.conftest import Operator, assert_upgraded, leftovers, when_step_begins
+from tests.support.operator import Operator, assert_upgraded, leftovers, when_step_begins
 
 KILLS = {
     "in kubeadm": Fault(kind="client-kill", action="kubeadm-apply", phase="etcd", moment=""),

@@ -8,7 +8,7 @@ from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps.binaries import TryControlPlane, TryKubelet
-from tests.engine.conftest import Operator, when_stage_begins
+from tests.support.operator import Operator, when_stage_begins
 
 OPTIONS = Options(trial=True, availability_probe=False)
 

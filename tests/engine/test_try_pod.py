@@ -15,7 +15,7 @@ from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.restarts import leave
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.engine.conftest import Operator, assert_upgraded, leftovers, when_stage_begins, when_step_begins
+from tests.support.operator import Operator, assert_upgraded, leftovers, when_stage_begins, when_step_begins
 
 NO_PLUGIN = 'failed to find plugin "bridge" in path [/opt/cni/bin]'
 OPTIONS = Options(availability_probe=False)

@@ -19,7 +19,7 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import from_plan, sample
 from kubectl_upgrade.steps.kubelet import CleanKubeletFlags
-from tests.engine.conftest import Operator, at_first, changed_nodes, when_stage_begins
+from tests.support.operator import Operator, at_first, changed_nodes, when_stage_begins
 
 TO, VIA = "v1.36.3", Version.parse("v1.35.4")
 VIA_1_35 = Options(availability_probe=False, via=(VIA,))

@@ -24,8 +24,8 @@ from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.engine.conftest import Operator, leftovers, when_stage_begins
 from tests.resilience.world import state_of
+from tests.support.operator import Operator, leftovers, when_stage_begins
 
 FROM, TO = "v1.36.3", "v1.37.3"
 PLAIN = Options(availability_probe=False)

@@ -15,7 +15,7 @@ from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.restarts import cut
-from tests.engine.conftest import Operator, assert_upgraded, leftovers
+from tests.support.operator import Operator, assert_upgraded, leftovers
 
 TO_ENDPOINT, TO_OWN = "kubelet-via-endpoint", "kubelet-via-own-apiserver"
 BY_KUBEADM = Options(availability_probe=False, one_restart=False)

@@ -12,8 +12,8 @@ from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.options import Maintenance, Options
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
-from tests.engine.conftest import Operator, assert_upgraded
-from tests.engine.test_rollback import rollback_plan
+from tests.support.operator import Operator, assert_upgraded
+from tests.support.rollback import rollback_plan
 
 OPTIONS = Options(availability_probe=False)
 FROM, TO = "v1.36.8", "v1.37.3"

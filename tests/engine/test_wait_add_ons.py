@@ -16,8 +16,8 @@ from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.base import WholeCluster
 from kubectl_upgrade.steps.waits import WaitAddOns
 from kubectl_upgrade.world import Json
-from tests.engine.conftest import Operator
-from tests.step_context import step_context
+from tests.support.operator import Operator
+from tests.support.step_context import step_context
 
 STEP = WaitAddOns(version=Version.parse("v1.35.4"), timeout_seconds=300)
 

@@ -15,8 +15,8 @@ from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.waits import WaitControlPlane, WaitEtcd
-from tests.engine.conftest import Operator
-from tests.step_context import step_context
+from tests.support.operator import Operator
+from tests.support.step_context import step_context
 
 NEW = Version.parse("v1.35.4")
 NAMES = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")

@@ -11,8 +11,8 @@ from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.system import System
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.waits import why_ready_is_stale
-from tests.engine.conftest import Operator, when_step_ends
-from tests.engine.test_renewal import RECONFIGURE, planned, with_new_settings
+from tests.support.operator import Operator, when_step_ends
+from tests.support.renewal import RECONFIGURE, planned, with_new_settings
 
 NOW = datetime.fromisoformat("2026-01-01T12:00:30.9Z").timestamp()
 

@@ -13,9 +13,9 @@ from kubectl_upgrade.planner.options import Options, PoolOptions
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
-from tests.engine.conftest import Operator, assert_upgraded, changed_nodes, leftovers, when_step_ends
-from tests.engine.test_batches import EVENING, set_clock, window_for_workers_only
-from tests.engine.test_campaign import KILLED, Scheduler, scheduler
+from tests.support.campaigns import KILLED, Scheduler, scheduler
+from tests.support.operator import Operator, assert_upgraded, changed_nodes, leftovers, when_step_ends
+from tests.support.windows import EVENING, set_clock, window_for_workers_only
 
 OPTIONS = Options(availability_probe=False, pool_options=PoolOptions(window=EVENING))
 NOON, OPENS, NEXT_NOON, OPENS_AGAIN = (f"2026-01-0{day}T{hour}:00:00" for day in (1, 2) for hour in (12, 22))

@@ -15,7 +15,7 @@ from kubectl_upgrade.simulation.restarts import cut
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.store import locate
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.engine.conftest import Operator, when_stage_begins
+from tests.support.operator import Operator, when_stage_begins
 
 OTHER_CLUSTER = "sha256:" + "e" * 64
 

@@ -8,7 +8,7 @@ from kubectl_upgrade.model.apiserver import Admission
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.world import Json
-from tests.facts.test_gather import BUDGETS, PODS, FakeCluster, FakeNodes, lab, look
+from tests.support.gather import BUDGETS, PODS, FakeCluster, FakeNodes, lab, look
 
 
 def bare_pod(name: str, labels: dict[str, str]) -> Json:

@@ -22,7 +22,7 @@ from kubectl_upgrade.facts.machines import (
 from kubectl_upgrade.model.errors import ApiError, NotFoundError
 from kubectl_upgrade.model.machines import MachineObject
 from kubectl_upgrade.world import Cluster, Json
-from tests.sample_facts import sample_facts
+from tests.support.sample_facts import sample_facts
 
 V1BETA2, V1BETA1, V1ALPHA1 = "cluster.x-k8s.io/v1beta2", "cluster.x-k8s.io/v1beta1", "cluster.k8s.io/v1alpha1"
 

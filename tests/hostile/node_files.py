@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from tests.node.test_facts import MANIFEST
+from tests.support.node.etcd_member import MANIFEST
 
 FOLDERS = {
     "/etc/apt/sources.list.d": ".list",

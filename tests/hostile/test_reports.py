@@ -12,7 +12,7 @@ from kubectl_upgrade.report.as_markdown import block, plain, review_markdown
 from kubectl_upgrade.report.elements import document, tag
 from kubectl_upgrade.report.review import review
 from tests.hostile.payloads import payloads
-from tests.report.test_formats import Seen
+from tests.support.html import Seen
 
 PAYLOADS = payloads("/tmp/canary")  # noqa: S108 - never created
 PLAN = Path(__file__).parents[2] / "plans/single-control-plane.yaml"

@@ -13,7 +13,7 @@ from tests.lab import authority, guard, hardened, hardening, kubeadm, services
 from tests.lab.images import Image
 from tests.lab.place import Place
 from tests.lab.spec import Spec
-from tests.lab_tests.test_kubeadm import documents
+from tests.support.kubeadm_documents import documents
 
 SPEC = Spec(3, 1, hardened=True)
 SECRETS = kubeadm.Secrets("abcdef.0123456789abcdef", "0" * 64)

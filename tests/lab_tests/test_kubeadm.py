@@ -1,19 +1,13 @@
 """The configuration that the lab writes for kubeadm."""
 
-from typing import Any
-
 import pytest
-import yaml
 
 from tests.lab import kubeadm
 from tests.lab.errors import LabError
 from tests.lab.spec import Spec
+from tests.support.kubeadm_documents import documents
 
 SECRETS = kubeadm.Secrets("abcdef.0123456789abcdef", "0" * 64)
-
-
-def documents(text: str) -> dict[str, Any]:
-    return {document["kind"]: document for document in yaml.safe_load_all(text)}
 
 
 def test_init_names_endpoint_and_version() -> None:

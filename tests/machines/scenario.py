@@ -15,7 +15,7 @@ from kubectl_upgrade.steps.managed import UpgradeMachineDeployment
 from kubectl_upgrade.steps.managed_object import entry_of
 from kubectl_upgrade.world import Cluster, RealClock, World
 from tests.lab.errors import TimedOutError
-from tests.step_context import step_context
+from tests.support.step_context import step_context
 
 PLAN = Path(__file__).parents[2] / "plans" / "three-control-planes.yaml"
 

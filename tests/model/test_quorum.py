@@ -11,7 +11,7 @@ from kubectl_upgrade.model.etcd import Etcd, EtcdEndpoint, EtcdMember
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.quorum import etcd_problem, external_etcd_problem, survives_one_stop
 from kubectl_upgrade.model.unknown import Maybe, Unknown
-from tests.sample_facts import sample_facts
+from tests.support.sample_facts import sample_facts
 
 
 def _hosts() -> dict[str, Maybe[HostFacts]]:

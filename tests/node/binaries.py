@@ -13,7 +13,7 @@ from pathlib import Path
 from threading import Thread
 from typing import Any
 
-from tests.node.conftest import Machine
+from tests.support.node.machine import Machine
 
 NAMES = ("kubeadm", "kubelet", "kubectl")
 REMOVED = "--pod-infra-container-image"

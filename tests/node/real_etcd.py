@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from tests.lab.place import Place
-from tests.node.conftest import Machine
+from tests.support.node.machine import Machine
 
 PKI = "/etc/kubernetes/pki/etcd"
 # Machines share the network, so each test process has a loopback address of its own.

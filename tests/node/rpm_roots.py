@@ -11,7 +11,7 @@ from pathlib import Path
 
 from tests.lab.place import Place
 from tests.node import systems
-from tests.node.conftest import KUBERNETES
+from tests.support.node.machine import KUBERNETES
 
 KEY = "t@example.invalid"
 # dnf-plugins-core breaks zypper, so each has its own copy

@@ -4,28 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from tests.node.conftest import CLOCK, Machine, Result
-from tests.node.test_apt_install_kubelet import EXTRA, FILES, FLAGS, KEEP, SYSTEMCTL
-from tests.node.test_restart_kubelet import STUBS, healthz
+from tests.support.node.apt_fetch import SYSTEM, UNIT
+from tests.support.node.kubelet_unit import EXTRA, FILES, FLAGS, SYSTEMCTL
+from tests.support.node.machine import CLOCK, KEEP, Machine, Result
+from tests.support.node.restart_kubelet import STUBS, healthz
 
 LIST = "/etc/apt/sources.list.d/kubernetes.list"
 ARCHIVES = f"{KEEP}/apt/archives"
-# everything that belongs to the system: sources, lists, archives, packages, holds
-SYSTEM = """
-cat /etc/apt/sources.list /etc/apt/sources.list.d/*
-find /etc/apt /var/lib/apt /var/cache/apt/archives /var/lib/dpkg -type f ! -name 'lock*' -printf '%p %s %T@ %i\\n' |
-    sort
-apt-mark showhold; apt-mark showauto; dpkg-query -W
-"""
-# the new kubelet is not active while this node is broken
-UNIT = """\
-#!/bin/sh
-case "$*" in
-    *ActiveState*)
-        if [ -e /broken ] && kubelet --version | grep -q v1.35; then echo activating; else echo active; fi ;;
-    *NRestarts*) echo 0 ;;
-esac
-"""
 
 
 @pytest.fixture

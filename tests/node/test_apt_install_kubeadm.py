@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import subprocess
-import time
-from collections.abc import Callable
 
 import pytest
 
-from tests.node.conftest import KEEP, Machine, Result
+from tests.support.node.machine import KEEP, Machine, Result
+from tests.support.node.waiting import wait_for
 
 LIST = "/etc/apt/sources.list.d/kubernetes.list"
 
@@ -173,9 +172,3 @@ def test_stops_at_a_package_that_was_broken_before(machine: Machine) -> None:
     assert "dpkg was interrupted on this node before this run" in done.text
     assert machine.version("kubectl").startswith("half-configured")
     assert "v1.34/deb" in machine.file(LIST).read_text()
-
-
-def wait_for(condition: Callable[[], bool]) -> None:
-    end = time.monotonic() + 100
-    while not condition():
-        assert time.monotonic() < end

@@ -4,31 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.node.conftest import KEEP, Machine, Result, action_line
-
-UNIT = "/usr/lib/systemd/system/kubelet.service"
-DROP_IN = "/etc/systemd/system/kubelet.service.d/10-kubeadm.conf"
-FLAGS = "/var/lib/kubelet/kubeadm-flags.env"
-EXTRA = "/etc/default/kubelet"
-FILES = {
-    UNIT: "[Service]\nExecStart=/usr/bin/kubelet\n",
-    DROP_IN: f"""\
-[Service]
-Environment="KUBELET_KUBECONFIG_ARGS=--bootstrap-kubeconfig=/b --kubeconfig=/k" KUBELET_CONFIG_ARGS=--config=/c
-# Environment=KUBELET_CONFIG_ARGS=--removed
-EnvironmentFile=-{FLAGS}
-EnvironmentFile=-{EXTRA}
-ExecStart=
-ExecStart=/usr/bin/kubelet $KUBELET_KUBECONFIG_ARGS $KUBELET_CONFIG_ARGS \\
-    $KUBELET_KUBEADM_ARGS $KUBELET_EXTRA_ARGS $NEVER_SET
-""",
-    FLAGS: 'KUBELET_KUBEADM_ARGS="--container-runtime-endpoint=unix:///run/c.sock"\n',
-    EXTRA: "KUBELET_EXTRA_ARGS=--node-labels='a=b c' --v 2  \n",
-}
-SYSTEMCTL = f"""\
-#!/bin/sh
-case "$*" in *FragmentPath*) echo {UNIT} ;; *DropInPaths*) echo {DROP_IN} ;; *) exit 1 ;; esac
-"""
+from tests.support.node.kubelet_unit import DROP_IN, EXTRA, FILES, FLAGS, KUBELET, SYSTEMCTL, UNIT
+from tests.support.node.machine import KEEP, Machine, Result, action_line
 
 
 @pytest.fixture
@@ -66,14 +43,6 @@ def test_installs_kubelet_and_kubectl_and_keeps_holds(ready: Machine) -> None:
     again = install(ready)
     assert again.code == 0
     assert "kubelet 1.35.4-1.1 is already installed" in again.text
-
-
-# /proc names the program that runs, so that no script will do
-KUBELET = """\
-#include <stdio.h>
-#include <unistd.h>
-int main(int words) { return words > 1 ? puts("Kubernetes v1.34.4") < 0 : pause(); }
-"""
 
 
 def test_a_newer_kubelet_that_never_ran_becomes_older(ready: Machine) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from kubectl_upgrade import node
-from tests.node.conftest import KEEP, Machine
+from tests.support.node.machine import KEEP, Machine
 
 SWITCH = (
     f"export UPGRADE_CP_KEEP={KEEP}; "

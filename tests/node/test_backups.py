@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.node.conftest import Machine
 from tests.released.samples import RELEASES
+from tests.support.node.machine import Machine
 
 BACKUPS = "/var/backups/upgrade-cp"
 NAME = "01234567-v1.35.4"

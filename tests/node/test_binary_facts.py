@@ -13,7 +13,7 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.world.bundle import probe
 from tests.node.binaries import LOCATION, UNIT, install_binaries, publish, served, text
-from tests.node.conftest import Machine
+from tests.support.node.machine import Machine
 
 # merging a sysext needs a root that is a mount and propagates mounts; only this machine sees them
 SYSEXT = """

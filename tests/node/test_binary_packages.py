@@ -9,9 +9,9 @@ import pytest
 
 from kubectl_upgrade.world.bundle import Bundle
 from tests.node.binaries import LOCATION, REMOVED, UNIT, install_binaries, publish, served, text
-from tests.node.conftest import CLOCK, KEEP, Machine, Result, action_line
-from tests.node.test_apt_install_kubeadm import wait_for
-from tests.node.test_restart_kubelet import healthz
+from tests.support.node.machine import CLOCK, KEEP, Machine, Result, action_line
+from tests.support.node.restart_kubelet import healthz
+from tests.support.node.waiting import wait_for
 
 STORE = f"{KEEP}/binaries"
 # /opt/bin on its own file system

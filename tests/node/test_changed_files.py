@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.node.conftest import Machine
+from tests.support.node.machine import Machine
 
 UNIT = "lib/systemd/system/kubelet.service.d/10-kubeadm.conf"
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.node.conftest import KEEP, Machine, Result
+from tests.support.node.machine import KEEP, Machine, Result
 
 FILE = "/var/lib/kubelet/kubeadm-flags.env"
 KEPT = f"{KEEP}/kubeadm-flags.env"

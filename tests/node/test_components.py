@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.node.conftest import CLOCK, KEEP, KUBERNETES
 from tests.node.manifests import STATIC_POD_UID, in_container, manifest
+from tests.support.node.machine import CLOCK, KEEP, KUBERNETES
 
 MANIFEST = "/etc/kubernetes/manifests/kube-scheduler.yaml"
 LOGS = f"/var/log/pods/kube-system_kube-scheduler-cp1_{STATIC_POD_UID}/kube-scheduler"

@@ -5,9 +5,9 @@ from contextlib import ExitStack
 import pytest
 
 from tests.node import real_etcd
-from tests.node.conftest import KEEP
 from tests.node.manifests import manifest
 from tests.node.real_etcd import await_health, built, etcdctl, flags, member
+from tests.support.node.machine import KEEP
 
 MANIFEST = "/etc/kubernetes/manifests/etcd.yaml"
 HOPS = pytest.mark.parametrize(("newer", "older"), [("3.6", "3.5"), ("3.7", "3.6")])

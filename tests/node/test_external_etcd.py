@@ -7,9 +7,9 @@ import yaml
 
 from kubectl_upgrade.model.etcd import EtcdService
 from tests.node import real_etcd
-from tests.node.conftest import KEEP
 from tests.node.manifests import manifest
 from tests.node.real_etcd import PKI, await_health, client_url, etcdctl, flags, member, options, peer_url
+from tests.support.node.machine import KEEP
 
 APISERVER = "/etc/kubernetes/manifests/kube-apiserver.yaml"
 BACKUP = "/var/backups/upgrade-cp/0123-v1.35.4"

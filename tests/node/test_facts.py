@@ -4,9 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import subprocess
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 from typing import Literal
 
@@ -20,49 +17,11 @@ from kubectl_upgrade.model.records import LastOutput, RunRecord, UnitRecord
 from kubectl_upgrade.model.system import Host, Packages
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
-from tests.node.conftest import PORT_1_REFUSED, Machine
 from tests.node.manifests import manifest
+from tests.support.node.etcd_member import MANIFEST, SIDECAR, URL, etcd, running
+from tests.support.node.machine import PORT_1_REFUSED, Machine
 
-URL = "https://10.99.0.11:2379"
-MANIFEST = f"""\
-apiVersion: v1
-kind: Pod
-metadata:
-  annotations:
-    kubeadm.kubernetes.io/etcd.advertise-client-urls: {URL}
-  name: etcd
-  namespace: kube-system
-spec:
-  containers:
-  - command:
-    - etcd
-    - --advertise-client-urls={URL}
-    - --listen-client-urls=https://127.0.0.1:2379,{URL}
-    image: registry.example.com:5000/k8s/etcd:3.6.5-0
-    imagePullPolicy: IfNotPresent
-    name: etcd
-    volumeMounts:
-    - mountPath: /var/lib/etcd
-      name: etcd-data
-  hostNetwork: true
-  volumes:
-  - hostPath:
-      path: /var/lib/etcd
-    name: etcd-data
-status: {{}}
-"""
-SIDECAR = "  containers:\n  - image: registry.example.com/sidecar:1\n    name: sidecar\n"
-ETCDCTL = """\
-#!/bin/sh
-case "$*" in
-    *"member list"*) echo '{"members":[{"ID":10,"name":"cp1"}]}' ;;
-    *"alarm list"*) echo '{}' ;;
-    *"--endpoints https://10.99.0.11:2379 "*"endpoint status"*"-w json")
-        [ ! -e /etcd-hangs ] || exec sleep 60
-        echo '[{"Status":{"header":{"member_id":10},"version":"3.6.5","dbSize":1,"leader":10,"raftIndex":7,"raftAppliedIndex":7}}]' ;;
-    *) exit 9 ;;
-esac
-"""  # noqa: E501 - one line of JSON
+__all__ = ["etcd"]  # a fixture
 
 
 SYSTEMCTL = """\
@@ -225,27 +184,6 @@ def test_damaged_certificates_are_unknown_and_missing_ones_are_left_out(bare: Ma
     found = bare.fact("certificates")
     assert isinstance(found, Unknown)
     assert found.reason.endswith("no certificate can be read in the file of kubelet")
-
-
-@pytest.fixture
-def etcd(bare: Machine) -> Iterator[Machine]:
-    """A node with an etcd manifest, and a stand-in for etcd."""
-    bare.write("/etc/kubernetes/manifests/etcd.yaml", MANIFEST)
-    bare.program("etcdctl", ETCDCTL)
-    bare.write("/opt/etcd", "#!/bin/sh\necho up\nsleep 30\n")
-    with running(bare, "https://10.0.0.9:2379"):
-        yield bare
-
-
-@contextmanager
-def running(machine: Machine, url: str, *flags: str) -> Iterator[None]:
-    """Run an etcd process that advertises this address."""
-    program = machine.command("/opt/etcd", f"--advertise-client-urls={url}", *flags)
-    with subprocess.Popen(program, stdout=subprocess.PIPE) as process:
-        assert process.stdout is not None
-        process.stdout.readline()
-        yield
-        process.kill()
 
 
 def test_the_etcd_of_the_manifest_is_asked(etcd: Machine) -> None:

@@ -9,8 +9,8 @@ from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.model.configuration import ComponentFlags
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.world import FactOutput
-from tests.node.conftest import Machine
-from tests.node.test_apt_install_kubelet import DROP_IN, EXTRA, FILES, FLAGS, SYSTEMCTL
+from tests.support.node.kubelet_unit import DROP_IN, EXTRA, FILES, FLAGS, SYSTEMCTL
+from tests.support.node.machine import Machine
 
 CONFIG = "/var/lib/kubelet/config.yaml"
 MANIFEST = "/etc/kubernetes/manifests/kube-apiserver.yaml"

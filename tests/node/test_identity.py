@@ -6,7 +6,7 @@ import pytest
 
 from kubectl_upgrade.model.certificates import Identity
 from kubectl_upgrade.model.unknown import Unknown
-from tests.node.conftest import Machine
+from tests.support.node.machine import Machine
 
 PKI = "/etc/kubernetes/pki"
 CURRENT = "/var/lib/kubelet/pki/kubelet-client-current.pem"

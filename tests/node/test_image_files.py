@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 
-from tests.node.conftest import KEEP
+from tests.support.node.machine import KEEP
 
 LAYERED, SINGLE = "registry.k8s.io/etcd:3.6.8-0", "registry.k8s.io/pause:3.10"
 SHOW = f"""

@@ -12,7 +12,7 @@ import pytest
 
 from kubectl_upgrade.model.system import ImageSeen
 from kubectl_upgrade.model.unknown import Unknown
-from tests.node.conftest import PORT_1_REFUSED, Machine
+from tests.support.node.machine import PORT_1_REFUSED, Machine
 
 CTR = """\
 #!/bin/sh

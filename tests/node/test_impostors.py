@@ -8,8 +8,8 @@ import pytest
 
 from kubectl_upgrade.model.etcd import Etcd
 from kubectl_upgrade.model.unknown import Unknown
-from tests.node.conftest import Machine
-from tests.node.test_facts import URL, etcd, running
+from tests.support.node.etcd_member import URL, etcd, running
+from tests.support.node.machine import Machine
 
 __all__ = ["etcd"]  # the fixture
 

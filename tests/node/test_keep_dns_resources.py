@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.node.conftest import KEEP
-from tests.node.test_restore_objects import APPS, Node, node, url
+from tests.support.node.api_objects import APPS, Node, node, url
+from tests.support.node.machine import KEEP
 
 __all__ = ["node", "url"]  # fixtures
 

@@ -10,11 +10,11 @@ import yaml
 from kubectl_upgrade.checks.manifest_edits import kept_manifest_edits
 from kubectl_upgrade.model.configuration import Rendered
 from kubectl_upgrade.model.versions import Version
-from tests.checks.conftest import with_host
-from tests.lab.place import Place
-from tests.node.conftest import KEEP
-from tests.node.test_rendered import CONFIGURATION, CURL, INIT, MANIFESTS, VERSION, configure
-from tests.sample_facts import sample_facts
+from tests.support.checks import with_host
+from tests.support.node.kubeadm_versions import for_version, install_kubeadm
+from tests.support.node.machine import KEEP
+from tests.support.node.rendered import CONFIGURATION, CURL, INIT, MANIFESTS, VERSION, configure
+from tests.support.sample_facts import sample_facts
 
 HOPS = [("v1.29.4", "v1.30.3"), ("v1.31.4", "v1.32.3"), ("v1.33.4", "v1.34.3"), (VERSION, "v1.37.3")]
 MANAGER = "kube-controller-manager"
@@ -28,22 +28,6 @@ UPGRADING = """\
 sed "s,^nodeRegistration.*,&\\npatches: {directory: $4}," /init >/patched
 exec /opt/kubeadm/usr/bin/kubeadm init phase control-plane all --config /patched
 """
-
-
-def for_version(text, version):
-    """The configuration in the API version that this release reads."""
-    text = text.replace(VERSION, version)
-    if Version.parse(version).minor >= 31:
-        return text
-    plain = text.replace(text[text.index("apiServer:") : text.rindex("apiVersion:")], "")
-    return plain.replace("v1beta4", "v1beta3").replace("proxy: {}\n", "")
-
-
-def install_kubeadm(machine, version):
-    built = sorted(Place.default().cache.glob(f"debs-{version}-*/kubeadm_*.deb"))
-    if not built:
-        pytest.skip(f"the lab has not built kubeadm {version}")
-    machine.must(f"dpkg -x {built[0]} /opt/kubeadm")
 
 
 def control_plane(machine, version):

@@ -6,10 +6,10 @@ import json
 
 import pytest
 
-from tests.node.conftest import CLOCK, Machine
 from tests.node.manifests import manifest
-from tests.node.test_facts import MANIFEST as ETCD_MANIFEST
-from tests.node.test_facts import URL, running
+from tests.support.node.etcd_member import MANIFEST as ETCD_MANIFEST
+from tests.support.node.etcd_member import URL, running
+from tests.support.node.machine import CLOCK, Machine
 
 KUBEADM = """\
 #!/bin/sh

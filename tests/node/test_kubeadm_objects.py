@@ -9,14 +9,14 @@ import pytest
 from kubectl_upgrade.model.configuration import Difference
 from kubectl_upgrade.model.kept_settings import Names, is_somebodys, settings_to_keep
 from kubectl_upgrade.model.unknown import Unknown
-from tests.checks.conftest import with_host
 from tests.lab.place import Place
 from tests.lab.spec import DEFAULT_VERSION
 from tests.node.manifests import manifest
-from tests.node.test_kept_manifests import for_version, install_kubeadm
-from tests.node.test_rendered import CONFIGURATION, INIT
-from tests.node.test_restore_objects import APPS, CORE, CURL, Node, url
-from tests.sample_facts import sample_facts
+from tests.support.checks import with_host
+from tests.support.node.api_objects import APPS, CORE, CURL, Node, url
+from tests.support.node.kubeadm_versions import for_version, install_kubeadm
+from tests.support.node.rendered import CONFIGURATION, INIT
+from tests.support.sample_facts import sample_facts
 
 __all__ = ["url"]  # a fixture
 

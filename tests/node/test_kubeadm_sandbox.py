@@ -9,8 +9,9 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
-from tests.node.conftest import KEEP
-from tests.node.test_rendered import control_plane, layers
+from tests.node.test_rendered import control_plane
+from tests.support.node.machine import KEEP
+from tests.support.node.rendered import layers
 
 __all__ = ["control_plane", "layers"]  # fixtures
 

@@ -7,7 +7,7 @@ import pytest
 from kubectl_upgrade.model.configuration import Difference
 from kubectl_upgrade.model.kubelet_config import ManagerState, Setting
 from kubectl_upgrade.model.unknown import Unknown
-from tests.node.conftest import KEEP
+from tests.support.node.machine import KEEP
 
 KUBEADMS = "/var/lib/kubelet/config.yaml"
 OWN = "/etc/kubernetes/kubelet-config.yaml"

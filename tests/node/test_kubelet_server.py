@@ -7,7 +7,7 @@ import pytest
 from kubectl_upgrade import node
 from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.unknown import Unknown
-from tests.node.conftest import CLOCK, Machine, Result
+from tests.support.node.machine import CLOCK, Machine, Result
 
 CONF = "/etc/kubernetes/kubelet.conf"
 OWN, ENDPOINT = "https://10.99.0.11:6443", "https://192.0.2.1:6443"

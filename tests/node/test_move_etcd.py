@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.node.conftest import KEEP, Machine
 from tests.node.manifests import manifest
+from tests.support.node.machine import KEEP, Machine
 
 MANIFESTS = "/etc/kubernetes/manifests"
 # it writes the manifest with the tag in /tag, as the real one uses the tag of the cluster's configuration

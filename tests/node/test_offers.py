@@ -8,10 +8,10 @@ from base64 import b64decode
 import pytest
 
 from kubectl_upgrade import node
-from kubectl_upgrade.model.system import Offers
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.world.bundle import probe
-from tests.node.conftest import Machine
+from tests.support.node.machine import Machine
+from tests.support.node.offers import ask, asked, versions, written
 
 SOURCE = "/etc/apt/sources.list.d/kubernetes"
 DEB822 = """\
@@ -29,26 +29,6 @@ Suites: ./
 
 
 TENS = "n=$(($(cat /slept 2>/dev/null || echo 0) + 10)); echo $n >/slept; echo $n\n"
-
-
-def ask(machine: Machine, line: str = "v1.37") -> Offers:
-    found = asked(machine, line)
-    assert isinstance(found, Offers)
-    return found
-
-
-def asked(machine: Machine, line: str = "v1.37") -> object:
-    return machine.fact("offers", line)
-
-
-def versions(found: Offers) -> list[str]:
-    return [str(version) for version in found.versions]
-
-
-def written(machine: Machine) -> dict[str, float]:
-    """Changed files with their times, without folders."""
-    found = {path: path.lstat() for path in machine.upper.rglob("*")}
-    return {str(path): stat.st_mtime for path, stat in found.items() if not path.is_dir() and path.name != "fact"}
 
 
 def test_the_current_minor_is_read_from_apts_lists_and_later_ones_from_the_repository(machine: Machine) -> None:

@@ -8,8 +8,8 @@ from contextlib import contextmanager
 
 import pytest
 
-from tests.node.conftest import CLOCK, KEEP, Machine
 from tests.node.manifests import in_container, manifest
+from tests.support.node.machine import CLOCK, KEEP, Machine
 
 MANIFEST = "/etc/kubernetes/manifests/kube-apiserver.yaml"
 SS = """\

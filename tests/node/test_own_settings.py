@@ -8,8 +8,8 @@ from kubectl_upgrade.facts.hosts.kubeadm import configured_paths_question
 from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
 from kubectl_upgrade.model.configuration import ConfiguredPaths, Difference, KubeletSettings
 from kubectl_upgrade.model.unknown import Unknown
-from tests.node.conftest import KEEP
-from tests.node.test_facts import MANIFEST
+from tests.support.node.etcd_member import MANIFEST
+from tests.support.node.machine import KEEP
 
 CONFIG = "/var/lib/kubelet/config.yaml"
 MOVED = MANIFEST.replace("    - --listen", "    - --data-dir=/var/lib/etcd\n    - --listen").replace(

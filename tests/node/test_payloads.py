@@ -8,7 +8,7 @@ from kubectl_upgrade.model.facts import ManifestFiles
 from kubectl_upgrade.world import FactOutput
 from tests.hostile.node_files import ASKED, named, valued
 from tests.hostile.payloads import payloads
-from tests.node.conftest import Machine
+from tests.support.node.machine import Machine
 
 CANARY = "/canary"
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.node.conftest import NODE
+from tests.support.node.machine import NODE
 
 # the exchange has replaced api.yaml and etcd.yaml and added new.yaml; kubelet.yaml was not reached
 EXCHANGED = """

@@ -6,9 +6,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.node.conftest import CLOCK, KEEP, KUBERNETES, Machine
-from tests.node.test_facts import MANIFEST, SIDECAR, URL, running
-from tests.node.test_replace_kubelet import SYSTEMCTL
+from tests.support.node.etcd_member import MANIFEST, SIDECAR, URL, running
+from tests.support.node.machine import CLOCK, KEEP, KUBERNETES, Machine
+from tests.support.node.replace_kubelet import SYSTEMCTL
 
 ETCDCTL = """\
 #!/bin/sh

@@ -7,10 +7,10 @@ from hashlib import sha256
 
 import pytest
 
-from tests.node.conftest import CLOCK, KEEP, KUBERNETES, Machine, Overlays, Result
-from tests.node.test_rendered import CONFIGURATION, INIT, MANIFESTS, VERSION, configure, layers
-from tests.node.test_replace_kubelet import JOURNAL, LEFT, PROGRAM, SETTINGS, SYSTEMCTL, UNIT
-from tests.node.test_restart_kubelet import healthz
+from tests.support.node.machine import CLOCK, KEEP, KUBERNETES, Machine, Overlays, Result
+from tests.support.node.rendered import CONFIGURATION, INIT, MANIFESTS, VERSION, configure, layers
+from tests.support.node.replace_kubelet import JOURNAL, LEFT, PROGRAM, SETTINGS, SYSTEMCTL, UNIT
+from tests.support.node.restart_kubelet import healthz
 
 __all__ = ["layers"]  # a fixture
 

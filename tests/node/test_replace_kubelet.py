@@ -7,36 +7,12 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.node.conftest import CLOCK, KEEP, KUBERNETES, Machine, Result, action_line
-from tests.node.test_apt_install_kubelet import KUBELET
-from tests.node.test_restart_kubelet import healthz
+from tests.support.node.kubelet_unit import KUBELET
+from tests.support.node.machine import CLOCK, KEEP, KUBERNETES, Machine, Result, action_line
+from tests.support.node.replace_kubelet import FLAGS, JOURNAL, LEFT, NEW, OLD, PROGRAM, SETTINGS, SYSTEMCTL, UNIT
+from tests.support.node.restart_kubelet import healthz
 
-OLD, NEW = "1.35.4", "1.36.3"
-PROGRAM, SETTINGS, FLAGS = (
-    "/usr/local/bin/kubelet",
-    "/var/lib/kubelet/config.yaml",
-    "/var/lib/kubelet/kubeadm-flags.env",
-)
 REMOVED = "--removed"
-UNIT = f"""\
-[Service]
-EnvironmentFile=-{FLAGS}
-EnvironmentFile=-/etc/default/kubelet
-ExecStart={PROGRAM} $KUBELET_KUBEADM_ARGS $KUBELET_EXTRA_ARGS
-"""
-# The new kubelet ends again and again while /refuses exists. systemd starts it anew each time somebody looks.
-SYSTEMCTL = f"""\
-#!/bin/sh
-refuses() {{ [ -e /refuses ] && grep -q v{NEW} {PROGRAM}; }}
-case "$*" in
-    *ActiveState*) refuses && echo activating || echo active ;;
-    *NRestarts*) refuses && echo again >>/restarts; cat /restarts 2>/dev/null | wc -l ;;
-    *SubState*) refuses && echo auto-restart || echo running ;;
-    *FragmentPath*) echo /unit ;;
-    *ExecStart* | *DropInPaths* | *MainPID*) ;;
-    *) echo "$*" >>/calls ;;
-esac
-"""
 KUBEADM = f"""\
 #!/bin/sh
 case "$*" in
@@ -49,13 +25,6 @@ case "$*" in
     *) exit 9 ;;
 esac
 """
-# a kubelet that has been started anew since it failed
-JOURNAL = """\
-#!/bin/sh
-echo 'E1221 08:15:32.294011 3502 run.go:72] "command failed" err="failed to run Kubelet: nonsense"'
-echo 'I1221 08:15:42.693874 4040 watchdog_linux.go:137] "Systemd watchdog is not enabled or the interval is invalid"'
-"""
-LEFT = "find /etc /usr/local /var/lib/kubelet -name '*upgrade-cp*'"
 
 
 @pytest.fixture

@@ -14,8 +14,8 @@ import pytest
 from kubectl_upgrade.facts.hosts.openpgp import signing_keys
 from kubectl_upgrade.model.repository_key import SigningKey
 from kubectl_upgrade.model.system import Offers
-from tests.node.conftest import Machine, Result
-from tests.node.test_offers import ask, versions, written
+from tests.support.node.machine import Machine, Result
+from tests.support.node.offers import ask, versions, written
 
 DAY = 86_400
 NOW = int(time.time())  # noqa: TID251 - apt uses the real clock

@@ -4,50 +4,13 @@ from __future__ import annotations
 
 import re
 import subprocess
-from collections.abc import Iterator
-from contextlib import contextmanager
 
 import pytest
 
 from kubectl_upgrade import node
-from tests.node.conftest import CLOCK, PORT_1_REFUSED, Machine
-from tests.node.test_facts import MANIFEST, URL, running
-
-# systemctl answers with the files in /unit and records a restart
-SYSTEMCTL = """\
-#!/bin/sh
-case "$*" in
-    *ActiveState*) cat /unit/state ;;
-    *ExecStart* | *FragmentPath* | *DropInPaths*) ;;
-    *MainPID*) cat /session 2>/dev/null ;;
-    *NRestarts*) cat /unit/restarts; [ ! -e /unit/loops ] || echo $(($(cat /unit/restarts) + 1)) >/unit/restarts ;;
-    *) echo "$*" >>/unit/calls; [ ! -e /unit/refuses ] ;;
-esac
-"""
-STUBS = {
-    "systemctl": SYSTEMCTL,
-    "journalctl": "#!/bin/sh\necho 'unknown flag: --nope'\n",
-    "kubelet": "#!/bin/sh\necho Kubernetes v1.35.4\n",
-    **CLOCK,
-}
-# like a kubelet, it watches plugins_registry once it is initialized
-HEALTHZ = """
-import ctypes, http.server, os, sys
-open('/proc/self/comm', 'w').write('kubelet')
-os.makedirs('/var/lib/kubelet/plugins_registry', exist_ok=True)
-libc = ctypes.CDLL(None)
-watched = b'/var/lib/kubelet' if os.path.exists('/uninitialized') else b'/var/lib/kubelet/plugins_registry'
-libc.inotify_add_watch(libc.inotify_init(), watched, 0x100)
-class Handler(http.server.BaseHTTPRequestHandler):
-    def do_GET(self):
-        self.send_response(200 if sys.argv[1] == 'ok' else 500)
-        self.end_headers()
-        self.wfile.write(sys.argv[1].encode())
-server = http.server.HTTPServer(('127.0.0.1', 0), Handler)
-open('/healthz', 'w').write(str(os.getpid()))
-print(server.server_port, flush=True)
-server.serve_forever()
-"""
+from tests.support.node.etcd_member import MANIFEST, URL, running
+from tests.support.node.machine import PORT_1_REFUSED, Machine
+from tests.support.node.restart_kubelet import STUBS, SYSTEMCTL, healthz
 
 
 @pytest.fixture
@@ -57,21 +20,6 @@ def kubelet(bare: Machine) -> Machine:
     bare.must("mkdir -p /unit /var/lib/kubelet && echo active >/unit/state && echo 4 >/unit/restarts")
     bare.file("/var/lib/kubelet/config.yaml").write_text("healthzBindAddress: 127.0.0.1\nhealthzPort: 1\n")
     return bare
-
-
-@contextmanager
-def healthz(machine: Machine, answer: str) -> Iterator[None]:
-    server = subprocess.Popen(
-        machine.command("python3", "-c", HEALTHZ, answer), stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
-    )
-    assert server.stdout is not None
-    port = server.stdout.readline().decode().strip()
-    machine.file("/var/lib/kubelet/config.yaml").write_text(f"healthzBindAddress: 127.0.0.1\nhealthzPort: {port}\n")
-    try:
-        yield
-    finally:
-        machine.must("kill $(cat /healthz)")
-        server.communicate()
 
 
 def fact(machine: Machine) -> list[str]:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from tests.node.conftest import KEEP, Machine
 from tests.node.manifests import manifest
-from tests.node.test_backup_etcd import URL, etcd, node
+from tests.support.node.etcd_backup import URL, etcd, node
+from tests.support.node.machine import KEEP, Machine
 
 __all__ = ["etcd", "node"]  # fixtures
 

@@ -5,14 +5,13 @@ from __future__ import annotations
 import pytest
 
 from kubectl_upgrade.model.system import Reboot, Update, Updates
-from tests.node import test_rpm_packages
-from tests.node.conftest import KEEP, action_line
-from tests.node.test_apt_install_kubeadm import wait_for
-from tests.node.test_rpm_packages import REPO_FILES, SYSTEM, Node
-from tests.node.test_updates import fetch, lines_of
+from tests.node.rpm_roots import REPO_FILES
+from tests.support.node.machine import KEEP, action_line
+from tests.support.node.rpm import OLD, SYSTEM, Node, node, rpm_overlays
+from tests.support.node.updates import fetch, lines_of
+from tests.support.node.waiting import wait_for
 
-rpm_overlays = test_rpm_packages.rpm_overlays
-node = test_rpm_packages.node
+__all__ = ["node", "rpm_overlays"]  # fixtures
 
 # name, version, what it requires, and the category of its advisory
 RPMS = (
@@ -105,7 +104,7 @@ def test_security_updates_are_fetched_and_then_installed_without_a_repository(sy
     assert system.revisions("websrv") == system.revisions("helper") == ["1.3-1"]
     assert sorted(system.revisions("kernel-default")) == ["5.1-1", "5.2-1"], "the former kernel can still be booted"
     assert system.revisions("tool") == ["1.0-1"]
-    assert system.revisions("kubelet") == [test_rpm_packages.OLD]
+    assert system.revisions("kubelet") == [OLD]
     assert system.act("install-updates", "security").text == "all 3 updates are installed\n"
 
 

@@ -8,8 +8,8 @@ from kubectl_upgrade import node
 from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.model.text import redacted
 from kubectl_upgrade.world import FactOutput
-from tests.node.conftest import Machine
-from tests.node.test_facts import MANIFEST
+from tests.support.node.etcd_member import MANIFEST
+from tests.support.node.machine import Machine
 
 CANARY = "canary0canary0"
 URL = f"http://user:{CANARY}@127.0.0.1:9"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.node.conftest import KEEP, Machine
+from tests.support.node.machine import KEEP, Machine
 
 FILE = "/etc/kubernetes/admin.conf"
 STATIC, FROM_API = "0123456789abcdef" * 2, "01234567-89ab-cdef-0123-456789abcdef"

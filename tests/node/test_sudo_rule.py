@@ -10,7 +10,7 @@ import pytest
 from typer.testing import CliRunner
 
 from kubectl_upgrade.cli.app import app
-from tests.node.conftest import Machine
+from tests.support.node.machine import Machine
 
 PRINTED = CliRunner().invoke(app, ["bundle"]).stdout
 RULE = re.findall(r"^# (upgrade-cp ALL=.*)$", PRINTED, re.MULTILINE)[0]

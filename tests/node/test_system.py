@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 
 from kubectl_upgrade.model.system import KeptDirectory, System
-from tests.checks.conftest import findings_of, with_host
-from tests.node.conftest import Machine
-from tests.sample_facts import sample_facts
+from tests.support.checks import findings_of, with_host
+from tests.support.node.machine import Machine
+from tests.support.sample_facts import sample_facts
 
 # PID is that of a sleeping process started beside it
 SYSTEMCTL = """\

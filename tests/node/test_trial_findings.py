@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.node.conftest import KEEP
+from tests.support.node.machine import KEEP
 
 END = f"""
 UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 import pytest
 import yaml
 
-from tests.node.conftest import CLOCK, KEEP, Machine, Result, action_line
+from tests.support.node.machine import CLOCK, KEEP, Machine, Result, action_line
 
 pytestmark = pytest.mark.root
 

@@ -6,8 +6,8 @@ import json
 
 import pytest
 
-from tests.node.conftest import KEEP
 from tests.node.manifests import manifest
+from tests.support.node.machine import KEEP
 
 MANIFESTS = "/etc/kubernetes/manifests"
 COMPONENTS = ("kube-apiserver", "kube-controller-manager", "kube-scheduler")

@@ -10,9 +10,10 @@ from pathlib import Path
 import pytest
 
 from kubectl_upgrade.model.system import Reboot, Update, Updates
-from tests.node.conftest import KEEP, Deb, Machine, Result, action_line
-from tests.node.test_apt_fetch_packages import SYSTEM
-from tests.node.test_apt_install_kubeadm import wait_for
+from tests.support.node.apt_fetch import SYSTEM
+from tests.support.node.machine import KEEP, Deb, Machine, action_line
+from tests.support.node.updates import fetch, lines_of
+from tests.support.node.waiting import wait_for
 
 # suite → what it offers
 SUITES = {
@@ -63,14 +64,6 @@ def node(suites: Path, machine: Machine) -> Machine:
     machine.file(SOURCES).write_text("".join(lines))
     machine.must(f"apt-get -qq update && apt-get -qq install -y --allow-downgrades {' '.join(INSTALLED)}")
     return machine
-
-
-def fetch(node: Machine, take: str = "security") -> Result:
-    return node.act("fetch-updates", take)
-
-
-def lines_of(result: Result, *words: str) -> list[str]:
-    return sorted(line for line in result.text.splitlines() if line.startswith(words))
 
 
 def test_security_updates_are_fetched_and_then_installed_without_a_repository(node: Machine) -> None:

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from kubectl_upgrade.model.endpoint import EndpointSeen
-from tests.node.conftest import CLOCK, KEEP, Machine
 from tests.node.manifests import manifest
+from tests.support.node.machine import CLOCK, KEEP, Machine
 
 ADDRESS = "192.0.2.5"
 MANIFESTS = "/etc/kubernetes/manifests"

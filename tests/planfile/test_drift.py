@@ -22,7 +22,7 @@ from kubectl_upgrade.planning import check_upgrade, plan_upgrade
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.etcd_stages import with_etcd_stages
+from tests.support.etcd_stages import with_etcd_stages
 
 Edit = Callable[[Facts], Facts]
 

@@ -14,7 +14,7 @@ from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.planfile.invariants import INVARIANTS, MAX_WORK, check
 from kubectl_upgrade.planfile.invariants.resolved_plan import resolve_plan
 from kubectl_upgrade.planfile.read import load_checked, load_unchecked
-from tests.etcd_stages import with_etcd_stages
+from tests.support.etcd_stages import with_etcd_stages
 
 WAIT_ETCD = "    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}\n"
 DRAIN = "    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}\n"

@@ -16,7 +16,7 @@ from kubectl_upgrade.planfile.drift import managed_skipped
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.targets import left_behind, targets_of
-from tests.sample_facts import sample_facts
+from tests.support.sample_facts import sample_facts
 
 TEXT = (Path(__file__).parents[2] / "plans" / "machine-deployments.yaml").read_text()
 STAGE = TEXT[TEXT.index("  # MachineDeployments kube-system") : TEXT.index("# The cluster when the plan was made")]

@@ -11,8 +11,8 @@ from kubectl_upgrade.model.system import ImageSeen
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags, etcd_candidates, etcd_images
-from tests.checks.conftest import findings_of, with_etcd, with_host
-from tests.sample_facts import sample_facts
+from tests.support.checks import findings_of, with_etcd, with_host
+from tests.support.sample_facts import sample_facts
 
 TO = Version.parse("v1.34.4")
 ETCD = "registry.k8s.io/etcd"

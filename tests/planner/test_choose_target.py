@@ -10,7 +10,7 @@ from kubectl_upgrade.model.system import Offers
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import LATEST_PATCH, RequestedVersion, Version
 from kubectl_upgrade.planner.choose_target import Choice, choose_target, newest_minor_to_ask_for
-from tests.sample_facts import sample_facts
+from tests.support.sample_facts import sample_facts
 
 NEXT_MINOR = ""
 

@@ -8,7 +8,6 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.model.machines import MachineDeployment
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.model.window import Window
 from kubectl_upgrade.planfile.read import load_checked
@@ -18,36 +17,16 @@ from kubectl_upgrade.planning import check_upgrade, plan_rollback, plan_upgrade
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.engine.conftest import Operator
-from tests.engine.test_renewal import RECONFIGURE, with_new_settings
-from tests.sample_facts import waivers
+from tests.support.operator import Operator
+from tests.support.pools import NEXT, NOW, with_pools
+from tests.support.renewal import RECONFIGURE, with_new_settings
+from tests.support.sample_facts import waivers
 
-# the minors that most clusters run and upgrade to
-NOW, NEXT = "v1.36.3", "v1.37.3"
 PLANS = Path(__file__).parents[2] / "plans"
 SOON = "nodes move to cgroup v2 in the first quarter"
 WAIVED = Options(waivers=waivers("cgroup-v1", reason=SOON, until="2027-03-31"))
 PLAIN = Options()
 VIA = Options(via=(Version.parse("v1.36.8"),))
-# MachineDeployments as KubeOne makes them, beside a worker that is upgraded in place
-POOLS = tuple(
-    MachineDeployment(
-        namespace="kube-system",
-        name=f"prod-pool{number}",
-        uid=f"00000000-0000-4000-9000-{number:012d}",
-        api="cluster.k8s.io/v1alpha1",
-        replicas=2 * number,
-        version=Version.parse(NOW),
-        strategy="RollingUpdate",
-    )
-    for number in (1, 2)
-)
-
-
-def with_pools(model: ModelCluster) -> ModelCluster:
-    for entry in POOLS:
-        model.machines.add_deployment(entry)
-    return model
 
 
 BATCHES = Options(

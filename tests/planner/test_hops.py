@@ -24,8 +24,8 @@ from kubectl_upgrade.steps.binaries import InstallKubelet
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode
 from kubectl_upgrade.steps.kubelet import CleanKubeletFlags
-from tests.checks.conftest import with_host
-from tests.sample_facts import sample_facts, waivers
+from tests.support.checks import with_host
+from tests.support.sample_facts import sample_facts, waivers
 
 
 def _versions(text: str) -> tuple[Version, ...]:

@@ -23,8 +23,8 @@ from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.steps.etcd import BackupEtcd
 from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode
 from kubectl_upgrade.steps.kubelet import PrepareKubelet
-from tests.checks.conftest import with_host
-from tests.sample_facts import sample_facts, waivers
+from tests.support.checks import with_host
+from tests.support.sample_facts import sample_facts, waivers
 
 NOTHING = Options()
 

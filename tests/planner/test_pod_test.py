@@ -13,7 +13,7 @@ from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions
-from tests.sample_facts import sample_facts
+from tests.support.sample_facts import sample_facts
 
 FACTS = sample_facts()
 AT, MINOR = FACTS.kubeadm_config.kubernetes_version, Version.parse("v1.35.4")

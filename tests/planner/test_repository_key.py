@@ -13,9 +13,9 @@ from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Maintenance, Options
 from kubectl_upgrade.planner.repository_key import with_key_refresh
 from kubectl_upgrade.simulation.sample import sample
-from tests.checks.conftest import TARGET
-from tests.checks.test_repository_key import EXPIRED, EXPIRING, EXTENDED, OTHER, with_key
-from tests.engine.conftest import Operator
+from tests.support.checks import TARGET
+from tests.support.operator import Operator
+from tests.support.signing_keys import EXPIRED, EXPIRING, EXTENDED, OTHER, with_key
 
 
 @pytest.mark.parametrize("published", [(), (EXTENDED,), (EXPIRED,), (OTHER,)])

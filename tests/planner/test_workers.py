@@ -15,7 +15,7 @@ from kubectl_upgrade.planfile.plan import After, Plan, PoolTargets
 from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Options, PoolOptions, Selection
 from kubectl_upgrade.planner.workers import left_out_of
-from tests.sample_facts import sample_facts
+from tests.support.sample_facts import sample_facts
 
 TO = Version.parse("v1.35.4")
 

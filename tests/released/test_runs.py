@@ -26,8 +26,8 @@ from kubectl_upgrade.simulation.state import Folder, StoredRun
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Fence, Machine
 from kubectl_upgrade.world.state import DirectoryState
-from tests.engine.conftest import Operator, assert_upgraded, leftovers
 from tests.released.samples import RELEASES
+from tests.support.operator import Operator, assert_upgraded, leftovers
 
 
 @pytest.fixture(params=RELEASES, ids=lambda release: release.name)

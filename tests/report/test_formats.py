@@ -7,7 +7,6 @@ import re
 from base64 import b64encode
 from dataclasses import replace
 from hashlib import sha256
-from html.parser import HTMLParser
 
 import pytest
 
@@ -16,26 +15,8 @@ from kubectl_upgrade.planfile.plan import Waiver
 from kubectl_upgrade.report.as_html import html_of
 from kubectl_upgrade.report.as_json import json_of
 from kubectl_upgrade.report.as_markdown import block, markdown_of, plain
-from tests.report.conftest import SimulatedRun
-
-
-class Seen(HTMLParser):
-    """The tags, links and texts that a browser would find in a page."""
-
-    def __init__(self, page: str) -> None:
-        super().__init__()
-        self.tags: set[str] = set()
-        self.attributes: dict[str, set[str]] = {}
-        self.texts: list[str] = []
-        self.feed(page)
-
-    def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        self.tags.add(tag)
-        for name, value in attrs:
-            self.attributes.setdefault(name, set()).add(value or "")
-
-    def handle_data(self, data: str) -> None:
-        self.texts.append(data)
+from tests.support.html import Seen
+from tests.support.simulated_runs import SimulatedRun
 
 
 def test_a_page_shows_foreign_text_as_text(interrupted_run: SimulatedRun) -> None:

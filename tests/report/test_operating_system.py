@@ -10,7 +10,7 @@ from kubectl_upgrade.report.as_json import json_of
 from kubectl_upgrade.report.as_markdown import markdown_of
 from kubectl_upgrade.report.run_report import run_report_of
 from kubectl_upgrade.simulation.sample import sample
-from tests.engine.conftest import Operator
+from tests.support.operator import Operator
 
 
 async def test_packages_kernels_and_reboots_are_in_every_format() -> None:

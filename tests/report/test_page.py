@@ -10,7 +10,7 @@ import pytest
 
 from kubectl_upgrade.report.as_html import html_of
 from tests.report.browser import Browser
-from tests.report.conftest import SimulatedRun
+from tests.support.simulated_runs import SimulatedRun
 
 # contrast between each text and its background (WCAG 2.2, 1.4.3); small text needs 4.5
 LOW_CONTRAST = """

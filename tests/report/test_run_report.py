@@ -10,7 +10,7 @@ from kubectl_upgrade.report.as_json import json_of
 from kubectl_upgrade.report.figures import has_not_ended, interruptions
 from kubectl_upgrade.report.figures import needing_attention as failed_targets
 from kubectl_upgrade.report.run_report import run_report_of
-from tests.report.conftest import SimulatedRun, simulate_run
+from tests.support.simulated_runs import SimulatedRun, simulate_run
 
 
 def test_every_apply_has_its_outcome(interrupted_run: SimulatedRun) -> None:

@@ -35,7 +35,8 @@ from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Json
 from tests.resilience.conflicting_changes import LOCK, Quorum, stale_changes
 from tests.resilience.crash_matrix import undisturbed
-from tests.resilience.world import TO, Operator, cluster, difference, lock_of, state_of
+from tests.resilience.world import TO, cluster, difference, state_of
+from tests.support.operator import Operator, lock_of
 
 # the calls of an undisturbed run with three control planes and two workers; faults hit one of these or a later one
 _CALLS = 3000
@@ -210,7 +211,7 @@ async def _take_over(scenario: Scenario, operator: Operator, successor: Operator
 async def _abort_and_plan(scenario: Scenario, operator: Operator, plan: Plan) -> Plan:
     """Abort and make a new plan. If that fails, the old plan stays."""
     try:
-        await operator.abort(plan)
+        await operator.abort_unfinished(plan)
         return await operator.plan()
     except (UpgradeError, ClientKilled) as error:
         scenario.outcome.stops.append(f"abort: {type(error).__name__}: {error}")

@@ -30,12 +30,12 @@ from tests.resilience.world import (
     ONE_MINOR_BACK,
     TO,
     TWO_MINORS_ON,
-    Operator,
     cluster,
     difference,
-    lock_of,
+    plan_for,
     state_of,
 )
+from tests.support.operator import Operator, lock_of
 
 How: TypeAlias = Literal["client-kill", "ssh-cut", "node-reboot", "kubeadm-killed"]
 State: TypeAlias = Literal["kept", "deleted", "elsewhere"]
@@ -89,7 +89,7 @@ def undisturbed(control_planes: int, to: Version = TO) -> Undisturbed:
 
     async def scenario() -> Undisturbed:
         operator = Operator(model, model.folder)
-        plan = await operator.plan(to)
+        plan = await plan_for(operator, to)
         model.faults.points = 0
         model.faults.crossed = []
         await operator.apply(plan)
@@ -151,7 +151,7 @@ def run_case(case: Case) -> str:
 async def _run_scenario(case: Case) -> str:
     model = cluster(case.control_planes)
     first = Operator(model, model.folder)
-    plan = await first.plan(case.to)
+    plan = await plan_for(first, case.to)
     model.faults.points = 0
     _prepare(model, case)
     first_error = await _apply(first, plan)

@@ -29,7 +29,7 @@ from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.resilience.edits import EDITS
 from tests.resilience.skew import apiserver_of, too_far_apart
-from tests.resilience.world import Operator, unfinished_run
+from tests.support.operator import Operator, unfinished_run
 
 # seconds until an operator tries again: longer than any fault lasts
 _PATIENCE = 600
@@ -114,12 +114,12 @@ async def abort(now: Situation) -> str:
     if now.plan is None:
         return "nothing to do"
     events: list[Event] = []
-    now.operator.watch = events.append
-    await _insist(now, partial(now.operator.abort, now.plan))
+    now.operator.on_event = events.append
+    await _insist(now, partial(now.operator.abort_unfinished, now.plan))
     now.model.faults.clear()
     await asyncio.sleep(_PATIENCE)
     # as it says of a worker that did not answer
-    await now.operator.abort(now.plan)
+    await now.operator.abort_unfinished(now.plan)
     now.plan = None
     said = "\n".join(event.line for event in events if isinstance(event, Note))
     for command, to in re.findall(r"kubectl upgrade-cp (plan --to (\S+)|rollback)", said):
@@ -283,7 +283,7 @@ async def _apply_until(now: Situation, plan: Plan, how: tuple[str, ...]) -> str:
             if "already" not in error.message or await unfinished_run(now.model):
                 raise
 
-    now.operator.watch = watch
+    now.operator.on_event = watch
     try:
         await _insist(now, go_on)
     except StoppedError:

@@ -26,7 +26,8 @@ from kubectl_upgrade.simulation.state import StoredRun
 from kubectl_upgrade.world.journal import JournalFile, read_entries
 from kubectl_upgrade.world.state import DirectoryState
 from tests.resilience.crash_matrix import undisturbed
-from tests.resilience.world import Operator, cluster, difference, state_of
+from tests.resilience.world import cluster, difference, state_of
+from tests.support.operator import Operator
 
 UID = "3f2b7c1e-0000-4000-8000-0123456789ab"
 # when the client is killed, as a share of an undisturbed run

@@ -20,7 +20,8 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder
 from tests.resilience.decisions import DECISIONS, DefectError, Situation
 from tests.resilience.rules import broken_rule
-from tests.resilience.world import Operator, difference, state_of, unfinished_run
+from tests.resilience.world import difference, state_of
+from tests.support.operator import Operator, unfinished_run
 
 # seconds after a decision, in which every node gets back to work
 _REST = 600

@@ -24,7 +24,8 @@ from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.resilience.conflicting_changes import LOCK, stale_changes
 from tests.resilience.crash_matrix import undisturbed
-from tests.resilience.world import Operator, cluster, difference, lock_of, state_of
+from tests.resilience.world import cluster, difference, state_of
+from tests.support.operator import Operator, lock_of
 
 RACERS = 8
 # some are longer than a run, so the old client wakes during or after the successor's work

@@ -7,11 +7,11 @@ from typing import Any
 
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.simulation.node import Node
-from tests.engine.conftest import leftovers
 from tests.resilience.decisions import Situation
 from tests.resilience.edits import EDITS
 from tests.resilience.skew import too_far_apart
 from tests.resilience.world import difference
+from tests.support.operator import leftovers
 
 
 async def broken_rule(now: Situation, state: Mapping[str, Any]) -> str:

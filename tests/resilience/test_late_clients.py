@@ -10,9 +10,9 @@ from kubectl_upgrade.model.errors import AccessError, LockedError
 from kubectl_upgrade.simulation.client import Landed
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.restarts import cut
-from tests.engine.conftest import Operator, assert_upgraded, leftovers
 from tests.resilience.conflicting_changes import LOCK, stale_changes
 from tests.resilience.world import cluster
+from tests.support.operator import Operator, assert_upgraded, leftovers
 
 
 @pytest.mark.parametrize(

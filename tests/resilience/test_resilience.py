@@ -10,7 +10,8 @@ import pytest
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.faults import Fault
 from tests.resilience import chaos, crash_matrix, journal, lives, races
-from tests.resilience.world import Operator, cluster, difference
+from tests.resilience.world import cluster, difference
+from tests.support.operator import Operator
 
 Command = Callable[[Sequence[str]], int]
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import needed_images, unknown_images
-from tests.sample_facts import sample_facts
+from tests.support.sample_facts import sample_facts
 
 TO = Version.parse("v1.35.4")
 

@@ -9,7 +9,7 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.world import UnitStatus
-from tests.simulation.conftest import Operate, Operator
+from tests.support.node_operator import NodeOperator, Operate
 
 KUBEADM = ("apt-install-kubeadm", "1.35.4", "v1.35")
 KUBELET = ("apt-install-kubelet", "1.35.4")
@@ -18,14 +18,14 @@ NODE = ("kubeadm-node", "none", "none")
 RESTART = ("restart-kubelet", "v1.35.4", "apt")
 
 
-async def _holding(operate: Operate, model: ModelCluster | None = None) -> Operator:
+async def _holding(operate: Operate, model: ModelCluster | None = None) -> NodeOperator:
     """An operator who holds the fence of every node."""
     operator = operate(model)
     await operator.hold()
     return operator
 
 
-async def _succeed(operator: Operator, node: str, *actions: tuple[str, ...]) -> None:
+async def _succeed(operator: NodeOperator, node: str, *actions: tuple[str, ...]) -> None:
     for action in actions:
         status = await operator.act(node, *action)
         assert status.exit_code == 0, status.output

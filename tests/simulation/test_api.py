@@ -8,7 +8,7 @@ from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.store import locate
 from kubectl_upgrade.world import Json
-from tests.simulation.conftest import Operate
+from tests.support.node_operator import Operate
 
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases"
 

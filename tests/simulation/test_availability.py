@@ -9,13 +9,13 @@ import pytest
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.simulation.restarts import reboot
 from kubectl_upgrade.simulation.sample import sample
-from tests.simulation.conftest import Operate, Operator
+from tests.support.node_operator import NodeOperator, Operate
 
 KUBEADM = ("apt-install-kubeadm", "1.35.4", "v1.35")
 APPLY = ("kubeadm-apply", "v1.35.4", "none", "none")
 
 
-async def _watched_upgrade(operator: Operator) -> list[tuple[bool, str]]:
+async def _watched_upgrade(operator: NodeOperator) -> list[tuple[bool, str]]:
     """For every second of kubeadm on cp1: whether the API answered, and what cp1's own API server reported."""
     await operator.hold("cp1")
     await operator.act("cp1", *KUBEADM)

@@ -11,7 +11,7 @@ from kubectl_upgrade.model.errors import AccessError
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.loop import run
 from kubectl_upgrade.simulation.sample import sample
-from tests.simulation.conftest import Operate, Operator
+from tests.support.node_operator import NodeOperator, Operate
 
 _IN_ANOTHER_PROCESS = """
 import asyncio, hashlib
@@ -41,7 +41,7 @@ print(hashlib.sha256(repr((run(main(model), seed=7), model.trace)).encode()).hex
 """
 
 
-async def _upgrade_beside_faults(operator: Operator) -> list[object]:
+async def _upgrade_beside_faults(operator: NodeOperator) -> list[object]:
     seen: list[object] = []
 
     async def one(name: str, *action: str) -> None:

@@ -9,7 +9,7 @@ import pytest
 from kubectl_upgrade.model.errors import ApiError, NodeUnreachableError, UpgradeError
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault, Moment, UnplannedError
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.simulation.conftest import Operate, Operator
+from tests.support.node_operator import NodeOperator, Operate
 
 KUBEADM = ("apt-install-kubeadm", "1.35.4", "v1.35")
 APPLY = ("kubeadm-apply", "v1.35.4", "none", "none")
@@ -19,7 +19,7 @@ W1 = "/api/v1/nodes/w1"
 MOMENTS: dict[Moment, bool] = {"before": False, "after": True}
 
 
-async def _labelled(operator: Operator) -> bool:
+async def _labelled(operator: NodeOperator) -> bool:
     return "touched" in (await simulated_world(operator.model).cluster.get(W1))["metadata"]["labels"]
 
 
@@ -157,7 +157,7 @@ async def test_a_fault_can_hit_the_nth_call(operate: Operate) -> None:
 
 
 async def test_a_fault_can_hit_every_call(operate: Operate) -> None:
-    async def work(operator: Operator) -> None:
+    async def work(operator: NodeOperator) -> None:
         await operator.hold("w1")
         await operator.act("w1", *KUBEADM)
         await operator.world.cluster.patch(W1, LABEL)

@@ -10,7 +10,7 @@ from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.restarts import reboot
 from kubectl_upgrade.simulation.sample import sample
-from tests.engine.conftest import Operator, assert_upgraded, leftovers, when_step_begins
+from tests.support.operator import Operator, assert_upgraded, leftovers, when_step_begins
 
 ACTION = "replace-control-plane"
 DOWN_SECONDS = 900

@@ -22,7 +22,8 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.sample import fitted, from_plan, sample
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.engine.conftest import Operator
+from tests.support.external_etcd import with_external_etcd
+from tests.support.operator import Operator
 
 # workers have no API server and no etcd
 CONTROL_PLANE_ONLY = {"manifests", "etcd", "apiserver"}
@@ -86,21 +87,6 @@ async def test_a_cluster_built_from_a_plan_has_its_problems_too() -> None:
     assert not isinstance(host, Unknown)
     assert host.cgroup == "v1"
     assert not facts.fail_cgroup_v1
-
-
-def with_external_etcd(plan: Plan) -> Plan:
-    """The plan as if etcd ran outside the cluster."""
-    entries = tuple(
-        replace(
-            entry,
-            etcd_member="external",
-            versions=replace(entry.versions, etcd="external"),
-            manifests=replace(entry.manifests, etcd=None),
-        )
-        for entry in plan.control_planes
-    )
-    configuration = replace(plan.cluster_configuration, etcd="external")
-    return replace(plan, control_planes=entries, cluster_configuration=configuration)
 
 
 async def test_external_etcd_is_not_on_the_nodes() -> None:

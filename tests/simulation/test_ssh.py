@@ -11,7 +11,7 @@ from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.restarts import reboot
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Fence, Machine
-from tests.simulation.conftest import Operate
+from tests.support.node_operator import Operate
 
 UNIT = "upgrade-cp-01234567-00000000abcd-1"
 INSTALL = ("apt-install-kubeadm", "1.35.4", "v1.35")

@@ -9,7 +9,7 @@ from kubectl_upgrade.simulation.faults import ClientKilled, Fault, UnplannedErro
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.simulation.conftest import Operate
+from tests.support.node_operator import Operate
 
 UID = "00000000-0000-4000-8000-000000000001"
 

@@ -8,13 +8,13 @@ from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.world import Json
-from tests.simulation.conftest import Operate, Operator
+from tests.support.node_operator import NodeOperator, Operate
 
 WAIT = 10
 BUDGET = "/apis/policy/v1/namespaces/payments/poddisruptionbudgets/ledger"
 
 
-async def _pods(operator: Operator, app: str) -> list[Json]:
+async def _pods(operator: NodeOperator, app: str) -> list[Json]:
     return await operator.world.cluster.list("/api/v1/pods", labels=f"k8s-app={app}")
 
 
@@ -22,7 +22,7 @@ def _path(pod: Json) -> str:
     return f"/api/v1/namespaces/{pod['metadata']['namespace']}/pods/{pod['metadata']['name']}"
 
 
-async def _evict(operator: Operator, pod: Json, uid: str = "") -> Json:
+async def _evict(operator: NodeOperator, pod: Json, uid: str = "") -> Json:
     body: Json = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod["metadata"]["name"]}}
     if uid:
         body["deleteOptions"] = {"preconditions": {"uid": uid}}
@@ -37,7 +37,7 @@ def _ready(pod: Json) -> bool:
     return any(c == {"type": "Ready", "status": "True"} for c in pod["status"].get("conditions", []))
 
 
-async def _cordon(operator: Operator, *names: str, off: bool = False) -> None:
+async def _cordon(operator: NodeOperator, *names: str, off: bool = False) -> None:
     for name in names:
         await operator.world.cluster.patch(f"/api/v1/nodes/{name}", {"spec": {"unschedulable": None if off else True}})
 

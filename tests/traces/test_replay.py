@@ -11,8 +11,8 @@ import pytest
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Machine
-from tests.engine.conftest import Operator
-from tests.engine.test_rollback import rollback_plan
+from tests.support.operator import Operator
+from tests.support.rollback import rollback_plan
 from tests.traces.collect import collect
 from tests.traces.replay import FENCE, UNIT, differences, replay
 from tests.traces.trace import RECORDED, Trace, append, load, load_all

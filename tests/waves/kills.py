@@ -19,7 +19,7 @@ from random import Random
 from tempfile import TemporaryDirectory
 
 from kubectl_upgrade.simulation.faults import Fault
-from tests.engine.conftest import assert_upgraded, leftovers
+from tests.support.operator import assert_upgraded, leftovers
 from tests.waves.fleet import Fleet, Site
 
 # roughly how many exchanges with the fleet it takes to upgrade a cluster, to resume its run, and to read its state

@@ -11,8 +11,8 @@ from kubectl_upgrade.model.names import RESULTS_PATH
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.engine.conftest import Operator
-from tests.engine.test_campaign import KILLED, fails, scheduler
+from tests.support.campaigns import KILLED, fails, scheduler
+from tests.support.operator import Operator
 
 
 @dataclass

@@ -12,7 +12,7 @@ import pytest
 
 from kubectl_upgrade.simulation.faults import Fault
 from tests.cli.program import PROGRAM
-from tests.engine.conftest import assert_upgraded
+from tests.support.operator import assert_upgraded
 from tests.waves.kills import campaign_with_kills
 from tests.world.api_server import certificate, serving
 

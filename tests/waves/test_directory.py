@@ -10,7 +10,7 @@ import pytest
 from kubectl_upgrade.cli.waves.directory import read_wave
 from kubectl_upgrade.model.errors import PlanError
 from tests.cli.program import run_program
-from tests.waves.conftest import renamed
+from tests.support.site_plans import renamed
 
 COMMANDS = [["show"], ["validate"], ["status"], ["prepare"], ["apply", "--yes"]]
 

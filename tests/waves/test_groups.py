@@ -12,7 +12,7 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.report.groups import without_names
 from tests.cli.program import run_program
-from tests.waves.conftest import renamed
+from tests.support.site_plans import renamed
 from tests.waves.fleet import ROOT
 
 EXAMPLES = sorted(file.stem for file in (ROOT / "plans").glob("*.yaml"))

@@ -7,23 +7,22 @@ import os
 import shutil
 import socket
 import subprocess
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import closing
-from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import TypeAlias
 
 import pytest
 
 from kubectl_upgrade.world import Machine
-from kubectl_upgrade.world.bundle import Bundle
 from kubectl_upgrade.world.kubeconfig import KubernetesOptions
-from tests.conftest import run_async_test
+from tests.support.async_tests import run_async_test
+from tests.support.local_node import LocalNode, Sshd, stub
 from tests.world.api_server import Api, kubeconfig, serving
 from tests.world.stubs import stubbed
 
-Stub: TypeAlias = "Callable[..., None]"
+__all__ = ["stub"]  # a fixture
+
 
 _SSHD = "/usr/sbin/sshd"
 
@@ -44,36 +43,6 @@ def pytest_pyfunc_call(pyfuncitem):
     return run_async_test(pyfuncitem, asyncio.run)
 
 
-@dataclass(frozen=True)
-class LocalNode:
-    """A node's folder, and the stubs that its helper calls instead of systemd."""
-
-    base: Path
-    stubs: Path
-    bundle: Bundle
-    backups: Path
-
-    @property
-    def helper(self) -> Path:
-        return self.base / self.bundle.name / "helper.sh"
-
-    def install(self) -> None:
-        """Install the bundle."""
-        program = self.bundle.installation(str(self.base))
-        subprocess.run(["dash", "-s"], input=program, check=True, capture_output=True)
-
-    def call(self, *words: str) -> subprocess.CompletedProcess[bytes]:
-        return subprocess.run(["dash", self.helper, *words], capture_output=True, check=False, timeout=40)
-
-    def save(self, name: str, content: bytes, folder: str = "01234567-v1.35.4") -> None:
-        """Write a file of a backup."""
-        (self.backups / folder).mkdir(mode=0o700, parents=True, exist_ok=True)
-        (self.backups / folder / name).write_bytes(content)
-
-    def pid(self, unit: str) -> int:
-        return int((self.stubs / f"{unit}.pid").read_text())
-
-
 @pytest.fixture
 def local_node(tmp_path: Path) -> Iterator[LocalNode]:
     if os.geteuid() != 0:
@@ -86,18 +55,6 @@ def local_node(tmp_path: Path) -> Iterator[LocalNode]:
     yield made
     for keep in made.base.glob("keep-*"):
         (keep / "go").touch()
-
-
-@dataclass(frozen=True)
-class Sshd:
-    """A running sshd and what a client needs to connect to it."""
-
-    port: int
-    config: Path
-    known_hosts: Path
-    log: Path
-    sockets: Path
-    machine: Machine
 
 
 @pytest.fixture
@@ -134,20 +91,6 @@ def sshd(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Sshd]:
             assert server.poll() is None, log.read_text()
         yield Sshd(port, config, known_hosts, log, Path(short) / "s", Machine("cp1", "127.0.0.1"))
         server.terminate()
-
-
-@pytest.fixture
-def stub(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Stub:
-    """Put a script first on PATH as `ssh`, or under another name."""
-    folder = tmp_path / "path"
-    folder.mkdir()
-    monkeypatch.setenv("PATH", f"{folder}:/usr/bin:/bin")
-
-    def put(text: str, name: str = "ssh") -> None:
-        (folder / name).write_text(f"#!/bin/sh\n{text}\n")
-        (folder / name).chmod(0o755)
-
-    return put
 
 
 @pytest.fixture

@@ -17,21 +17,10 @@ import pytest
 from kubectl_upgrade.model.errors import AccessError, ApiError
 from kubectl_upgrade.world.exec_plugin import ExecPlugin, PluginError
 from kubectl_upgrade.world.kubeconfig import KubernetesOptions
+from tests.support.credential_plugins import TOKEN, V1, credential, plugin
 from tests.world.api_server import Api, asking, certificate, kubeconfig, serving
 
 NODE = "/api/v1/nodes/cp1"
-V1 = "client.authentication.k8s.io/v1"
-
-
-def plugin(script: str, **more: Any) -> dict[str, Any]:
-    return {"exec": {"apiVersion": V1, "command": "sh", "args": ["-c", script], "interactiveMode": "Never"} | more}
-
-
-def credential(**status: Any) -> str:
-    return json.dumps({"apiVersion": V1, "kind": "ExecCredential", "status": status})
-
-
-TOKEN = credential(token="t")  # noqa: S106 - no secret
 
 
 def tokens(api: Api) -> list[str]:

@@ -11,8 +11,7 @@ from pathlib import Path
 import pytest
 
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
-
-from .conftest import LocalNode
+from tests.support.local_node import LocalNode
 
 RUN = "0123456789abcdef" * 2
 OWNER, RIVAL = "0" * 16, "1" * 16

@@ -9,7 +9,7 @@ import sys
 
 import pytest
 
-from tests.world.conftest import Sshd
+from tests.support.local_node import Sshd
 
 MAIN = "from kubectl_upgrade.cli.main import main; main()"
 QUESTION = b"Are you sure you want to continue connecting"

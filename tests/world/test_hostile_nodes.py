@@ -15,9 +15,8 @@ from kubectl_upgrade.world.nodes import SshNodes
 from kubectl_upgrade.world.ssh import Ssh
 from kubectl_upgrade.world.ssh_options import SshOptions
 from kubectl_upgrade.world.ssh_session import LONGEST_ANSWER
+from tests.support.local_node import Stub
 from tests.world.stubs import answering
-
-from .conftest import Stub
 
 MACHINE = Machine("w1", "127.0.0.1")
 FENCE = Fence("0123456789abcdef" * 2, 1, "0" * 16)

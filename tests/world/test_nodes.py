@@ -20,8 +20,7 @@ from kubectl_upgrade.world.bundle import Bundle
 from kubectl_upgrade.world.nodes import SshNodes
 from kubectl_upgrade.world.ssh import Ssh
 from kubectl_upgrade.world.ssh_options import SshOptions
-
-from .conftest import LocalNode, Sshd, Stub
+from tests.support.local_node import LocalNode, Sshd, Stub
 
 FENCE = Fence("0123456789abcdef" * 2, 1, "0123456789abcdef")
 UNIT = "upgrade-cp-01234567-0123456789ab-1"

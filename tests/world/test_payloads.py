@@ -14,21 +14,8 @@ from kubectl_upgrade.world.nodes import SshNodes
 from kubectl_upgrade.world.ssh import Ssh
 from kubectl_upgrade.world.ssh_options import SshOptions
 from tests.hostile.payloads import payloads
-
-from .conftest import LocalNode, Sshd
-
-RUN, OWNER = "0123456789abcdef" * 2, "0" * 16
-UNIT = "upgrade-cp-01234567-0123456789ab-1"
-# each verb with valid arguments
-CALLS = (
-    ("fence", RUN, "1", OWNER),
-    ("start", RUN, "1", OWNER, UNIT, "print", "v1.35.4"),
-    ("run", UNIT, "print", "v1.35.4"),
-    ("wait", UNIT, "0", "0"),
-    ("release", RUN, "1", OWNER),
-    ("fetch", RUN, "1", OWNER, "v1.35.4", "etcd.db"),
-)
-PLACES = [(call, local_node) for call in CALLS for local_node in range(len(call))]
+from tests.support.helper_calls import OWNER, PLACES, RUN
+from tests.support.local_node import LocalNode, Sshd
 
 
 def test_no_word_of_the_helper_is_run(local_node: LocalNode, tmp_path: Path) -> None:

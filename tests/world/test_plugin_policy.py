@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from kubectl_upgrade.world.exec_plugin import ExecPlugin, require_allowed
-from tests.world.test_credentials import TOKEN, plugin
+from tests.support.credential_plugins import TOKEN, plugin
 
 HEAD = "apiVersion: kubectl.config.k8s.io/v1beta1\nkind: Preference\n"
 DENY = "credentialPluginPolicy: DenyAll\n"

@@ -19,9 +19,8 @@ from kubectl_upgrade.world import Machine
 from kubectl_upgrade.world.ssh import Ssh
 from kubectl_upgrade.world.ssh_options import SshOptions
 from kubectl_upgrade.world.ssh_session import Answer
+from tests.support.local_node import Sshd, Stub
 from tests.world.stubs import answering
-
-from .conftest import Sshd, Stub
 
 CP1 = Machine("cp1", "127.0.0.1")
 

@@ -18,8 +18,7 @@ from kubectl_upgrade.world.ssh import Ssh
 from kubectl_upgrade.world.ssh_options import SshOptions
 from kubectl_upgrade.world.ssh_session import IdleSessions, Session, remote_program, remote_shell
 from tests.lab.until import until
-
-from .conftest import Sshd, Stub
+from tests.support.local_node import Sshd, Stub
 
 
 @asynccontextmanager

@@ -14,8 +14,8 @@ import pytest
 
 from kubectl_upgrade.world.kubeconfig import KubernetesOptions
 from kubectl_upgrade.world.transport import proxy_of
+from tests.support.local_node import Sshd
 from tests.world.api_server import Api, asking
-from tests.world.conftest import Sshd
 
 NODE = "/api/v1/nodes/cp1"
 

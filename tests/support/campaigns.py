@@ -1,0 +1,75 @@
+"""A scheduler that applies a campaign to a simulated cluster again and again."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, field, replace
+from itertools import count
+
+from kubectl_upgrade.engine.apply import execute, preflight
+from kubectl_upgrade.engine.campaigns.campaign import Campaign, ClusterState, standing
+from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Stop
+from kubectl_upgrade.model.errors import UpgradeError
+from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.faults import ClientKilled, Fault
+from kubectl_upgrade.simulation.state import Folder
+from kubectl_upgrade.simulation.world import simulated_world
+from tests.resilience.world import cluster
+from tests.support.operator import Operator
+
+KILLED = 137
+OLD = Version.parse("v1.34.4")
+
+
+@dataclass
+class Scheduler:
+    """Starts `apply --campaign` with an empty state directory each time."""
+
+    model: ModelCluster
+    plan: Plan
+    error: UpgradeError | None = None
+    limits: Limits = field(default_factory=Limits)
+    machines: count = field(default_factory=lambda: count(100))
+
+    async def apply(self, *approve: str, name: str = "jan", take_over: str = "", pod_uid: str = "") -> int:
+        """Returns the exit code."""
+        number = next(self.machines)
+        world = replace(simulated_world(self.model, Folder(number, f"pod-{number}")), pod_uid=pod_uid)
+        campaign = Campaign.of(name or None, approve)
+        options = ApplyOptions(
+            who=f"job@pod-{number}", watch=lambda _: None, stop=Stop(), limits=self.limits, campaign=campaign
+        )
+        try:
+            await execute(world, await preflight(world, self.plan, take_over, campaign), options)
+        except ClientKilled:
+            return KILLED
+        except UpgradeError as error:
+            self.error = error
+            return error.exit_code
+        return 0
+
+    async def standing(self, name: str = "jan") -> ClusterState:
+        return await standing(simulated_world(self.model), self.plan, name)
+
+    async def approval(self) -> str:
+        """The value that `status` prints for --approve."""
+        return (await self.standing()).approval
+
+    def started(self, action: str) -> Counter[str]:
+        return Counter(record.node for record in self.model.trace if record.action == action)
+
+    def repeated(self) -> list[tuple[str, str]]:
+        return [key for key, times in Counter((r.node, r.action) for r in self.model.trace).items() if times > 1]
+
+
+async def scheduler(options: Options | None = None, control_planes: int = 1, workers: int = 2) -> Scheduler:
+    model = cluster(control_planes, workers)
+    stays = options is not None and options.same_version
+    return Scheduler(model, await Operator(model).plan(str(OLD) if stays else "v1.35.4", options))
+
+
+def fails(node: str, action: str = "replace-kubelet", times: int = 1) -> Fault:
+    return Fault(kind="action-fails", node=node, action=action, moment="", times=times, text="disk full")

@@ -1,0 +1,50 @@
+"""Simulated clusters whose workers belong to MachineDeployments."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from kubectl_upgrade.model.machines import ClusterTopology, MachineDeployment
+from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.sample import sample
+
+UID = "00000000-0000-4000-9000-{:012d}"
+START = Version.parse("v1.34.4")
+TO = "v1.35.4"
+
+
+def pool(name: str = "pool1", **changes: Any) -> MachineDeployment:
+    standard: dict[str, Any] = {
+        "namespace": "kube-system",
+        "uid": UID.format(sum(map(ord, name))),
+        "api": "cluster.k8s.io/v1alpha1",
+        "replicas": 2,
+        "version": START,
+        "strategy": "RollingUpdate",
+    }
+    return MachineDeployment(name=name, **(standard | changes))
+
+
+def capi(name: str = "md-0", **changes: Any) -> MachineDeployment:
+    return pool(name, **({"namespace": "prod", "api": "cluster.x-k8s.io/v1beta2", "owner": "Cluster/prod"} | changes))
+
+
+def cluster(
+    *entries: MachineDeployment | ClusterTopology, control_planes: int = 1, workers: int = 0, version: str = "v1.34.4"
+) -> ModelCluster:
+    model = sample(control_planes, workers, version)
+    for entry in entries:
+        if isinstance(entry, ClusterTopology):
+            model.machines.add_topology(entry)
+        else:
+            model.machines.add_deployment(entry)
+    return model
+
+
+def kubelets(model: ModelCluster) -> dict[str, str]:
+    return {name: str(node.kubelet.reported) for name, node in model.nodes.items()}
+
+
+def objects(model: ModelCluster, api: str = "cluster.k8s.io/v1alpha1", kind: str = "machinedeployments") -> list[Any]:
+    return list(model.store.within(f"/apis/{api}/{kind}"))

@@ -1,0 +1,213 @@
+"""An operator who plans and applies upgrades of a simulated cluster."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+import pytest
+
+from kubectl_upgrade.engine.apply import execute, preflight
+from kubectl_upgrade.engine.cleanup.abort import abort
+from kubectl_upgrade.engine.run_state.events import Event, Note, StageBegins, StepBegins, StepEnds
+from kubectl_upgrade.engine.run_state.history import History
+from kubectl_upgrade.engine.run_state.lock import Holder, hashed, holder
+from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Stop
+from kubectl_upgrade.model.errors import ApiError
+from kubectl_upgrade.model.names import CORDON_ANNOTATION, LOCK_PATH, RUN_LABEL
+from kubectl_upgrade.model.versions import RequestedVersion, Version
+from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.planning import check_upgrade, plan_upgrade
+from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.faults import ClientKilled, Fault
+from kubectl_upgrade.simulation.state import Folder, StoredRun
+from kubectl_upgrade.simulation.world import simulated_world
+from kubectl_upgrade.world import World
+
+
+async def leftovers(model: ModelCluster) -> list[str]:
+    """What runs have left on nodes and in the cluster."""
+    api = simulated_world(model).cluster
+    left = [lease["metadata"]["name"] for lease in await api.list(LOCK_PATH.rpartition("/")[0])]
+    left = [name for name in left if name.startswith("upgrade-cp")]
+    for obj in await api.list("/api/v1/nodes"):
+        metadata = obj["metadata"]
+        marks = {RUN_LABEL, CORDON_ANNOTATION} & {*metadata.get("labels", {}), *metadata.get("annotations", {})}
+        left += [f"{metadata['name']}: {mark}" for mark in marks]
+        left += [f"{metadata['name']}: cordoned"] if obj["spec"].get("unschedulable") else []
+    for node in model.nodes.values():
+        left += [f"{node.name}: {what}" for what, is_there in _on_node(node).items() if is_there]
+    return left
+
+
+def _on_node(node: Any) -> dict[str, bool]:
+    return {"fence": node.fence is not None, "units": bool(node.units), "bundle": node.bundle, "endpoint": _away(node)}
+
+
+def _away(node: Any) -> bool:
+    return bool(node.kept_server or node.kubelet.conf_via_endpoint or node.kubelet.via_endpoint)
+
+
+def assert_upgraded(model: ModelCluster, to: str = "v1.35.4") -> None:
+    """Check that every component of every node has the version."""
+    version = Version.parse(to)
+    for node in model.nodes.values():
+        assert node.kubelet.version == node.packages["kubelet"] == node.packages["kubeadm"] == version, node.name
+        for component, pod in node.static_pods.items():
+            assert component == "etcd" or pod.image.endswith(f":{version}"), f"{node.name}: {pod.image}"
+
+
+def changed_nodes(model: ModelCluster) -> set[str]:
+    """Nodes where more than preparation has run."""
+    non_disruptive = {"apt-fetch-packages", "pull-images", "backup-etcd", "try-kubelet", "try-control-plane"}
+    non_disruptive |= {"take-pod-baseline", "forecast-drains"}
+    return {record.node for record in model.trace if record.action not in non_disruptive}
+
+
+async def lock_of(model: ModelCluster) -> Holder | None:
+    """The holder of the lock. Asks again while the API is away."""
+    for _ in range(1000):
+        try:
+            return await holder(simulated_world(model).cluster)
+        except (ApiError, ClientKilled):
+            await asyncio.sleep(5)
+    raise AssertionError("the API stays unavailable")
+
+
+async def unfinished_run(model: ModelCluster) -> str:
+    """The run that holds the lock or, without a lock, of which a fence is left; an empty string if there is none."""
+    found = await lock_of(model)
+    fences = [node.fence.run for node in model.nodes.values() if node.fence is not None]
+    return found.run if found is not None else next(iter(fences), "")
+
+
+@dataclass
+class Operator:
+    """A person with a state folder who runs `plan`, `apply` and `abort`."""
+
+    model: ModelCluster
+    folder: Folder | None = None
+    name: str = "ops"
+    stop: Stop = field(default_factory=Stop)
+    events: list[Event] = field(default_factory=list)
+    limits: Limits = field(default_factory=Limits)
+    on_event: Callable[[Event], None] | None = None
+    hooks: Mapping[str, str] | None = None
+    """those of this person's machine: name → hash"""
+    ignored: frozenset[str] = frozenset()
+    """workloads, as --ignore-workload names them"""
+
+    async def plan(self, to: str = "v1.35.4", options: Options | None = None) -> Plan:
+        world = self.world()
+        options = options or Options(availability_probe=False)
+        return plan_upgrade(await check_upgrade(world, RequestedVersion.parse(to), options))
+
+    async def apply(self, plan: Plan, take_over: str = "") -> History:
+        """Apply the plan as a new process would."""
+        self.stop = Stop()
+        world = self.world()
+        ready = await preflight(world, plan, take_over)
+        apply_options = ApplyOptions(
+            who=f"{self.name}@test",
+            watch=self._watch,
+            stop=self.stop,
+            limits=self.limits,
+            ignored_workloads=self.ignored,
+        )
+        return await execute(world, ready, apply_options)
+
+    async def plan_and_crash(self, fault: Fault, plan: Plan | None = None, take_over: str = "") -> Plan:
+        """Apply, by default a new plan, until the fault kills the client."""
+        plan = plan or await self.plan()
+        self.model.faults.add(fault)
+        with pytest.raises(ClientKilled):
+            await self.apply(plan, take_over)
+        return plan
+
+    async def abort(self, *leave_out: str, run: str = "", plan: Plan | None = None) -> list[str]:
+        """Abort the run, and return what the command tells."""
+        before = len(self.events)
+        apply_options = ApplyOptions(who=f"{self.name}@test", watch=self._watch, stop=Stop())
+        await abort(
+            self.world(),
+            apply_options,
+            frozenset(leave_out),
+            run=run,
+            plan=plan,
+        )
+        return [event.line for event in self.events[before:] if isinstance(event, Note)]
+
+    async def go_on(self, plan: Plan) -> History:
+        """Apply, with `--take-over` if the run belongs to another state directory or only its fences are left."""
+        held = await unfinished_run(self.model)
+        return await self.apply(plan, held if held and not await self.can_resume(held) else "")
+
+    async def abort_unfinished(self, plan: Plan) -> None:
+        """End this plan's unfinished run, if any: with `--run` if it belongs to another state directory."""
+        held = await unfinished_run(self.model)
+        if held and not await self.can_resume(held):
+            await self.abort(run=held, plan=plan)
+        elif held or self.begun_run():
+            await self.abort()
+
+    def begun_run(self) -> StoredRun | None:
+        """The unfinished run in this operator's state directory."""
+        newest = [runs[-1] for runs in (self.folder or self.model.folder).runs.values() if runs]
+        return next((stored for stored in newest if not stored.finished), None)
+
+    async def can_resume(self, run: str) -> bool:
+        """Whether `apply` alone can go on with the run: the operator's state directory has the nonce of the lock."""
+        own, found = self.begun_run(), await lock_of(self.model)
+        return own is not None and own.run == run and (found is None or hashed(own.nonce) == found.nonce_hash)
+
+    def world(self) -> World:
+        return simulated_world(self.model, self.folder, self.hooks)
+
+    def successor(self) -> Operator:
+        """Somebody with another state folder, who may take the run over."""
+        return Operator(self.model, Folder(7, "successor"))
+
+    async def run_id(self) -> str:
+        """The id of the run that holds the lock."""
+        found = await holder(simulated_world(self.model).cluster)
+        assert found is not None
+        return found.run
+
+    def _watch(self, event: Event) -> None:
+        self.events.append(event)
+        if self.on_event is not None:
+            self.on_event(event)
+
+
+def at_first(operator: Operator, matches: Callable[[Event], bool], action: Callable[[], object]) -> None:
+    """Call `action` at the first event that matches."""
+
+    def on_event(event: Event) -> None:
+        if matches(event):
+            operator.on_event = None
+            action()
+
+    operator.on_event = on_event
+
+
+def when_stage_begins(operator: Operator, stage: str, action: Callable[[], object]) -> None:
+    """Call `action` when the stage begins. The checks have run by then."""
+    at_first(operator, lambda event: isinstance(event, StageBegins) and event.stage == stage, action)
+
+
+def when_step_begins(operator: Operator, target: str, step: str, action: Callable[[], object]) -> None:
+    """Call `action` when the target's step begins."""
+    at_first(operator, lambda e: isinstance(e, StepBegins) and (e.id.target, e.id.step) == (target, step), action)
+
+
+def when_step_ends(operator: Operator, target: str, step: str, action: Callable[[], object]) -> None:
+    """Call `action` when the target's step has ended."""
+    at_first(operator, lambda e: isinstance(e, StepEnds) and (e.id.target, e.id.step) == (target, step), action)
+
+
+def when_noted(operator: Operator, text: str, action: Callable[[], object]) -> None:
+    """Call `action` when the run prints a note with this text."""
+    at_first(operator, lambda event: isinstance(event, Note) and text in event.line, action)

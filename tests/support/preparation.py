@@ -1,0 +1,13 @@
+"""Run `prepare` on a simulated cluster."""
+
+from __future__ import annotations
+
+from kubectl_upgrade.engine.preparation import Preparation
+from kubectl_upgrade.engine.run_state.run import Stop
+from kubectl_upgrade.simulation.world import simulated_world
+
+
+async def prepared(operator, plan):
+    preparation = Preparation(world=simulated_world(operator.model), plan=plan, watch=lambda _: None, stop=Stop())
+    await preparation.prepare()
+    return preparation.found
