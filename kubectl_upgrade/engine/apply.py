@@ -12,6 +12,7 @@ from kubectl_upgrade.engine.campaigns.campaign_records import record_stop
 from kubectl_upgrade.engine.cleanup.abort import finish_ending
 from kubectl_upgrade.engine.cleanup.clean_up import announce_ending, clean_up, remove_marks_of_absent
 from kubectl_upgrade.engine.cleanup.undo import release_skipped_rollouts
+from kubectl_upgrade.engine.cleanup.unfinished_nodes import note_drained
 from kubectl_upgrade.engine.offline import finish_in_flight
 from kubectl_upgrade.engine.on_nodes.fences import fence_control_planes
 from kubectl_upgrade.engine.preflight.examine import Examined, examine
@@ -31,10 +32,7 @@ from kubectl_upgrade.model.errors import (
     StoppedError,
     UpgradeError,
 )
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.plan import digest
-from kubectl_upgrade.planfile.targets import stage_targets
-from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.world import Journal, World
 
 __all__ = ["execute", "preflight"]
@@ -121,14 +119,14 @@ async def _run_plan(run: Run, held: lock.Holder, ready: ReadyPlan, limits: Limit
         async with measured(run):
             await run_stages(run, examined.absent, limits)
     except UpgradeError as error:
-        _note_drained(run)
+        note_drained(run)
         if fresh and not run.history.nodes_begun():
             await _clean_up_unchanged(run)
         elif run.campaign is not None:
             await record_stop(run, error)
             run.campaign.with_approval(error)
         raise
-    await _note_neighbours(run, examined)
+    await _record_unmanaged_add_ons(run, examined)
     run.note("all steps are done; removing the lock and the files of this run on the nodes")
     await announce_ending(run, "done")
     await clean_up(run)
@@ -154,21 +152,7 @@ async def _adopt(run: Run, examined: Examined) -> None:
             await run.history.record("target-done", subject, between=0)
 
 
-def _note_drained(run: Run) -> None:
-    """List the nodes that this stop leaves drained: they run no workloads until somebody continues."""
-    done = run.history.steps_done
-    drained = []
-    for stage_target in stage_targets(run.plan):
-        if str(stage_target) in run.history.targets_done:
-            continue  # such as a worker that has left the cluster
-        ids = {type(planned.step): str(stage_target.id_of(planned)) for planned in stage_target.stage.steps}
-        if ids.get(DrainNode) in done and ids.get(UncordonNode) not in done:
-            drained.append(stage_target.target.name)
-    if drained:
-        run.note(f"these drained nodes stay cordoned until you run apply again or abort: {some_of(drained)}")
-
-
-async def _note_neighbours(run: Run, examined: Examined) -> None:
+async def _record_unmanaged_add_ons(run: Run, examined: Examined) -> None:
     """Record the add-ons that the run has not upgraded. Nothing is recorded if the API refuses to list the add-ons."""
     with suppress(ApiError):
         found = await run.api(lambda: read_unmanaged_add_ons(run.world.cluster), PREFLIGHT_RETRY_SECONDS)

@@ -8,7 +8,7 @@ from functools import partial
 from kubectl_upgrade.engine.gates.gate import control_plane_may_stop
 from kubectl_upgrade.engine.on_nodes.fences import fence_node
 from kubectl_upgrade.engine.on_nodes.past_actions import PROOFS, PastActions
-from kubectl_upgrade.engine.one_node import do_step
+from kubectl_upgrade.engine.one_step import do_step
 from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
@@ -49,7 +49,7 @@ async def finish_in_flight(run: Run, *, known: bool) -> None:
         if attempt is None or attempt.state != "running":
             name, short_run_id = past.stage_target.target.name, run.short_id
             await control_plane_may_stop(run.world, run.plan, name, short_run_id=short_run_id, begun=True, api=False)
-        await do_step(run, past, planned)
+        await do_step(past, planned)
     run.note("all steps that work without the API server are done; waiting for the API server")
 
 

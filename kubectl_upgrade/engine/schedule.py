@@ -6,33 +6,26 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import nullcontext
 from typing import Literal
 
-from kubectl_upgrade.engine.campaigns.campaign_records import record_stop, state_after
+from kubectl_upgrade.engine.campaigns.campaign_records import record_stop
 from kubectl_upgrade.engine.gates.gate import is_down, require_supported_kubelets
 from kubectl_upgrade.engine.gates.health_gate import ensure_baseline, require_health_at_end
-from kubectl_upgrade.engine.gates.rollback_gate import require_older_kubelets
-from kubectl_upgrade.engine.gates.upgraded_workers import require_canary
 from kubectl_upgrade.engine.gates.windows import require_control_plane_window
-from kubectl_upgrade.engine.on_nodes.backups import fetch_backups
 from kubectl_upgrade.engine.on_nodes.pod_test import is_baseline_stage
 from kubectl_upgrade.engine.one_node import work_on
-from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.pauses import is_pause_after, pause_on_request, soak_and_pause
 from kubectl_upgrade.engine.run_state.events import StageBegins, TargetBegins, TargetEnds
 from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import Limits, Run
+from kubectl_upgrade.engine.step_table import handlings_of
 from kubectl_upgrade.engine.worker_queue import Turn, WorkerQueue
 from kubectl_upgrade.facts.machines import objects_of_cluster, read_machines
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model.errors import AccessError, LockedError, PreflightError, StepError, StoppedError, UpgradeError
 from kubectl_upgrade.model.inventory import ControlPlane
-from kubectl_upgrade.model.kubeadm_config import LONGEST_EMULATION
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.plan import PARALLEL, Hop, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, nodes_at_once, stage_targets, targets_of
 from kubectl_upgrade.steps.base import Managed, Target, WholeCluster, Worker
-from kubectl_upgrade.steps.emulation import UpgradeAddOns
-from kubectl_upgrade.steps.hooks import AfterHop
-
-_SLICE_SECONDS = 5.0
 
 
 async def run_stages(run: Run, absent: frozenset[str], limits: Limits) -> None:
@@ -44,21 +37,29 @@ async def run_stages(run: Run, absent: frozenset[str], limits: Limits) -> None:
     for hop in run.plan.hops:
         await require_supported_kubelets(run, hop)
         for stage in hop.stages:
-            run.stage = hop, stage
-            if stage.steps_of(AfterHop):
-                _require_all_workers(run, hop, absent, limits)
-            targets = [t for t in targets_of(run.plan, hop, stage) if getattr(t, "uid", "") not in absent]
-            await require_older_kubelets(run, hop, stage)
-            chosen = [t for t in targets if not (limits.only and _can_be_deferred(t) and t.name not in limits.only)]
-            await _run_stage(run, hop, stage, targets if is_baseline_stage(stage) else chosen)
-            await fetch_backups(run, hop, stage)
-            if len(chosen) == len(targets):
-                await _soak_and_pause(run, hop, stage)
-            if _is_pause_after(run, hop, stage, limits.pause_after):
-                await _pause_on_request(run, hop, stage)
+            await _pass_stage(run, hop, stage, absent, limits)
         _require_all_workers(run, hop, absent, limits)
     await require_health_at_end(run)
     await _report_joined(run)
+
+
+async def _pass_stage(run: Run, hop: Hop, stage: Stage, absent: frozenset[str], limits: Limits) -> None:
+    """Run what is left of a stage, with everything that precedes and follows it."""
+    run.stage = hop, stage
+    if stage.follows_hop:
+        _require_all_workers(run, hop, absent, limits)
+    targets = [t for t in targets_of(run.plan, hop, stage) if getattr(t, "uid", "") not in absent]
+    handlings = handlings_of(*(planned.step for planned in stage.steps))
+    for before in (one.before_stage for one in handlings if one.before_stage):
+        await before(run, hop, stage)
+    chosen = [t for t in targets if not (limits.only and _can_be_deferred(t) and t.name not in limits.only)]
+    await _run_stage(run, hop, stage, targets if is_baseline_stage(stage) else chosen)
+    for after in (one.after_stage for one in handlings if one.after_stage):
+        await after(run, hop, stage)
+    if len(chosen) == len(targets):
+        await soak_and_pause(run, hop, stage)
+    if is_pause_after(run, hop, stage, limits.pause_after):
+        await pause_on_request(run, hop, stage)
 
 
 def _require_all_workers(run: Run, hop: Hop, absent: frozenset[str], limits: Limits) -> None:
@@ -70,17 +71,6 @@ def _require_all_workers(run: Run, hop: Hop, absent: frozenset[str], limits: Lim
             f"the chosen workers are done; {len(left)} are left: {some_of(left)}",
             fix="to continue, run apply again without --only, or with other workers",
         )
-
-
-def _is_pause_after(run: Run, hop: Hop, stage: Stage, pause_after: str) -> bool:
-    """Does `pause_after` name this stage? A name without a hop no longer counts once a later hop with that stage has
-    started.
-    """
-    if pause_after == f"{hop.to}/{stage.stage}":
-        return True
-    following = run.plan.hops[run.plan.hops.index(hop) + 1 :]
-    again = [later for later in following if any(s.stage == pause_after for s in later.stages)]
-    return pause_after == stage.stage and not any(run.history.begun_in(later) for later in again)
 
 
 def _require_none_skipped(run: Run, hop: Hop, absent: frozenset[str]) -> None:
@@ -105,7 +95,7 @@ def _unfinished(run: Run, hop: Hop, absent: frozenset[str]) -> list[str]:
         stage_target.target.name
         for stage_target in stage_targets(run.plan)
         if stage_target.hop is hop
-        and not stage_target.stage.steps_of(AfterHop)
+        and not stage_target.stage.follows_hop
         and getattr(stage_target.target, "uid", "") not in absent
         and str(stage_target) not in run.history.targets_done
     )
@@ -118,13 +108,13 @@ def _can_be_deferred(target: Target) -> bool:
 
 
 async def _run_stage(run: Run, hop: Hop, stage: Stage, targets: Sequence[Target]) -> None:
-    places_of_stage = (StageTarget(hop, stage, target) for target in targets)
-    left = [stage_target for stage_target in places_of_stage if str(stage_target) not in run.history.targets_done]
+    of_stage = (StageTarget(hop, stage, target) for target in targets)
+    left = [stage_target for stage_target in of_stage if str(stage_target) not in run.history.targets_done]
     if not left:
         return
     await require_control_plane_window(run, hop, stage)
     alone = len(run.plan.control_planes) == 1 and isinstance(left[0].target, ControlPlane)
-    if alone and not stage.is_harmless and not stage.steps_of(UpgradeAddOns):
+    if alone and stage.restarts_components:
         run.note("there is only one control plane: the API is unavailable while it restarts")
     run.watch(StageBegins(str(hop.to), stage.stage, tuple(stage_target.target.name for stage_target in left)))
     if not stage.is_harmless:
@@ -259,67 +249,6 @@ def _raise_errors(run: Run, stage: Stage, left: Sequence[StageTarget], errors: S
             f"every node of {stage.stage} was skipped, so there is nothing to check before others are upgraded",
             fix="make sure that the pods listed above can be evicted, then run apply again",
         )
-
-
-async def _soak_and_pause(run: Run, hop: Hop, stage: Stage) -> None:
-    """Soak and pause after a stage, if the plan says so. The next apply ends the pause."""
-    if stage.after is None:
-        return
-    subject = f"{hop.to}/{stage.stage}"
-    if subject in run.history.pauses:
-        return
-    if not await require_canary(run, hop, stage):
-        return
-    if stage.after.soak_seconds:
-        run.note(f"{stage.stage} is done; soaking for {stage.after.soak_seconds} s")
-        await _soak(run, stage.after.soak_seconds)
-        await require_canary(run, hop, stage)
-    await _record_pause(run, subject, _pause(hop, stage) if stage.after.pause else None)
-
-
-async def _pause_on_request(run: Run, hop: Hop, stage: Stage) -> None:
-    """Stop for --pause-after. A campaign repeats its command with that flag, so it stops only once after a stage."""
-    subject = f"{hop.to}/{stage.stage}"
-    pause = StoppedError(f"stopped after {subject}, as requested", fix="run apply again to continue")
-    if run.campaign is None or run.campaign.state == "manual":
-        raise pause
-    paused_by_plan = stage.after is not None and stage.after.pause and subject in run.history.pauses
-    # another subject than the plan's own pause and soak, which --only may have left for later
-    requested = f"{subject}/requested"
-    if not paused_by_plan and requested not in run.history.pauses:
-        await _record_pause(run, requested, pause)
-
-
-async def _record_pause(run: Run, subject: str, pause: StoppedError | None) -> None:
-    """Record in the lock and the journal that the run has reached this point, then raise `pause` if there is one."""
-    state = state_after(run, pause) if pause is not None else None
-    run.campaign = state or run.campaign
-    await run.api(lambda: lock.note_pause(run.world.cluster, run.fence, subject, state))
-    await run.history.record("pause", subject)
-    if pause is not None:
-        raise pause
-
-
-def _pause(hop: Hop, stage: Stage) -> StoppedError:
-    emulated = hop.emulated_after(stage)
-    if emulated:
-        return StoppedError(
-            f"the first step is done: control planes run {hop.to} and behave as {emulated}",
-            fix=f"check the cluster for at most {LONGEST_EMULATION.days} days, then run apply again to make the "
-            "upgrade final; to roll back instead: `kubectl upgrade-cp abort`, `kubectl upgrade-cp rollback -o "
-            "rollback.yaml`, then `kubectl upgrade-cp apply rollback.yaml`",
-        )
-    return StoppedError(
-        f"the plan pauses after {hop.to}/{stage.stage}", fix="check the cluster, then run apply again to continue"
-    )
-
-
-async def _soak(run: Run, seconds: int) -> None:
-    """Sleep in short slices, to notice a stop request. After a stop, the next apply starts the soak again."""
-    end = run.world.clock.monotonic() + seconds
-    while (left := end - run.world.clock.monotonic()) > 0:
-        run.raise_if_stopped("soaking")
-        await run.world.clock.sleep(min(left, _SLICE_SECONDS))
 
 
 async def _report_joined(run: Run) -> None:

@@ -41,8 +41,8 @@ from kubectl_upgrade.model.window import SECONDS_BESIDE_DRAIN, Window
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from kubectl_upgrade.steps.emulation import EmulateVersion, EndEmulation
-from kubectl_upgrade.steps.hooks import AfterDrain, BeforeDrain, BeforeUncordon, Hook
+from kubectl_upgrade.steps.emulation import EmulateVersion, EndEmulation, UpgradeAddOns
+from kubectl_upgrade.steps.hooks import AfterDrain, AfterHop, BeforeDrain, BeforeUncordon, Hook
 from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
 from kubectl_upgrade.steps.renewal import ReconfigureNode, RenewCertificates
 
@@ -251,6 +251,16 @@ class Stage:
     def is_harmless(self) -> bool:
         """Are all steps non-disruptive? Such a stage needs no health gates."""
         return all(planned.step.NON_DISRUPTIVE for planned in self.steps)
+
+    @property
+    def restarts_components(self) -> bool:
+        """On a control plane, does the stage restart its components?"""
+        return not self.is_harmless and not self.steps_of(UpgradeAddOns)
+
+    @property
+    def follows_hop(self) -> bool:
+        """Does the stage only start once all nodes of its hop are done?"""
+        return bool(self.steps_of(AfterHop))
 
     @property
     def works_on_pool(self) -> bool:

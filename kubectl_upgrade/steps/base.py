@@ -201,6 +201,10 @@ class Step:
     """changes nothing, and runs again whenever a run is resumed"""
     BEFORE_ACTIONS: ClassVar[bool]
     """an API step that prepares the target's actions: a resumed run skips it once those are done"""
+    UNTIL: ClassVar[str]
+    """with BEFORE_ACTIONS: the name of the step that ends its change; later actions do not depend on it"""
+    OPTIONAL: ClassVar[bool]
+    """changes nothing, and most targets skip it, so a target can be done without a record of it"""
     NON_DISRUPTIVE: ClassVar[bool]
     """does not disrupt its node or change pinned state, so it needs no gate and may run on many nodes at once"""
     RUNS_BEFORE_TURN: ClassVar[bool]
@@ -251,6 +255,8 @@ def step(  # noqa: PLR0913 - one argument for each attribute of Step
     undo: str | None = None,
     waits: bool = False,
     before_actions: bool = False,
+    until: str = "",
+    optional: bool = False,
     non_disruptive: bool = False,
     runs_before_turn: bool = False,
     changes: Collection[str] = (),
@@ -264,11 +270,8 @@ def step(  # noqa: PLR0913 - one argument for each attribute of Step
         made = dataclass(frozen=True, slots=True, kw_only=True)(cls)
         made.NAME = re.sub("(?<!^)([A-Z])", r"-\1", cls.__name__).lower()
         made.TITLE, made.ON, made.UNDO, made.WAITS = title, on, undo, waits
-        made.BEFORE_ACTIONS, made.NON_DISRUPTIVE, made.RUNS_BEFORE_TURN = (
-            before_actions,
-            non_disruptive,
-            runs_before_turn,
-        )
+        made.BEFORE_ACTIONS, made.UNTIL, made.OPTIONAL = before_actions, until, optional
+        made.NON_DISRUPTIVE, made.RUNS_BEFORE_TURN = non_disruptive, runs_before_turn
         made.CHANGES, made.PERMISSIONS = frozenset(changes), permissions
         made.ACTION, made.READS = action or made.NAME, reads
         REGISTERED[made.NAME] = made

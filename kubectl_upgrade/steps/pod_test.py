@@ -26,7 +26,7 @@ class TakePodBaseline(Step):
         return Action(self.NAME, (), _SPARE_SECONDS) if isinstance(target, Worker) else None
 
 
-@step("test the node with a pod", undo=_UNDO, non_disruptive=True)
+@step("test the node with a pod", undo=_UNDO, non_disruptive=True, optional=True)
 class TryPod(Step):
     """Start a static `pause` pod in kube-system, and require everything that worked in take-pod-baseline: the pod gets
     an IP address, reaches the `kubernetes` Service and resolves that Service's name. No image is pulled. Each `apply`

@@ -9,7 +9,9 @@ from typing import Any, cast
 
 import pytest
 
+from kubectl_upgrade.engine.gates.drain_gate import DrainTimes
 from kubectl_upgrade.engine.gates.gate import control_plane_may_stop, pass_gate, wait_for_capacity
+from kubectl_upgrade.engine.gates.health_gate import HealthGate
 from kubectl_upgrade.engine.run_state.events import Event, Note
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.run import Run, Stop
@@ -329,11 +331,11 @@ async def _pass(*, begun: bool = False, history: History | None = None, spent: f
         hop, replace(hop.stages[-1], **stage), next(t for t in node_targets(pool.plan) if t.name == "w1")
     )
     pool.run.history = history or _history()
-    pool.run.drain_seconds[f"{hop.to}/{stage_target.stage.stage}"] = spent
+    pool.run.state(DrainTimes).seconds[f"{hop.to}/{stage_target.stage.stage}"] = spent
     if begun:
         _cordon("w1", RUN8)(pool.model)
         pool.run.history.steps_done.add(f"{stage_target}/drain-node")
-    pool.run.baseline_is_fresh = True  # tests of the health gate are elsewhere
+    pool.run.state(HealthGate).baseline_is_fresh = True  # tests of the health gate are elsewhere
     await pass_gate(pool.run, stage_target, begun=begun)
     assert pool.run.working_on == {"w1"}
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from functools import partial
 
 from kubectl_upgrade.engine.campaigns.campaign_records import record_result
-from kubectl_upgrade.engine.on_nodes.fences import require_identity, worked_on
+from kubectl_upgrade.engine.on_nodes.fences import is_fenced, require_identity, worked_on
 from kubectl_upgrade.engine.on_nodes.hooks import run_before_undo
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.retry import retry_ssh, run_limited
@@ -46,7 +46,7 @@ async def clean_up(run: Run, without: frozenset[str] = frozenset()) -> None:
     async def release(target: NodeTarget) -> None:
         host = machine(target)
         try:
-            if target.name not in run.fenced:  # fenced by an earlier apply: its address may be another machine's now
+            if not is_fenced(run, target):  # fenced by an earlier apply: its address may be another machine's now
                 await retry_ssh(run.world.clock, lambda: require_identity(run.world, host, run.plan.cluster.ca_hash))
             await retry_ssh(run.world.clock, lambda: run.world.nodes.release(host, run.fence))
         except AccessError as error:

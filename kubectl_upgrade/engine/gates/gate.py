@@ -3,19 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 
 from kubectl_upgrade.checks.other_upgrades import mark_of_others
-from kubectl_upgrade.engine.gates.health_gate import require_health_before
+from kubectl_upgrade.engine.gates.drain_gate import is_cordoned_by_run, is_drained, require_drain_limit
+from kubectl_upgrade.engine.gates.health_gate import note_target_starts, require_health_before
 from kubectl_upgrade.engine.gates.upgraded_workers import require_healthy_workers
 from kubectl_upgrade.engine.gates.windows import require_worker_window
-from kubectl_upgrade.engine.on_nodes.past_actions import has_started_action
+from kubectl_upgrade.engine.on_nodes.step_call import StepCall
 from kubectl_upgrade.engine.run_state.history import preparing_stages
 from kubectl_upgrade.engine.run_state.retry import GOOD_ANSWERS, until
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_node, read_nodes
 from kubectl_upgrade.facts.pods import read_static_pods
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
-from kubectl_upgrade.model.errors import PreflightError, StepError, StoppedError, UpgradeError
+from kubectl_upgrade.model.errors import PreflightError, StepError, UpgradeError
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, RUN_LABEL
 from kubectl_upgrade.model.nodes import NodeObject
@@ -24,8 +26,7 @@ from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.versions import KUBELET_MAY_LAG, Version, image_version
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
 from kubectl_upgrade.planfile.targets import StageTarget
-from kubectl_upgrade.steps.base import Managed, Worker, machine
-from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.steps.base import Managed, Step, Worker, machine
 from kubectl_upgrade.world import World
 
 _CAPACITY_SECONDS = 300
@@ -80,14 +81,18 @@ async def pass_gate(run: Run, stage_target: StageTarget, *, begun: bool) -> None
 
     `begun` means that this run has already started the target.
     """
+    if not stage_target.stage.is_harmless:
+        await _wait_at_gate(run, stage_target, begun=begun)
+    note_target_starts(run)
+
+
+async def _wait_at_gate(run: Run, stage_target: StageTarget, *, begun: bool) -> None:
     hop, stage, target = stage_target
-    if stage.is_harmless:
-        return
     if isinstance(target, ControlPlane):
         # a control plane that an earlier apply left half done has to be finished before its pods can recover
         if not (begun and await _is_in_process(run, target)):
             await require_health_before(run, target)
-        settled = run.world.clock.monotonic() - run.etcd_settled_at < _JUST_NOW_SECONDS
+        settled = run.world.clock.monotonic() - run.state(_EtcdWait).succeeded_at < _JUST_NOW_SECONDS
         short_run_id = run.short_id
         await control_plane_may_stop(
             run.world, run.plan, target.name, short_run_id=short_run_id, begun=begun, settled=settled
@@ -96,6 +101,19 @@ async def pass_gate(run: Run, stage_target: StageTarget, *, begun: bool) -> None
         await _worker_may_begin(run, hop, stage, target, begun=begun)
     elif isinstance(target, Managed) and not begun:
         await require_health_before(run, target)
+
+
+@dataclass(slots=True)
+class _EtcdWait:
+    """The last successful wait-etcd of this apply."""
+
+    succeeded_at: float = float("-inf")
+    """by the monotonic clock"""
+
+
+async def remember_settled_etcd(call: StepCall[Step]) -> None:
+    """Let the gate of the next control plane count the wait for etcd that has just succeeded."""
+    call.run.state(_EtcdWait).succeeded_at = call.run.world.clock.monotonic()
 
 
 async def _is_in_process(run: Run, target: ControlPlane) -> bool:
@@ -168,10 +186,10 @@ async def _worker_may_begin(run: Run, hop: Hop, stage: Stage, worker: Worker, *,
 
     A worker that is already drained is finished even outside the window, because it cannot run pods until then.
     """
-    emptied = begun and await _is_drained(run, hop, stage, worker)
+    emptied = begun and await is_drained(run, hop, stage, worker)
     if not emptied:
         require_worker_window(run, hop, stage)
-        _require_drain_limit(run, hop, stage)
+        require_drain_limit(run, hop, stage)
         await require_healthy_workers(run, hop, stage, worker)
     await wait_for_capacity(run, worker, stage, begun=begun)
     if not emptied:
@@ -187,50 +205,11 @@ async def may_prepare_ahead(run: Run, stage_target: StageTarget) -> bool:
     try:
         nodes = await run.node_list.fresh()
         require_worker_window(run, hop, stage, turns=2)
-        _require_drain_limit(run, hop, stage)
+        require_drain_limit(run, hop, stage)
         _require_nobody_else(run, worker, nodes)
     except UpgradeError:
         return False
     return any(node.uid == worker.uid and node.ready for node in nodes)
-
-
-async def may_be_drained_now(run: Run, hop: Hop, stage: Stage, worker: Worker) -> None:
-    """Check again after waiting for other drains. Raises StoppedError if the window or the drain limit forbids it."""
-    if not await _is_drained(run, hop, stage, worker):
-        require_worker_window(run, hop, stage)
-        _require_drain_limit(run, hop, stage)
-
-
-async def _is_drained(run: Run, hop: Hop, stage: Stage, worker: Worker) -> bool:
-    """Whether this run has drained the worker and it is still cordoned; without a drain, whether its turn began.
-
-    After a takeover the journal may lack these steps, so the run's cordon and its actions on the node count, too.
-    """
-    stage_target, history, taken_over = StageTarget(hop, stage, worker), run.history, run.fence.epoch > 1
-    drains = [planned for planned in stage.steps if isinstance(planned.step, DrainNode)]
-    if not drains:
-        had_turn = history.had_turn(stage_target) if stage.prepare_ahead else str(stage_target) in history.targets_begun
-        return had_turn or (taken_over and await has_started_action(run, stage_target, stage.steps_in_turn))
-    recorded = all(str(stage_target.id_of(planned)) in history.steps_done for planned in drains)
-    if not recorded and not taken_over:
-        return False
-    nodes = await run.api(run.node_list.fresh)
-    node = next((node for node in nodes if node.uid == worker.uid and node.cordoned), None)
-    if node is None:
-        return False
-    after_drain = stage.steps[stage.steps.index(drains[-1]) + 1 :]
-    return (
-        recorded or _is_cordoned_by_run(node, run.short_id) or await has_started_action(run, stage_target, after_drain)
-    )
-
-
-def _require_drain_limit(run: Run, hop: Hop, stage: Stage) -> None:
-    taken, limit = run.drain_seconds[f"{hop.to}/{stage.stage}"], stage.drain_limit_seconds
-    if limit is not None and taken >= limit:
-        raise StoppedError(
-            f"{hop.to}/{stage.stage}: its drains have taken {taken:.0f} s in total, and the plan's limit is {limit} s",
-            fix="see above for what delayed them, then run apply again to continue; each apply counts from zero",
-        )
 
 
 async def wait_for_capacity(run: Run, worker: Worker, stage: Stage, *, begun: bool) -> None:
@@ -305,19 +284,14 @@ def _down(run: Run, worker: Worker, nodes: Sequence[NodeObject], *, begun: bool)
     short_run_id = run.short_id
     begun = begun and is_down(run, worker, nodes)
     excused = run.working_on | ({worker.name} if begun else set())
-    down = (node for node in nodes if not node.ready or (not begun and _is_cordoned_by_run(node, short_run_id)))
+    down = (node for node in nodes if not node.ready or (not begun and is_cordoned_by_run(node, short_run_id)))
     pool = worker.pool.name
     return [node.name for node in down if run.pool_of.get(node.uid) == pool and node.name not in excused]
 
 
 def is_down(run: Run, worker: Worker, nodes: Sequence[NodeObject]) -> bool:
     """Is the worker not Ready, or cordoned by this run?"""
-    return any(node.uid == worker.uid and (not node.ready or _is_cordoned_by_run(node, run.short_id)) for node in nodes)
-
-
-def _is_cordoned_by_run(node: NodeObject, short_run_id: str) -> bool:
-    """Whether this run has cordoned the node. Callers exclude nodes that the run is still upgrading."""
-    return node.cordoned and node.annotations.get(CORDON_ANNOTATION) == short_run_id
+    return any(node.uid == worker.uid and (not node.ready or is_cordoned_by_run(node, run.short_id)) for node in nodes)
 
 
 def _waived(plan: Plan) -> frozenset[str]:

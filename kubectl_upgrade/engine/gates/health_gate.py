@@ -6,11 +6,13 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
 from kubectl_upgrade.engine.gates import baseline_store
+from kubectl_upgrade.engine.on_nodes.step_call import StepCall
 from kubectl_upgrade.engine.run_state.retry import retry_api, until
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.text import several, some_of
-from kubectl_upgrade.steps.base import NodeTarget, Target, Worker
+from kubectl_upgrade.steps.base import Target, Worker
+from kubectl_upgrade.steps.maintenance import WaitMachine
 from kubectl_upgrade.workloads.health import DAEMON_SET, Baseline, Health, Workload
 from kubectl_upgrade.workloads.regressions import Allowance, Regression, regressions, regressions_on
 
@@ -28,6 +30,19 @@ _LAST_ROUNDS = 5
 # a single good result may come from an API server with a stale cache
 _CLEAN_ROUNDS = 2
 _SHOWN = 5
+
+
+@dataclass(slots=True)
+class HealthGate:
+    """What the health gate remembers during one apply."""
+
+    baseline_is_fresh: bool = False
+    """this apply has taken the health baseline, and has started no target since"""
+
+
+def note_target_starts(run: Run) -> None:
+    """From now on the cluster may differ from a baseline that was just recorded."""
+    run.state(HealthGate).baseline_is_fresh = False
 
 
 async def ensure_baseline(run: Run) -> Baseline:
@@ -48,7 +63,7 @@ async def ensure_baseline(run: Run) -> Baseline:
                 "already caused"
             )
         else:
-            run.baseline_is_fresh = True
+            run.state(HealthGate).baseline_is_fresh = True
         run.note(f"health baseline: {several(_count(baseline.served), 'workload')} with Ready pods")
     for name in sorted(run.ignored_workloads - {workload.name for workload in baseline.served}):
         run.note(f"--ignore-workload {name}: the health baseline has no workload of this name")
@@ -62,7 +77,7 @@ async def require_health_before(run: Run, target: Target) -> None:
 
     Pods that are waiting for a node that the run has taken out of service do not count as regressions.
     """
-    if run.baseline_is_fresh:
+    if run.state(HealthGate).baseline_is_fresh:
         return
     pools = frozenset(node.name for pool in run.plan.pools for node in pool.nodes if isinstance(target, Worker))
 
@@ -88,8 +103,9 @@ async def require_health_at_end(run: Run) -> None:
     await run.history.record("health", "", workloads=_count(baseline.served), not_healthy=not_healthy)
 
 
-async def require_health_after_boot(run: Run, node: NodeTarget, limit_seconds: int) -> None:
+async def require_health_after_boot(call: StepCall[WaitMachine]) -> None:
     """Wait until a rebooted node's DaemonSet pods, static pods, drivers and devices have recovered."""
+    run, node, limit_seconds = call.run, call.node, call.step.timeout_seconds
     comparison = _Comparison(
         run, lambda b, h: regressions_on(node.name, b, h), f"{node.name} has not recovered from its reboot", node.name
     )

@@ -14,8 +14,6 @@ from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, targets_of
 from kubectl_upgrade.steps.control_plane import RestoreControlPlane
-from kubectl_upgrade.steps.etcd import AllowEtcdDowngrade
-from kubectl_upgrade.steps.rollback import RestoreManifests
 from kubectl_upgrade.world import Machine
 
 
@@ -27,8 +25,7 @@ async def require_older_kubelets(run: Run, hop: Hop, stage: Stage) -> None:
     ignored.
     """
     subjects = {str(StageTarget(hop, stage, target)) for target in targets_of(run.plan, hop, stage)}
-    begins = stage.steps_of(AllowEtcdDowngrade, RestoreManifests, RestoreControlPlane)
-    if not begins or subjects & run.history.targets_begun:
+    if subjects & run.history.targets_begun:
         return
     nodes = await run.api(lambda: read_nodes(run.world.cluster))
     # a control plane that is restored in one restart rolls back its own kubelet at the same time

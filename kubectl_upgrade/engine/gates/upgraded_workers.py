@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Collection
+from dataclasses import dataclass, field
 
 from kubectl_upgrade.engine.gates.health_gate import require_health_before
 from kubectl_upgrade.engine.run_state.retry import until
@@ -20,6 +22,15 @@ _POLL_SECONDS = 5.0
 _CHECKS_PER_POOL = 10
 
 
+@dataclass(slots=True)
+class _Batches:
+    """What the checks between batches of workers remember during one apply."""
+
+    lock: asyncio.Lock = field(default_factory=asyncio.Lock)
+    done_at_last_check: dict[str, int] = field(default_factory=dict)
+    """`hop/stage` → how many workers of the hop were done at its last check"""
+
+
 async def require_healthy_workers(run: Run, hop: Hop, stage: Stage, worker: Worker) -> None:
     """Before the next batch, wait until the upgraded workers and all workloads are healthy.
 
@@ -29,10 +40,11 @@ async def require_healthy_workers(run: Run, hop: Hop, stage: Stage, worker: Work
     size = len(worker.pool.nodes)
     batch = max(stage.most_unavailable(size), size // _CHECKS_PER_POOL)
     subject = f"{hop.to}/{stage.stage}"
-    async with run.batches.lock:
+    batches = run.state(_Batches)
+    async with batches.lock:
         run.raise_if_stopped()
         done = sum(run.history.done_in[f"{hop.to}/{one.stage}"] for one in _worker_stages(hop))
-        before = run.batches.done_at_last_check.get(subject)
+        before = batches.done_at_last_check.get(subject)
         if before is not None and done < before + batch:
             return
 
@@ -48,7 +60,7 @@ async def require_healthy_workers(run: Run, hop: Hop, stage: Stage, worker: Work
             run.stop.ask("stopped because upgraded workers or workloads are not healthy")
             raise
         run.raise_if_stopped()
-        run.batches.done_at_last_check[subject] = done
+        batches.done_at_last_check[subject] = done
 
 
 async def _problem(run: Run, hop: Hop, stage: Stage) -> str | None:

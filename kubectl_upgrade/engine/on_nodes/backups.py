@@ -50,7 +50,7 @@ def _saved(plan: Plan, hop: Hop, stage: Stage, past: JournalState) -> Iterator[C
 
 async def fetch_backups(run: Run, hop: Hop, stage: Stage) -> None:
     """Download the stage's backups to the --backup-to directory, if there is one. Complete copies are skipped."""
-    if run.backup_to is None or not backs_up(stage):
+    if run.backup_to is None:
         return
     for target in targets_of(run.plan, hop, stage):
         if isinstance(target, ControlPlane):

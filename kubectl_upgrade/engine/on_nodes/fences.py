@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from contextlib import suppress
+from dataclasses import dataclass, field
 from functools import partial
 
 from kubectl_upgrade.engine.run_state import lock
@@ -33,18 +34,30 @@ from kubectl_upgrade.steps.base import NodeTarget, machine
 from kubectl_upgrade.world import Fence, Machine, World
 
 
+@dataclass(slots=True)
+class _Fenced:
+    """The nodes that this apply has fenced."""
+
+    names: set[str] = field(default_factory=set)
+
+
+def is_fenced(run: Run, target: NodeTarget) -> bool:
+    """Whether this apply has verified the node's identity and fenced it."""
+    return target.name in run.state(_Fenced).names
+
+
 async def fence_node(run: Run, target: NodeTarget) -> bool:
     """Upload our scripts to the node and fence it, once per apply.
 
     Returns True if this call fenced the node and none of our actions has ever run on it.
     """
-    if target.name in run.fenced:
+    if is_fenced(run, target):
         return False
     clock, nodes, host_machine = run.world.clock, run.world.nodes, machine(target)
     await retry_ssh(clock, lambda: require_identity(run.world, host_machine, run.plan.cluster.ca_hash))
     await retry_ssh(clock, lambda: nodes.install(host_machine))
     unused = await retry_ssh(clock, lambda: nodes.raise_fence(host_machine, run.fence))
-    run.fenced.add(target.name)
+    run.state(_Fenced).names.add(target.name)
     return unused
 
 

@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from functools import partial
 
 from kubectl_upgrade.checks.drains import disruption_budgets
-from kubectl_upgrade.engine.on_nodes.actions import ActionRunner, Attend, StillRuns
+from kubectl_upgrade.engine.on_nodes.actions import Attend, StillRuns
+from kubectl_upgrade.engine.on_nodes.step_call import StepCall, action_runner
 from kubectl_upgrade.engine.run_state.retry import retry_ssh
-from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.forecast import cluster_copy
 from kubectl_upgrade.forecast.drains import Drains, DrainStage, rehearse
 from kubectl_upgrade.forecast.result import Forecast
@@ -18,7 +18,6 @@ from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError, Pref
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import nodes_at_once, targets_of_hop
-from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.steps.binaries import TRIED
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.forecast import ForecastDrains
@@ -62,25 +61,27 @@ def require_no_deadlock(plan: Plan, forecast: Forecast, command: str) -> None:
     )
 
 
-async def forecast_in_run(  # noqa: PLR0913, PLR0917 - the step, its action, and where its result goes
-    run: Run, hop: Hop, step: ForecastDrains, runner: ActionRunner, action: Action, record: Callable[[str], None]
-) -> None:
-    """Forecast as a step of `apply`: print the summary and any waived deadlock, and `record` the summary."""
-    forecaster = Forecaster(
-        world=run.world,
-        plan=run.plan,
-        drains=drains_of(run.plan, hop, step, run.ignored_workloads),
-        machine=runner.machine,
-        fence=run.fence,
-        progress=runner.progress,
-    )
-    forecast = await forecaster.run(partial(runner, action))
+async def run_forecast(call: StepCall[ForecastDrains]) -> None:
+    """Forecast as a step of `apply`: print the summary and any waived deadlock, and record the summary."""
+    run = call.run
+    async with action_runner(call) as (runner, action):
+        # a campaign needs no approval: a forecast also fails when its client is killed, and finds a real deadlock again
+        runner.may_retry = lambda _: True
+        forecaster = Forecaster(
+            world=run.world,
+            plan=run.plan,
+            drains=drains_of(run.plan, call.stage_target.hop, call.step, run.ignored_workloads),
+            machine=runner.machine,
+            fence=run.fence,
+            progress=runner.progress,
+        )
+        forecast = await forecaster.run(partial(runner, action))
     run.notify_once(forecast.summary())
     require_no_deadlock(run.plan, forecast, "apply")
     for line in forecast.lines("deadlock"):
         run.note(line)
     if forecast.rehearsed:
-        record(forecast.summary())
+        call.recorded.append(forecast.summary())
 
 
 @dataclass(slots=True, kw_only=True)

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+
 from kubectl_upgrade.engine.on_nodes.printed import Printed
+from kubectl_upgrade.engine.on_nodes.step_call import StepCall, named_in_lock, require_lock
 from kubectl_upgrade.engine.run_state.events import StepSays
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_node
@@ -10,12 +14,24 @@ from kubectl_upgrade.model.errors import StepError, StoppedError, UpgradeError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.planfile.plan import StepId, digest
 from kubectl_upgrade.planfile.targets import StageTarget, stages_of
-from kubectl_upgrade.steps.base import NodeTarget, Target, WholeCluster, Worker
+from kubectl_upgrade.steps.base import NodeTarget, Step, Target, WholeCluster, Worker
 from kubectl_upgrade.steps.hooks import AfterUncordon, Hook
 from kubectl_upgrade.world import HookCall
 
 
-async def run_hook(run: Run, target: Target, step_id: StepId, hook: Hook) -> str:
+def has_run(call: StepCall[Hook]) -> bool:
+    """Whether the journal has this hook as done. Unlike other steps without an action, a hook only runs once."""
+    return str(call.id) in call.run.history.steps_done
+
+
+async def run_planned_hook(call: StepCall[Hook]) -> None:
+    """Run a hook as a step of its stage."""
+    await require_lock(call.run, call.target)
+    async with named_in_lock(call):
+        await _run_hook(call.run, call.target, call.id, call.step)
+
+
+async def _run_hook(run: Run, target: Target, step_id: StepId, hook: Hook) -> str:
     """Run a hook for a node or a hop, and return what it printed. StepError unless it exits 0 in time."""
     printed = Printed(lambda line: run.watch(StepSays(step_id, line)))
     values = {"MOMENT": hook.NAME, "RUN": run.fence.run, "PLAN": digest(run.plan), "CONTEXT": run.world.context}
@@ -53,14 +69,22 @@ async def _keep(run: Run, step_id: StepId, printed: Printed) -> str:
         return ""
 
 
-async def return_to_service(run: Run, stage_target: StageTarget, why: UpgradeError) -> None:
+@asynccontextmanager
+async def returning_to_service(call: StepCall[Step]) -> AsyncIterator[None]:
+    """Undo a node's hooks if its drain fails or is refused."""
+    try:
+        yield
+    except (StepError, StoppedError) as error:
+        await _return_to_service(call.run, call.stage_target, error)
+        raise
+
+
+async def _return_to_service(run: Run, stage_target: StageTarget, why: UpgradeError) -> None:
     """Run after-uncordon when a drain has failed or was refused (`why`), because other nodes may be drained next. The
     next attempt runs all hooks again. StepError if the hook fails.
     """
-    target, own = (
-        stage_target.target,
-        [planned for planned in stage_target.stage.steps if isinstance(planned.step, Hook)],
-    )
+    _, stage, target = stage_target
+    own = [planned for planned in stage.steps if isinstance(planned.step, Hook)]
     done = [
         stage_target.id_of(planned) for planned in own if str(stage_target.id_of(planned)) in run.history.steps_done
     ]
@@ -125,4 +149,4 @@ def _planned_hook(run: Run, target: NodeTarget, kind: type[Hook]) -> Hook | None
 async def _run_outside(run: Run, target: NodeTarget, hook: Hook) -> None:
     """Run a hook of the plan outside its stage."""
     run.note(f"{target.name}: {hook.TITLE}")
-    await run_hook(run, target, StepId("abort", "abort", target.name, hook.NAME), hook)
+    await _run_hook(run, target, StepId("abort", "abort", target.name, hook.NAME), hook)

@@ -2,26 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import takewhile
 
 from kubectl_upgrade.engine.on_nodes.actions import Attempt, newest_attempt, unit_stem
-from kubectl_upgrade.engine.on_nodes.fences import run_record, worked_on
-from kubectl_upgrade.engine.on_nodes.pod_test import skips_pod_test
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.inventory import ControlPlane
-from kubectl_upgrade.model.names import CORDON_ANNOTATION
-from kubectl_upgrade.model.records import RunRecord
+from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.unknown import Maybe, Unknown
-from kubectl_upgrade.planfile.plan import Plan, PlannedStep
-from kubectl_upgrade.planfile.targets import StageTarget, stage_targets
-from kubectl_upgrade.steps.base import Action, WholeCluster, Worker
-from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode, UnmarkNode
-from kubectl_upgrade.steps.hooks import Hook
-from kubectl_upgrade.steps.pod_test import TryPod
+from kubectl_upgrade.planfile.plan import PlannedStep
+from kubectl_upgrade.planfile.targets import StageTarget
+from kubectl_upgrade.steps.base import Action, WholeCluster
 
 # facts that prove or disprove that a target's actions are done
 PROOFS = ("run", "kubeadm", "manifests")
@@ -39,13 +30,9 @@ class PastActions:
     def is_done(self, planned: PlannedStep) -> bool:
         """Whether the step can be skipped.
 
-        Waits and API changes always run again, because the cluster may have changed in the meantime. There are two
-        exceptions: a node is not labelled or drained again for actions that are done, and a hook only runs once.
+        Waits and API changes always run again, because the cluster may have changed in the meantime. However, a node is
+        not labelled or drained again for actions that are done.
         """
-        if isinstance(planned.step, Hook) and str(self.stage_target.id_of(planned)) in self.run.history.steps_done:
-            return True
-        if skips_pod_test(self.run, self.stage_target, planned, self.attempt):
-            return True
         if self.action(planned) is not None:
             return self.has_acted(planned)
         if not planned.step.BEFORE_ACTIONS:
@@ -54,13 +41,10 @@ class PastActions:
         return bool(acting) and all(map(self.has_acted, acting))
 
     def actions_after(self, planned: PlannedStep) -> list[PlannedStep]:
-        """The steps with actions that follow this one; after a drain, only those before the node is uncordoned."""
+        """The later steps with actions that depend on this one, such as those between a drain and its uncordon."""
         steps = self.stage_target.stage.steps
-        following = iter(steps[steps.index(planned) + 1 :])
-        if isinstance(planned.step, DrainNode):
-            following = takewhile(lambda other: not isinstance(other.step, UncordonNode), following)
-        # try-pod changes nothing, and most workers skip it
-        return [other for other in following if self.action(other) is not None and not isinstance(other.step, TryPod)]
+        following = takewhile(lambda other: other.step.NAME != planned.step.UNTIL, steps[steps.index(planned) + 1 :])
+        return [other for other in following if self.action(other) is not None and not other.step.OPTIONAL]
 
     def has_acted(self, planned: PlannedStep) -> bool:
         """Whether the step's action has succeeded, according to the journal or to the node.
@@ -95,103 +79,3 @@ class PastActions:
     def attempt(self, planned: PlannedStep) -> Attempt | None:
         """The last attempt at the step's action, according to the node; None if there was none."""
         return newest_attempt(self.found, unit_stem(self.run.fence.run, self.stage_target.id_of(planned)))
-
-
-async def has_started_action(run: Run, stage_target: StageTarget, steps: Sequence[PlannedStep]) -> bool:
-    """Whether the target's node has a record of one of these steps. False if the node is unreachable."""
-    if isinstance(stage_target.target, WholeCluster):
-        return False
-    hosts = {stage_target.target.name: HostFacts(run=await run_record(run, stage_target.target))}
-    units = _units(hosts, run.fence.run, stage_target)
-    return any(unit_stem(run.fence.run, stage_target.id_of(planned)) in units for planned in steps)
-
-
-def settled_targets(plan: Plan, run: str, facts: Facts) -> tuple[str, ...]:
-    """Targets (`hop/stage/target`) that must be done, because the run has started a later one: a node has a unit of it,
-    or a control plane is cordoned by the run.
-
-    Hops, their control-plane stages and the control planes in them run strictly in order. Workers may be chosen in any
-    order (`--only`), and targets of a parallel stage finish in any order, so only their own records count.
-    """
-    walked = list(stage_targets(plan))
-    begun = [
-        index
-        for index, stage_target in enumerate(walked)
-        if _stems(plan, run, stage_target) & _units(facts.hosts, run, stage_target)
-    ]
-    last = _last_started(walked, run, facts, begun[-1] if begun else -1)
-    if last < 0:
-        return ()
-    passed = (
-        str(stage_target)
-        for stage_target in walked[:last]
-        if stage_target.hop is not walked[last].hop
-        or not (stage_target.stage.parallel or isinstance(stage_target.target, Worker))
-    )
-    return tuple(dict.fromkeys((*passed, *_finished_workers(plan, run, facts, [walked[index] for index in begun]))))
-
-
-def _finished_workers(plan: Plan, run: str, facts: Facts, begun: Sequence[StageTarget]) -> Iterator[str]:
-    """Workers whose actions have all succeeded, and whose label the stage's last step has removed."""
-    marked = {node.name for node in facts.nodes if worked_on(node, run[:8])}
-    succeeded = steps_by_units(plan, run, facts.hosts)
-    for stage_target in begun:
-        target, steps = stage_target.target, stage_target.stage.steps
-        if isinstance(target, Worker) and target.name not in marked and isinstance(steps[-1].step, UnmarkNode):
-            acting = (p for p in steps if p.step.action(target, plan.cluster_configuration) is not None)
-            if all(str(stage_target.id_of(p)) in succeeded or isinstance(p.step, TryPod) for p in acting):
-                yield str(stage_target)
-
-
-def _last_started(walked: Sequence[StageTarget], run: str, facts: Facts, last: int) -> int:
-    """Index of the last started target. It may come after `last`: a control plane is cordoned before it has a unit."""
-    cordoned = {node.name for node in facts.nodes if node.annotations.get(CORDON_ANNOTATION) == run[:8]}
-    drains = [
-        index
-        for index, (_, stage, target) in enumerate(walked)
-        if isinstance(target, ControlPlane) and target.name in cordoned and stage.steps_of(DrainNode)
-    ]
-    return last if last in drains else next((index for index in drains if index > last), last)
-
-
-def _stems(plan: Plan, run: str, stage_target: StageTarget) -> set[str]:
-    """Names (without the attempt's number) of the units that run the target's actions in this stage."""
-    target = stage_target.target
-    if isinstance(target, WholeCluster):
-        return set()
-    acting = (p for p in stage_target.stage.steps if p.step.action(target, plan.cluster_configuration) is not None)
-    return {unit_stem(run, stage_target.id_of(planned)) for planned in acting}
-
-
-def _units(hosts: Mapping[str, Maybe[HostFacts]], run: str, stage_target: StageTarget) -> set[str]:
-    """Names (without the attempt's number) of the run's units that the target's node has recorded."""
-    host = hosts.get(stage_target.target.name)
-    record = host.run if isinstance(host, HostFacts) else None
-    if not isinstance(record, RunRecord) or record.run != run:
-        return set()
-    return {unit.unit.rpartition("-")[0] for unit in record.units}
-
-
-def steps_by_units(plan: Plan, run: str, hosts: Mapping[str, Maybe[HostFacts]]) -> set[str]:
-    """Ids of the steps whose action has succeeded, according to the nodes' records."""
-    succeeded = {
-        unit.unit.rpartition("-")[0]
-        for host in hosts.values()
-        if isinstance(host, HostFacts) and isinstance(host.run, RunRecord) and host.run.run == run
-        for unit in host.run.units
-        if (unit.state, unit.exit_code) == ("exited", 0)
-    }
-    if not succeeded:
-        return set()
-    ids = (stage_target.id_of(planned) for stage_target in stage_targets(plan) for planned in stage_target.stage.steps)
-    return {str(step_id) for step_id in ids if unit_stem(run, step_id) in succeeded}
-
-
-def preparing_units(plan: Plan, run: str) -> frozenset[str]:
-    """Names (without the attempt's number) of all units that only prepare nodes."""
-    return frozenset(
-        unit_stem(run, stage_target.id_of(planned))
-        for stage_target in stage_targets(plan)
-        if stage_target.stage.is_harmless
-        for planned in stage_target.stage.steps
-    )

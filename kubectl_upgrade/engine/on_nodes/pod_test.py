@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections import defaultdict
+from dataclasses import dataclass, field
+from functools import partial
 
-from kubectl_upgrade.engine.on_nodes.actions import Attempt
-from kubectl_upgrade.engine.on_nodes.printed import Printed
-from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.engine.on_nodes.step_call import StepCall, action_runner
+from kubectl_upgrade.engine.run_state.run import step_context
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.planfile.plan import PlannedStep, Stage
-from kubectl_upgrade.planfile.targets import StageTarget
+from kubectl_upgrade.planfile.plan import Stage
 from kubectl_upgrade.steps.base import Worker
 from kubectl_upgrade.steps.pod_test import PASSED, TakePodBaseline, TryPod
 
@@ -27,40 +26,46 @@ def is_baseline_stage(stage: Stage) -> bool:
     return all(isinstance(planned.step, TakePodBaseline) for planned in stage.steps)
 
 
-def skips_pod_test(
-    run: Run, stage_target: StageTarget, planned: PlannedStep, attempt: Callable[[PlannedStep], Attempt | None]
-) -> bool:
-    """Whether this is a test pod step that the target can skip.
+@dataclass(slots=True)
+class _Outcomes:
+    """The results of try-pod in this apply."""
 
-    A worker with an earlier `attempt` has to pass the test, regardless of the results on other workers.
+    by_pool: defaultdict[str, list[bool]] = field(default_factory=lambda: defaultdict(list))
+    """`hop/pool` → for each worker that finished the step, whether it could start the pod"""
+
+
+def skips_pod_baseline(call: StepCall[TakePodBaseline]) -> bool:
+    """Only workers record a baseline."""
+    return not isinstance(call.target, Worker)
+
+
+def skips_pod_test(call: StepCall[TryPod]) -> bool:
+    """Whether the target can skip the test.
+
+    A worker with an earlier attempt has to pass the test, regardless of the results on other workers.
     """
-    if not isinstance(planned.step, TakePodBaseline | TryPod):
-        return False
-    if not isinstance(stage_target.target, Worker):
+    if not isinstance(call.target, Worker):
         return True
-    if isinstance(planned.step, TakePodBaseline) or attempt(planned) is not None:
+    if call.past.attempt(call.planned) is not None:
         return False
-    outcomes = run.pod_tests[_pool_in_hop(stage_target, stage_target.target)]
+    outcomes = _outcomes_in_pool(call)
     return any(outcomes) or len(outcomes) >= _MOST_UNTESTED
 
 
-@contextmanager
-def judging_pod_test(run: Run, stage_target: StageTarget, planned: PlannedStep, printed: Printed) -> Iterator[None]:
-    """Remember whether try-pod could test this worker. Its failure stops the run even within maxFailures, because the
-    next workers of the pool would get the same change.
+async def run_pod_test(call: StepCall[TryPod]) -> None:
+    """Run try-pod, and remember whether it could test this worker. Its failure stops the run even within maxFailures,
+    because the next workers of the pool would get the same change.
     """
-    if not isinstance(planned.step, TryPod) or not isinstance(stage_target.target, Worker):
-        yield
-        return
-    try:
-        yield
-    except StepError:
-        run.stop.ask(f"stopped because {stage_target} failed")
-        raise
-    run.pod_tests[_pool_in_hop(stage_target, stage_target.target)].append(
-        any(line.startswith(PASSED) for line in printed.lines)
-    )
+    run = call.run
+    async with action_runner(call) as (runner, action):
+        try:
+            await call.step.run(step_context(run, call.target, call.id, partial(runner, action), call.recorded.append))
+        except StepError:
+            run.stop.ask(f"stopped because {call.stage_target} failed")
+            raise
+    _outcomes_in_pool(call).append(any(line.startswith(PASSED) for line in runner.printed.lines))
 
 
-def _pool_in_hop(stage_target: StageTarget, worker: Worker) -> str:
-    return f"{stage_target.hop.to}/{worker.pool.name}"
+def _outcomes_in_pool(call: StepCall[TryPod]) -> list[bool]:
+    pool = call.target.pool.name if isinstance(call.target, Worker) else ""
+    return call.run.state(_Outcomes).by_pool[f"{call.id.hop}/{pool}"]

@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-import asyncio
-from collections import defaultdict
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TypeVar
+from typing import Any, TypeVar, cast
 
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign, CampaignState
-from kubectl_upgrade.engine.run_state.drain_turns import DrainTurns
 from kubectl_upgrade.engine.run_state.events import Note, StepSays, StepWaits, Watch
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.lock import GuardedCluster
@@ -73,18 +70,9 @@ class ApplyOptions:
     campaign: Campaign | None = None
 
 
-@dataclass(slots=True)
-class SeenBatches:
-    """What the checks between batches of workers remember during one apply."""
-
-    lock: asyncio.Lock = field(default_factory=asyncio.Lock)
-    done_at_last_check: dict[str, int] = field(default_factory=dict)
-    """`hop/stage` → how many workers of the hop were done at its last check"""
-
-
 @dataclass(slots=True, kw_only=True)
 class Run:
-    """One execution of a plan."""
+    """One execution of a plan. A feature keeps its own state in a class of its own: see `state`."""
 
     world: World
     plan: Plan
@@ -96,24 +84,12 @@ class Run:
     """names of the workers in progress"""
     failed: set[str] = field(default_factory=set)
     """names of targets that have failed in this apply; they count towards maxFailures"""
-    drains: DrainTurns = field(default_factory=DrainTurns)
-    drain_seconds: defaultdict[str, float] = field(default_factory=lambda: defaultdict(float))
-    """`hop/stage` → seconds that its drains took in this apply"""
-    batches: SeenBatches = field(default_factory=SeenBatches)
-    pod_tests: defaultdict[str, list[bool]] = field(default_factory=lambda: defaultdict(list))
-    """`hop/pool` → for each worker that finished try-pod in this apply, whether it could start the pod"""
-    fenced: set[str] = field(default_factory=set)
-    """names of nodes that were fenced in this apply"""
     reported: set[str] = field(default_factory=set)
     """the messages that notify_once has already reported"""
-    etcd_settled_at: float = float("-inf")
-    """when a wait for etcd last succeeded, by the monotonic clock"""
     backup_to: BackupDirectory | None = None
     """the local directory for copies of the backups"""
     ignored_workloads: frozenset[str] = frozenset()
     """as in ApplyOptions"""
-    baseline_is_fresh: bool = False
-    """this apply has taken the health baseline, and has started no target since"""
     campaign: CampaignState | None = None
     """the state of the campaign that this run belongs to, as last written to the lock"""
     stage: tuple[Hop, Stage] | None = None
@@ -125,6 +101,7 @@ class Run:
     node_list: SharedNodeList = field(init=False)
     pool_of: Mapping[str, str] = field(init=False)
     """uid of a worker → name of its pool"""
+    _states: dict[type, Any] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         machines = [machine(node) for node in self.plan.control_planes]
@@ -147,6 +124,12 @@ class Run:
     async def api(self, call: Callable[[], Awaitable[T]], limit_seconds: float = API_PATIENCE_SECONDS) -> T:
         """Make an idempotent API call, and retry it while the API server is unavailable."""
         return await retry_api(self.world.clock, call, limit_seconds)
+
+    def state(self, kind: type[T]) -> T:
+        """What a feature remembers during this apply: the only instance of its class, created on first use."""
+        if kind not in self._states:
+            self._states[kind] = kind()
+        return cast("T", self._states[kind])
 
     def note(self, line: str) -> None:
         """Report a message to the operator."""

@@ -23,6 +23,7 @@ from kubectl_upgrade.world import Cluster, Json
 @step(
     "cordon and drain",
     before_actions=True,
+    until="uncordon-node",
     undo="uncordon-node",
     changes={"cordoned"},
     permissions=(

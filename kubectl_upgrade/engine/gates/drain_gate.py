@@ -1,0 +1,89 @@
+"""The conditions for starting a drain: the maintenance window, the stage's drain limit, and other drains."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from dataclasses import dataclass, field
+
+from kubectl_upgrade.engine.gates.drain_turns import DrainTurns
+from kubectl_upgrade.engine.gates.windows import require_worker_window
+from kubectl_upgrade.engine.on_nodes.recorded_progress import has_started_action
+from kubectl_upgrade.engine.on_nodes.step_call import StepCall
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.model.errors import StoppedError
+from kubectl_upgrade.model.names import CORDON_ANNOTATION
+from kubectl_upgrade.model.nodes import NodeObject
+from kubectl_upgrade.planfile.plan import Hop, Stage
+from kubectl_upgrade.planfile.targets import StageTarget
+from kubectl_upgrade.steps.base import Step, Worker
+from kubectl_upgrade.steps.draining.drain import DrainNode
+
+
+@dataclass(slots=True)
+class DrainTimes:
+    """How long the drains of this apply have taken."""
+
+    seconds: defaultdict[str, float] = field(default_factory=lambda: defaultdict(float))
+    """by `hop/stage`"""
+
+
+@asynccontextmanager
+async def turn_to_drain(call: StepCall[DrainNode]) -> AsyncIterator[None]:
+    """Let a drain wait for others that need the same PodDisruptionBudget, and measure it."""
+    run, (hop, stage, target) = call.run, call.stage_target
+    async with run.state(DrainTurns).turn(run.world, target.name, lambda why: run.note(f"{target.name}: {why}")):
+        run.raise_if_stopped(str(call.stage_target))
+        await require_drain_allowed(call)
+        began = run.world.clock.monotonic()
+        try:
+            yield
+        finally:
+            run.state(DrainTimes).seconds[f"{hop.to}/{stage.stage}"] += run.world.clock.monotonic() - began
+
+
+async def require_drain_allowed(call: StepCall[Step]) -> None:
+    """Raise StoppedError if the window or the drain limit forbids a worker's drain. Time has passed since its gate."""
+    run, (hop, stage, target) = call.run, call.stage_target
+    if isinstance(target, Worker) and not await is_drained(run, hop, stage, target):
+        require_worker_window(run, hop, stage)
+        require_drain_limit(run, hop, stage)
+
+
+async def is_drained(run: Run, hop: Hop, stage: Stage, worker: Worker) -> bool:
+    """Whether this run has drained the worker and it is still cordoned; without a drain, whether its turn began.
+
+    After a takeover the journal may lack these steps, so the run's cordon and its actions on the node count, too.
+    """
+    stage_target, history, taken_over = StageTarget(hop, stage, worker), run.history, run.fence.epoch > 1
+    drains = [planned for planned in stage.steps if isinstance(planned.step, DrainNode)]
+    if not drains:
+        had_turn = history.had_turn(stage_target) if stage.prepare_ahead else str(stage_target) in history.targets_begun
+        return had_turn or (taken_over and await has_started_action(run, stage_target, stage.steps_in_turn))
+    recorded = all(str(stage_target.id_of(planned)) in history.steps_done for planned in drains)
+    if not recorded and not taken_over:
+        return False
+    nodes = await run.api(run.node_list.fresh)
+    node = next((node for node in nodes if node.uid == worker.uid and node.cordoned), None)
+    if node is None:
+        return False
+    after_drain = stage.steps[stage.steps.index(drains[-1]) + 1 :]
+    return (
+        recorded or is_cordoned_by_run(node, run.short_id) or await has_started_action(run, stage_target, after_drain)
+    )
+
+
+def require_drain_limit(run: Run, hop: Hop, stage: Stage) -> None:
+    """Raise StoppedError if the stage's drains have used up its drainLimitSeconds in this apply."""
+    taken, limit = run.state(DrainTimes).seconds[f"{hop.to}/{stage.stage}"], stage.drain_limit_seconds
+    if limit is not None and taken >= limit:
+        raise StoppedError(
+            f"{hop.to}/{stage.stage}: its drains have taken {taken:.0f} s in total, and the plan's limit is {limit} s",
+            fix="see above for what delayed them, then run apply again to continue; each apply counts from zero",
+        )
+
+
+def is_cordoned_by_run(node: NodeObject, short_run_id: str) -> bool:
+    """Whether this run has cordoned the node. Callers exclude nodes that the run is still upgrading."""
+    return node.cordoned and node.annotations.get(CORDON_ANNOTATION) == short_run_id

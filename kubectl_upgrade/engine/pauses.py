@@ -1,0 +1,85 @@
+"""Soaks and pauses after a stage, where the plan or --pause-after asks for it."""
+
+from __future__ import annotations
+
+from kubectl_upgrade.engine.campaigns.campaign_records import state_after
+from kubectl_upgrade.engine.gates.upgraded_workers import require_canary
+from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.model.errors import StoppedError
+from kubectl_upgrade.model.kubeadm_config import LONGEST_EMULATION
+from kubectl_upgrade.planfile.plan import Hop, Stage
+
+_SLICE_SECONDS = 5.0
+
+
+def is_pause_after(run: Run, hop: Hop, stage: Stage, pause_after: str) -> bool:
+    """Does `pause_after` name this stage? A name without a hop no longer counts once a later hop with that stage has
+    started.
+    """
+    if pause_after == f"{hop.to}/{stage.stage}":
+        return True
+    following = run.plan.hops[run.plan.hops.index(hop) + 1 :]
+    again = [later for later in following if any(s.stage == pause_after for s in later.stages)]
+    return pause_after == stage.stage and not any(run.history.begun_in(later) for later in again)
+
+
+async def soak_and_pause(run: Run, hop: Hop, stage: Stage) -> None:
+    """Soak and pause after a stage, if the plan says so. The next apply ends the pause."""
+    if stage.after is None:
+        return
+    subject = f"{hop.to}/{stage.stage}"
+    if subject in run.history.pauses:
+        return
+    if not await require_canary(run, hop, stage):
+        return
+    if stage.after.soak_seconds:
+        run.note(f"{stage.stage} is done; soaking for {stage.after.soak_seconds} s")
+        await _soak(run, stage.after.soak_seconds)
+        await require_canary(run, hop, stage)
+    await _record_pause(run, subject, _pause(hop, stage) if stage.after.pause else None)
+
+
+async def pause_on_request(run: Run, hop: Hop, stage: Stage) -> None:
+    """Stop for --pause-after. A campaign repeats its command with that flag, so it stops only once after a stage."""
+    subject = f"{hop.to}/{stage.stage}"
+    pause = StoppedError(f"stopped after {subject}, as requested", fix="run apply again to continue")
+    if run.campaign is None or run.campaign.state == "manual":
+        raise pause
+    paused_by_plan = stage.after is not None and stage.after.pause and subject in run.history.pauses
+    # another subject than the plan's own pause and soak, which --only may have left for later
+    requested = f"{subject}/requested"
+    if not paused_by_plan and requested not in run.history.pauses:
+        await _record_pause(run, requested, pause)
+
+
+async def _record_pause(run: Run, subject: str, pause: StoppedError | None) -> None:
+    """Record in the lock and the journal that the run has reached this point, then raise `pause` if there is one."""
+    state = state_after(run, pause) if pause is not None else None
+    run.campaign = state or run.campaign
+    await run.api(lambda: lock.note_pause(run.world.cluster, run.fence, subject, state))
+    await run.history.record("pause", subject)
+    if pause is not None:
+        raise pause
+
+
+def _pause(hop: Hop, stage: Stage) -> StoppedError:
+    emulated = hop.emulated_after(stage)
+    if emulated:
+        return StoppedError(
+            f"the first step is done: control planes run {hop.to} and behave as {emulated}",
+            fix=f"check the cluster for at most {LONGEST_EMULATION.days} days, then run apply again to make the "
+            "upgrade final; to roll back instead: `kubectl upgrade-cp abort`, `kubectl upgrade-cp rollback -o "
+            "rollback.yaml`, then `kubectl upgrade-cp apply rollback.yaml`",
+        )
+    return StoppedError(
+        f"the plan pauses after {hop.to}/{stage.stage}", fix="check the cluster, then run apply again to continue"
+    )
+
+
+async def _soak(run: Run, seconds: int) -> None:
+    """Sleep in short slices, to notice a stop request. After a stop, the next apply starts the soak again."""
+    end = run.world.clock.monotonic() + seconds
+    while (left := end - run.world.clock.monotonic()) > 0:
+        run.raise_if_stopped("soaking")
+        await run.world.clock.sleep(min(left, _SLICE_SECONDS))
