@@ -7,7 +7,7 @@ BIN := .venv/bin
 LAB := $(BIN)/python -m tests.lab
 PYTEST := $(BIN)/pytest -n auto --dist worksteal
 
-.PHONY: matrix matrix-quick product dev test-root test-slow lab-cache crash-matrix chaos lives races waves mutation fuzz help demo test packages e2e e2e-full lab bench bench-plan bench-upgrade bench-wave lint schema examples docs recording
+.PHONY: golden matrix matrix-quick product dev test-root test-slow lab-cache crash-matrix chaos lives races waves mutation fuzz help demo test packages e2e e2e-full lab bench bench-plan bench-upgrade bench-wave lint schema examples docs recording
 .DEFAULT_GOAL := help
 
 help:  ## List the targets
@@ -31,6 +31,9 @@ test-slow: dev  ## Run hundreds of simulated crashes, races and random faults
 
 test-root: dev  ## Test with real package managers, ssh, kubectl and API servers (root; run make packages lab-cache first)
 	$(PYTEST) -m 'root and not lab and not full'
+
+golden: dev  ## Update the golden files, as root also those of test-root; TESTS="FILE..." updates only some
+	$(if $(TESTS),$(BIN)/pytest,$(PYTEST)) -q --update-golden -m "not lab and not full$$([ "$$(id -u)" = 0 ] || echo ' and not root')" $(TESTS)
 
 matrix: dev  ## Run the node tests on Debian 13, with bash and gawk, with uutils and sudo-rs, and with dnf 5 (root; slow)
 	$(BIN)/python -m tests.node.matrix $(ARGS)
@@ -106,7 +109,7 @@ schema: dev  ## Regenerate schemas/ from the types
 	$(BIN)/python -m kubectl_upgrade.planfile.schema
 
 examples: dev  ## Regenerate the example plans in plans/
-	UPDATE_PLANS=1 $(BIN)/pytest -q tests/planner/test_examples.py
+	$(BIN)/pytest -q --update-golden tests/planner/test_examples.py
 
 docs: dev  ## Regenerate the reference pages in docs/ from the code
 	$(BIN)/python -m tools.checks_page

@@ -8,6 +8,8 @@ from hypothesis import settings
 from kubectl_upgrade.simulation import loop
 from tests.support.async_tests import run_async_test
 
+pytest_plugins = ["pytester", "tests.support.golden.plugin"]
+
 # Property tests try the same inputs in every run. `--hypothesis-profile default` looks for new ones.
 settings.register_profile("seeded", derandomize=True, database=None, deadline=None, max_examples=25)
 settings.load_profile("seeded")

@@ -1,13 +1,12 @@
 """Parses recorded and damaged output: tests/data/facts/FACT/CASE.txt, with the expected fact in CASE.json.
 
-A first line `exit N` is the script's exit code. `UPDATE_FACTS=1 pytest tests/facts` updates the expected facts.
+A first line `exit N` is the script's exit code. `make golden` updates the expected facts.
 """
 
 from __future__ import annotations
 
 import dataclasses
 import json
-import os
 from pathlib import Path
 
 import pytest
@@ -18,10 +17,10 @@ from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.world import FactOutput
+from tests.support import golden
 
 DATA = Path(__file__).parents[1] / "data" / "facts"
 CASES = sorted(DATA.glob("*/*.txt"))
-UPDATE = "UPDATE_FACTS" in os.environ
 
 
 def output(text: str) -> FactOutput:
@@ -46,11 +45,8 @@ def as_json(fact: object) -> object:
 
 @pytest.mark.parametrize("case", CASES, ids=lambda path: f"{path.parent.name}/{path.stem}")
 def test_recorded_output_is_parsed(case: Path) -> None:
-    expected = case.with_suffix(".json")
     got = as_json(FACTS[case.parent.name](output(case.read_text())))
-    if UPDATE:
-        expected.write_text(json.dumps(got, indent=2) + "\n")
-    assert got == json.loads(expected.read_text())
+    golden.check_file(case.with_suffix(".json"), json.dumps(got, indent=2) + "\n")
 
 
 def test_every_fact_has_a_good_and_a_bad_case() -> None:

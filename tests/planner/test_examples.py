@@ -1,8 +1,7 @@
-"""The files in plans/ are what the planner writes. UPDATE_PLANS=1 updates them."""
+"""The files in plans/ are what the planner writes. `make examples` updates them."""
 
 from __future__ import annotations
 
-import os
 from ipaddress import ip_address, ip_network
 from pathlib import Path
 
@@ -17,6 +16,7 @@ from kubectl_upgrade.planning import check_upgrade, plan_rollback, plan_upgrade
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
+from tests.support import golden
 from tests.support.operator import Operator
 from tests.support.pools import NEXT, NOW, with_pools
 from tests.support.renewal import RECONFIGURE, with_new_settings
@@ -82,9 +82,7 @@ async def _planned(model: ModelCluster, to: str, options: Options) -> str:
 )
 async def test_examples_are_what_the_planner_writes(file: str, model: ModelCluster, to: str, options: Options) -> None:
     text = await _planned(model, to, options)
-    if os.environ.get("UPDATE_PLANS"):
-        (PLANS / file).write_text(text)
-    assert (PLANS / file).read_text() == text, "run: make examples"
+    golden.check_file(PLANS / file, text)
     assert "result: blocker" not in text
 
 
@@ -92,16 +90,12 @@ async def test_the_example_of_a_rollback_is_what_rollback_writes():
     operator = Operator(sample(3, 3, NOW))
     await operator.apply(await operator.plan(NEXT))
     text = write((await plan_rollback(simulated_world(operator.model), PLAIN)).plan)
-    if os.environ.get("UPDATE_PLANS"):
-        (PLANS / "rollback.yaml").write_text(text)
-    assert (PLANS / "rollback.yaml").read_text() == text, "run: make examples"
+    golden.check_file(PLANS / "rollback.yaml", text)
 
 
 async def test_the_example_of_new_settings_is_what_plan_writes() -> None:
     text = write(await Operator(with_new_settings()).plan("", RECONFIGURE))
-    if os.environ.get("UPDATE_PLANS"):
-        (PLANS / "new-settings.yaml").write_text(text)
-    assert (PLANS / "new-settings.yaml").read_text() == text, "run: make examples"
+    golden.check_file(PLANS / "new-settings.yaml", text)
 
 
 @pytest.mark.parametrize("file", sorted(path.name for path in PLANS.glob("*.yaml")))
