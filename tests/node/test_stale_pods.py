@@ -43,3 +43,22 @@ def test_only_stale_pods_are_restarted(bare: Machine, uid: str, mounted: str, ch
     else:
         assert not bare.file("/stopped").exists()
         bare.power_off(runtime)
+
+
+@pytest.mark.parametrize("replaced_earlier", [False, True])
+@pytest.mark.parametrize(
+    "layout",
+    ["mkdir -p /ostree/0/etc/kubernetes; mount --bind /ostree/0/etc/kubernetes", "mount -t tmpfs tmpfs"],
+    ids=["ostree or a btrfs subvolume", "a separate file system"],
+)
+def test_a_mount_is_found_wherever_the_file_is_in_its_file_system(bare, layout, replaced_earlier):
+    bare.must(f"mkdir -p /etc/kubernetes; {layout} /etc/kubernetes")
+    for file in (FILE, "/etc/kubernetes/manifests/kube-apiserver.yaml"):
+        bare.write(file, "old\n")
+    bare.write("/container", CONTAINER)
+    runtime = bare.start(f"unshare --mount sh /container {STATIC} {FILE}; true")
+    bare.must("until [ -e /up ]; do sleep 0.05; done")
+    if replaced_earlier:
+        bare.must(RENAME.replace("echo new", "echo older"))
+    assert FILE in bare.must(f"{ACTION}; record_mounted_credentials; {RENAME}; restart_stale_pods")
+    runtime.wait(timeout=10)

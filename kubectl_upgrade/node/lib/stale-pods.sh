@@ -8,19 +8,31 @@ mounted=$UPGRADE_CP_KEEP/mounted-credentials
 # Print `PID CONTAINER FILE` for each such file that a process of a static pod has mounted. The kubelet mounts the termination log
 # from pods/UID/containers/NAME, and only static pods have a uid without dashes.
 _mounted_credentials() {
-    local files pid
-    files=$(find -H /etc/kubernetes/*.conf "$(certificates_directory)" -type f -exec readlink -f {} + 2>/dev/null)
+    local files pid inodes
+    # shellcheck disable=SC2038 # xargs splits only at line ends
+    files=$(find -H /etc/kubernetes/*.conf "$(certificates_directory)" -type f -exec readlink -f {} + 2>/dev/null |
+        xargs -r -d '\n' stat -c '%d:%i %n')
     # shellcheck disable=SC2030 # `_` only takes the words that are not needed
     grep -Els '^([^ ]+ ){3}[^ ]*/[0-9a-f]{32}/containers/' /proc/[0-9]*/mountinfo | while IFS=/ read -r _ _ pid _; do
-        # The fourth field is the source's path within its file system, which is the end of its path on the node.
-        FILES=$files awk -v pid="$pid" '
-            BEGIN { count = split(ENVIRON["FILES"], file, "\n") }
-            { source = $4; sub(/\/\/deleted$/, "", source) }
-            source ~ /\/containers\/[^\/]+\/[^\/]+$/ { parts = split(source, part, "/"); container = part[parts - 1] }
-            { for (i = 1; i <= count; i++) if (substr(file[i], length(file[i]) - length(source) + 1) == source) found[file[i]] }
+        inodes=$(sed "s,^\([^ ]* \)\{4\}\([^ ]*\) .*,/proc/$pid/root\2,; s/\\\\040/ /g" "/proc/$pid/mountinfo" |
+            timeout 10 xargs -r -d '\n' stat -L -c %d:%i)
+        # The fourth field is the source's path within its file system. That is shorter than the node's path on a separate file
+        # system, and longer with ostree or in a btrfs subvolume. It only identifies a file that was replaced earlier.
+        FILES=$files INODES=$inodes awk -v pid="$pid" '
+            function ends_with(text, tail) { return substr(text, length(text) - length(tail) + 1) == tail }
+            BEGIN {
+                for (i = split(ENVIRON["INODES"], line, "\n"); i; i--) mounted[line[i]]
+                for (i = split(ENVIRON["FILES"], line, "\n"); i; i--) {
+                    at = index(line[i], " ")
+                    file[i] = substr(line[i], at + 1)
+                    if (substr(line[i], 1, at - 1) in mounted) found[file[i]]
+                }
+            }
+            $4 ~ /\/containers\/[^\/]+\/[^\/]+$/ { parts = split($4, part, "/"); container = part[parts - 1] }
+            sub(/\/\/deleted$/, "", $4) { for (i in file) if (ends_with(file[i], $4) || ends_with($4, file[i])) found[file[i]] }
             END { for (one in found) print pid, container, one }
-        ' "/proc/$pid/mountinfo" 2>/dev/null
-    done
+        ' "/proc/$pid/mountinfo"
+    done 2>/dev/null
 }
 
 # Call before files change. The records of an interrupted attempt are kept.
