@@ -72,6 +72,13 @@ def newest_patch(offers: Mapping[str, Maybe[Offers]], line: str, reason: str) ->
     known = _known(offers, line)
     common = frozenset.intersection(*known.values())
     if not common:
+        if any(isinstance(one, Offers) and line in one.silent and not known[name] for name, one in offers.items()):
+            raise PreflightError(
+                f"could not determine which releases of {line} ({reason}) every control plane can install:\n"
+                + "\n".join(_offered(offers, known, line)),
+                fix="check the connection from these nodes to their repository and plan again, or specify the "
+                "version: --to vX.Y.Z",
+            )
         raise PreflightError(
             f"no usable release of {line} ({reason}) is available to every control plane:\n"
             + "\n".join(_offered(offers, known, line)),

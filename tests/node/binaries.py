@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from threading import Thread
+from threading import Event, Thread
 from typing import Any
 
 from tests.support.node.machine import Machine
@@ -73,12 +73,23 @@ def install_binaries(machine: Machine, location: str, folder: str = "/opt/bin", 
     machine.write(LOCATION, f"# where Kubernetes comes from\n\n{location}/v{{version}}/bin/linux/{{arch}}\n", 0o644)
 
 
+class _Server(ThreadingHTTPServer):
+    request_queue_size = 64
+
+
 class _Handler(SimpleHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
+    def __init__(self, *arguments: Any, directory: str, delay: float) -> None:
+        self.delay = delay
+        super().__init__(*arguments, directory=directory)
+
     def do_HEAD(self) -> None:
-        """Break the connection for one version."""
-        if "1.34.13" in self.path:
+        """Break the connection for one version, and be overloaded for another."""
+        Event().wait(self.delay)
+        if "1.38.2/" in self.path:
+            self.send_error(503)
+        elif "1.34.13" in self.path:
             self.close_connection = True
         else:
             super().do_HEAD()
@@ -88,8 +99,8 @@ class _Handler(SimpleHTTPRequestHandler):
 
 
 @contextmanager
-def served(folder: Path, scratch: Path) -> Iterator[tuple[str, Path]]:
-    """Serve the folder over HTTPS on this machine. Returns the address and the certificate authority."""
+def served(folder: Path, scratch: Path, delay: float = 0) -> Iterator[tuple[str, Path]]:
+    """Serve the folder over HTTPS on this machine. Returns the address and the CA. A HEAD request takes `delay` s."""
     key, certificate = scratch / "key.pem", scratch / "ca.pem"
     subject = ("-subj", "/CN=mirror", "-addext", "subjectAltName=IP:127.0.0.1")
     new = (
@@ -107,7 +118,7 @@ def served(folder: Path, scratch: Path) -> Iterator[tuple[str, Path]]:
         certificate,
     )
     subprocess.run([*new, *subject], check=True, capture_output=True, timeout=30)
-    server = ThreadingHTTPServer(("127.0.0.1", 0), partial(_Handler, directory=str(folder)))
+    server = _Server(("127.0.0.1", 0), partial(_Handler, directory=str(folder), delay=delay))
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(certificate, key)
     server.socket = context.wrap_socket(server.socket, server_side=True)

@@ -8,9 +8,11 @@ from pathlib import Path
 
 import pytest
 
+from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.system import Offers, Packages
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.planner.choose_target import newest_patch
 from kubectl_upgrade.world.bundle import probe
 from tests.node.binaries import LOCATION, UNIT, install_binaries, publish, served, text
 from tests.support.node.machine import Machine
@@ -101,6 +103,23 @@ def test_a_server_is_asked_for_patches(node: Machine, tmp_path: Path) -> None:
     assert isinstance(broken, Offers)
     assert broken.versions == found.versions, "an incomplete answer adds no versions"
     assert re.search(r"curl: \((52\) Empty reply|56\) .*unexpected eof)", broken.refused["v1.34"])
+
+
+def test_a_distant_server_is_asked_for_several_minors(node, tmp_path):
+    for version in ("1.35.0", "1.35.24", "1.37.1", "1.38.1"):
+        publish(tmp_path, version)
+    node.write("/opt/bin/kubeadm", text("1.35.0"))
+    node.write("/opt/bin/kubelet", text("1.35.0"))
+    with served(tmp_path, tmp_path, delay=0.5) as (address, authority):
+        node.write(LOCATION, f"{address}/v{{version}}/bin/linux/{{arch}}\n", 0o644)
+        node.write("/ca.pem", authority.read_text())
+        node.write("/root/.curlrc", "cacert = /ca.pem\n")
+        found = node.fact("offers", "v1.38")
+    assert found.versions == (Version(1, 35, 0), Version(1, 35, 24), Version(1, 37, 1))
+    assert (set(found.refused), set(found.silent)) == ({"v1.36"}, {"v1.38"})
+    with pytest.raises(PreflightError) as caught:
+        newest_patch({"cp1": found}, "v1.38", "as requested")
+    assert "publish" not in caught.value.fix
 
 
 def test_a_local_folder_is_searched_for_patches(node: Machine) -> None:

@@ -34,31 +34,62 @@ print_binary_packages() {
     done
 }
 
-# offered_patches MINOR: print `served v1.MINOR`, and `offered 1.MINOR.PATCH` for each kubeadm on the server. If there is
-# none, print `refused v1.MINOR WHY`, or `silent v1.MINOR WHY` after a timeout. A server has no directory listing,
-# so this tries patches 0 to 24.
-offered_patches() {
-    local minor="$1" pattern patch url codes='' offered state=refused why
-    pattern=$(binaries_url "1.$minor.*")
-    why="no kubeadm was found at $pattern"
+# A server has no directory listing, so each patch is requested. Five connections for each minor do that at the same time, because
+# a distant server needs a second or more for each answer.
+last_patch=24
+connections=5
+answer_seconds_of_server=20
+
+# request_patches PATTERN PATCH…: print `found PATCH` for each of these that has a kubeadm. Print `silent WHY` or `refused WHY`
+# unless every request was answered.
+request_patches() {
+    local pattern="$1" patches patch url codes status
+    shift
+    patches=$*
     set --
-    for patch in $(seq 0 24); do
+    for patch in $patches; do
         url=$(printf '%s' "$pattern" | sed "s/\*/$patch/g")/kubeadm
         case $url in
-            file://*) codes=$(printf '%s\n' "$codes" && if [ -e "${url#file://}" ]; then echo 200; else echo 404; fi) ;;
+            file://*) [ ! -e "${url#file://}" ] || echo "found $patch" ;;
             *) set -- "$@" --output /dev/null "$url" ;;
         esac
     done
-    # an incomplete answer is discarded, because it may lack the newest patches
-    [ "$#" -eq 0 ] || codes=$(curl_binaries 6 --head --fail-early --write-out '%{http_code}\n' "$@" 2>&1) || case $? in
-        124) state=silent codes='' why="$pattern did not answer within 6 s" ;;
-        *) why="$pattern: $(printf '%s\n' "$codes" | grep -v '^[0-9]*$' | head -n 1)" codes='' ;;
+    [ "$#" -gt 0 ] || return 0
+    codes=$(curl_binaries "$answer_seconds_of_server" --head --fail-early --write-out '%{http_code}\n' "$@" 2>&1)
+    status=$?
+    case $status in
+        0) ;;
+        28 | 124) echo "silent $pattern did not answer in time" && return ;;
+        *) echo "refused $pattern: $(printf '%s\n' "$codes" | grep -v '^[0-9]*$' | head -n 1)" && return ;;
     esac
-    offered=$(printf '%s\n' "$codes" | grep -Ex '[0-9]{3}' | awk -v minor="$minor" '/200/ { print "offered 1." minor "." NR - 1 }')
-    if [ -n "$offered" ]; then
-        printf '%s\n' "served v1.$minor" "$offered"
+    # shellcheck disable=SC2086 # a list of numbers
+    set -- $patches
+    for status in $(printf '%s\n' "$codes" | grep -Ex '[0-9]{3}'); do
+        case $status in
+            200) echo "found $1" ;;
+            429 | 5??) echo "silent $pattern answered with HTTP status $status" ;;
+        esac
+        shift
+    done
+}
+
+# offered_patches MINOR: print `served v1.MINOR`, and `offered 1.MINOR.PATCH` for each kubeadm on the server. If there is
+# none, print `refused v1.MINOR WHY`, or `silent v1.MINOR WHY` if the server is too slow or overloaded.
+offered_patches() {
+    local pattern first answers problem
+    pattern=$(binaries_url "1.$1.*")
+    answers=$(for first in $(seq 0 $((connections - 1))); do
+        # shellcheck disable=SC2046 # a list of numbers
+        request_patches "$pattern" $(seq "$first" "$connections" "$last_patch") &
+    done)
+    # an incomplete answer is discarded, because it may lack the newest patches
+    if problem=$(printf '%s\n' "$answers" | sort | grep -Em 1 '^(refused|silent) '); then
+        echo "${problem%% *} v1.$1 ${problem#* }"
+    elif [ -z "$answers" ]; then
+        echo "refused v1.$1 no kubeadm was found at $pattern"
     else
-        echo "$state v1.$minor $why"
+        echo "served v1.$1"
+        printf '%s\n' "$answers" | sed "s/^found /offered 1.$1./"
     fi
 }
 
@@ -69,6 +100,6 @@ print_binary_offers() {
     own=$({ installed_version kubeadm && installed_version kubelet; } | cut -d . -f 2 | sort -n | head -n 1)
     [ -n "$own" ] || die "neither kubeadm nor the kubelet reports its version"
     for minor in $(seq "$((own < $1 ? own : $1))" "$1"); do
-        offered_patches "$minor"
-    done
+        offered_patches "$minor" &
+    done | sort
 }
