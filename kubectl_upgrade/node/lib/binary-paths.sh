@@ -1,6 +1,6 @@
 # Where kubeadm, kubelet and kubectl are installed on this node, if they are plain binaries.
 
-include node-binaries
+include node-binaries package-owner
 
 # binary_version NAME FILE: print the version that the file reports (1.35.4), or nothing.
 binary_version() {
@@ -28,6 +28,14 @@ installed_version() {
     binary_version "$1" "$(binary_path "$1")"
 }
 
+# require_no_owner NAME: fail if the binary belongs to a package, whose next update would bring the old version back.
+require_no_owner() {
+    local path owner
+    path=$(binary_path "$1")
+    ! owner=$(package_owner "$path") || fail "$path belongs to the package $owner, which this tool cannot upgrade" \
+        "replace that package with $1 of the same version from pkgs.k8s.io, or with the plain binary"
+}
+
 # require_replaceable NAME: fail unless the installed binary can be replaced.
 require_replaceable() {
     local path file version
@@ -36,6 +44,7 @@ require_replaceable() {
     [ -w "${file%/*}" ] || fail "$path is on a read-only file system" \
         "upgrade $1 through this node's image, or move it to a writable directory such as /opt/bin"
     [ -e "$file" ] || return 0
+    require_no_owner "$1"
     [ "$(head -c 2 "$file")" != '#!' ] || fail "$path is a wrapper script, not the $1 binary" \
         "start the binary directly, without the script"
     version=$(binary_version "$1" "$file")

@@ -52,11 +52,12 @@ require_binary() {
 # directory of kubeadm or the kubelet. Returns 1 if kubectl is not to be replaced. A node works without it, so a failed
 # download is only reported.
 fetch_kubectl() {
-    local path version
+    local path version owner
     path=$(command -v kubectl) || return 1
     case ${path%/*} in "$(dirname "$(binary_path kubeadm)")" | "$(dirname "$(binary_path kubelet)")") ;; *) return 1 ;; esac
     version=$(binary_version kubectl "$path")
     if [ "${2-}" = back ]; then is_older "$1" "$version"; else is_older "$version" "$1"; fi || return 1
+    ! owner=$(package_owner "$path") || { info "kubectl stays at $version: it belongs to the package $owner" && return 1; }
     fetch_binary kubectl "$1" || { info "kubectl stays at $version: $fetch_error" && return 1; }
 }
 
