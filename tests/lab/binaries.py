@@ -25,7 +25,7 @@ UNITS = "etc/systemd/system"
 ENVIRONMENT = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/bin\n"
 
 
-def build(cache: Cache, release: Release) -> Path:
+def build(cache: Cache, release: Release, root: Path) -> Path:  # noqa: ARG001 - other families need the root
     """Copy the binaries of a release, each with its checksum."""
 
     def make(folder: Path) -> None:

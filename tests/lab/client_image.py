@@ -37,5 +37,5 @@ def assemble(folder: Path, archive: Path, kubectl: Path) -> images.Image:
     )
     entry = json.loads(instructions["ENTRYPOINT"])
     config = {"Entrypoint": entry, "Env": instructions["ENV"].split(), "User": instructions["USER"]}
-    images.write(folder, images.Content(entry[0], files, config))
+    images.write(folder, images.Content(entry[0], {**files, "tmp": images.Directory(0o1777)}, config))
     return images.Image(NAME, TAG, folder)

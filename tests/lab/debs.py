@@ -10,6 +10,7 @@ from tests.lab.cache import Cache
 from tests.lab.host import run
 from tests.lab.minors import Release
 from tests.lab.place import Place
+from tests.lab.recipes import packages
 from tests.lab.spec import GATEWAY, REPOSITORY_PORT, Spec
 from tests.lab.versions import Version
 
@@ -17,10 +18,7 @@ ROOT: tuple[str, ...] = ()
 FINISH = ""
 INSTALL = (Path(__file__).parent / "files/apt-install.sh").read_text()
 KEYRING = "etc/apt/keyrings/kubernetes-apt-keyring.gpg"
-NAMES = ("kubeadm", "kubectl", "kubelet")
 REVISION = "1.1"
-FILES = Path(__file__).parent / "files" / "deb"
-UNITS = Path("usr/lib/systemd/system")
 CONTROL = """\
 Package: {name}
 Version: {version}
@@ -32,19 +30,14 @@ Description: {name} {version}, built for the lab
 """
 
 
-def build(cache: Cache, release: Release) -> Path:
+def build(cache: Cache, release: Release, root: Path) -> Path:
     """Build the packages of a release."""
-    inputs = {
-        "programs": cache.name(release.kubernetes),
-        "control": CONTROL,
-        "revision": REVISION,
-        "unit": (FILES / "kubelet.service").read_text(),
-        "drop-in": (FILES / "10-kubeadm.conf").read_text(),
-    }
+    wanted = packages.of(release, root, "deb")
+    inputs = {"control": CONTROL, "revision": REVISION, **{package.name: package.inputs(cache) for package in wanted}}
 
     def make(folder: Path) -> None:
-        for name in NAMES:
-            _deb(folder, release, name)
+        for package in wanted:
+            _deb(folder, package)
 
     return cache.folder(f"debs-{release.version}", inputs, make)
 
@@ -76,18 +69,22 @@ def publish(place: Place, version: Version, debs: Path) -> None:
     shutil.copy(keys.armored(place), folder / "Release.key")
 
 
-def _deb(folder: Path, release: Release, name: str) -> None:
-    version = f"{release.version.number}-{REVISION}"
+def _deb(folder: Path, package: packages.Package) -> None:
+    version = f"{package.version}-{REVISION}"
+    depends = ", ".join(f"{name} (>= {least})" if least else name for name, least in package.requires.items())
     with tempfile.TemporaryDirectory(dir=folder) as scratch:
         tree = Path(scratch)
         tree.chmod(0o755)
-        for inside in ("DEBIAN", "usr/bin"):
-            (tree / inside).mkdir(parents=True)
-        (tree / "DEBIAN/control").write_text(CONTROL.format(name=name, version=version))
-        os.link(release.kubernetes / name, tree / "usr/bin" / name)
-        if name == "kubelet":
-            (tree / UNITS / "kubelet.service.d").mkdir(parents=True)
-            shutil.copy(FILES / "kubelet.service", tree / UNITS)
-            shutil.copy(FILES / "10-kubeadm.conf", tree / UNITS / "kubelet.service.d")
+        package.install(tree)
+        metadata = tree / "DEBIAN"
+        metadata.mkdir()
+        control = CONTROL.format(name=package.name, version=version)
+        (metadata / "control").write_text(control + (f"Depends: {depends}\n" if depends else ""))
+        if package.configuration:
+            (metadata / "conffiles").write_text("".join(f"/{path}\n" for path in package.configuration))
+        for name, script in package.scripts.items():
+            (metadata / name).write_text(f"#!/bin/sh\n{script}\n")
+            (metadata / name).chmod(0o755)
+        deb = folder / f"{package.name}_{version}_amd64.deb"
         # without compression, as many nodes unpack each package and the network is only a bridge in memory
-        run(["dpkg-deb", "-Znone", "--root-owner-group", "--build", tree, folder / f"{name}_{version}_amd64.deb"])
+        run(["dpkg-deb", "-Znone", "--root-owner-group", "--build", tree, deb])

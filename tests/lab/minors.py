@@ -159,7 +159,7 @@ def _etcd_before(cache: Cache, minor: str) -> Path | None:
 
 
 def _etcd(cache: Cache, module: Path, version: str) -> Path:
-    """A directory with etcd, which reports this version, and etcdctl and etcdutl, as in its image."""
+    """A directory with etcd, which reports this version, and etcdctl and etcdutl."""
     line = f"v{_line(version)}"
     parts = (
         tools(cache, f"etcd-server-{version}", module, f"{STRIPPED} -X {ETCD_VERSION}={version}"),
@@ -174,14 +174,14 @@ def _etcd(cache: Cache, module: Path, version: str) -> Path:
     return cache.folder(f"etcd-v{version}", {"parts": " ".join(cache.name(part) for part in parts)}, make)
 
 
-def tools(cache: Cache, name: str, module: Path, linker: str, program: Path | None = None) -> Path:
-    """Build the tools listed in a go.mod file, or one of the lab's own Go programs with its modules."""
+def tools(cache: Cache, name: str, module: Path, linker: str, program: Path | str | None = None) -> Path:
+    """Build the tools listed in a go.mod file. With `program`, build that Go file or package instead."""
     inputs = {
         "go.mod": (module / "go.mod").read_text(),
         "go.sum": (module / "go.sum").read_text(),
         "flags": " ".join((*FLAGS, linker)),
         "go": run(["go", "env", "GOVERSION"], env=environment(module)).out,
-        **({"program": program.read_text()} if program else {}),
+        **({"program": program.read_text() if isinstance(program, Path) else program} if program else {}),
     }
 
     def make(folder: Path) -> None:

@@ -27,8 +27,8 @@ class Family(Protocol):
     def INSTALL(self) -> str:  # noqa: N802 - a module's constant
         """A script that installs kubeadm, kubelet and kubectl of `$version` on a booted node, as their guide does."""
 
-    def build(self, cache: Cache, release: Release) -> Path:
-        """Build the packages of a release."""
+    def build(self, cache: Cache, release: Release, root: Path) -> Path:
+        """Build the packages of a release. `root` is the nodes' root file system."""
 
     def publish(self, place: Place, version: Version, built: Path) -> None:
         """Publish the packages in the directory `place.www`, which nodes reach at http://GATEWAY:REPOSITORY_PORT/."""

@@ -4,11 +4,12 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.lab import images, minors, rootfs
+from tests.lab import minors, rootfs
 from tests.lab.cache import Cache
 from tests.lab.images import Image
 from tests.lab.minors import Release
 from tests.lab.packages import FAMILIES
+from tests.lab.recipes import images
 from tests.lab.spec import Spec
 from tests.lab.versions import Version
 
@@ -32,5 +33,5 @@ def everything(cache: Cache, versions: Iterable[Version], spec: Spec) -> Parts:
         rootfs=rootfs.extend(cache, root, packages.ROOT, packages.FINISH),
         releases=releases,
         images={version: images.build(cache, release, root) for version, release in releases.items()},
-        packages={version: packages.build(cache, release) for version, release in releases.items()},
+        packages={version: packages.build(cache, release, root) for version, release in releases.items()},
     )

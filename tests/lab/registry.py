@@ -7,7 +7,7 @@ from typing import IO
 from urllib.parse import urlsplit
 
 from tests.lab.errors import LabError
-from tests.lab.images import MANIFEST_TYPE, Image, digest_of
+from tests.lab.images import MANIFEST_TYPE, Image, digest_of, layers
 from tests.lab.spec import GATEWAY
 
 PORT = 5000
@@ -23,7 +23,8 @@ def push(image: Image) -> bool:
     if present.status == http.client.OK and present.headers.get("Docker-Content-Digest") == digest_of(manifest):
         return False
     parts = json.loads(manifest)
-    _push_blob(image, parts["layers"][0]["digest"], image.folder / "layer")
+    for described, layer in zip(parts["layers"], layers(image.folder), strict=True):
+        _push_blob(image, described["digest"], layer)
     _push_blob(image, parts["config"]["digest"], image.folder / "config")
     _expect(_ask("PUT", where, manifest, {"Content-Type": MANIFEST_TYPE}), http.client.CREATED, where)
     return True

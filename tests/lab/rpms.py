@@ -1,6 +1,5 @@
 """Package families `dnf` and `zypper`: rpm packages of a release, and a signed repository laid out like pkgs.k8s.io."""
 
-import os
 import shutil
 import tempfile
 from dataclasses import dataclass
@@ -11,10 +10,10 @@ from tests.lab.cache import Cache
 from tests.lab.host import run
 from tests.lab.minors import Release
 from tests.lab.place import Place
+from tests.lab.recipes import packages
 from tests.lab.spec import GATEWAY, REPOSITORY_PORT, Spec
 from tests.lab.versions import Version
 
-NAMES = ("kubeadm", "kubectl", "kubelet")
 REVISION = "150500.1.1"
 FILES = Path(__file__).parent / "files"
 # without compression, like the lab's .deb packages
@@ -27,11 +26,11 @@ License: Apache-2.0
 AutoReqProv: no
 %define _binary_payload w.ufdio
 %define __os_install_post %{nil}
+%define _build_id_links none
 %description
 %{summary}
 %install
 cp -a %{tree}/. %{buildroot}
-%files
 """
 REPOSITORY = """\
 [kubernetes]
@@ -65,19 +64,14 @@ class Rpms:
         return f"set -eu\n{self.script}\nsystemctl enable kubelet\nsystemctl start kubelet\n"
 
     @staticmethod
-    def build(cache: Cache, release: Release) -> Path:
+    def build(cache: Cache, release: Release, root: Path) -> Path:
         """Build the packages of a release, without signatures, as each lab has its own key."""
-        inputs = {
-            "programs": cache.name(release.kubernetes),
-            "spec": SPEC,
-            "revision": REVISION,
-            "unit": (FILES / "deb/kubelet.service").read_text(),
-            "drop-in": _drop_in(),
-        }
+        wanted = packages.of(release, root, "rpm")
+        inputs = {"spec": SPEC, "revision": REVISION, **{package.name: package.inputs(cache) for package in wanted}}
 
         def make(folder: Path) -> None:
-            for name in NAMES:
-                _rpm(folder, release, name)
+            for package in wanted:
+                _rpm(folder, package)
 
         return cache.folder(f"rpms-{release.version}", inputs, make)
 
@@ -114,25 +108,23 @@ ZYPPER = Rpms(
 )
 
 
-def _drop_in() -> str:
-    return (FILES / "deb/10-kubeadm.conf").read_text().replace("/etc/default/", "/etc/sysconfig/")
+def _spec(package: packages.Package) -> str:
+    lines = [
+        f"Requires: {name} >= {least}" if least else f"Requires: {name}" for name, least in package.requires.items()
+    ]
+    lines += [SPEC, "%files", *(f"%dir /{directory}" for directory in package.directories)]
+    lines += [f"%config(noreplace) /{path}" if path in package.configuration else f"/{path}" for path in package.files]
+    lines += [f"%{name}\n{script}" for name, script in package.scripts.items()]
+    return "\n".join(lines) + "\n"
 
 
-def _rpm(folder: Path, release: Release, name: str) -> None:
+def _rpm(folder: Path, package: packages.Package) -> None:
     with tempfile.TemporaryDirectory(dir=folder) as scratch:
         tree = Path(scratch, "tree")
-        (tree / "usr/bin").mkdir(parents=True)
-        os.link(release.kubernetes / name, tree / "usr/bin" / name)
-        files = [f"/usr/bin/{name}"]
-        if name == "kubelet":
-            units = tree / "usr/lib/systemd/system"
-            (units / "kubelet.service.d").mkdir(parents=True)
-            shutil.copy(FILES / "deb/kubelet.service", units)
-            (units / "kubelet.service.d/10-kubeadm.conf").write_text(_drop_in())
-            files += ["/usr/lib/systemd/system/kubelet.service", "/usr/lib/systemd/system/kubelet.service.d"]
+        package.install(tree)
         spec = Path(scratch, "spec")
-        spec.write_text(SPEC + "\n".join(files) + "\n")
-        about = {"n": name, "v": release.version.number, "r": REVISION, "tree": str(tree)}
+        spec.write_text(_spec(package))
+        about = {"n": package.name, "v": package.version, "r": REVISION, "tree": str(tree)}
         places = {
             "_topdir": f"{scratch}/build",
             "_rpmdir": str(folder),

@@ -3,7 +3,8 @@
 set -eu
 export DEBIAN_FRONTEND=noninteractive
 apt-get update -qq
-apt-get install -y -qq "kubelet=$version-*" "kubeadm=$version-*" "kubectl=$version-*"
+# keeps the flags that the lab has written to /etc/default/kubelet
+apt-get install -y -qq -o Dpkg::Options::=--force-confold "kubelet=$version-*" "kubeadm=$version-*" "kubectl=$version-*"
 apt-mark hold kubelet kubeadm kubectl
 systemctl enable kubelet
 systemctl start kubelet

@@ -1,0 +1,1 @@
+"""What the official images and packages contain, according to the recipes from which they are built."""
