@@ -33,14 +33,14 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.backups import backups_of, choose_backups, target_of, with_objects
-from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags, etcd_candidates, etcd_images
+from kubectl_upgrade.planner.check_context import context_of_options
+from kubectl_upgrade.planner.choose_etcd import etcd_candidates, etcd_images
 from kubectl_upgrade.planner.choose_target import choose_stops, choose_target, newest_minor_to_ask_for, offers_of
 from kubectl_upgrade.planner.inventory import leader_first
 from kubectl_upgrade.planner.maintenance import version_to_stay_at
 from kubectl_upgrade.planner.make_plan import is_reachable, make_plan
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.planner.rollback import make_rollback_plan, newest_apiserver
-from kubectl_upgrade.planner.workers import left_out_of
 from kubectl_upgrade.rules import needed_images, rules_between
 from kubectl_upgrade.steps.hooks import MOMENTS
 from kubectl_upgrade.workloads.running_images import read_running_images
@@ -74,22 +74,16 @@ async def check_upgrade(
         intermediate_versions, intermediate_error = options.via, error
     facts = await _with_images(world, facts, (*intermediate_versions, choice.target))
     facts = await _with_compatibility(world, await ask_others_for_objects(world, facts), choice.target)
-    context = CheckContext(
-        choice.target,
-        intermediate_versions=intermediate_versions,
-        # with a waiver for an old etcd, the plan does not upgrade etcd first
-        etcd_tags={} if "etcd-minimum" in options.waived else choose_etcd_tags(facts, choice.target),
-        left_out=left_out_of(facts, options.selection),
-        one_restart=options.one_restart,
-    )
+    context = context_of_options(replace(options, via=intermediate_versions), facts, choice.target)
     facts, context = await _with_drains_for_settings(world, facts, context)
-    facts, context, options = await _with_surge(world, facts, _maintaining(context, options), options)
+    facts, context, options = await _with_surge(world, facts, context, options)
     check_results = run_checks(facts, context, options.waived)
     return CheckedUpgrade(
         facts=facts,
         target=choice.target,
         options=replace(options, via=intermediate_versions),
         why=(*choice.why, *(_why_stop(stop) for stop in intermediate_versions if stop not in options.via)),
+        context=context,
         check_results=check_results,
         intermediate_error=intermediate_error if is_reachable(check_results) else None,
     )
@@ -115,14 +109,6 @@ def _maintenance_questions(options: Options) -> Iterator[str]:
         yield "reboot"
     if options.reconfigure:
         yield from ("rendered", "kubelet-settings", "kubeadm-objects")
-
-
-def _maintaining(context: CheckContext, options: Options) -> CheckContext:
-    """Add the plan's maintenance options to the context of the checks."""
-    chosen = options.maintenance
-    if chosen is None:
-        return context
-    return replace(context, updates=chosen.updates or "", reboots=chosen.reboots, drains_all=True)
 
 
 async def _with_drains_for_settings(world: World, facts: Facts, context: CheckContext) -> tuple[Facts, CheckContext]:
@@ -155,16 +141,9 @@ async def _check_maintenance(world: World, options: Options, probe_workers: Prob
     facts = await _gather_for_maintenance(world, options, probe_workers)
     target = version_to_stay_at(facts)
     facts = await ask_for_images(world, facts, snapshot_images(facts, target))
-    context = CheckContext(
-        target,
-        left_out=left_out_of(facts, options.selection),
-        same_version=True,
-        drains=options.maintenance is not None or not options.renews,
-        reconfigures=options.reconfigure,
-        renews_certificates=options.renew_certificates,
-    )
+    context = context_of_options(options, facts, target)
     facts, context = await _with_drains_for_settings(world, facts, context)
-    facts, context, options = await _with_surge(world, facts, _maintaining(context, options), options)
+    facts, context, options = await _with_surge(world, facts, context, options)
     more = "an upgrade would also do this" if options.renews else _HOW_TO_UPGRADE
     owned = len(facts.machines.owners)
     alone = (f"maintenance skips {several(owned, 'worker')} managed by Machines: update their machine image instead",)
@@ -173,6 +152,7 @@ async def _check_maintenance(world: World, options: Options, probe_workers: Prob
         target=target,
         options=options,
         why=(f"Kubernetes stays at {target}; {more}", *(alone if owned and options.maintenance else ())),
+        context=context,
         check_results=run_checks(facts, context, options.waived),
         intermediate_error=None,
     )
@@ -207,6 +187,7 @@ class CheckedUpgrade:
     """the user's options, with a version for every intermediate minor in `via` and this machine's hooks in `hooks`"""
     why: tuple[str, ...]
     """why these versions were chosen, in lines to print; empty if the user named them all"""
+    context: CheckContext
     check_results: tuple[CheckResult, ...]
     intermediate_error: PreflightError | None
     """set if an intermediate minor has no installable release, in which case no plan can be created"""
@@ -287,15 +268,14 @@ async def plan_rollback(world: World, options: Options, short_run_id: str = "") 
     facts = replace(facts, config_maps=await read_config_maps(world.cluster))
     host = facts.hosts[source]
     saved = host if isinstance(host, Unknown) else host.saved_config_maps
-    context = CheckContext(
-        target,
-        rollback=True,
+    context = replace(
+        context_of_options(options, facts, target, rollback=True),
         config_maps_before=saved if isinstance(saved, Unknown) else saved.settings,
-        left_out=left_out_of(facts, options.selection, rollback=True),
     )
     facts, context, options = await _with_surge(world, facts, context, options)
     check_results = run_checks(facts, context, options.waived)
-    return PlannedRollback(make_rollback_plan(facts, chosen, check_results, options), check_results, chosen[source])
+    plan = make_rollback_plan(facts, chosen, check_results, options)
+    return PlannedRollback(plan, context, check_results, chosen[source])
 
 
 @dataclass(frozen=True, slots=True)
@@ -303,6 +283,7 @@ class PlannedRollback:
     """The plan, and the results of its checks."""
 
     plan: Plan
+    context: CheckContext
     check_results: tuple[CheckResult, ...]
     backup: Backup
     """the backup from which kubeadm's ConfigMaps and add-ons are restored"""

@@ -68,6 +68,8 @@ class Check:
     """it concerns how kubeadm upgrades, or what the new version removes, so rollbacks and maintenance skip it"""
     only_rollbacks: bool = False
     """it compares the cluster with the backup that a rollback restores, so upgrades skip it"""
+    only_planning: bool = False
+    """it explains a choice of the planner, so `apply` skips it"""
     only_updates: bool = False
     """it runs only for plans that install operating system updates"""
     only_reboots: bool = False
@@ -83,6 +85,8 @@ class Check:
 
     def concerns(self, context: CheckContext) -> bool:
         """Whether this check applies to the plan."""
+        if self.only_planning and not context.planning:
+            return False
         if (self.only_updates and not context.updates) or (self.only_reboots and not context.reboots):
             return False
         if self.only_upgrades and (context.rollback or context.same_version):
@@ -120,11 +124,13 @@ class Check:
 
 @dataclass(frozen=True, slots=True)
 class CheckContext:
-    """What a check must know about the planned upgrade."""
+    """What a check must know about the planned upgrade. planner/check_context.py builds it."""
 
     target: Version
     short_run_id: str = ""
     """first 8 digits of the id of the run that is being resumed; checks accept that run's labels and fences"""
+    planning: bool = True
+    """False while a plan is applied"""
     intermediate_versions: tuple[Version, ...] = ()
     """the intermediate versions that have been chosen so far"""
     drains: bool = True
@@ -136,7 +142,7 @@ class CheckContext:
     left_out: frozenset[str] = frozenset()
     """names of workers that are not in the plan"""
     one_restart: bool = False
-    """the plan replaces each control plane in one restart, unless something prevents that"""
+    """the plan replaces each control plane in one restart, unless something prevents that; only set while planning"""
     rollback: bool = False
     """the plan is a rollback, so checks of kubeadm's upgrade procedure are skipped"""
     same_version: bool = False

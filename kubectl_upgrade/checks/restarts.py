@@ -15,6 +15,7 @@ from kubectl_upgrade.model.versions import Version
     reads=("kubeadm_config", "nodes", "static_pods"),
     on_nodes=("rendered", "endpoint"),
     only_upgrades=True,
+    only_planning=True,
 )
 def one_restart(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Each control plane can be upgraded together with its kubelet, in one restart.
@@ -41,7 +42,12 @@ def _one_restart_obstacles(facts: Facts, versions: Sequence[Version]) -> dict[st
     return hops
 
 
-@Check(levels=(Level.INFO,), reads=("kubeadm_config", "nodes", "static_pods"), on_nodes=("endpoint", "rendered"))
+@Check(
+    levels=(Level.INFO,),
+    reads=("kubeadm_config", "nodes", "static_pods"),
+    on_nodes=("endpoint", "rendered"),
+    only_planning=True,
+)
 def kubelets_via_endpoint(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Control plane kubelets can use the cluster's endpoint while kubeadm replaces their local API server.
 

@@ -13,30 +13,16 @@ from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.planning import check_upgrade, plan_upgrade
-from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.objects import KUBE_SYSTEM
-from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.store import CONFIG_MAPS
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from tests.support.operator import Operator, leftovers
-from tests.support.renewal import RECONFIGURE, planned
+from tests.support.renewal import RECONFIGURE, planned, with_kubelet_setting
 
 AT, PATCH = "v1.35.3", "v1.35.4"
 RESERVED = "kubeReserved: {memory: 2Gi}"
 ANY = RequestedVersion.parse("")
-
-
-def with_setting(setting: str) -> ModelCluster:
-    """A cluster whose kubelet-config has this setting, and whose nodes do not have it yet."""
-    model = sample(3, 2, AT)
-    config = model.store.find(CONFIG_MAPS, "kubelet-config", KUBE_SYSTEM)
-    assert config is not None
-    for node in model.nodes.values():
-        node.kubelet.former_settings = config["data"]["kubelet"]
-    config["data"]["kubelet"] += f"{setting}\n"
-    config["metadata"]["managedFields"] = [{"time": "2026-01-01T00:00:00Z"}]
-    return model
 
 
 def draining(plan: Plan) -> list[str]:
@@ -48,7 +34,7 @@ def reasons(plan: Plan) -> list[str]:
 
 
 async def test_a_reconfiguration_drains_and_says_why() -> None:
-    operator = Operator(with_setting(f"{RESERVED}\nmaxPods: 50"))
+    operator = Operator(with_kubelet_setting(f"{RESERVED}\nmaxPods: 50", AT))
     plan = await planned(operator, RECONFIGURE)
     assert draining(plan) == ["control-planes", "workers"]
     assert plan.drains_all, "apply checks the drains, too"
@@ -59,7 +45,7 @@ async def test_a_reconfiguration_drains_and_says_why() -> None:
 
 
 async def test_a_patch_upgrade_drains_and_says_why() -> None:
-    operator = Operator(with_setting(RESERVED))
+    operator = Operator(with_kubelet_setting(RESERVED, AT))
     plan = await operator.plan(PATCH)
     assert draining(plan) == ["first-control-plane", "other-control-planes", "workers"]
     assert "kubeReserved" in reasons(plan)[0]
@@ -68,19 +54,21 @@ async def test_a_patch_upgrade_drains_and_says_why() -> None:
 
 @pytest.mark.parametrize("options", [RECONFIGURE, Options()])
 async def test_settings_that_leave_as_much_capacity_drain_nothing(options: Options) -> None:
-    plan = await Operator(with_setting("maxPods: 200")).plan(PATCH, options)
+    plan = await Operator(with_kubelet_setting("maxPods: 200", AT)).plan(PATCH, options)
     assert plan.hops
     assert draining(plan) == reasons(plan) == []
 
 
 @pytest.mark.parametrize("options", [RECONFIGURE, Options()])
 async def test_checks_get_the_pods_that_these_drains_evict(options: Options) -> None:
-    checked = await check_upgrade(simulated_world(with_setting(RESERVED)), RequestedVersion.parse(PATCH), options)
+    checked = await check_upgrade(
+        simulated_world(with_kubelet_setting(RESERVED, AT)), RequestedVersion.parse(PATCH), options
+    )
     assert not isinstance(checked.facts.pods, Unknown)
 
 
 async def test_only_stages_with_such_a_node_drain() -> None:
-    model = with_setting(RESERVED)
+    model = with_kubelet_setting(RESERVED, AT)
     for node in model.control_planes:
         node.kubelet.former_settings = ""
     assert draining(await planned(Operator(model), RECONFIGURE)) == ["workers"]
@@ -88,7 +76,7 @@ async def test_only_stages_with_such_a_node_drain() -> None:
 
 async def test_a_setting_that_the_plan_keeps_drains_nothing() -> None:
     """The nodes' files are newer than kubelet-config."""
-    model = with_setting(RESERVED)
+    model = with_kubelet_setting(RESERVED, AT)
     config = model.store.find(CONFIG_MAPS, "kubelet-config", KUBE_SYSTEM)
     assert config is not None
     del config["metadata"]["managedFields"]
@@ -96,14 +84,14 @@ async def test_a_setting_that_the_plan_keeps_drains_nothing() -> None:
 
 
 async def test_workers_are_drained_if_none_was_probed() -> None:
-    world = simulated_world(with_setting("maxPods: 200"))
+    world = simulated_world(with_kubelet_setting("maxPods: 200", AT))
     plan = plan_upgrade(await check_upgrade(world, ANY, RECONFIGURE, probe_workers="none"))
     assert draining(plan) == ["workers"]
     assert "settings are unknown" in reasons(plan)[0]
 
 
 async def test_a_node_whose_new_settings_are_unknown_is_drained() -> None:
-    checked = await check_upgrade(simulated_world(with_setting("maxPods: 200")), ANY, RECONFIGURE)
+    checked = await check_upgrade(simulated_world(with_kubelet_setting("maxPods: 200", AT)), ANY, RECONFIGURE)
     host = checked.facts.hosts["w2"]
     assert isinstance(host, HostFacts)
     host = replace(host, kubelet_settings=KubeletSettings(differences=Unknown("no kubeadm"), runtime=""))

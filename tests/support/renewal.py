@@ -21,9 +21,9 @@ async def planned(operator: Operator, options: Options) -> Plan:
     return load_checked(write(await operator.plan("", options)).encode(), "p.yaml")
 
 
-def with_new_settings() -> ModelCluster:
+def with_new_settings(model: ModelCluster | None = None) -> ModelCluster:
     """Somebody has changed a flag of API servers in kubeadm-config, and maxPods in kubelet-config."""
-    model = sample(3, 2, AT)
+    model = model or sample(3, 2, AT)
     model.configuration.extra_args["kube-apiserver"] = {"event-ttl": "2h"}
     model.publish_configuration()
     for node in model.control_planes:
@@ -35,4 +35,16 @@ def with_new_settings() -> ModelCluster:
     kubelets["metadata"]["managedFields"] = [{"time": "2026-01-01T00:00:00Z"}]
     for node in model.nodes.values():
         node.kubelet.former_settings = former
+    return model
+
+
+def with_kubelet_setting(setting: str, version: str) -> ModelCluster:
+    """A cluster whose kubelet-config has this setting, and whose nodes do not have it yet."""
+    model = sample(3, 2, version)
+    config = model.store.find(CONFIG_MAPS, "kubelet-config", KUBE_SYSTEM)
+    assert config is not None
+    for node in model.nodes.values():
+        node.kubelet.former_settings = config["data"]["kubelet"]
+    config["data"]["kubelet"] += f"{setting}\n"
+    config["metadata"]["managedFields"] = [{"time": "2026-01-01T00:00:00Z"}]
     return model

@@ -6,7 +6,6 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from kubectl_upgrade.checks import CHECKS, CheckResult, blockers, run_checks
-from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.engine.on_nodes.fences import worked_on
 from kubectl_upgrade.engine.on_nodes.pod_test import is_baseline_stage
 from kubectl_upgrade.engine.on_nodes.recorded_progress import preparing_units, settled_targets, steps_by_units
@@ -24,13 +23,11 @@ from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.planfile.drift import Drifts, drift_of
 from kubectl_upgrade.planfile.expected import Progress
-from kubectl_upgrade.planfile.plan import Hop, Kind, Plan
+from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import stage_targets
+from kubectl_upgrade.planner.check_context import context_of_plan
 from kubectl_upgrade.steps.base import Managed
-from kubectl_upgrade.steps.control_plane import ReplaceEtcd
-from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
-from kubectl_upgrade.steps.released import PinEtcd
 from kubectl_upgrade.world import Machine, World
 
 # these checks may fail on a node that the run is upgrading; the run's own waits verify the node afterwards
@@ -111,10 +108,10 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
     waived = frozenset(waiver.check for waiver in plan.waivers)
     if not found.run:
         _require_plan_without_blockers(plan, waived)
-    check_results = run_checks(facts, _check_context(plan, facts, found.run), waived)
-    stops = _blocking(check_results, facts, half_done)
-    if stops:
-        message = f"the checks found {several(len(stops), 'blocker')}:\n{_indented(stops)}"
+    check_results = run_checks(facts, context_of_plan(plan, facts, found.run), waived)
+    blocking = _blocking(check_results, facts, half_done)
+    if blocking:
+        message = f"the checks found {several(len(blocking), 'blocker')}:\n{_indented(blocking)}"
         raise PreflightError(message, fix="fix the problems listed above")
     # the remaining blockers only warn: the run's own waits check them
     results = tuple(replace(j, result="warn") if j.result == "blocker" else j for j in check_results)
@@ -140,8 +137,8 @@ async def compare(world: World, plan: Plan, history: History | None = None, *, r
     namespace = await retry_api(world.clock, lambda: world.cluster.get(NAMESPACE), PREFLIGHT_RETRY_SECONDS)
     require_planned_cluster(plan, namespace["metadata"]["uid"])
     target = None if plan.drains_all else plan.cluster.to
-    questions: tuple[str, ...] = ("reboot",) if _steps_of(plan, RebootNode) else ()
-    if questions or _steps_of(plan, InstallUpdates):
+    questions: tuple[str, ...] = ("reboot",) if plan.steps_of(RebootNode) else ()
+    if questions or plan.steps_of(InstallUpdates):
         questions += ("etcd-services",)
     facts = await retry_api(
         world.clock, lambda: gather(world, target=target, on_demand=questions), PREFLIGHT_RETRY_SECONDS
@@ -240,14 +237,14 @@ def _is_done(plan: Plan, history: History, hop: Hop) -> bool:
 def _require_plan_without_blockers(plan: Plan, waived: Collection[str]) -> None:
     """Raise PreflightError if the plan records a blocker of a check that `apply` lacks the facts to repeat."""
     blind = {name for name, check in CHECKS.items() if _PLAN_ONLY_FACTS.intersection(check.scripts)} - {*waived}
-    stops = [
+    blocking = [
         f"{entry.check}: {f'{entry.node}: ' if entry.node else ''}{entry.message}"
         for entry in plan.preflight
         if entry.result == "blocker" and entry.check in blind
     ]
-    if stops:
+    if blocking:
         raise PreflightError(
-            f"this plan had {several(len(stops), 'blocker')} when it was created:\n{_indented(stops)}",
+            f"this plan had {several(len(blocking), 'blocker')} when it was created:\n{_indented(blocking)}",
             fix="fix the problems listed above, then create a new plan: only `plan` runs these checks",
         )
 
@@ -260,47 +257,6 @@ def _require_valid_waivers(world: World, plan: Plan) -> None:
                 f"the waiver for {waiver.check} expired on {waiver.until} ({waiver.reason})",
                 fix="fix the cause, or create a new plan with a new waiver",
             )
-
-
-def _check_context(plan: Plan, facts: Facts, run: str) -> CheckContext:
-    """The properties of the plan that checks depend on."""
-    drains = _steps_of(plan, DrainNode)
-    keeps = any(drain.unmanaged_pods != "delete" for drain in drains)
-    intermediate_versions = tuple(hop.to for hop in plan.hops[:-1])
-    planned = {worker.name for pool in plan.pools for worker in pool.nodes}
-    return CheckContext(
-        plan.cluster.to,
-        run[:8],
-        intermediate_versions=intermediate_versions,
-        drains=bool(drains),
-        keeps_unmanaged=keeps,
-        surge=frozenset(plan.surge),
-        etcd_tags=dict(_etcd_tags(plan)),
-        rollback=plan.is_rollback,
-        same_version=plan.is_maintenance,
-        drains_all=plan.drains_all,
-        updates=next((step.take for step in _steps_of(plan, InstallUpdates)), ""),
-        reboots=bool(_steps_of(plan, RebootNode)),
-        reconfigures=plan.reviewed_configuration is not None,
-        renews_certificates=plan.renews_certificates,
-        left_out=frozenset(node.name for node in facts.workers) - planned - set(facts.machines.owners),
-    )
-
-
-def _steps_of(plan: Plan, kind: type[Kind]) -> list[Kind]:
-    return [step for hop in plan.hops for stage in hop.stages for step in stage.steps_of(kind)]
-
-
-def _etcd_tags(plan: Plan) -> Iterator[tuple[str, str]]:
-    """For each minor, the etcd tag that the plan installs before that hop.
-
-    Validation ensures that every older member is upgraded to it.
-    """
-    for hop in plan.hops:
-        for stage in hop.stages:
-            tagged: tuple[PinEtcd | ReplaceEtcd, ...] = (*stage.steps_of(PinEtcd), *stage.steps_of(ReplaceEtcd))
-            for step in tagged:
-                yield hop.to.line.removeprefix("v"), step.tag
 
 
 def _blocking(check_results: Sequence[CheckResult], facts: Facts, begun: frozenset[str]) -> list[CheckResult]:

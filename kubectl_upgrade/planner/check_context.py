@@ -1,0 +1,83 @@
+"""Tells the checks what a plan does. No other module builds a CheckContext.
+
+`plan` has to ask the options, because its steps depend on the results of the checks. `apply` has to ask the steps,
+because a user may have edited them. For an unedited plan, both must agree: tests/engine/test_same_findings.py compares
+them field by field, so set a new field in both functions.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubectl_upgrade.checks.base import CheckContext
+from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags
+from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.planner.workers import left_out_of
+from kubectl_upgrade.steps.control_plane import ReplaceEtcd
+from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
+from kubectl_upgrade.steps.released import PinEtcd
+
+
+def context_of_options(options: Options, facts: Facts, target: Version, *, rollback: bool = False) -> CheckContext:
+    """The context while planning. `options.via` must list all intermediate versions."""
+    upgrades, maintenance = not rollback and not options.same_version, options.maintenance
+    # with a waiver for an old etcd, the plan does not upgrade etcd first
+    moves_etcd = upgrades and "etcd-minimum" not in options.waived
+    return CheckContext(
+        target,
+        intermediate_versions=options.via if upgrades else (),
+        drains=maintenance is not None or not options.renews,
+        drains_all=maintenance is not None,
+        surge=frozenset(options.surged),
+        etcd_tags=choose_etcd_tags(facts, target) if moves_etcd else {},
+        rollback=rollback,
+        same_version=options.same_version,
+        updates=(maintenance and maintenance.updates) or "",
+        reboots=maintenance is not None and maintenance.reboots,
+        reconfigures=options.reconfigure,
+        renews_certificates=options.renew_certificates,
+        left_out=left_out_of(facts, options.selection, rollback=rollback),
+        one_restart=upgrades and options.one_restart,
+    )
+
+
+def context_of_plan(plan: Plan, facts: Facts, run: str = "") -> CheckContext:
+    """The context while applying. `run` is the ID of the run that is being resumed."""
+    drains = plan.steps_of(DrainNode)
+    planned = {worker.name for pool in plan.pools for worker in pool.nodes}
+    # a plan has no hops if a check blocks it, or if it has nothing to do
+    is_empty = not plan.hops and all(entry.result != "blocker" for entry in plan.preflight)
+    return CheckContext(
+        plan.cluster.to,
+        run[:8],
+        planning=False,
+        intermediate_versions=tuple(hop.to for hop in plan.hops[:-1]),
+        drains=bool(drains),
+        drains_all=plan.drains_all,
+        keeps_unmanaged=any(drain.unmanaged_pods != "delete" for drain in drains),
+        surge=frozenset(plan.surge),
+        etcd_tags=dict(_etcd_tags(plan)),
+        rollback=plan.is_rollback,
+        same_version=plan.is_maintenance or is_empty,
+        updates=next((step.take for step in plan.steps_of(InstallUpdates)), ""),
+        reboots=bool(plan.steps_of(RebootNode)),
+        reconfigures=plan.reviewed_configuration is not None,
+        renews_certificates=plan.renews_certificates,
+        left_out=frozenset(node.name for node in facts.workers) - planned - set(facts.machines.owners),
+    )
+
+
+def _etcd_tags(plan: Plan) -> Iterator[tuple[str, str]]:
+    """For each minor, the etcd tag that the plan installs before that hop.
+
+    Validation ensures that every older member is upgraded to it.
+    """
+    for hop in plan.hops:
+        for stage in hop.stages:
+            tagged: tuple[PinEtcd | ReplaceEtcd, ...] = (*stage.steps_of(PinEtcd), *stage.steps_of(ReplaceEtcd))
+            for step in tagged:
+                yield hop.to.line.removeprefix("v"), step.tag
