@@ -22,7 +22,7 @@ rules:
   - validatingadmissionpolicybindings
   - mutatingadmissionpolicybindings
   verbs: [list]
-- {apiGroups: [""], resources: [namespaces], resourceNames: [kube-system], verbs: [get]}
+- {apiGroups: [""], resources: [namespaces], resourceNames: [kube-system, upgrade-cp-test-pods], verbs: [get]}
 # to name the clients that wrote objects through a beta API that the target removes; only used while that API is served
 - {apiGroups: [flowcontrol.apiserver.k8s.io], resources: [flowschemas, prioritylevelconfigurations], verbs: [list]}
 - {apiGroups: [networking.k8s.io], resources: [servicecidrs, ipaddresses], verbs: [list]}
@@ -68,6 +68,27 @@ subjects:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata: {name: upgrade-cp, namespace: kube-system}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: upgrade-cp}
+subjects:
+- {apiGroup: rbac.authorization.k8s.io, kind: User, name: upgrade-cp}
+---
+# For the test pod. Whoever may create pods in kube-system is root on every node, so these pods get a namespace that only
+# admits unprivileged ones. Do not put Secrets or privileged ServiceAccounts into it.
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: upgrade-cp-test-pods
+  labels: {pod-security.kubernetes.io/enforce: restricted}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: {name: upgrade-cp, namespace: upgrade-cp-test-pods}
+rules:
+- {apiGroups: [""], resources: [pods], verbs: [create, get, delete]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: {name: upgrade-cp, namespace: upgrade-cp-test-pods}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: upgrade-cp}
 subjects:
 - {apiGroup: rbac.authorization.k8s.io, kind: User, name: upgrade-cp}

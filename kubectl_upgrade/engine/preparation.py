@@ -6,20 +6,24 @@ from dataclasses import dataclass, field
 from functools import partial
 from itertools import takewhile
 
-from kubectl_upgrade.engine.on_nodes.between_runs import FENCE, open_node, release_node, require_no_run
+from kubectl_upgrade.engine.on_nodes.between_runs import FENCE, OpenNode, open_node, release_node, require_no_run
 from kubectl_upgrade.engine.on_nodes.forecast import Forecaster, drains_of
+from kubectl_upgrade.engine.pod_test.runner import PodTestRunner
+from kubectl_upgrade.engine.pod_test.scheduling import PodScheduling, delete_test_pods
 from kubectl_upgrade.engine.run_state.events import Note, StepBegins, StepEnds, StepSays, Watch
 from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.engine.schedule import for_each_target
 from kubectl_upgrade.forecast.result import Forecast
 from kubectl_upgrade.model.errors import UpgradeError
+from kubectl_upgrade.model.names import PREPARE_RUN_ID
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage, StepId
 from kubectl_upgrade.planfile.targets import node_targets, targets_of
 from kubectl_upgrade.steps.base import NodeTarget, Target, WholeCluster, machine
 from kubectl_upgrade.steps.binaries import TRIED
 from kubectl_upgrade.steps.etcd import BackupEtcd
 from kubectl_upgrade.steps.forecast import ForecastDrains
+from kubectl_upgrade.steps.pod_test import TakePodBaseline
 from kubectl_upgrade.world import World
 
 
@@ -59,6 +63,9 @@ class Preparation:
                 if not stage.steps_of(BackupEtcd):
                     await for_each_target(partial(self._prepare, hop, stage), stage, targets_of(self.plan, hop, stage))
         await run_limited(self._release, [target for target in node_targets(self.plan) if target.name in self.found])
+        await delete_test_pods(
+            self.world.cluster, self.world.clock, lambda line: self.watch(Note(line)), PREPARE_RUN_ID[:8]
+        )
 
     async def _prepare(self, hop: Hop, stage: Stage, target: Target) -> None:
         if isinstance(target, WholeCluster) or self.stop.reason:
@@ -93,8 +100,28 @@ class Preparation:
                 )
                 self.forecasts.append(await forecaster.run(act))
             else:
-                node.tried += [line for line in (await act()).splitlines() if line.startswith(TRIED)]
+                if isinstance(planned.step, TakePodBaseline):
+                    output = await self._pod_test(opened, step_id).run(planned.step, action)
+                else:
+                    output = await act()
+                node.tried += [line for line in output.splitlines() if line.startswith(TRIED)]
             self.watch(StepEnds(step_id, "done", clock.monotonic() - began))
+
+    def _pod_test(self, opened: OpenNode, step_id: StepId) -> PodTestRunner:
+        world, progress = self.world, partial(self._progress, step_id)
+        return PodTestRunner(
+            nodes=world.nodes,
+            machine=opened.machine,
+            scheduling=PodScheduling(
+                cluster=world.cluster,
+                clock=world.clock,
+                short_run_id=PREPARE_RUN_ID[:8],
+                node=opened.machine.name,
+                progress=progress,
+            ),
+            act=lambda action: opened.act(step_id, action, progress),
+            last=opened.last_attempt(step_id),
+        )
 
     def _progress(self, step_id: StepId, line: str) -> None:
         self.watch(StepSays(step_id, line))

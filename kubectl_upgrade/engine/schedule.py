@@ -10,9 +10,9 @@ from kubectl_upgrade.engine.campaigns.campaign_records import record_stop
 from kubectl_upgrade.engine.gates.gate import is_down, require_supported_kubelets
 from kubectl_upgrade.engine.gates.health_gate import ensure_baseline, require_health_at_end
 from kubectl_upgrade.engine.gates.windows import require_control_plane_window
-from kubectl_upgrade.engine.on_nodes.pod_test import is_baseline_stage
 from kubectl_upgrade.engine.one_node import work_on
 from kubectl_upgrade.engine.pauses import is_pause_after, pause_on_request, soak_and_pause
+from kubectl_upgrade.engine.pod_test.in_run import is_baseline_stage
 from kubectl_upgrade.engine.run_state.events import StageBegins, TargetBegins, TargetEnds
 from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import Limits, Run

@@ -17,8 +17,8 @@ from kubectl_upgrade.engine.gates.rollback_gate import require_older_kubelets
 from kubectl_upgrade.engine.on_nodes.backups import fetch_backups
 from kubectl_upgrade.engine.on_nodes.forecast import run_forecast
 from kubectl_upgrade.engine.on_nodes.hooks import has_run, returning_to_service, run_planned_hook
-from kubectl_upgrade.engine.on_nodes.pod_test import run_pod_test, skips_pod_baseline, skips_pod_test
 from kubectl_upgrade.engine.on_nodes.step_call import StepCall
+from kubectl_upgrade.engine.pod_test.in_run import run_pod_baseline, run_pod_test, skips_pod_baseline, skips_pod_test
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.steps.base import Step
@@ -64,7 +64,7 @@ class Handling(Generic[S]):
 STEP_TABLE: tuple[Handling[Any], ...] = (
     Handling(BackupEtcd, after_stage=fetch_backups),
     Handling(ForecastDrains, run=run_forecast),
-    Handling(TakePodBaseline, skip=skips_pod_baseline),
+    Handling(TakePodBaseline, skip=skips_pod_baseline, run=run_pod_baseline),
     Handling(TryPod, skip=skips_pod_test, run=run_pod_test),
     Handling(Hook, skip=has_run, run=run_planned_hook, diagnostics=False),
     Handling(BeforeDrain, before=require_drain_allowed),

@@ -15,6 +15,7 @@ from kubectl_upgrade.facts.nodes import CONTROL_PLANE_LABEL
 from kubectl_upgrade.facts.shapes import PodShape
 from kubectl_upgrade.model.facts import StaticPod
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, emulated_line
+from kubectl_upgrade.model.names import TEST_POD_LABEL, TEST_POD_NAMESPACES
 from kubectl_upgrade.model.nodes import MovingPod, Pdb
 from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.world import Cluster, Json
@@ -80,13 +81,19 @@ def _moving_pod(pod: Json, budgets: tuple[str, ...]) -> MovingPod:
 
 
 def must_move(pod: Json) -> bool:
-    """Whether a drain has to move it. Mirror pods, pods of DaemonSets and finished pods stay."""
-    if MIRROR in (pod["metadata"].get("annotations") or {}):
+    """Whether a drain has to move it. Mirror pods, pods of DaemonSets, finished pods and our test pods stay."""
+    if MIRROR in (pod["metadata"].get("annotations") or {}) or is_test_pod(pod):
         return False
     owner = controller(pod)
     if owner is not None and owner["kind"] == "DaemonSet":
         return False
     return pod.get("status", {}).get("phase") not in {"Succeeded", "Failed"}
+
+
+def is_test_pod(pod: Json) -> bool:
+    """Whether take-pod-baseline or try-pod has created it."""
+    metadata = pod["metadata"]
+    return TEST_POD_LABEL in (metadata.get("labels") or {}) and metadata["namespace"] in TEST_POD_NAMESPACES
 
 
 def is_ready(pod: Json) -> bool:

@@ -24,6 +24,7 @@ from kubectl_upgrade.model.kubelet_config import KubeletConfig
 from kubectl_upgrade.model.machines import Machines
 from kubectl_upgrade.model.names import KUBERNETES_PACKAGES, MANIFESTS_FOLDER
 from kubectl_upgrade.model.nodes import MovingPod, NodeObject, Pdb
+from kubectl_upgrade.model.pod_test import PodTest
 from kubectl_upgrade.model.records import Backup, LastOutput, RunRecord, SavedConfigMaps
 from kubectl_upgrade.model.system import Boot, Host, ImageSeen, Offers, Packages, Reboot, System, Updates
 from kubectl_upgrade.model.unknown import NOT_ASKED, Maybe
@@ -182,6 +183,7 @@ class HostFacts:
     """those in the requested backup"""
     updates: Maybe[Updates] = NOT_ASKED
     reboot: Maybe[Reboot] = NOT_ASKED
+    pod_test: Maybe[PodTest] = NOT_ASKED
 
     @property
     def programs(self) -> frozenset[Version]:

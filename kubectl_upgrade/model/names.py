@@ -44,6 +44,12 @@ BASELINE_PATH = f"{LOCK_COLLECTION}/{BASELINE_NAME}"
 RESULTS_NAME = "upgrade-cp-last"
 RESULTS_PATH = f"{LOCK_COLLECTION}/{RESULTS_NAME}"
 
+# on a test pod; value: the short run ID
+TEST_POD_LABEL = "upgrade-cp/test-pod"
+# cli/rbac.yaml creates this namespace. Without it, test pods run in kube-system
+TEST_POD_NAMESPACE = "upgrade-cp-test-pods"
+TEST_POD_NAMESPACES = (TEST_POD_NAMESPACE, "kube-system")
+
 # environment variables that a hook gets
 HOOK_VARIABLES = tuple(
     f"UPGRADE_CP_{name}"

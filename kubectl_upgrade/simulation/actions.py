@@ -247,6 +247,8 @@ _OPTIONAL = {
     "restore-control-plane": r"etcd=3\.[0-9]{1,3}\.[0-9]{1,3}-[0-9]{1,3}",
     "restore-manifests": rf"etcd=3\.[0-9]{{1,3}}\.[0-9]{{1,3}}-[0-9]{{1,3}}|{_SPEED_UPS}",
     "rewrite-manifests": _SPEED_UPS,
+    "take-pod-baseline": r"\S+",
+    "try-pod": r"\S+",
     "try-control-plane": rf"{_BACKUP}|{_EMULATED}|{_MAY_LOSE}|{_NEW_MANIFEST}|add-ons=stay",
     **{f"{family}-{action}": "back" for family in _FAMILIES for action in _INSTALLING},
 }

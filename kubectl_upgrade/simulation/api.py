@@ -11,6 +11,7 @@ from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.simulation.client import Client
 from kubectl_upgrade.simulation.faults import Point, UnplannedError
 from kubectl_upgrade.simulation.node import Node
+from kubectl_upgrade.simulation.pinned_pods import schedule_pinned
 from kubectl_upgrade.simulation.status import present
 from kubectl_upgrade.simulation.store import CONFIG_MAPS, DEPLOYMENTS, NODES, PODS, Location, locate, received
 from kubectl_upgrade.world import Json
@@ -88,6 +89,8 @@ class SimulatedApi:
             created = self._cluster.store.create(at, body)
             self._client.landed(f"create {path}/{created['metadata']['name']}")
             self._cluster.store.collect_leases()
+            if at.collection == PODS:
+                schedule_pinned(self._cluster, created)
             return self._show(at, created)
 
     async def patch(self, path: str, body: Json) -> Json:
@@ -110,7 +113,7 @@ class SimulatedApi:
             at = _object(path)
             owned = self._cluster.store.own(at, uid, version)
             self._client.landed(f"delete {path}")
-            if at.collection == PODS:
+            if at.collection == PODS and owned["spec"].get("terminationGracePeriodSeconds") != 0:
                 self._cluster.workloads.end(owned)
             else:
                 self._cluster.store.delete(at, uid)
@@ -133,8 +136,10 @@ class SimulatedApi:
                     fix="check that the API server is running, then run apply again",
                     status=0,
                 )
-            if self._cluster.denied and _permission_for(call, path) in self._cluster.denied:
-                raise ApiError(f"{call} {path}: forbidden", status=403, reason="Forbidden")
+            if self._cluster.denied and (permission := _permission_for(call, path)) in self._cluster.denied:
+                verb, resource = permission.split()
+                message = f'{call} {path}: forbidden: User "ops" cannot {verb} resource "{resource}"'
+                raise ApiError(message, status=403, reason="Forbidden")
             yield server
 
 
@@ -145,8 +150,11 @@ def _requested_permission(review: Json) -> str:
 
 
 def _permission_for(call: str, path: str) -> str:
-    """The permission that a read needs, such as `list csinodes` or `get upgrade-cp-baseline`."""
-    return f"{call} {path.rpartition('/')[2]}" if call in {"get", "list"} else ""
+    """The permission that a read or a new pod needs, such as `list csinodes` or `get upgrade-cp-baseline`."""
+    last = path.rpartition("/")[2]
+    if call in {"create", "rehearse"} and last == "pods":
+        return "create pods"
+    return f"{call} {last}" if call in {"get", "list"} else ""
 
 
 def _object(path: str) -> Location:

@@ -6,7 +6,7 @@ import json
 from base64 import b64encode
 from collections.abc import Callable, Sequence
 
-from kubectl_upgrade.simulation import control_plane_facts, identity, objects, packages
+from kubectl_upgrade.simulation import control_plane_facts, identity, objects, packages, pod_test
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.control_plane_facts import NotObservedError
 from kubectl_upgrade.simulation.faults import UnplannedError
@@ -262,6 +262,7 @@ FACTS: dict[str, Callable[..., list[str]]] = {
     "images": packages.images_fact,
     "backups": _backups,
     "saved-config-maps": _saved_config_maps,
+    "pod-test": pod_test.fact,
     "updates": packages.updates_fact,
     "reboot": lambda _, __: ["boot 400000 60000"],
 }
@@ -290,6 +291,7 @@ _NOT_RECORDED = frozenset(
         "images",
         "backups",
         "saved-config-maps",
+        "pod-test",
         "updates",
         "reboot",
     }

@@ -292,6 +292,9 @@ class Node:
     """what a new pod cannot do here (`pod`: start, `service`, `dns`) → the error"""
     pod_baseline: dict[str, str] | None = None
     """the same, as take-pod-baseline has recorded it"""
+    pod_placement: tuple[str, ...] = ()
+    """the baseline's lines about the test pod's namespace and the node's taints"""
+    max_pods: int = 110
     work: list[asyncio.Task[None]] = field(default_factory=list)
     """tasks that a reboot cancels: actions, and static pods that the kubelet replaces"""
 

@@ -1,8 +1,13 @@
-"""The test pod on a simulated worker. `Node.pod_network_faults` says what does not work there."""
+"""The test pod on a simulated worker. `Node.pod_network_faults` says what does not work there.
+
+Without an outcome in their arguments, the actions are those of released versions, which started a static pod.
+"""
 
 from __future__ import annotations
 
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
+from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.node import Node
 
 # part of the test → what it is called, and what its failure is called
 _PARTS = {
@@ -13,36 +18,60 @@ _PARTS = {
 _TRIED = "Tried: a test pod got an IP address"
 
 
-async def take_pod_baseline(action: Action) -> None:
+def fact(_: ModelCluster, node: Node) -> list[str]:
+    """The output of the fact pod-test."""
+    baseline = [] if node.pod_baseline is None else [f"pod {node.pod_baseline.get('pod', 'ok')}", *node.pod_placement]
+    return ["image registry.k8s.io/pause:3.10", *baseline]
+
+
+async def take_pod_baseline(action: Action, outcome: str = "", *details: str) -> None:
     """Record what does not work before the run."""
     node = action.node
     async with action.phase("try"):
-        await action.takes(3, 5)
-        node.pod_baseline = dict(node.pod_network_faults)
+        if outcome == "skipped":
+            node.pod_baseline = {"pod": " ".join(details)}
+        else:
+            await action.takes(3, 5)
+            node.pod_baseline = _faults(action, *details[:1])
+        node.pod_placement = (f"namespace {details[1]}", f"taints {' '.join(details[2:])}") if outcome == "pod" else ()
         if _parts_to_try(action, node.pod_baseline):
             action.log(_TRIED)
 
 
-async def try_pod(action: Action, seconds: str) -> None:
+async def try_pod(action: Action, seconds: str, outcome: str = "", *details: str) -> None:
     """Wait until the parts work that worked in the baseline."""
     node = action.node
     async with action.phase("try"):
         if node.pod_baseline is None:
             action.log("Not tried: starting a pod: this node has no baseline")
             return
+        if outcome == "skipped" and "pod" not in node.pod_baseline:
+            action.log(f"Not tried: starting a pod: {' '.join(details)}")
+            return
         parts = _parts_to_try(action, node.pod_baseline)
         if not parts:
             return
+        if outcome == "unschedulable":
+            raise _regression("is not scheduled", "kube-scheduler does not place it here")
         end = action.cluster.now + int(seconds)
         await action.takes(1.5, 3)
-        while broken := [part for part in parts if part in node.pod_network_faults]:
+        while broken := [(part, why) for part, why in _faults(action, *details).items() if part in parts]:
             if action.cluster.now >= end:
-                what, why = _PARTS[broken[0]][1], node.pod_network_faults[broken[0]]
-                raise ActionFailedError(
-                    REFUSED, f"Failed: a test pod {what}, which worked on this node before the run: {why}"
-                )
+                part, why = broken[0]
+                raise _regression(_PARTS[part][1], why)
             await action.takes(1)
         action.log(_TRIED)
+
+
+def _faults(action: Action, uid: str = "") -> dict[str, str]:
+    """What the pod with this UID cannot do at the moment."""
+    if uid and all(pod["metadata"]["uid"] != uid for pod in action.cluster.store.pods_on(action.node.name)):
+        return {"pod": "the kubelet did not start it and logged no error"}
+    return dict(action.node.pod_network_faults)
+
+
+def _regression(what: str, why: str) -> ActionFailedError:
+    return ActionFailedError(REFUSED, f"Failed: a test pod {what}, which worked on this node before the run: {why}")
 
 
 def _parts_to_try(action: Action, baseline: dict[str, str]) -> list[str]:

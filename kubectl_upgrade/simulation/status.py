@@ -41,6 +41,7 @@ def _node(cluster: ModelCluster, obj: Json) -> Json:
             for kind in ("MemoryPressure", "DiskPressure", "PIDPressure")
         ]
         + [{"type": "Ready", "status": "True" if ready else "Unknown"}],
+        "allocatable": {"pods": str(node.max_pods), **obj.get("status", {}).get("allocatable", {})},
         "nodeInfo": {
             "architecture": "amd64",
             "bootID": node.boot_id,

@@ -10,7 +10,7 @@ from kubectl_upgrade.steps.base import SHOWN, Action, NodeTarget, Step, StepCont
 from kubectl_upgrade.steps.binaries import TRIED
 
 PASSED, _LEFT_OUT = TRIED
-_UNDO = "not needed: the node removes the pod, even if the step is killed or the node loses power"
+_UNDO = "not needed: the step deletes its pod, and the end of the run deletes the pod of an interrupted step"
 # how long the action may take beyond its waits for the pod
 _SPARE_SECONDS = 300
 
@@ -28,13 +28,15 @@ class TakePodBaseline(Step):
 
 @step("test the node with a pod", undo=_UNDO, non_disruptive=True, optional=True)
 class TryPod(Step):
-    """Start a static `pause` pod in kube-system, and require everything that worked in take-pod-baseline: the pod gets
-    an IP address, reaches the `kubernetes` Service and resolves that Service's name. No image is pulled. Each `apply`
-    tests the first workers of the pool that reach this step, until one has passed; the other workers skip it. After a
-    failure no more workers start, regardless of `maxFailures`.
+    """Create a `pause` pod that can only run on this node, and require everything that worked in take-pod-baseline:
+    kube-scheduler places the pod, and it gets an IP address, reaches the `kubernetes` Service and resolves that
+    Service's name. The pod tolerates the cordon and the taints that the node had before the run, but no new ones. No
+    image is pulled. Each `apply` tests the first workers of the pool that reach this step, until one has passed; the
+    other workers skip it. After a failure no more workers start, regardless of `maxFailures`.
     """
 
     timeout_seconds: Seconds = field(default=180, metadata=SHOWN)
+    """how long to wait for kube-scheduler, and then again for the pod and its network"""
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action | None:
         if not isinstance(target, Worker):

@@ -27,8 +27,6 @@ LASTING = (
     r"cp1:/etc/kubernetes/(admin|super-admin|controller-manager|scheduler)\.conf \.users\[.*\.client-\w+-data",
     # kubeadm's own backups
     r"\w+:/etc/kubernetes/tmp[/ ].*",
-    # the directory for the test pod, if the worker had none
-    r"w1:/etc/kubernetes/manifests owner and mode",
     # controllers that are new in the target
     r"serviceaccounts/[\w-]+ \.exists",
     r"(daemonsets|deployments)/[\w-]+ \.annotations\.(deprecated\.daemonset\.template\.generation|.*/revision)",

@@ -12,10 +12,11 @@ from typing import Any
 import pytest
 
 from kubectl_upgrade import node
+from kubectl_upgrade.engine.pod_test.manifest import pod_manifest
+from kubectl_upgrade.model.names import TEST_POD_LABEL
 from tests.e2e.actions import config_map
 from tests.e2e.figures import figure
 from tests.e2e.operator import FROM, TO, WAIVER, Operator, edit, stage
-from tests.lab import faults
 from tests.lab.lab import Lab
 from tests.lab.spec import Spec
 from tests.lab.until import until
@@ -26,6 +27,8 @@ pytestmark = pytest.mark.full
 
 BRIDGE = "/usr/lib/cni/bridge"
 DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
+PODS = "/api/v1/namespaces/kube-system/pods"
+AGENT_TAINT = {"key": "example.com/agent-not-ready", "effect": "NoSchedule"}
 MERGE = "application/merge-patch+json"
 REPLICAS = 4
 # where tests put the actions to run them without a plan
@@ -43,9 +46,13 @@ def cluster() -> Iterator[Lab]:
         lab.down()
 
 
+def pause_image(lab: Lab) -> str:
+    return lab.run("w1", "grep -om 1 'registry.k8s.io/pause:[0-9.]*' /etc/containerd/config.toml").out.strip()
+
+
 def deploy_shop(lab: Lab) -> None:
     """A Deployment without a PodDisruptionBudget."""
-    pause = lab.run("w1", "grep -o 'registry.k8s.io/pause:[0-9.]*' /etc/containerd/config.toml").out.strip()
+    pause = pause_image(lab)
     labels = {"app": "shop"}
     template = {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "shop", "image": pause}]}}
     spec = {"replicas": REPLICAS, "selector": {"matchLabels": labels}, "template": template}
@@ -70,16 +77,31 @@ def workers(lab: Lab) -> dict[str, tuple[str, bool]]:
     }
 
 
-def mirror_pods(lab: Lab) -> list[str]:
-    pods = lab.api.get("/api/v1/pods?labelSelector=app.kubernetes.io%2Fmanaged-by%3Dupgrade-cp")["items"]
-    return [pod["metadata"]["name"] for pod in pods]
+def listed_pods(lab: Lab) -> list[Any]:
+    return lab.api.get(f"/api/v1/pods?labelSelector={TEST_POD_LABEL}")["items"]
 
 
-def remains(lab: Lab, name: str) -> str:
-    """What is left of test pods, in the API and on this node."""
-    files = "find /etc/kubernetes/manifests /etc/tmpfiles.d -name '*try-pod*'"
-    processes = "grep -lszx UPGRADE_CP_TRY_POD=yes /proc/[0-9]*/environ"
-    return " ".join([*mirror_pods(lab), *lab.run(name, f"{files}; {processes}; true").out.split()])
+def processes(lab: Lab, name: str) -> str:
+    return lab.run(name, "grep -lszx UPGRADE_CP_TRY_POD=yes /proc/[0-9]*/environ; true").out.strip()
+
+
+def await_no_test_pod(lab: Lab, name: str) -> None:
+    assert listed_pods(lab) == []
+    until("the test pod's container to stop", 60, lambda: processes(lab, name))
+
+
+def create_test_pod(lab: Lab, name: str, lifetime_seconds: int) -> Any:
+    """Create the pod as the client does, and return its metadata."""
+    manifest = pod_manifest(
+        short_run_id="01234567",
+        node=name,
+        namespace="kube-system",
+        image=pause_image(lab),
+        tolerated=(),
+        lifetime_seconds=lifetime_seconds,
+    )
+    lab.api.must("POST", PODS, manifest)
+    return lab.api.get(f"{PODS}/{manifest['metadata']['name']}")["metadata"]
 
 
 def install_actions(lab: Lab, name: str) -> None:
@@ -98,50 +120,28 @@ def _needed() -> dict[str, bytes]:
     return {path: bundle[path] for path in paths}
 
 
-def start_failing_test(lab: Lab, name: str) -> None:
-    """Start try-pod as the unit `failing`, with a Service address that refuses connections, and wait for its pod."""
-    lab.run(name, f"sed -i 's/^service-address .*/service-address 127.0.0.1:1/' {SCRIPTS}/keep/pod-baseline")
-    lab.run(name, f"systemd-run --quiet --collect --unit=failing {ACT}/try-pod.sh 300")
-    until("the test pod", 30, lambda: "" if mirror_pods(lab) and "/proc/" in remains(lab, name) else "none runs")
+def test_the_kubelet_stops_the_pod_of_a_killed_client(cluster: Lab) -> None:
+    path = f"{PODS}/{create_test_pod(cluster, 'w2', 30)['name']}"
+    until("the pod to start", 30, lambda: "" if processes(cluster, "w2") else "it has no process")
+    until("its deadline", 120, lambda: processes(cluster, "w2"))
+    cluster.api.must("DELETE", path)
+    await_no_test_pod(cluster, "w2")
 
 
-def test_no_pod_is_left_after_a_kill_or_a_power_failure(cluster: Lab) -> None:
-    install_actions(cluster, "w2")
-    said = cluster.run("w2", f"{ACT}/take-pod-baseline.sh").out
-    assert "reached the Service kubernetes, resolved kubernetes.default.svc.cluster.local" in said
-    assert remains(cluster, "w2") == ""
-
-    start_failing_test(cluster, "w2")
-    cluster.run("w2", "systemctl kill --signal=KILL failing")
-    until("the pod of a killed action to be removed", 30, lambda: remains(cluster, "w2"))
-
-    start_failing_test(cluster, "w2")
-    faults.reboot(cluster, "w2")
-    cluster.wait_ready()
-    until("the pod to be removed after a power failure", 60, lambda: remains(cluster, "w2"))
-    cluster.run("w2", f"rm -r {SCRIPTS}")
-    cluster.wait_settled()
-
-
-def test_what_a_node_cannot_help_is_left_out(cluster: Lab) -> None:
+def test_dns_is_skipped_while_it_has_no_ready_pod(cluster: Lab) -> None:
     install_actions(cluster, "w1")
-    assert "resolved" in cluster.run("w1", f"{ACT}/take-pod-baseline.sh").out
+    pod = create_test_pod(cluster, "w1", 300)
+    said = cluster.run("w1", f"{ACT}/take-pod-baseline.sh pod {pod['uid']} kube-system").out
+    assert "reached the Service kubernetes, resolved kubernetes.default.svc.cluster.local" in said
     scale = "/apis/apps/v1/namespaces/kube-system/deployments/coredns/scale"
     cluster.api.must("PATCH", scale, {"spec": {"replicas": 0}}, MERGE)
     try:
-        no_pod = "the cluster's DNS has no Ready pod"
-        until("DNS to be left out", 60, lambda: "" if no_pod in cluster.run("w1", f"{ACT}/try-pod.sh 20").out else "no")
+        no_pod, try_pod = "the cluster's DNS has no Ready pod", f"{ACT}/try-pod.sh 20 pod {pod['uid']}"
+        until("DNS to be left out", 60, lambda: "" if no_pod in cluster.run("w1", try_pod).out else "no")
     finally:
         cluster.api.must("PATCH", scale, {"spec": {"replicas": 2}}, MERGE)
-
-    count = f"lib={SCRIPTS}/lib; . $lib/include.sh; include test-pod; count_free_slots; echo $free_slots"
-    pods = "/api/v1/pods?fieldSelector=spec.nodeName%3Dw1"
-
-    def miscounted() -> str:
-        free, there = int(cluster.run("w1", count).out), len(cluster.api.get(pods)["items"])
-        return "" if free == 110 - there else f"{free} free slots beside {there} pods"
-
-    until("the node's free slots", 30, miscounted)
+        cluster.api.must("DELETE", f"{PODS}/{pod['name']}")
+    await_no_test_pod(cluster, "w1")
     cluster.run("w1", f"rm -r {SCRIPTS}")
     cluster.wait_settled()
 
@@ -165,19 +165,28 @@ def test_a_broken_cni_plugin_stops_the_run_at_the_first_worker(cluster: Lab, tmp
     assert re.search(r'a test pod does not start, .*failed to find plugin "bridge"', stopped)
     assert workers(cluster) == {"w1": (TO, True), "w2": (FROM, False)}
     assert ready_replicas(cluster) == REPLICAS
-    assert remains(cluster, "w1") == ""
+    await_no_test_pod(cluster, "w1")
 
     broken.unlink()
     cluster.run("w1", f"mv {BRIDGE}.away {BRIDGE}")
+    taints = cluster.api.get("/api/v1/nodes/w1")["spec"]["taints"]
+    cluster.api.must("PATCH", "/api/v1/nodes/w1", {"spec": {"taints": [*taints, AGENT_TAINT]}}, MERGE)
+    stopped = operator.run("apply", str(plan), "--yes", *hooks, code=5).stderr
+    assert "untolerated taint" in stopped
+    assert f"{AGENT_TAINT['key']}:NoSchedule" in stopped
+
+    cluster.api.must("PATCH", "/api/v1/nodes/w1", {"spec": {"taints": taints}}, MERGE)
     finished = operator.run("apply", str(plan), "--yes", *hooks).stderr
     assert "try-pod skipped" not in finished
     assert workers(cluster) == {"w1": (TO, False), "w2": (TO, False)}
     await_shop(cluster)
-    assert remains(cluster, "w1") == remains(cluster, "w2") == ""
+    for name in ("w1", "w2"):
+        await_no_test_pod(cluster, name)
 
     report = json.loads(operator.run("report", "-o", "json").stdout)
     works = [(target["name"], work) for target in report["targets"] for work in target["works"]]
     assert [(name, work["how"]) for name, work in works if work["step"] == "try-pod"] == [
+        ("w1", "failed"),
         ("w1", "failed"),
         ("w1", "done"),
     ]

@@ -85,12 +85,14 @@ def test_the_documented_rights_are_enough_for_every_example(name: str) -> None:
 
 
 def test_every_documented_right_to_change_something_is_needed() -> None:
-    """Every granted change is needed by some example plan, by --surge, or by a Cluster with a topology."""
+    """Every granted change is needed by some example plan, --surge, the test pod, or a Cluster with a topology."""
     permissions = {right for name in PLANS for right in permissions_for(plan(name)) if right.verb in CHANGES}
     wanted = {(right.verb, right.group, right.resource) for right in permissions}
     wanted |= {
         ("patch", "cluster.x-k8s.io", "clusters"),
         ("patch", "apps", "deployments"),
+        ("create", "", "pods"),
+        ("delete", "", "pods"),
         ("create", "authorization.k8s.io", "selfsubjectaccessreviews"),
     }
     wanted |= {("patch", group, "machinedeployments") for group in ("cluster.x-k8s.io", "cluster.k8s.io")}

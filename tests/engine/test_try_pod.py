@@ -10,10 +10,13 @@ from kubectl_upgrade.engine.preparation import Preparation
 from kubectl_upgrade.engine.run_state.events import Note, StepBegins
 from kubectl_upgrade.engine.run_state.run import Limits, Stop
 from kubectl_upgrade.model.errors import StepError, StoppedError
+from kubectl_upgrade.model.names import TEST_POD_LABEL, TEST_POD_NAMESPACE
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions
+from kubectl_upgrade.simulation.admission import Webhook
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.restarts import leave
 from kubectl_upgrade.simulation.sample import sample
+from kubectl_upgrade.simulation.store import NAMESPACES
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support.operator import Operator, assert_upgraded, leftovers, when_stage_begins, when_step_begins
 
@@ -166,3 +169,126 @@ async def test_apply_replaces_the_baseline_of_prepare(operator: Operator) -> Non
     break_workers(operator, "dns", "a NetworkPolicy that was added since")
     await operator.apply(plan)
     assert_upgraded(operator.model)
+
+
+def taint(operator, node, key, effect="NoSchedule"):
+    spec = operator.model.node_object(operator.model.nodes[node])["spec"]
+    spec["taints"] = [*spec.get("taints", []), {"key": key, "effect": effect}]
+
+
+def untaint(operator, node, key):
+    spec = operator.model.node_object(operator.model.nodes[node])["spec"]
+    spec["taints"] = [one for one in spec["taints"] if one["key"] != key]
+
+
+def passed(operator):
+    tests = [record for record in operator.model.trace if record.action == "try-pod"]
+    return [record.node for record in tests if "Tried: " in record.output]
+
+
+def created_pods(operator):
+    changes = [change.what for change in operator.model.landed]
+    return [line for line in changes if line.startswith("create") and "upgrade-cp-try-pod" in line]
+
+
+async def pods_left(operator):
+    return await simulated_world(operator.model).cluster.list("/api/v1/pods", labels=TEST_POD_LABEL)
+
+
+async def test_a_new_taint_stops_the_run_with_the_schedulers_message(operator):
+    plan, agent = await operator.plan(), "node.cilium.io/agent-not-ready"
+    taint(operator, "w1", "dedicated")
+    when_step_begins(operator, "w1", "replace-kubelet", lambda: taint(operator, "w1", agent))
+    with pytest.raises(StepError, match="try-pod on w1") as caught:
+        await operator.apply(plan)
+    assert "untolerated taint" in str(caught.value)
+    assert f"{agent}:NoSchedule" in str(caught.value)
+    assert "dedicated" not in str(caught.value)
+    assert cordoned(operator) == ran(operator, "replace-kubelet") == ["w1"]
+    assert await pods_left(operator) == []
+    untaint(operator, "w1", agent)
+    await operator.apply(plan)
+    assert passed(operator) == ["w1"]
+
+
+async def test_a_node_without_allocatable_pods_stops_the_run(operator):
+    when_step_begins(operator, "w1", "try-pod", lambda: setattr(operator.model.nodes["w1"], "max_pods", 0))
+    with pytest.raises(StepError) as caught:
+        await operator.apply(await operator.plan())
+    assert "Too many pods" in str(caught.value)
+
+
+@pytest.mark.parametrize(
+    ("key", "effect", "seconds"),
+    [
+        ("node.cilium.io/agent-not-ready", "NoSchedule", 60),
+        ("ToBeDeletedByClusterAutoscaler", "NoSchedule", 9999),
+        ("soft", "PreferNoSchedule", 9999),
+    ],
+)
+async def test_a_temporary_or_harmless_taint_stops_nothing(operator, key, effect, seconds):
+    def add():
+        taint(operator, "w1", key, effect)
+        operator.model.later(seconds, lambda: untaint(operator, "w1", key))
+
+    when_step_begins(operator, "w1", "try-pod", add)
+    await operator.apply(await operator.plan())
+    assert passed(operator) == ["w1"]
+
+
+async def test_no_pod_is_created_on_a_node_that_is_nearly_full(operator):
+    model = operator.model
+    assert any("ReplicaSet" in str(pod["metadata"].get("ownerReferences")) for pod in model.store.pods_on("w1"))
+    model.nodes["w1"].max_pods = len(model.store.pods_on("w1")) + 2
+    await operator.apply(await operator.plan())
+    assert passed(operator) == ["w2"]
+    assert len(created_pods(operator)) == 4 + 1
+    assert "maximum number of pods" in notes(operator)[0]
+
+
+async def test_the_role_of_a_released_version_gets_one_warning_for_the_baseline(operator):
+    operator.model.denied.update({"create pods", f"get {TEST_POD_NAMESPACE}"})
+    await operator.apply(await operator.plan())
+    assert_upgraded(operator.model)
+    assert [line.startswith("warning") for line in notes(operator)] == [True, False, False, False]
+    assert all("permission to create pods" in line for line in notes(operator))
+
+
+@pytest.mark.parametrize("does", ["deny", "fail"])
+async def test_a_webhook_that_starts_to_refuse_the_pod_is_named_and_stops_nothing(operator, does):
+    webhook = Webhook(name="policy.test", kinds=frozenset({"Pod"}), does=does)
+    when_step_begins(operator, "w1", "try-pod", lambda: operator.model.admission.add(webhook))
+    await operator.apply(await operator.plan())
+    assert ["policy.test" in line for line in notes(operator)] == [True] * 3
+
+
+@pytest.mark.parametrize("namespace", ["kube-system", TEST_POD_NAMESPACE])
+async def test_pods_run_in_their_own_namespace_if_it_exists(operator, namespace):
+    if namespace == TEST_POD_NAMESPACE:
+        operator.model.store.add(NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": namespace}})
+    await operator.apply(await operator.plan())
+    assert [f"/namespaces/{namespace}/" in line for line in created_pods(operator)] == [True] * 6
+
+
+@pytest.mark.parametrize("action", ["take-pod-baseline", "try-pod"])
+@pytest.mark.parametrize("then", ["apply", "abort"])
+async def test_the_pod_of_a_killed_client_is_deleted(operator, action, then):
+    plan = await operator.plan_and_crash(Fault(kind="client-kill", action=action, node="w1"))
+    assert await pods_left(operator)
+    if then == "apply":
+        await operator.apply(plan)
+        assert passed(operator)[0] == "w1"
+    else:
+        await simulated_world(operator.model).clock.sleep(60)
+        await operator.abort()
+    assert await leftovers(operator.model) == []
+
+
+async def test_the_baseline_of_a_released_version_has_no_taints_so_all_are_tolerated(operator):
+    def forget():
+        operator.model.nodes["w1"].pod_placement = ()
+        taint(operator, "w1", "dedicated")
+
+    when_stage_begins(operator, "workers", forget)
+    await operator.apply(await operator.plan())
+    assert passed(operator) == ["w1"]

@@ -113,7 +113,7 @@ class RealCopy:
 
 
 @contextmanager
-def real_copy(directory: Path) -> Iterator[RealCopy]:
+def real_copy(directory: Path, admission: str = "--admission-control=") -> Iterator[RealCopy]:
     """Run etcd and the API server. A second call with the same directory finds the data of the first."""
     certificate, key = directory / "client-certificate", directory / "client-key"
     if not certificate.exists():
@@ -121,7 +121,7 @@ def real_copy(directory: Path) -> Iterator[RealCopy]:
         (directory / "certificate-authority").symlink_to("certificates/apiserver.crt")
         (directory / "bundle").symlink_to(NODE)
         (directory / "fence").write_text(" ".join(FENCE) + "\n")
-    with api_server(directory, f"--client-ca-file={certificate}", admission="--admission-control=") as access:
+    with api_server(directory, f"--client-ca-file={certificate}", admission=admission) as access:
         admin = access("admin")
         url = json.loads(Path(admin.kubeconfig).read_text())["clusters"][0]["cluster"]["server"]
         yield RealCopy(directory, admin, url)

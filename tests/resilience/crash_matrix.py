@@ -225,7 +225,12 @@ def _repeated(model: ModelCluster, expected: Undisturbed) -> str:
 
 
 def _succeeded(model: ModelCluster) -> Counter[FinishedAction]:
-    return Counter((record.node, record.action, record.args) for record in model.trace if record.exit_code == 0)
+    """The arguments of the test pod's actions are left out, because each pod has another UID."""
+    return Counter(
+        (record.node, record.action, () if record.action in {"take-pod-baseline", "try-pod"} else record.args)
+        for record in model.trace
+        if record.exit_code == 0
+    )
 
 
 def main(words: Sequence[str]) -> int:

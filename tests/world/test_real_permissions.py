@@ -19,7 +19,7 @@ from kubectl_upgrade.facts.add_ons import read_unmanaged_add_ons
 from kubectl_upgrade.facts.machine_trouble import rollout_trouble
 from kubectl_upgrade.model.errors import AccessError, ApiError, NodeUnreachableError
 from kubectl_upgrade.model.machines import ClusterTopology
-from kubectl_upgrade.model.names import BASELINE_NAME
+from kubectl_upgrade.model.names import BASELINE_NAME, TEST_POD_NAMESPACE
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_checked
@@ -40,7 +40,7 @@ Ask = Callable[[str, Question], Any]
 
 ROOT = Path(__file__).parents[2]
 DOCUMENTS = tuple(yaml.safe_load_all((ROOT / "docs/rbac.yaml").read_text()))
-# the last role, for --surge, is bound to nobody
+# The role for --surge is bound to nobody. tests/forecast/test_real_test_pod.py covers the one for the test pod.
 ROLES, BINDINGS = DOCUMENTS[:2], DOCUMENTS[2:4]
 RBAC = "/apis/rbac.authorization.k8s.io/v1"
 PLACES = (RBAC, f"{RBAC}/namespaces/kube-system")
@@ -65,8 +65,9 @@ LATER = {
     *(f"list {resource}.apps" for resource in ("daemonsets", "replicasets", "statefulsets")),
     *("list events", "list apiservices.apiregistration.k8s.io", "list csinodes.storage.k8s.io"),
 }
-# only a run uses these: tests/engine/test_health_gate.py has one without them
+# only a run uses these: test_health_gate.py and test_try_pod.py in tests/engine have one without them
 OF_A_RUN = {f"{verb} leases.coordination.k8s.io {BASELINE_NAME}" for verb in ("get", "patch", "delete")}
+OF_A_RUN.add(f"get namespaces {TEST_POD_NAMESPACE}")
 # only used while a removed API is served: tests/checks/test_removed_apis.py has a cluster without them
 OF_REMOVED_APIS = re.compile(r"list (.*\.(flowcontrol\.apiserver|networking|resource)|volumeattr.*)\.k8s\.io")
 ALL = "all"

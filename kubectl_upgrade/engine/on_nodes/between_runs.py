@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from kubectl_upgrade.engine.on_nodes.actions import ActionRunner, Attend, newest_attempt, unit_stem
+from kubectl_upgrade.engine.on_nodes.actions import ActionRunner, Attempt, Attend, newest_attempt, unit_stem
 from kubectl_upgrade.engine.on_nodes.fences import require_identity
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api, retry_ssh
@@ -39,6 +39,10 @@ class OpenNode:
     before: Maybe[HostFacts]
     """records of earlier actions"""
 
+    def last_attempt(self, step_id: StepId) -> Attempt | None:
+        """The step's last attempt by an earlier command."""
+        return newest_attempt(self.before, unit_stem(PREPARE_RUN_ID, step_id))
+
     async def act(
         self, step_id: StepId, action: Action, progress: Callable[[str], None], attend: Attend | None = None
     ) -> str:
@@ -52,7 +56,7 @@ class OpenNode:
             machine=self.machine,
             fence=FENCE,
             id=step_id,
-            last=newest_attempt(self.before, unit_stem(PREPARE_RUN_ID, step_id)),
+            last=self.last_attempt(step_id),
             progress=progress,
             command=self.command,
         )

@@ -7,8 +7,8 @@ from dataclasses import dataclass, replace
 
 from kubectl_upgrade.checks import CHECKS, CheckResult, blockers, run_checks
 from kubectl_upgrade.engine.on_nodes.fences import worked_on
-from kubectl_upgrade.engine.on_nodes.pod_test import is_baseline_stage
 from kubectl_upgrade.engine.on_nodes.recorded_progress import preparing_units, settled_targets, steps_by_units
+from kubectl_upgrade.engine.pod_test.in_run import is_baseline_stage
 from kubectl_upgrade.engine.run_state.history import History, JournalState
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api
 from kubectl_upgrade.facts.certificates import unrenewed_serving_certificates

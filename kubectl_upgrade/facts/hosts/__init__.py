@@ -15,6 +15,7 @@ from kubectl_upgrade.facts.hosts import (
     machine,
     manifests,
     packages,
+    pod_test,
     reboot,
     rendered,
     runs,
@@ -57,6 +58,7 @@ FACTS: Mapping[str, Callable[[FactOutput], object]] = {
     "images": packages.images,
     "backups": runs.backups,
     "saved-config-maps": runs.saved_config_maps,
+    "pod-test": pod_test.pod_test,
     "updates": packages.updates,
     "reboot": reboot.reboot,
 }
@@ -78,6 +80,7 @@ ON_DEMAND = frozenset(
         "images",
         "backups",
         "saved-config-maps",
+        "pod-test",
         "updates",
         "reboot",
     }

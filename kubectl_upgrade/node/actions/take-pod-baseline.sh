@@ -1,6 +1,8 @@
 #!/bin/sh
 # Before anything changes, record what a test pod can do on this worker: try-pod requires only that. A part that does not work
 # is reported in a line `Not tried: …`, and is not a failure.
+#
+# Arguments: `pod UID NAMESPACE TAINT_ID…` if kube-scheduler has placed the pod here, or `skipped REASON…`.
 
 . "${0%/*}/../lib/action.sh"
 include test-pod-network
@@ -15,11 +17,22 @@ keeps_working() {
     retry_for 4 0.2 "$@" && sleep 0.5 && "$@" && sleep 0.5 && "$@"
 }
 
-if ! { can_start_pod && start_pod && await_pod 30; }; then
-    echo "pod $why" | save_state pod-baseline || exit 1
+# no_pod WHY
+no_pod() {
+    echo "pod $1" | save_state pod-baseline || exit 1
     passed_baseline pod
     exit 0
-fi
+}
+
+check_argument OUTCOME "${1-}" 'pod|skipped'
+[ "$1" = pod ] || { shift && no_pod "$*"; }
+check_argument UID "${2-}" "$uid_pattern"
+check_argument NAMESPACE "${3-}" '[a-z0-9-]{1,63}'
+pod_uid=$2 namespace=$3
+shift 3
+for taint; do check_argument TAINT_ID "$taint" '[0-9a-f]{12}'; done
+
+await_pod 30 || no_pod "$why"
 service_address=$(find_service_address)
 service=$(outcome keeps_working reaches_service "$service_address")
 dns=ok
@@ -29,7 +42,8 @@ pod ok
 service $service
 service-address $service_address
 dns $dns
-mirror $(outcome has_mirror_pod)
+namespace $namespace
+taints $*
 END
 report_test_pod "$service" "$dns"
 passed_baseline service

@@ -1,11 +1,15 @@
 #!/bin/sh
-# Start a test pod on this worker, and require what worked in take-pod-baseline. The CNI plugin and kube-proxy may still be
+# Test a pod on this worker, and require what worked in take-pod-baseline. The CNI plugin and kube-proxy may still be
 # starting, so the whole test may take SECONDS. A part that is skipped is reported in a line `Not tried: …`, and is not a failure.
+#
+# Arguments: SECONDS, then `pod UID` if kube-scheduler has placed the pod here, `unschedulable`, or `skipped REASON…`.
 
 . "${0%/*}/../lib/action.sh"
 include test-pod-network
 
 check_argument SECONDS "$1" '[1-9][0-9]{0,5}'
+check_argument OUTCOME "${2-}" 'pod|unschedulable|skipped'
+[ "$2" != pod ] || check_argument UID "${3-}" "$uid_pattern"
 end=$(($(seconds_since_boot) + $1))
 
 # After a late start, each part still gets a few attempts.
@@ -26,11 +30,6 @@ regression() {
         "check $2, then apply again. To continue without the test on this node, run there: sudo rm $baseline"
 }
 
-# Some CNI plugins need the mirror pod, and an admission webhook may refuse it because its own pod was on this node.
-is_newly_refused() {
-    [ "$(in_baseline mirror)" = ok ] && refusal=$(kubelet_error 'Failed creating a mirror pod') && ! has_mirror_pod
-}
-
 # The DNS pods that the drain evicted may be waiting for this very node.
 dns_is_decided() {
     resolves_name && dns=ok && return 0
@@ -40,13 +39,15 @@ dns_is_decided() {
 
 [ -e "$baseline" ] || { not_tried pod "this node has no baseline" && exit 0; }
 passed_baseline pod || exit 0
-{ can_start_pod && start_pod; } || { not_tried pod "$why" && exit 0; }
-if ! await_pod "$1"; then
-    not_started=$why
-    ! is_newly_refused || { not_tried pod "the API server refuses its mirror pod: $refusal" && exit 0; }
-    why=$not_started
-    regression "does not start" "the CNI plugin and the container runtime on this node (journalctl -u kubelet)"
-fi
+case $2 in
+    skipped) shift 2 && not_tried pod "$*" && exit 0 ;;
+    unschedulable)
+        why="kube-scheduler does not place it here"
+        regression "is not scheduled" "the node's taints, conditions and allocatable pods (kubectl describe node)"
+        ;;
+esac
+pod_uid=$3
+await_pod "$1" || regression "does not start" "the CNI plugin and the container runtime on this node (journalctl -u kubelet)"
 service='' dns=''
 if passed_baseline service; then
     retry_for "$(seconds_left)" 0.2 reaches_service "$(in_baseline service-address)" ||

@@ -1,19 +1,19 @@
 # What the test pod can do on the network. `pause` has no tools, so the node's own run in the pod's network namespace.
 # Functions that return 1 leave the reason in `why`.
 
-include test-pod
+include kubelet-api test-pod
 
-# One line for each part of the test: `pod`, `service` or `dns`, then `ok` or why it failed. `service-address HOST:PORT`, and
-# `mirror ok` if the API server admitted the mirror pod.
+# One line for each part of the test: `pod`, `service` or `dns`, then `ok` or why it failed. If the pod has started, also
+# `service-address HOST:PORT`, its `namespace`, and the IDs of the node's `taints`. The fact pod-test reads this file too.
 baseline=$UPGRADE_CP_KEEP/pod-baseline
 
 in_pod_network() {
-    timeout 10 nsenter "--net=/proc/$pod_pid/ns/net" "$@" </dev/null 7<&-
+    timeout 10 nsenter "--net=/proc/$pod_pid/ns/net" "$@" </dev/null
 }
 
 # Sets `pod_address`.
 pod_is_running() {
-    find_pod_process || { touch_pod_manifest; return 1; }
+    find_pod_process || return 1
     pod_address=$(in_pod_network ip -o address show scope global 2>/dev/null | awk '{ sub("/.*", "", $4); print $4; exit }')
     [ -n "$pod_address" ]
 }
@@ -24,7 +24,7 @@ await_pod() {
     if find_pod_process; then
         why="it runs without an IP address"
     else
-        why=$(kubelet_error 'Error syncing pod') || why="the kubelet did not start it within $1 s and logged no error"
+        why=$(kubelet_error $(($1 + 30))) || why="the kubelet did not start it within $1 s and logged no error"
     fi
     return 1
 }
@@ -54,7 +54,7 @@ reaches_service() {
 resolves_name() {
     local resolver domain servers
     resolver=$(timeout 5 cat "/proc/$pod_pid/root/etc/resolv.conf" 2>/dev/null)
-    domain=$(printf '%s\n' "$resolver" | sed -n 's/^search kube-system\.svc\.\([A-Za-z0-9.-]*\).*/\1/p')
+    domain=$(printf '%s\n' "$resolver" | sed -n 's/^search [a-z0-9-]*\.svc\.\([A-Za-z0-9.-]*\).*/\1/p')
     servers=$(printf '%s\n' "$resolver" | grep -Ex 'nameserver [0-9A-Fa-f.:]+')
     if [ -z "$domain" ] || [ -z "$servers" ]; then
         why="the pod's resolv.conf does not point to the cluster's DNS"

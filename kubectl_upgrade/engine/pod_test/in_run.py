@@ -7,6 +7,8 @@ from dataclasses import dataclass, field
 from functools import partial
 
 from kubectl_upgrade.engine.on_nodes.step_call import StepCall, action_runner
+from kubectl_upgrade.engine.pod_test.runner import PodTestRunner
+from kubectl_upgrade.engine.pod_test.scheduling import PodScheduling
 from kubectl_upgrade.engine.run_state.run import step_context
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.planfile.plan import Stage
@@ -52,18 +54,45 @@ def skips_pod_test(call: StepCall[TryPod]) -> bool:
     return any(outcomes) or len(outcomes) >= _MOST_UNTESTED
 
 
+async def run_pod_baseline(call: StepCall[TakePodBaseline]) -> None:
+    """Run take-pod-baseline."""
+    await _run_with_pod(call)
+
+
 async def run_pod_test(call: StepCall[TryPod]) -> None:
     """Run try-pod, and remember whether it could test this worker. Its failure stops the run even within maxFailures,
     because the next workers of the pool would get the same change.
     """
+    try:
+        lines = await _run_with_pod(call)
+    except StepError:
+        call.run.stop.ask(f"stopped because {call.stage_target} failed")
+        raise
+    _outcomes_in_pool(call).append(any(line.startswith(PASSED) for line in lines))
+
+
+async def _run_with_pod(call: StepCall[TakePodBaseline | TryPod]) -> list[str]:
+    """Run the step, and return its action's output."""
     run = call.run
     async with action_runner(call) as (runner, action):
-        try:
-            await call.step.run(step_context(run, call.target, call.id, partial(runner, action), call.recorded.append))
-        except StepError:
-            run.stop.ask(f"stopped because {call.stage_target} failed")
-            raise
-    _outcomes_in_pool(call).append(any(line.startswith(PASSED) for line in runner.printed.lines))
+        scheduling = PodScheduling(
+            cluster=run.cluster,
+            clock=run.world.clock,
+            short_run_id=run.short_id,
+            node=call.target.name,
+            progress=runner.progress,
+        )
+        pod_test = PodTestRunner(
+            nodes=runner.nodes,
+            machine=runner.machine,
+            scheduling=scheduling,
+            act=runner,
+            last=runner.last,
+            warn=run.notify_once,
+        )
+        act = partial(pod_test.run, call.step, action)
+        await call.step.run(step_context(run, call.target, call.id, act, call.recorded.append))
+    return runner.printed.lines
 
 
 def _outcomes_in_pool(call: StepCall[TryPod]) -> list[bool]:

@@ -1,0 +1,5 @@
+"""The test pod of take-pod-baseline and try-pod.
+
+The client creates the pod through the API and waits for kube-scheduler to place it (`scheduling.py`, `manifest.py`).
+The step's action then tests it on the node (`runner.py`). `in_run.py` chooses the workers that are tested.
+"""

@@ -1,0 +1,90 @@
+"""The test pod's manifest, and the taints that it tolerates."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from hashlib import sha256
+
+from kubectl_upgrade.model.names import TEST_POD_LABEL
+from kubectl_upgrade.world import Json
+
+NAME_PREFIX = "upgrade-cp-try-pod"
+# The cordon, and the taints of autoscalers that want to remove a drained node. They say nothing about its health.
+_ALWAYS_TOLERATED = ("node.kubernetes.io/unschedulable", "ToBeDeletedByClusterAutoscaler", "karpenter.sh/disrupted")
+
+
+def pod_name(short_run_id: str, node: str) -> str:
+    """The same for every attempt of a run, so that a resumed run finds the pod."""
+    return f"{NAME_PREFIX}-{short_run_id}-{_short_hash(node)}"
+
+
+def blocking_taints(node: Json) -> list[Json]:
+    """The taints that keep the test pod off this Node unless they were there before the run."""
+    taints = node.get("spec", {}).get("taints") or ()
+    return [one for one in taints if one["effect"] != "PreferNoSchedule" and one["key"] not in _ALWAYS_TOLERATED]
+
+
+def taint_name(taint: Json) -> str:
+    """As `kubectl taint` writes it, without the value."""
+    return f"{taint['key']}:{taint['effect']}"
+
+
+def taint_id(taint: Json) -> str:
+    """Identifies a taint in a node's baseline. Its name can be too long for an argument of an action."""
+    return _short_hash(taint_name(taint))
+
+
+def pod_manifest(  # noqa: PLR0913 - everything that differs between test pods
+    *, short_run_id: str, node: str, namespace: str, image: str, tolerated: Sequence[Json], lifetime_seconds: int
+) -> Json:
+    """A pod that meets the `restricted` Pod Security Standard, and that kube-scheduler can only place on this node."""
+    on_node = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": [node]}]}
+    container = {
+        "name": "pause",
+        "image": image,
+        "imagePullPolicy": "Never",
+        # node/lib/test-pod.sh tells the container from the sandbox by this variable
+        "env": [{"name": "UPGRADE_CP_TRY_POD", "value": "yes"}],
+        # Zero requests fit on any node. Quotas and policies often require all four values.
+        "resources": {"requests": {"cpu": "0", "memory": "0"}, "limits": {"cpu": "250m", "memory": "64Mi"}},
+        "securityContext": {
+            "allowPrivilegeEscalation": False,
+            "readOnlyRootFilesystem": True,
+            "capabilities": {"drop": ["ALL"]},
+        },
+    }
+    return {
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "metadata": {
+            "name": pod_name(short_run_id, node),
+            "namespace": namespace,
+            "labels": {
+                "app.kubernetes.io/name": "try-pod",
+                "app.kubernetes.io/managed-by": "upgrade-cp",
+                TEST_POD_LABEL: short_run_id,
+            },
+            "annotations": {"cluster-autoscaler.kubernetes.io/safe-to-evict": "true"},
+        },
+        "spec": {
+            "affinity": {
+                "nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [on_node]}}
+            },
+            "tolerations": [
+                *({"key": key, "operator": "Exists"} for key in _ALWAYS_TOLERATED),
+                *({"key": one["key"], "operator": "Exists", "effect": one["effect"]} for one in tolerated),
+            ],
+            # if the client is killed, the kubelet stops the pod
+            "activeDeadlineSeconds": lifetime_seconds,
+            # a deletion does not wait for the kubelet, which cannot finish it while the CNI plugin is broken
+            "terminationGracePeriodSeconds": 0,
+            "automountServiceAccountToken": False,
+            "enableServiceLinks": False,
+            "securityContext": {"runAsNonRoot": True, "runAsUser": 65535, "seccompProfile": {"type": "RuntimeDefault"}},
+            "containers": [container],
+        },
+    }
+
+
+def _short_hash(text: str) -> str:
+    return sha256(text.encode()).hexdigest()[:12]

@@ -1,0 +1,24 @@
+"""What a worker reports for its test pod."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PodBaseline:
+    """The conditions under which a test pod ran on the node before the run."""
+
+    namespace: str
+    taints: tuple[str, ...] | None
+    """IDs of the node's taints; None in the baseline of an earlier release, which did not record them"""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PodTest:
+    """A node that can test a pod (pod-test.sh)."""
+
+    image: str
+    """the container runtime's sandbox image"""
+    baseline: PodBaseline | None
+    """None unless a pod has started in the baseline"""
