@@ -8,6 +8,9 @@ import re
 import signal
 import subprocess
 import time
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from datetime import datetime
 from pathlib import Path
 
 import pytest
@@ -15,100 +18,122 @@ import pytest
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.engine.run_state.api_reachable import STATUS_SECONDS
 from kubectl_upgrade.engine.run_state.retry import retry_api, retry_ssh
-from kubectl_upgrade.model.errors import AccessError
 from kubectl_upgrade.world import Machine, RealClock, World
 from kubectl_upgrade.world.hooks import HooksDirectory
 from kubectl_upgrade.world.kubeconfig import KubernetesOptions
 from kubectl_upgrade.world.kubernetes import KubernetesCluster
+from kubectl_upgrade.world.pending import open_waits, waiting
 from kubectl_upgrade.world.ssh import Ssh
 from kubectl_upgrade.world.ssh_options import SshOptions
 from kubectl_upgrade.world.state import DirectoryState
 from tests.cli.program import PROGRAM
+from tests.support import golden
 from tests.support.local_node import stub
 from tests.world.api_server import closed_url, kubeconfig, serving
 
 __all__ = ["stub"]  # a fixture
 
-from collections.abc import Awaitable, Callable
-
 _TIME = r"\d\d:\d\d:\d\d"
+REQUEST_SECONDS, HOUR = 100, 3600
 CLOCK = RealClock()
 PLAN = Path(__file__).parents[2] / "plans" / "single-control-plane.yaml"
 
 
-def printed_lines(
-    folder: Path, ask: Callable[[World], Awaitable[object]], capsys: pytest.CaptureFixture[str], url: str = "", **more
-) -> list[str]:
-    """The lines printed while a command runs `ask`, which fails."""
-    path = kubeconfig(folder, url or "https://127.0.0.1:1", {"token": "t"})
-    cluster = KubernetesCluster(KubernetesOptions(kubeconfig=path, **more))
+def first_line(directory: Path, ask: Callable[[World], Awaitable[object]], capsys, url="", seconds=50) -> str:
+    """The first line that a command prints while it waits for `ask`; empty if there is none after `seconds`.
+
+    The wait is then cancelled. No test depends on a timeout that could expire first on a busy machine.
+    """
+    # The thread of a request that an earlier test cancelled may not have ended yet.
+    end = time.monotonic() + 60
+    while open_waits():
+        assert time.monotonic() < end, open_waits()
+        asyncio.run(asyncio.sleep(0.05))
+    path = kubeconfig(directory, url or "https://127.0.0.1:1", {"token": "t"})
     world = World(
         nodes=Ssh(SshOptions()),
-        cluster=cluster,
+        cluster=KubernetesCluster(KubernetesOptions(kubeconfig=path, request_timeout_seconds=REQUEST_SECONDS)),
         clock=CLOCK,
-        state=DirectoryState(folder),
-        hooks=HooksDirectory(folder),
+        state=DirectoryState(directory),
+        hooks=HooksDirectory(directory),
     )
-    with pytest.raises(AccessError):
-        wait_for(world, ask(world))
-    captured = capsys.readouterr()
-    assert captured.out == ""
-    return captured.err.splitlines()
+
+    async def until_a_line_is_printed() -> str:
+        work, end = asyncio.ensure_future(ask(world)), time.monotonic() + seconds
+        while not (captured := capsys.readouterr()).err and time.monotonic() < end:
+            assert captured.out == ""
+            assert not work.done(), work.result()
+            await asyncio.sleep(0.05)
+        work.cancel()
+        with suppress(asyncio.CancelledError):
+            await work
+        assert captured.out == ""
+        return captured.err.partition("\n")[0]
+
+    return wait_for(world, until_a_line_is_printed())
+
+
+def seconds_until_timeout(text: str) -> float:
+    """Both times are printed in whole seconds, so this can be off by one."""
+    since, until = (datetime.strptime(f"{found}Z", "%H:%M:%S%z") for found in re.findall(_TIME, text)[:2])
+    return (until - since).seconds
 
 
 def test_a_server_that_never_answers_is_reported(tmp_path, capsys) -> None:
     with serving() as api:
         api.answers = ["hang"]
-        lines = printed_lines(
-            tmp_path, lambda world: world.cluster.get("/version"), capsys, api.url, request_timeout_seconds=3.0
-        )
-        assert len(lines) == 1
-        assert re.fullmatch(rf"waiting for {api.url} \(since {_TIME}, timeout at {_TIME} UTC\)", lines[0])
+        line = first_line(tmp_path, lambda world: world.cluster.get("/version"), capsys, api.url)
+    golden.check(line, api.url)
+    assert seconds_until_timeout(line) == pytest.approx(REQUEST_SECONDS, abs=10)
 
 
 def test_a_refusing_server_is_reported_with_the_time_of_the_last_try(tmp_path, capsys) -> None:
-    (line,) = printed_lines(tmp_path, lambda world: retry_api(CLOCK, lambda: world.cluster.get("/version"), 3), capsys)
-    assert line.startswith("cannot reach https://127.0.0.1:1: connection refused (since ")
+    line = first_line(
+        tmp_path, lambda w: retry_api(CLOCK, lambda: w.cluster.get("/version"), 2 * REQUEST_SECONDS), capsys
+    )
+    golden.check(line, "https://127.0.0.1:1")
+    assert seconds_until_timeout(line) == pytest.approx(2 * REQUEST_SECONDS, abs=10)
 
 
 def test_a_silent_server_is_given_up_after_the_last_try(tmp_path, capsys) -> None:
     with serving() as api:
         api.answers = ["hang"]
-        (line, *_) = printed_lines(
-            tmp_path,
-            lambda world: retry_api(CLOCK, lambda: world.cluster.get("/version"), 4),
-            capsys,
-            api.url,
-            request_timeout_seconds=3.0,
+        line = first_line(
+            tmp_path, lambda world: retry_api(CLOCK, lambda: world.cluster.get("/version"), HOUR), capsys, api.url
         )
-    since, until = (time.strptime(found, "%H:%M:%S") for found in re.findall(_TIME, line))
-    assert (time.mktime(until) - time.mktime(since)) % 86400 in {4, 5}
+    assert seconds_until_timeout(line) > 2 * REQUEST_SECONDS
 
 
 def test_a_node_that_never_answers_is_reported(tmp_path, capsys, stub) -> None:
     stub("case $* in *-O*) ;; *) exec sleep 60 ;; esac")
-    machines = [Machine(name, "192.0.2.1") for name in ("w1", "w2")]
+    machine = Machine("w1", "192.0.2.1")
+    line = first_line(tmp_path, lambda world: world.nodes.call(machine, "looking", [], b"true", 60), capsys)
+    golden.check(line, "w1 (192.0.2.1)")
 
-    async def ask(world: World) -> None:
-        await asyncio.gather(*(world.nodes.call(machine, "looking", [], b"true", 3) for machine in machines))
 
-    (line,) = printed_lines(tmp_path, ask, capsys)
-    assert line.startswith("waiting for w1 (192.0.2.1) over ssh, and for 1 more (since ")
+def test_of_several_waits_the_oldest_is_named_and_the_others_are_counted(tmp_path, capsys) -> None:
+    async def ask(_world: World) -> None:
+        # Both are already overdue. Real requests would become overdue one after the other.
+        with waiting("waiting for w1", 60, usual_seconds=-10), waiting("waiting for w2", 60, usual_seconds=-10):
+            await asyncio.sleep(60)
+
+    golden.check(first_line(tmp_path, ask, capsys), "w1")
 
 
 def test_further_tries_to_reach_a_node_are_reported(tmp_path, capsys, stub) -> None:
     stub("echo 'Connection refused' >&2; exit 255")
     machine = Machine("w1", "192.0.2.1")
-    (line,) = printed_lines(
-        tmp_path, lambda world: retry_ssh(CLOCK, lambda: world.nodes.call(machine, "looking", [], b"", 9), 3), capsys
+    line = first_line(
+        tmp_path, lambda world: retry_ssh(CLOCK, lambda: world.nodes.call(machine, "looking", [], b"", 60)), capsys
     )
-    assert line.startswith("looking on w1 (192.0.2.1): the ssh connection was refused; ssh: ")
+    golden.check(line, "w1 (192.0.2.1)", "Connection refused")
 
 
 def test_a_long_request_is_not_reported_as_late(tmp_path, capsys, stub) -> None:
     stub("case $* in *-O*) ;; *) exec sleep 60 ;; esac")
     machine = Machine("w1", "192.0.2.1")
-    assert printed_lines(tmp_path, lambda world: world.nodes.call(machine, "waiting", [], b"", 3, 3), capsys) == []
+    line = first_line(tmp_path, lambda world: world.nodes.call(machine, "waiting", [], b"", 60, 60), capsys, seconds=3)
+    assert line == ""
 
 
 @pytest.mark.parametrize("words", [("abort",), ("status",), ("diff", str(PLAN))], ids=lambda words: words[0])
@@ -117,8 +142,7 @@ def test_without_a_known_run_a_closed_port_fails_within_seconds(words, tmp_path)
     environment = os.environ | {"XDG_STATE_HOME": str(tmp_path)}
     done = subprocess.run(argv, env=environment, capture_output=True, text=True, check=False, timeout=120)
     assert done.returncode == 6
-    since, until = (time.strptime(found, "%H:%M:%S") for found in re.findall(_TIME, done.stderr))
-    assert (time.mktime(until) - time.mktime(since)) % 86400 <= STATUS_SECONDS + 1
+    assert seconds_until_timeout(done.stderr) <= STATUS_SECONDS + 1
 
 
 def test_ctrl_c_ends_a_waiting_command_at_once(tmp_path) -> None:

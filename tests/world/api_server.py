@@ -57,6 +57,8 @@ class Api:
     """seconds, sent with a 429"""
     together: threading.Barrier = field(default_factory=lambda: threading.Barrier(1))
     """how many requests `wait` for each other"""
+    stopped: threading.Event = field(default_factory=threading.Event)
+    """ends the requests that `hang`"""
 
 
 class _Handler(BaseHTTPRequestHandler):
@@ -74,7 +76,8 @@ class _Handler(BaseHTTPRequestHandler):
             self.close_connection = True
             return
         if answer == "hang":
-            self.rfile.read(1)
+            self.api.stopped.wait()
+            self.close_connection = True
             return
         if answer == "wait":
             self.api.together.wait(60)
@@ -128,8 +131,11 @@ def serving(*, asks_for_certificates: Path | None = None) -> Iterator[Api]:
         made.url = f"https://127.0.0.1:{server.server_address[1]}"
         server.daemon_threads = True
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
-        yield made
-        server.shutdown()
+        try:
+            yield made
+        finally:
+            made.stopped.set()
+            server.shutdown()
 
 
 def closed_url() -> str:
