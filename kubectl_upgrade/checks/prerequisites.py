@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on, systems
 from kubectl_upgrade.model.facts import Facts
@@ -13,11 +13,13 @@ from kubectl_upgrade.packages import DNF, ZYPPER
 # Of the binaries that system.sh looks for, these are needed only on some nodes. Every node needs the others.
 _FOR_RPM = frozenset({"cpio", "rpm2cpio"})
 _FOR_CONTROL_PLANES = frozenset({"tar", "ss", "pgrep"})
-_FOR_TRIAL = frozenset({"fallocate", "mkfs.ext4"})
+# trial-possible reports these
+FOR_TRIAL = frozenset({"ctr", "fallocate", "gzip", "mkfs.ext4"})
 # binaries whose package has another name
 _PACKAGES = {
     "awk": "gawk",
     "cmp": "diffutils",
+    "ctr": "containerd",
     "ip": "iproute2 (iproute with dnf)",
     "ss": "iproute2 (iproute with dnf)",
     "mkfs.ext4": "e2fsprogs",
@@ -28,27 +30,29 @@ _PACKAGES = {
 }
 
 
-@Check(levels=(Level.BLOCKER, Level.WARN), reads=("nodes",), on_nodes=("host", "packages", "system"))
+def install_hint(binaries: Iterable[str]) -> str:
+    """Name the packages that have these binaries."""
+    return f"install {', '.join(sorted({_PACKAGES.get(name, name) for name in binaries}))}"
+
+
+@Check(levels=(Level.BLOCKER,), reads=("nodes",), on_nodes=("host", "packages", "system"))
 def required_binaries(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     """Every node has the binaries that the steps call.
 
     A minimal installation of RHEL has no tar, so the backup of etcd fails. Without cmp, every file in /etc/kubernetes
     would count as changed.
     """
-    alike = defaultdict[tuple[Level, tuple[str, ...]], list[str]](list)
+    alike = defaultdict[tuple[str, ...], list[str]](list)
     for node, host, system in systems(facts):
-        missing = set(system.missing_binaries)
+        missing = set(system.missing_binaries) - FOR_TRIAL
         if not (isinstance(host.packages, Packages) and host.packages.family in {DNF.name, ZYPPER.name}):
             missing -= _FOR_RPM
         if not node.control_plane:
-            missing -= _FOR_CONTROL_PLANES | _FOR_TRIAL
-        for level, binaries in ((Level.BLOCKER, missing - _FOR_TRIAL), (Level.WARN, missing & _FOR_TRIAL)):
-            if binaries:
-                alike[level, tuple(sorted(binaries))].append(node.name)
-    for (level, names), nodes in alike.items():
-        effect = "" if level is Level.BLOCKER else ", so an upgrade skips its trial, and the trial of a rollback fails"
-        packages = ", ".join(sorted({_PACKAGES.get(name, name) for name in names}))
-        yield finding_on(nodes, level, f"not installed: {', '.join(names)}{effect}", f"install {packages}")
+            missing -= _FOR_CONTROL_PLANES
+        if missing:
+            alike[tuple(sorted(missing))].append(node.name)
+    for names, nodes in alike.items():
+        yield finding_on(nodes, Level.BLOCKER, f"not installed: {', '.join(names)}", install_hint(names))
 
 
 @Check(levels=(Level.BLOCKER,), reads=("nodes",), on_nodes=("host", "system"))

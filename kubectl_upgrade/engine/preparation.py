@@ -17,10 +17,10 @@ from kubectl_upgrade.engine.schedule import for_each_target
 from kubectl_upgrade.forecast.result import Forecast
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
+from kubectl_upgrade.model.tagged_lines import Tag, tagged
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage, StepId
 from kubectl_upgrade.planfile.targets import node_targets, targets_of
 from kubectl_upgrade.steps.base import NodeTarget, Target, WholeCluster, machine
-from kubectl_upgrade.steps.binaries import TRIED
 from kubectl_upgrade.steps.etcd import BackupEtcd
 from kubectl_upgrade.steps.forecast import ForecastDrains
 from kubectl_upgrade.steps.pod_test import TakePodBaseline
@@ -104,7 +104,7 @@ class Preparation:
                     output = await self._pod_test(opened, step_id).run(planned.step, action)
                 else:
                     output = await act()
-                node.tried += [line for line in output.splitlines() if line.startswith(TRIED)]
+                node.tried += tagged(output.splitlines(), Tag.TRIED, Tag.NOT_TRIED)
             self.watch(StepEnds(step_id, "done", clock.monotonic() - began))
 
     def _pod_test(self, opened: OpenNode, step_id: StepId) -> PodTestRunner:

@@ -57,6 +57,11 @@ class Forecast:
     workloads: Mapping[Workload, Mapping[Effect, int]] = field(default_factory=dict)
     """every workload that the rehearsed drains move, with its effects and their numbers of pods"""
 
+    @property
+    def skipped(self) -> bool:
+        """Whether nothing could be rehearsed. `incomplete` says why."""
+        return bool(self.incomplete) and not self.rehearsed and not self.workloads
+
     def having(self, kind: Kind) -> list[Workload]:
         """The workloads with an effect of this kind."""
         return [workload for workload in self._affected() if any(e.kind == kind for e in self.workloads[workload])]

@@ -180,7 +180,7 @@ record_exit() {
 
 # UNIT FENCE ACTION ARGS…
 begin() {
-    local unit="$1" held="$2" start_record message state
+    local unit="$1" held="$2" start_record message state oom_policy=''
     shift 2
     start_record="boot-id $(cat /proc/sys/kernel/random/boot_id)
 started $(date +%s)
@@ -191,8 +191,11 @@ action $*"
         rm -rf "$base/units/$unit"
         fail 74 "cannot write $base/units/$unit: nothing was started"
     fi
+    # When the OOM killer ends one process, such as a trial's API server, systemd would stop the whole unit before it records an exit
+    # code. Versions before 243 do not do that, and reject the property.
+    [ -z "$(systemctl show --property=DefaultOOMPolicy --value </dev/null 2>/dev/null 9<&-)" ] || oom_policy=continue
     # `grep -q` and `head` close pipes early; a shell that ignores SIGPIPE prints an I/O error then
-    if ! message=$(systemd-run --quiet --collect --property=IgnoreSIGPIPE=no --unit="$unit" \
+    if ! message=$(systemd-run --quiet --collect --property=IgnoreSIGPIPE=no ${oom_policy:+"--property=OOMPolicy=$oom_policy"} --unit="$unit" \
         /bin/sh "$bundle/helper.sh" run "$unit" "$@" </dev/null 2>&1 9<&-); then
         state=$(state_of "$unit") || exit "$?"
         if [ "$state" = interrupted ]; then # it never started: remove the record, so that it can be retried

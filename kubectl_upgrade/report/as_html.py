@@ -111,9 +111,10 @@ def _span(report: RunReport) -> str:
 
 
 def _trouble(report: RunReport) -> Element | None:
-    """What needs attention: failed and skipped targets, and how to continue."""
+    """What needs attention: failed and skipped targets, skipped trials, and how to continue."""
     found = needing_attention(report)
-    parts = [tag("ul", *map(_problem, found))] if found else []
+    items = [*map(_problem, found), *(tag("li", str(skipped)) for skipped in report.untested)]
+    parts = [tag("ul", *items)] if items else []
     if has_not_ended(report):
         parts.append(tag("p", tag("code", "kubectl upgrade-cp status"), _NOT_ENDED))
     elif report.applies and report.applies[-1].how in {"failed", "stopped"}:

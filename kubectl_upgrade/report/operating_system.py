@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-
+from kubectl_upgrade.model.tagged_lines import Tag, tagged
 from kubectl_upgrade.model.text import duration, some_of
 from kubectl_upgrade.report.run_report import RunReport, TargetReport
 
 NODE_COLUMNS = ("node", "kernel", "downtime", "left to do")
 PACKAGE_COLUMNS = ("package", "from", "to")
+_TAGS = (Tag.UPDATE, Tag.HELD, Tag.KERNEL, Tag.DOWNTIME, Tag.NEEDS_REBOOT)
 
 
 def node_rows(report: RunReport) -> list[tuple[str, ...]]:
     """One row for each node that the run has maintained; see NODE_COLUMNS."""
-    return [_row(target) for target in report.targets if target.told]
+    return [_row(target) for target in report.targets if tagged(target.told, *_TAGS)]
 
 
 def packages(report: RunReport) -> list[tuple[str, list[tuple[str, ...]]]]:
@@ -23,28 +23,16 @@ def packages(report: RunReport) -> list[tuple[str, list[tuple[str, ...]]]]:
     """
     alike: dict[tuple[tuple[str, ...], ...], list[str]] = {}
     for target in report.targets:
-        found = tuple(_entries(target, "update"))
+        found = tuple(Tag.UPDATE.fields(target.told))
         if found:
             alike.setdefault(found, []).append(target.name)
     return [(some_of(names, 10), list(found)) for found, names in alike.items()]
 
 
 def _row(target: TargetReport) -> tuple[str, ...]:
-    kernels = [" → ".join(dict.fromkeys(words)) for words in _entries(target, "kernel")]
-    seconds = [int(words[0]) for words in _entries(target, "seconds") if words[0].isdigit()]
-    held = [f"{name} is on hold at {old}" for name, old, *_ in _entries(target, "held")]
-    reboot = [" ".join(("needs a reboot:", *words)) for words in _entries(target, "needs-reboot")]
+    kernels = [" → ".join(dict.fromkeys(words)) for words in Tag.KERNEL.fields(target.told)]
+    seconds = [int(words[0]) for words in Tag.DOWNTIME.fields(target.told) if words[0].isdigit()]
+    held = [f"{name} is on hold at {old}" for name, old, *_ in Tag.HELD.fields(target.told)]
+    reboot = [" ".join(("needs a reboot:", *words)) for words in Tag.NEEDS_REBOOT.fields(target.told)]
     downtime = duration(sum(seconds)) if seconds else ""
     return target.name, "".join(kernels[-1:]), downtime, some_of(list(dict.fromkeys((*reboot, *held))))
-
-
-def _entries(target: TargetReport, kind: str) -> Iterator[tuple[str, ...]]:
-    """The lines of this kind, without their first word. Truncated lines are skipped."""
-    wanted: Sequence[str] = target.told
-    for line in wanted:
-        first, *words = line.split(" ")
-        if first == kind and len(words) >= _WORDS.get(kind, 1):
-            yield tuple(words)
-
-
-_WORDS = {"update": 3, "held": 3, "kernel": 2}

@@ -9,6 +9,7 @@ from typing import Literal, TypeAlias
 
 from kubectl_upgrade.engine.on_nodes.backups import kept_backups
 from kubectl_upgrade.engine.run_state.history import JournalState
+from kubectl_upgrade.engine.run_state.skipped_trials import SkippedTrial, skipped_trials
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.text import redacted
@@ -107,9 +108,7 @@ class TargetReport:
     """why it was skipped or failed"""
     works: list[Work] = field(default_factory=list)
     told: list[str] = field(default_factory=list)
-    """lines about its operating system: `update NAME OLD NEW`, `held NAME OLD NEW`, `kernel OLD NEW`, `seconds N`,
-    `needs-reboot WHY`
-    """
+    """lines that its steps recorded, most of them with a tag of model/tagged_lines.py"""
 
     @property
     def seconds(self) -> float:
@@ -136,6 +135,8 @@ class RunReport:
     etcd: list[tuple[datetime, int]] = field(default_factory=list)
     """time → number of healthy members from then on. A member counts as down while its control plane is upgraded."""
 
+    untested: list[SkippedTrial] = field(default_factory=list)
+    """trials and forecasts that were skipped"""
     backups: list[str] = field(default_factory=list)
     """lines that say where the backups are"""
     neighbours: UnmanagedAddOns | None = None
@@ -165,6 +166,7 @@ def run_report_of(run: str, entries: Sequence[Json]) -> RunReport | None:
     for entry in entries:
         past.take(entry)
     report.backups, report.neighbours = list(kept_backups(plan, past, run)), past.neighbours
+    report.untested = skipped_trials(past.not_tried)
     if plan.cluster_configuration.etcd == "stacked":
         report.etcd = list(_etcd(plan, report))
     return report

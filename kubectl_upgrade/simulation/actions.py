@@ -13,6 +13,7 @@ from hashlib import sha256
 from typing import TypeAlias
 
 from kubectl_upgrade.model.kept_settings import RESTORABLE
+from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.node import bundle
 from kubectl_upgrade.simulation import kubeadm, maintenance, one_restart, packages, pod_test, rollback
@@ -77,13 +78,15 @@ async def backup_etcd(action: Action, version: str) -> None:
         node.partial_backups.discard(f"{name}.partial")
         parts = {part: f"{part} of {node.name}, {name}\n".encode() for part in BACKUP_PARTS}
         if action.cluster.external_etcd_authenticates:
-            action.log("Not saved: a snapshot of the external etcd: etcdserver: permission denied")
+            action.log(Tag.NOT_SAVED.line("a snapshot of the external etcd: etcdserver: permission denied"))
             parts = {"kubernetes.tar": parts["kubernetes.tar"]}
         sums = "".join(f"{sha256(content).hexdigest()}  {part}\n" for part, content in parts.items())
         node.backups[name] = {**parts, BACKUP_SUMS: sums.encode()}
         node.saved_states[name] = rollback.current_state(action)
         if not node.admin_conf:
-            action.log("Not saved: kubeadm's ConfigMaps and add-ons: no /etc/kubernetes/admin.conf on this node")
+            action.log(
+                Tag.NOT_SAVED.line("kubeadm's ConfigMaps and add-ons: no /etc/kubernetes/admin.conf on this node")
+            )
     action.log(f"saved: /var/backups/upgrade-cp/{name}")
 
 
@@ -144,10 +147,13 @@ async def kubelet_via_own_apiserver(action: Action) -> None:
 async def try_control_plane(action: Action, version: str, *further: str) -> None:
     """Run the new components alongside the old ones for a few seconds."""
     del further
+    if action.node.why_no_trial:
+        action.log(Tag.NOT_TRIED.line(action.node.why_no_trial))
+        return
     async with action.phase("try"):
         await action.takes(8, 12)
         etcd = "" if action.cluster.configuration.etcd == "external" else "etcd, "
-        action.log(f"Tried: {etcd}API server, controller manager and scheduler of {version} start")
+        action.log(Tag.TRIED.line(f"{etcd}API server, controller manager and scheduler of {version} start"))
 
 
 async def forecast_drains(action: Action, version: str) -> None:
@@ -155,7 +161,9 @@ async def forecast_drains(action: Action, version: str) -> None:
     del version
     async with action.phase("try"):
         await action.takes(10, 14)
-        action.log("Not tried: the simulation has no scheduler; for a forecast, run `kubectl upgrade-cp prepare`")
+        action.log(
+            Tag.NOT_TRIED.line("the simulation has no scheduler; for a forecast, run `kubectl upgrade-cp prepare`")
+        )
 
 
 async def try_kubelet(action: Action, version: str, patches: str) -> None:
@@ -167,7 +175,7 @@ async def try_kubelet(action: Action, version: str, patches: str) -> None:
         refusal = " ".join(unknown_flags(wanted, node.kubelet.extra_flags)) or node.why_cgroup_refused(wanted)
         if refusal:
             raise ActionFailedError(REFUSED, f"the kubelet of {version} would not start on this node: {refusal}")
-        action.log(f"Tried: the kubelet of {version} accepts this node's flags and configuration")
+        action.log(Tag.TRIED.line(f"the kubelet of {version} accepts this node's flags and configuration"))
 
 
 async def change_nothing(action: Action, *args: str) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
+from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
 from kubectl_upgrade.simulation.quorum import require_quorum
 from kubectl_upgrade.simulation.restarts import reboot
@@ -17,9 +18,9 @@ async def fetch_updates(action: Action, take: str) -> None:
         await action.takes(10, 40)
         node.fetched_updates = node.updates
         for update in node.updates:
-            action.log(f"update {update}")
+            action.log(Tag.UPDATE.line(update))
         for update in node.held_updates:
-            action.log(f"held {update}")
+            action.log(Tag.HELD.line(update))
 
 
 async def install_updates(action: Action, take: str) -> None:
@@ -40,8 +41,8 @@ async def reboot_node(action: Action, when: str) -> None:
     """Reboot the machine. After the boot, the action is started a second time and reports the result."""
     node = action.node
     if node.boot_before and node.boot_before != node.boot_id:
-        action.log(f"kernel {node.kernel_before} {node.kernel}")
-        action.log("seconds 60")
+        action.log(Tag.KERNEL.line(f"{node.kernel_before} {node.kernel}"))
+        action.log(Tag.DOWNTIME.line("60"))
         return
     if when == "needed" and node.next_kernel == node.kernel:
         action.log("no reboot is needed")

@@ -221,6 +221,8 @@ class Node:
     patches: Literal["none", "standard"] = "none"
     patches_hash: str = f"sha256:{'0' * 64}"
     """the hash of the patches directory, if `patches` is standard"""
+    why_no_trial: str = ""
+    """why the trial of a control plane cannot run on this node"""
     admin_conf: bool = False
     virtual_ip_manager: str = ""
     """`kube-vip.yaml` if this node holds the endpoint's virtual IP; only facts read it, actions do not move it"""

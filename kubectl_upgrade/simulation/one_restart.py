@@ -8,6 +8,7 @@ from dataclasses import replace
 from datetime import timedelta
 from hashlib import sha256
 
+from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
 from kubectl_upgrade.simulation.kubeadm import (
@@ -94,7 +95,7 @@ async def renew_files(action: Action, patches: str, *files: str) -> None:
     if "certificates" in files:
         start = action.cluster.epoch + timedelta(days=365)
         now = start + timedelta(seconds=action.cluster.now)
-        action.log(f"apiserver expires on {now.date()}; before: {start.date()}")
+        action.log(Tag.RENEWED.line(f"apiserver {now.date()} {start.date()}"))
 
 
 async def restore_control_plane(action: Action, backup: str, version: str, family: str, *pins: str) -> None:
@@ -210,7 +211,7 @@ async def _exchange(
     if "etcd" in restarted and not await _becomes(lambda: _has_quorum(action), _READY_TIMEOUT):
         # The old components would have no quorum either, so the exchange stays open.
         silent = [other.name for other in action.cluster.control_planes if not (other.up and other.running("etcd"))]
-        raise ActionFailedError(REFUSED, f"Failed: etcd has no quorum: no answer from {' '.join(silent)}")
+        raise ActionFailedError(REFUSED, Tag.FAILED.line(f"etcd has no quorum: no answer from {' '.join(silent)}"))
     _close_exchange(action)
     keep_manifests(node)
     action.log(f"{node.packages['kubelet']} is ready")

@@ -5,6 +5,7 @@ Without an outcome in their arguments, the actions are those of released version
 
 from __future__ import annotations
 
+from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.node import Node
@@ -15,7 +16,7 @@ _PARTS = {
     "service": ("reaching a Service", "cannot reach the Service kubernetes"),
     "dns": ("resolving a name", "cannot resolve a name"),
 }
-_TRIED = "Tried: a test pod got an IP address"
+_TRIED = Tag.TRIED.line("a test pod got an IP address")
 
 
 def fact(_: ModelCluster, node: Node) -> list[str]:
@@ -43,10 +44,10 @@ async def try_pod(action: Action, seconds: str, outcome: str = "", *details: str
     node = action.node
     async with action.phase("try"):
         if node.pod_baseline is None:
-            action.log("Not tried: starting a pod: this node has no baseline")
+            action.log(Tag.NOT_TRIED.line("starting a pod: this node has no baseline"))
             return
         if outcome == "skipped" and "pod" not in node.pod_baseline:
-            action.log(f"Not tried: starting a pod: {' '.join(details)}")
+            action.log(Tag.NOT_TRIED.line(f"starting a pod: {' '.join(details)}"))
             return
         parts = _parts_to_try(action, node.pod_baseline)
         if not parts:
@@ -71,11 +72,13 @@ def _faults(action: Action, uid: str = "") -> dict[str, str]:
 
 
 def _regression(what: str, why: str) -> ActionFailedError:
-    return ActionFailedError(REFUSED, f"Failed: a test pod {what}, which worked on this node before the run: {why}")
+    return ActionFailedError(
+        REFUSED, Tag.FAILED.line(f"a test pod {what}, which worked on this node before the run: {why}")
+    )
 
 
 def _parts_to_try(action: Action, baseline: dict[str, str]) -> list[str]:
     """The parts that passed in the baseline. Says which ones did not."""
     for part, why in baseline.items():
-        action.log(f"Not tried: {_PARTS[part][0]}, which did not work in the baseline: {why}")
+        action.log(Tag.NOT_TRIED.line(f"{_PARTS[part][0]}, which did not work in the baseline: {why}"))
     return [] if "pod" in baseline else [part for part in _PARTS if part not in baseline]

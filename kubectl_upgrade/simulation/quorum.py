@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 
 from kubectl_upgrade.model.quorum import survives_one_stop
+from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
 
 _RETRY_SECONDS = 15
@@ -22,7 +23,7 @@ async def require_quorum(action: Action, what: str, *, services: bool = False) -
         await asyncio.sleep(1)
     if missing := find_missing(action):
         risk = f"etcd would lose its quorum without this node: not healthy: {' '.join(missing)}"
-        raise ActionFailedError(REFUSED, f"Failed: did not {what}: {risk}")
+        raise ActionFailedError(REFUSED, Tag.FAILED.line(f"did not {what}: {risk}"))
 
 
 def _missing(action: Action) -> list[str]:

@@ -8,6 +8,7 @@ from typing import Annotated, Literal
 from kubectl_upgrade.model.facts import HostFacts, Kubeadm
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
 from kubectl_upgrade.model.records import RunRecord
+from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.types import MinorLine, Pattern, Size
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.packages import FAMILIES
@@ -126,9 +127,6 @@ def older_binary(host: HostFacts, name: Literal["kubeadm", "kubelet"], version: 
 
 
 _UNDO = "not needed: the step works on a copy, which it deletes afterwards"
-_LEFT_OUT = "Not tried: "
-# prefixes of the lines in which an action reports what it tested, or why it skipped a test
-TRIED = ("Tried", _LEFT_OUT)
 # enough to copy a database of 8 GiB, and for an API server to read it
 _LIMIT_SECONDS = 7200
 KIND = Pattern(
@@ -144,9 +142,9 @@ class Trial(Step):
     version: Version
 
     async def run(self, context: StepContext) -> None:
-        for line in (await context.act()).splitlines():
-            if line.startswith(_LEFT_OUT):
-                context.notify(f"{self.NAME} was skipped: {line.removeprefix(_LEFT_OUT)}")
+        for reason in Tag.NOT_TRIED.texts((await context.act()).splitlines()):
+            context.notify(f"{self.NAME} was skipped: {reason}")
+            context.record(Tag.NOT_TRIED.line(reason))
 
 
 @step("test the new control plane on a copy of the data", undo=_UNDO, non_disruptive=True)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from kubectl_upgrade.model.inventory import ClusterConfiguration
+from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.types import EtcdLine, EtcdTag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, StepContext, step
@@ -10,8 +11,6 @@ from kubectl_upgrade.steps.binaries import pull_images_arguments
 
 # More than the time limits of etcdctl and etcdutl in the action together.
 _LIMIT_SECONDS = 6000
-# The action starts a line with this for each part that the backup lacks.
-_NOT_SAVED = "Not saved: "
 _ETCDCTL = (
     "sudo /proc/$(pgrep -xo etcd)/root/usr/local/bin/etcdctl --cacert /etc/kubernetes/pki/etcd/ca.crt "
     "--cert /etc/kubernetes/pki/etcd/healthcheck-client.crt --key /etc/kubernetes/pki/etcd/healthcheck-client.key"
@@ -42,12 +41,8 @@ class BackupEtcd(Step):
         return Action("backup-etcd", (str(self.version),), _LIMIT_SECONDS)
 
     async def run(self, context: StepContext) -> None:
-        for line in (await context.act()).splitlines():
-            if line.startswith(_NOT_SAVED):
-                lacks = line.removeprefix(_NOT_SAVED)
-                objects = lacks.startswith("kubeadm's")
-                then = "A rollback needs them from at least one control plane" if objects else "Take one yourself"
-                context.notify(f"the backup does not include {lacks}. {then}")
+        for missing in Tag.NOT_SAVED.texts((await context.act()).splitlines()):
+            context.notify(f"the backup does not include {missing}")
 
 
 @step("pull etcd's image", undo="the kubelet removes unused images", non_disruptive=True, action="pull-images")

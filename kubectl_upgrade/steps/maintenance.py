@@ -15,6 +15,7 @@ from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
 from kubectl_upgrade.model.system import Boot, Reboot
+from kubectl_upgrade.model.tagged_lines import Tag, tagged
 from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.types import Seconds
 from kubectl_upgrade.model.unknown import Unknown
@@ -43,9 +44,8 @@ class FetchUpdates(Step):
         return Action(self.NAME, (self.take,), 1800)
 
     async def run(self, context: StepContext) -> None:
-        for line in (await context.act()).splitlines():
-            if line.startswith(("update ", "held ")):
-                context.record(line)
+        for line in tagged((await context.act()).splitlines(), Tag.UPDATE, Tag.HELD):
+            context.record(line)
 
 
 @step("install OS updates", undo="not possible: package repositories do not keep previous versions")
@@ -77,11 +77,8 @@ class RebootNode(Step):
 
     async def run(self, context: StepContext) -> None:
         await _wait_for_volumes(context)
-        for line in (await context.act()).splitlines():
-            if line.startswith(("kernel ", "seconds ")):
-                context.record(line)
-            elif line.startswith("Kernel "):
-                context.notify(line)
+        for line in tagged((await context.act()).splitlines(), Tag.KERNEL, Tag.DOWNTIME):
+            context.record(line)
 
 
 async def _wait_for_volumes(context: StepContext) -> None:
@@ -133,7 +130,7 @@ class WaitMachine(Step):
         host = (await probe_hosts(context.nodes, [machine(context.node)], self.READS[2:]))[context.node.name]
         reboot = host.reboot if isinstance(host, HostFacts) else host
         for reason in reboot.reasons if isinstance(reboot, Reboot) else ():
-            context.record(f"needs-reboot {reason}")
+            context.record(Tag.NEEDS_REBOOT.line(reason))
             context.notify(f"still needs a reboot: {reason}")
 
 

@@ -5,11 +5,10 @@ from __future__ import annotations
 from dataclasses import field
 
 from kubectl_upgrade.model.inventory import ClusterConfiguration
+from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.types import Seconds
 from kubectl_upgrade.steps.base import SHOWN, Action, NodeTarget, Step, StepContext, Worker, step
-from kubectl_upgrade.steps.binaries import TRIED
 
-PASSED, _LEFT_OUT = TRIED
 _UNDO = "not needed: the step deletes its pod, and the end of the run deletes the pod of an interrupted step"
 # how long the action may take beyond its waits for the pod
 _SPARE_SECONDS = 300
@@ -44,6 +43,5 @@ class TryPod(Step):
         return Action(self.NAME, (str(self.timeout_seconds),), self.timeout_seconds + _SPARE_SECONDS)
 
     async def run(self, context: StepContext) -> None:
-        for line in (await context.act()).splitlines():
-            if line.startswith(_LEFT_OUT):
-                context.notify(f"{self.NAME} skipped {line.removeprefix(_LEFT_OUT)}")
+        for part in Tag.NOT_TRIED.texts((await context.act()).splitlines()):
+            context.notify(f"{self.NAME} skipped {part}")

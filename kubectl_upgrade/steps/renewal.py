@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import re
 from dataclasses import dataclass, fields
 from typing import Annotated
 
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
+from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.types import CertificateName, Size
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, StepContext, step
 from kubectl_upgrade.steps.rollback import PUTS_ITSELF_BACK
@@ -16,18 +16,14 @@ _ACTION = "renew-files"
 _LIMIT_SECONDS = 1800
 
 
-# what the action prints for each certificate that it has renewed ("ends" in released versions)
-_RENEWED = re.compile(r"^\S+ (?:expires|ends) on (\S+); before: (\S+)$", re.MULTILINE)
-
-
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Renewal(Step):
     """Run the action, and report the new expiry date of the certificates."""
 
     async def run(self, context: StepContext) -> None:
-        ends = _RENEWED.findall(await context.act())
-        if ends:
-            now, before = (min(days) for days in zip(*ends, strict=True))
+        renewed = Tag.RENEWED.fields((await context.act()).splitlines())
+        if renewed:
+            now, before = min(fields[1] for fields in renewed), min(fields[2] for fields in renewed)
             context.notify(f"its certificates now expire on {now} instead of {before}")
 
 

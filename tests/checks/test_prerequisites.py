@@ -16,11 +16,7 @@ from tests.support.sample_facts import sample_facts
     [
         ("cp1", (), []),
         ("cp1", ("tar", "cmp", "cpio"), ["blocker cp1: not installed: cmp, tar"]),
-        (
-            "cp1",
-            ("mkfs.ext4",),
-            ["warn cp1: not installed: mkfs.ext4, so an upgrade skips its trial, and the trial of a rollback fails"],
-        ),
+        ("cp1", ("mkfs.ext4", "ctr", "gzip"), []),
         ("w1", ("tar", "cmp", "mkfs.ext4"), ["blocker w1: not installed: cmp"]),
     ],
 )

@@ -142,7 +142,7 @@ def test_a_healthy_control_plane_starts(lab):
     assert (code, "Tried: etcd, API server, controller manager and scheduler" in told) == (0, True), told
     assert lab.run("cp1", STATE).out == before
     code, told = act(lab, "try-control-plane", TO)
-    assert (code, "Tried before, on " in told) == (0, True), told
+    assert (code, "Tried: the same settings passed on " in told) == (0, True), told
 
 
 def test_a_control_plane_that_behaves_as_the_minor_before_starts(lab):

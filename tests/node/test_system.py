@@ -58,7 +58,7 @@ def test_a_healthy_machine_has_no_problems(bare: Machine) -> None:
         swaps=found.swaps,
         missing_binaries=found.missing_binaries,
     )
-    assert set(found.missing_binaries) <= {"cpio", "rpm2cpio"}
+    assert set(found.missing_binaries) <= {"cpio", "ctr", "rpm2cpio"}
 
 
 def test_the_image_folder_is_the_runtimes(bare: Machine) -> None:
@@ -148,7 +148,7 @@ def test_the_kubelets_range_of_user_ids_is_read(bare: Machine) -> None:
 
 def test_missing_binaries_are_named(bare: Machine) -> None:
     bare.must("rm /usr/bin/tar /usr/bin/cmp /usr/bin/awk /usr/bin/findmnt")
-    assert set(system(bare).missing_binaries) - {"cpio", "rpm2cpio"} == {"tar", "cmp", "awk", "findmnt"}
+    assert set(system(bare).missing_binaries) - {"cpio", "ctr", "rpm2cpio"} == {"tar", "cmp", "awk", "findmnt"}
 
 
 def test_noexec_is_found_until_the_advised_mount_lifts_it(bare: Machine) -> None:

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from kubectl_upgrade.model.system import Reboot, Update, Updates
+from kubectl_upgrade.model.tagged_lines import Tag
 from tests.support.node.apt_fetch import SYSTEM
 from tests.support.node.machine import KEEP, Deb, Machine, action_line
 from tests.support.node.updates import fetch, lines_of
@@ -296,6 +297,19 @@ def test_a_reboot_is_asked_for_once(booted: Machine) -> None:
     assert kernel == f"kernel {running} {running}"
     assert 0 <= int(seconds.removeprefix("seconds ")) < 600
     assert not booted.file("/asked").exists()
+
+
+@pytest.mark.parametrize("installed", [False, True])
+def test_a_new_kernel_that_was_not_booted_is_a_warning(booted: Machine, installed: bool) -> None:  # noqa: FBT001 - a parameter
+    flavour = booted.must("uname -r | sed 's/.*[0-9][-.+]//'").strip()
+    if installed:
+        booted.write(f"/boot/vmlinuz-99.1-{flavour}", "")
+    booted.act("reboot-node", "always")
+    boot(booted, "two")
+    done = booted.act("reboot-node", "always")
+    assert done.code == 0, done.text
+    warnings = Tag.WARNING.texts(done.text.splitlines())
+    assert [f"99.1-{flavour}" in warning for warning in warnings] == [True] * installed
 
 
 def test_a_node_is_rebooted_only_if_that_is_needed(booted: Machine) -> None:

@@ -45,7 +45,7 @@ async def stop(operator, plan, take_over=""):
 
 
 async def finish(operator, plan, take_over=""):
-    """Apply the plan to its end, and return the last lines of the summary."""
+    """Apply the plan to its end, and return the last lines of the summary, which do not mention the forecast."""
     history = await operator.apply(plan, take_over)
     assert await leftovers(operator.model) == []
-    return "\n".join(result_lines(plan, history))
+    return "\n".join(result_lines(plan, history, rehearsal=True))

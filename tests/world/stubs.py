@@ -17,6 +17,10 @@ for word; do
     case $word in
         --unit=*) unit=${{word#--unit=}} ;;
         --property=IgnoreSIGPIPE=no) trap - PIPE ;;
+        --property=OOMPolicy=*)
+            [ ! -e {stubs}/systemd-239 ] || {{ echo "Unknown assignment: ${{word#*=}}" >&2; exit 1; }}
+            echo "${{word##*=}}" >{stubs}/oom-policy
+            ;;
         --*) ;;
         *) set -- "$word" "$@"; break ;;
     esac
@@ -28,6 +32,7 @@ while [ ! -e "{stubs}/$unit.pid" ]; do sleep 0.01; done
 _SYSTEMCTL = """#!/bin/sh
 [ ! -e {stubs}/silent ] || exit 1
 [ "$1" != is-system-running ] || {{ [ ! -e {stubs}/halts ] || echo stopping; exit; }}
+[ "$*" != "show --property=DefaultOOMPolicy --value" ] || {{ [ -e {stubs}/systemd-239 ] || echo stop; exit 0; }}
 unit=${{2%.service}}
 if [ -e "{stubs}/$unit.pid" ] && kill -0 "$(cat "{stubs}/$unit.pid")" 2>/dev/null; then echo active; else
     echo inactive

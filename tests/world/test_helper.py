@@ -69,6 +69,17 @@ def test_a_pipe_that_is_closed_early_prints_no_error(node: LocalNode) -> None:
     assert ended(node) == ("exited 0", b"enough\n")
 
 
+def test_a_unit_survives_an_oom_kill_of_one_process(node: LocalNode) -> None:
+    answer(node, "start", RUN, "1", OWNER, UNIT, "print")
+    assert (ended(node)[0], (node.stubs / "oom-policy").read_text()) == ("exited 0", "continue\n")
+
+
+def test_a_systemd_without_oom_policies_starts_the_unit(node: LocalNode) -> None:
+    (node.stubs / "systemd-239").touch()
+    assert answer(node, "start", RUN, "1", OWNER, UNIT, "print") == "started"
+    assert ended(node)[0] == "exited 0"
+
+
 def test_an_action_gets_a_clean_environment(node: LocalNode) -> None:
     answer(node, "start", RUN, "1", OWNER, UNIT, "environment")
     state, output = ended(node)

@@ -14,6 +14,8 @@ from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, ProgressFlag
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.cli.waves.flags import Parallel, require_no_single_cluster, require_no_wave
 from kubectl_upgrade.model.errors import StepError, StoppedError, UsageError
+from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.text import some_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -86,7 +88,16 @@ def _prepare_plan(world: World, plan: Plan, *, output: Output, progress: Progres
     for forecast in preparation.forecasts:
         require_no_deadlock(plan, forecast, "prepare")
     ready = "the node is ready" if len(nodes) == 1 else f"all {len(nodes)} nodes are ready"
-    notify(f"{ready} for {plan.hops[0].to if plan.hops else plan.cluster.to}")
+    notify(f"{ready} for {plan.hops[0].to if plan.hops else plan.cluster.to}{_skipped(preparation)}")
+
+
+def _skipped(preparation: Preparation) -> str:
+    """The end of the last line, if a trial or the forecast could not run."""
+    untested = [name for name, node in preparation.found.items() if Tag.NOT_TRIED.texts(node.tried)]
+    parts = [f"a trial on {some_of(untested)}"] if untested else []
+    if any(forecast.skipped for forecast in preparation.forecasts):
+        parts.append("the drain forecast")
+    return f"; warning: skipped {' and '.join(parts)} (see above)" if parts else ""
 
 
 async def _perform(preparation: Preparation) -> None:

@@ -56,6 +56,7 @@ def report(
 
 def written(run: str, entries: Sequence[Json], form: Form, *, rehearsal: bool = False) -> str:
     """The report in the requested format. Raises UsageError if the run was killed before it wrote its plan."""
+    from kubectl_upgrade.engine.run_state.skipped_trials import in_rehearsal
     from kubectl_upgrade.report.as_html import html_of
     from kubectl_upgrade.report.as_json import json_of
     from kubectl_upgrade.report.as_markdown import markdown_of
@@ -67,6 +68,8 @@ def written(run: str, entries: Sequence[Json], form: Form, *, rehearsal: bool = 
             f"run {run[:8]} has no report, because it was killed before it started", fix="see `kubectl upgrade-cp runs`"
         )
     run_report.rehearsal = rehearsal
+    if rehearsal:
+        run_report.untested = in_rehearsal(run_report.untested)
     if form is Form.YAML:
         return as_text(json.loads(json_of(run_report)), "yaml")
     return {Form.MARKDOWN: markdown_of, Form.HTML: html_of, Form.JSON: json_of}[form](run_report)

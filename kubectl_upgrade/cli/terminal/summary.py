@@ -52,12 +52,26 @@ def print_summary(plan: Plan, history: History) -> None:
 def print_rehearsal_result(plan: Plan, history: History) -> None:
     """Print the summary of a rehearsal."""
     _print_run(plan, history, "RUN", f"the simulated cluster ended at {plan.cluster.to}")
-    for line in result_lines(plan, history):
+    for line in result_lines(plan, history, rehearsal=True):
         notify(line)
 
 
-def result_lines(plan: Plan, history: History) -> Iterator[str]:
-    """The end of a summary: the number of nodes, the duration, and the health of the workloads."""
+def result_lines(plan: Plan, history: History, *, rehearsal: bool = False) -> Iterator[str]:
+    """The end of a summary: the trials that were skipped, and the outcome. The last line names those trials too."""
+    from kubectl_upgrade.engine.run_state.skipped_trials import in_rehearsal, skipped_trials
+
+    skipped = skipped_trials(history.not_tried)
+    if rehearsal:
+        skipped = in_rehearsal(skipped)
+    yield from (f"warning: {one}" for one in skipped)
+    *lines, last = _outcome_lines(plan, history)
+    steps = ", ".join(dict.fromkeys(one.step for one in skipped))
+    yield from lines
+    yield f"{last.removesuffix('.')}. Skipped: {steps} (see above)." if skipped else last
+
+
+def _outcome_lines(plan: Plan, history: History) -> Iterator[str]:
+    """The number of nodes, the duration, and the health of the workloads."""
     from kubectl_upgrade.planfile.targets import node_targets
 
     verb = {"upgrade": "Upgraded", "rollback": "Rolled back", "maintenance": "Maintained"}[plan.purpose]

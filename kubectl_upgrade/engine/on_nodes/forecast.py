@@ -15,15 +15,13 @@ from kubectl_upgrade.forecast import cluster_copy
 from kubectl_upgrade.forecast.drains import Drains, DrainStage, rehearse
 from kubectl_upgrade.forecast.result import Forecast
 from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError, PreflightError, StepError
+from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import nodes_at_once, targets_of_hop
-from kubectl_upgrade.steps.binaries import TRIED
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.forecast import ForecastDrains
 from kubectl_upgrade.world import Fence, Machine, World
-
-_, _NOT_TRIED = TRIED
 
 
 def drains_of(plan: Plan, hop: Hop, step: ForecastDrains, ignored: frozenset[str] = frozenset()) -> Drains:
@@ -82,6 +80,8 @@ async def run_forecast(call: StepCall[ForecastDrains]) -> None:
         run.note(line)
     if forecast.rehearsed:
         call.recorded.append(forecast.summary())
+    elif forecast.skipped:
+        call.recorded.append(Tag.NOT_TRIED.line(forecast.incomplete))
 
 
 @dataclass(slots=True, kw_only=True)
@@ -104,8 +104,8 @@ class Forecaster:
             if self._result is None or not blocks(self.plan, self._result):
                 raise
             return self._result
-        lines = reversed(output.splitlines())
-        reasons = [line.partition(": ")[2] for line in lines if line.startswith((_NOT_TRIED, "Failed: "))]
+        lines = output.splitlines()
+        reasons = Tag.NOT_TRIED.texts(lines) + Tag.FAILED.texts(lines)
         return self._result or Forecast(drains=self.drains.count, incomplete=": ".join(reasons) or "no copy was made")
 
     async def _attend(self, still_runs: StillRuns) -> None:

@@ -17,6 +17,7 @@ from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, unanswe
 from kubectl_upgrade.engine.run_state.run import Run, step_context
 from kubectl_upgrade.model.errors import ApiError, UpgradeError
 from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.planfile.plan import PlannedStep, StepId
 from kubectl_upgrade.planfile.targets import StageTarget
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, Target, WholeCluster, machine
@@ -85,9 +86,9 @@ async def action_runner(call: StepCall[Step]) -> AsyncIterator[tuple[ActionRunne
     step_id = call.id
 
     def progress(line: str) -> None:
-        # lines from `warn` in node/lib/action.sh are shown even without --verbose
-        warning = line.removeprefix("Attention: ")
-        run.watch(StepSays(step_id, line) if warning == line else Note(f"{target.name}: {warning}"))
+        # warnings are shown even without --verbose
+        warning = Tag.WARNING.text(line)
+        run.watch(StepSays(step_id, line) if warning is None else Note(f"{target.name}: {warning}"))
 
     runner = ActionRunner(
         nodes=run.world.nodes,

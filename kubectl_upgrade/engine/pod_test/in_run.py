@@ -11,9 +11,10 @@ from kubectl_upgrade.engine.pod_test.runner import PodTestRunner
 from kubectl_upgrade.engine.pod_test.scheduling import PodScheduling
 from kubectl_upgrade.engine.run_state.run import step_context
 from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.planfile.plan import Stage
 from kubectl_upgrade.steps.base import Worker
-from kubectl_upgrade.steps.pod_test import PASSED, TakePodBaseline, TryPod
+from kubectl_upgrade.steps.pod_test import TakePodBaseline, TryPod
 
 # if this many workers of a pool cannot start a test pod, the cause is the same on the others
 _MOST_UNTESTED = 3
@@ -68,7 +69,7 @@ async def run_pod_test(call: StepCall[TryPod]) -> None:
     except StepError:
         call.run.stop.ask(f"stopped because {call.stage_target} failed")
         raise
-    _outcomes_in_pool(call).append(any(line.startswith(PASSED) for line in lines))
+    _outcomes_in_pool(call).append(bool(Tag.TRIED.texts(lines)))
 
 
 async def _run_with_pod(call: StepCall[TakePodBaseline | TryPod]) -> list[str]:

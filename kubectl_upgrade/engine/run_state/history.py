@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
+from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.planfile.plan import Hop, Plan, StepId
 from kubectl_upgrade.planfile.targets import StageTarget
 from kubectl_upgrade.world import Clock, Journal, Json
@@ -48,6 +49,8 @@ class JournalState:
     """targets that count as done because their Node was deleted"""
     skipped: dict[str, str] = field(default_factory=dict)
     """target → why it could not be drained and was skipped"""
+    not_tried: dict[str, list[str]] = field(default_factory=dict)
+    """id of a finished step → why it skipped its trial or forecast; empty if it did not"""
     baseline: str = ""
     """the health baseline, as baseline_store.py encodes it"""
     health: Json | None = None
@@ -85,6 +88,7 @@ class JournalState:
             self.steps_open.pop(entry["subject"], None)
         if entry["event"] == "step-done":
             self.seconds[entry["subject"]] = entry["seconds"]
+            self.not_tried[entry["subject"]] = Tag.NOT_TRIED.texts(entry.get("told", ()))
             self._in_steps[entry["subject"].rpartition("/")[0]] += entry["seconds"]
         if entry["event"] == "step-undone":
             self.steps_done.discard(entry["subject"])

@@ -117,7 +117,7 @@ save_files() {
     for file in config.yaml instance-config.yaml kubeadm-flags.env pki; do
         [ ! -e "/var/lib/kubelet/$file" ] || set -- "$@" "var/lib/kubelet/$file"
     done
-    save_objects "$partial/objects" || info "Not saved: kubeadm's ConfigMaps and add-ons: $why"
+    save_objects "$partial/objects" || report_not_saved "kubeadm's ConfigMaps and add-ons: $why. A rollback needs them from at least one control plane"
     tar --create --file "$partial/kubernetes.tar" --directory / --numeric-owner --exclude=etc/kubernetes/tmp "$@" \
         --directory "$partial/objects" . || fail "cannot archive $*" "$fix_error_above"
     rm -r "$partial/objects"
@@ -159,7 +159,7 @@ make_directory
 report_older_backups
 if ! { { ! etcd_is_external || connect_to_external_etcd; } && save_snapshot; }; then
     rm -f "$partial"/*
-    info "Not saved: a snapshot of the external etcd: $why"
+    report_not_saved "a snapshot of the external etcd: $why. Take one yourself"
 fi
 save_files
 commit_backup

@@ -21,7 +21,7 @@ start_again=75 deadlock=76 client_gone=77
 umask 077
 
 not_tried() {
-    info "Not tried: $1"
+    report_not_tried "$1"
     exit 0
 }
 
@@ -45,7 +45,7 @@ run_components() {
     await_component kube-scheduler component_is_ready kube-scheduler
     serve_client
     case $? in
-        0) info "Tried: the plan's drains, with the scheduler of $version on a copy of the data ($(memory_mib) MiB)" ;;
+        0) report_tried "the plan's drains, with the scheduler of $version on a copy of the data ($(memory_mib) MiB)" ;;
         1) exit "$deadlock" ;;
         2) exit "$client_gone" ;;
         *) exit "$start_again" ;;

@@ -15,10 +15,10 @@ kubelet_seconds() {
 check_argument WHEN "${1-}" 'needed|always'
 boot=$(cat /proc/sys/kernel/random/boot_id)
 if read -r boot_before kernel_before since services 2>/dev/null <"$UPGRADE_CP_KEEP/boot-before" && [ "$boot_before" != "$boot" ]; then
-    info "kernel $kernel_before $(uname -r)"
-    info "seconds $(($(date +%s) - since - $(kubelet_seconds)))"
+    report_kernel "$kernel_before" "$(uname -r)"
+    report_downtime "$(($(date +%s) - since - $(kubelet_seconds)))"
     newest=$(newest_kernel)
-    [ "$newest" = "$(uname -r)" ] || info "Kernel $newest is installed but was not booted: check the boot loader's default entry"
+    [ "$newest" = "$(uname -r)" ] || warn "kernel $newest is installed but was not booted: check the boot loader's default entry"
     await_etcd_services "${services:-0}"
     exit 0
 fi

@@ -43,7 +43,6 @@ begin_node_copy
 ! is_named certificates || { before=$(expiry_dates) && renew_certificates; }
 finish_node_copy
 replace_files "$node_copy"
-# steps/renewal.py parses these lines
 ! is_named certificates || expiry_dates | while read -r name date; do
-    info "$name expires on $date; before: $(printf '%s\n' "$before" | sed -n "s,^$name ,,p")"
+    report_renewed "$name" "$date" "$(printf '%s\n' "$before" | sed -n "s,^$name ,,p")"
 done

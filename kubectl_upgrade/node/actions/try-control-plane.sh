@@ -46,7 +46,7 @@ without_trial="or continue without the trial: 'kubectl upgrade-cp abort', then '
 # A rollback relies on the trial: nothing else tells what the earlier version could not read.
 not_tried() {
     [ -z "$backup" ] || fail "$version cannot be tried on today's data: $1" "correct that, then apply again; $without_trial"
-    info "Not tried: $1"
+    report_not_tried "$1"
     exit 0
 }
 
@@ -91,7 +91,7 @@ run_components() {
     parts="etcd, API server"
     data="data"
     ! etcd_is_external || { parts="API server" && data="a snapshot of the external etcd, which was not tried itself"; }
-    info "Tried: $parts, controller manager and scheduler of $version${emulated:+, behaving as v$emulated,} start with this node's settings and $data" \
+    report_tried "$parts, controller manager and scheduler of $version${emulated:+, behaving as v$emulated,} start with this node's settings and $data" \
         "($keys keys of etcd, $kinds kinds of objects, $(($(seconds_since_boot) - begun)) s, $(memory_mib) MiB)"
     { cat "$trial_dir/settings" "$trial_dir/hash" 2>/dev/null; echo "seconds $(($(seconds_since_boot) - begun))"; } |
         save_state "tried-$version${emulated:+-as-$emulated}"

@@ -63,7 +63,7 @@ source_of_error() {
 }
 
 find_kubeadm "$version"
-kubelet=$(new_kubelet) || { info "Not tried: the kubelet of $version was not fetched" && exit 0; }
+kubelet=$(new_kubelet) || { report_not_tried "the kubelet of $version was not fetched" && exit 0; }
 args=$(trial_args)
 set --
 while IFS= read -r line; do
@@ -75,7 +75,7 @@ EOF
 render_kubelet "$kubeadm" ${all_patches:+--patches "$all_patches"} >"$rendered"
 case $? in
     0) ;;
-    90) info "Not tried: this node cannot mount an overlay of /var/lib/kubelet for a second kubelet" && exit 0 ;;
+    90) report_not_tried "this node cannot mount an overlay of /var/lib/kubelet for a second kubelet" && exit 0 ;;
     *) fail "kubeadm $version cannot write this node's kubelet configuration: $(tr '\n' ' ' <"$rendered")" \
         "fix that error, then apply again; nothing was changed" ;;
 esac
@@ -86,7 +86,7 @@ code=$?
 error=$(printf '%s\n' "$output" | grep -E '^(E[0-9]{4}|Error|panic|F[0-9]{4})' | tail -n 1 | strip_klog_header)
 case $code$error in
     124* | *"no client provided"* | *nobody.sock*)
-        info "Tried: the kubelet of $version accepts this node's flags and $tried"
+        report_tried "the kubelet of $version accepts this node's flags and $tried"
         rm -f "$rendered"
         exit 0
         ;;

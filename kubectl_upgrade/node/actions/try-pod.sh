@@ -21,7 +21,7 @@ seconds_left() {
 
 # not_tried PART WHY
 not_tried() {
-    info "Not tried: $(part_title "$1"): $2"
+    report_not_tried "$(part_title "$1"): $2"
 }
 
 # regression WHAT WHERE_TO_LOOK

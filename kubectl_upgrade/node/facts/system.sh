@@ -19,11 +19,11 @@ age_of() {
     started=$(start_ticks "$1") && echo "$(((now - started) / 100))"
 }
 
-# missing BINARY. The check required-binaries knows which nodes need which.
+# missing BINARY. The checks required-binaries and trial-possible know which nodes need which.
 missing_binaries() {
     local binary
-    for binary in awk cmp cpio curl fallocate find findmnt flock grep ip mkfs.ext4 mount nsenter pgrep rpm2cpio sed ss tar \
-        unshare xargs; do
+    for binary in awk cmp cpio ctr curl fallocate find findmnt flock grep gzip ip mkfs.ext4 mount nsenter pgrep rpm2cpio sed ss \
+        tar unshare xargs; do
         command -v "$binary" >/dev/null || echo "missing $binary"
     done
 }

@@ -5,21 +5,16 @@ export HOME=/root
 : "${UPGRADE_CP_KEEP:?is the directory of this run on this node}"
 lib=${lib:-${0%/*}/../lib}
 . "$lib/include.sh"
-include common files node-binaries static-pod
+include common files node-binaries static-pod tagged-lines
 (umask 077 && mkdir -p "$UPGRADE_CP_KEEP") || exit 1
 
 info() {
     printf '%s\n' "$*"
 }
 
-# warn TEXT: the action continues, but the operator should know.
-warn() {
-    printf 'Attention: %s\n' "$*"
-}
-
 # fail WHAT WHAT_TO_DO: exit with an error.
 fail() {
-    printf 'Failed: %s\nWhat to do: %s\n' "$1" "$2"
+    report_failure "$1" "$2"
     exit 1
 }
 

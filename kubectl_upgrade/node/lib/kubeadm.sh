@@ -46,8 +46,8 @@ kubeadm_upgrade() {
         restore_kept_objects
         return 0
     fi
-    printf 'Failed: kubeadm upgrade exited with code %s\n' "$code"
-    printf 'What to do: fix the error in its output above, then apply again: kubeadm resumes where it stopped.\n'
+    report_failure "kubeadm upgrade exited with code $code" \
+        "fix the error in its output above, then apply again: kubeadm resumes where it stopped."
     printf 'If a static pod fails, kubeadm restores it from its backups in /etc/kubernetes/tmp.\n'
     [ ! -e "$UPGRADE_CP_KEEP/kubelet-server" ] ||
         info "Until then this node's kubelet uses $(sed -n 2p "$UPGRADE_CP_KEEP/kubelet-server"); abort reverts that."

@@ -99,7 +99,7 @@ passed_baseline() {
     local result
     result=$(in_baseline "$1")
     [ "$result" != ok ] || return 0
-    info "Not tried: $(part_title "$1"), which did not work in the baseline: $result"
+    report_not_tried "$(part_title "$1"), which did not work in the baseline: $result"
     return 1
 }
 
@@ -109,5 +109,5 @@ report_test_pod() {
     parts="got the IP address $pod_address"
     [ "$1" != ok ] || parts="$parts, reached the Service kubernetes"
     [ "$2" != ok ] || parts="$parts, resolved $name"
-    info "Tried: a test pod $parts"
+    report_tried "a test pod $parts"
 }

@@ -85,7 +85,7 @@ tried_before() {
     local tried
     tried=$(find "$UPGRADE_CP_KEEP/tried-$version${emulated:+-as-$emulated}" -mtime -7 2>/dev/null)
     [ -n "$tried" ] && [ "$(head -n 1 "$tried")" = "$1" ] &&
-        info "Tried before, on $(date -u -r "$tried" '+%Y-%m-%d at %H:%M UTC'), with the same settings"
+        report_tried "the same settings passed on $(date -u -r "$tried" '+%Y-%m-%d at %H:%M UTC')"
 }
 
 # Restore a snapshot as a cluster of this member alone: the one in this run's backup, or a new one. `new_snapshot` asks for a new

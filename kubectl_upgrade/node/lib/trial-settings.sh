@@ -6,7 +6,7 @@ include find-kubeadm render-manifests kept-settings kubeadm-objects render-kubel
 check_kept_settings() {
     local differences="$trial_dir/differences" output="$trial_dir/kubeadm-output" server="$url" object unnamed phase
     { load_configuration && (compare_objects); } >"$differences" 2>"$output" ||
-        { info "Not tried: which settings of add-ons the upgrade overwrites: $(tail -n 1 "$output")" && return; }
+        { report_not_tried "only its check of the add-on settings that kubeadm overwrites: $(tail -n 1 "$output")" && return; }
     # a kubeadm of another version also reports its own changes
     grep -q '^lost ' "$differences" && ! grep -q '^other-version ' "$differences" || return 0
     find_kubeadm "$version"

@@ -1,0 +1,40 @@
+"""The trials and forecasts that a run had to skip, for its summary and its report."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+
+from kubectl_upgrade.model.text import redacted, some_of, visible
+from kubectl_upgrade.steps.forecast import ForecastDrains
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SkippedTrial:
+    """A step that tested nothing, or not everything, for the same reason on these nodes."""
+
+    version: str
+    step: str
+    nodes: tuple[str, ...]
+    reason: str
+
+    def __str__(self) -> str:
+        return visible(f"{self.step} for {self.version} was skipped on {some_of(self.nodes)}: {self.reason}")
+
+
+def skipped_trials(reasons: Mapping[str, Sequence[str]]) -> list[SkippedTrial]:
+    """Group the reasons that a journal has for each step ID."""
+    alike: dict[tuple[str, str, str], list[str]] = {}
+    for step_id, found in reasons.items():
+        version, _, node, step = step_id.split("/", 3)
+        for reason in found:
+            alike.setdefault((version, step, redacted(reason)), []).append(node)
+    return [
+        SkippedTrial(version=version, step=step, nodes=tuple(dict.fromkeys(nodes)), reason=reason)
+        for (version, step, reason), nodes in alike.items()
+    ]
+
+
+def in_rehearsal(skipped: Iterable[SkippedTrial]) -> list[SkippedTrial]:
+    """Leave out the forecast: the simulation can never make one, which says nothing about the plan."""
+    return [one for one in skipped if one.step != ForecastDrains.NAME]

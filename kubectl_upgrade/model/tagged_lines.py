@@ -1,0 +1,71 @@
+"""The lines in which an action reports a result.
+
+node/lib/tagged-lines.sh prints them, and only this module parses them. Journals and the records on nodes contain these
+lines, so a tag never changes. The text after it may.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from enum import Enum
+
+
+class Tag(Enum):
+    """What a line starts with."""
+
+    WARNING = "Attention: "
+    FAILED = "Failed: "
+    TRIED = "Tried: "
+    NOT_TRIED = "Not tried: "
+    """a trial, a forecast or a part of one was skipped"""
+    NOT_SAVED = "Not saved: "
+    """a part that a backup lacks"""
+    # The others are followed by fields, separated by spaces.
+    UPDATE = "update "
+    """PACKAGE OLD NEW"""
+    HELD = "held "
+    """PACKAGE OLD NEW"""
+    KERNEL = "kernel "
+    """OLD NEW"""
+    DOWNTIME = "seconds "
+    """how long the kubelet was down during a reboot"""
+    NEEDS_REBOOT = "needs-reboot "
+    """the reason; a step records this from a fact"""
+    RENEWED = "renewed "
+    """CERTIFICATE NEW_EXPIRY_DATE OLD_EXPIRY_DATE"""
+
+    def line(self, text: str) -> str:
+        """A line with this tag."""
+        return f"{self.value}{text}"
+
+    def text(self, line: str) -> str | None:
+        """What follows this tag; None if the line has another tag, or none."""
+        if line.startswith(self.value):
+            return line.removeprefix(self.value)
+        pattern, template = _RELEASED.get(self, (None, ""))
+        found = pattern.fullmatch(line) if pattern else None
+        return found.expand(template) if found else None
+
+    def texts(self, lines: Iterable[str]) -> list[str]:
+        """What follows this tag, for each line that has it."""
+        return [text for line in lines if (text := self.text(line)) is not None]
+
+    def fields(self, lines: Iterable[str]) -> list[tuple[str, ...]]:
+        """The fields of each line with this tag. Truncated lines are skipped."""
+        found = (tuple(text.split(" ")) for text in self.texts(lines))
+        return [fields for fields in found if len(fields) >= _FIELDS.get(self, 1)]
+
+
+_FIELDS = {Tag.UPDATE: 3, Tag.HELD: 3, Tag.KERNEL: 2, Tag.RENEWED: 3}
+# What released versions printed instead, and its text. A run may be resumed after such an action has ended.
+_RELEASED = {
+    Tag.WARNING: (re.compile(r"Kernel \S+ is installed but was not booted.*"), r"\g<0>"),
+    Tag.TRIED: (re.compile(r"Tried (before, .*)"), r"\1"),
+    Tag.RENEWED: (re.compile(r"(\S+) (?:expires|ends) on (\S+); before: (\S+)"), r"\1 \2 \3"),
+}
+
+
+def tagged(lines: Iterable[str], *tags: Tag) -> list[str]:
+    """The lines that have one of these tags."""
+    return [line for line in lines if any(tag.text(line) is not None for tag in tags)]

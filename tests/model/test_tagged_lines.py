@@ -1,0 +1,64 @@
+"""The shell prints what Python parses, and the lines of released versions keep their meaning."""
+
+import re
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from kubectl_upgrade import node
+from kubectl_upgrade.model.tagged_lines import Tag
+
+NODE = Path(node.__file__).parent
+LIBRARY = NODE / "lib/tagged-lines.sh"
+
+
+def meaning(line):
+    return {tag: text for tag in Tag if (text := tag.text(line)) is not None}
+
+
+@pytest.mark.parametrize(
+    ("call", "tag", "text"),
+    [
+        ("warn a '%s\\n'", Tag.WARNING, "a %s\\n"),
+        ("report_failure what fix", Tag.FAILED, "what"),
+        ("report_tried a b", Tag.TRIED, "a b"),
+        ("report_not_tried why", Tag.NOT_TRIED, "why"),
+        ("report_not_saved what", Tag.NOT_SAVED, "what"),
+        ("report_kernel 6.1 6.2", Tag.KERNEL, "6.1 6.2"),
+        ("report_downtime 7", Tag.DOWNTIME, "7"),
+        ("report_renewed apiserver 2028-01-01 2027-01-01", Tag.RENEWED, "apiserver 2028-01-01 2027-01-01"),
+    ],
+)
+def test_each_function_prints_its_tag(call, tag, text):
+    output = subprocess.check_output(["sh", "-c", f'. "$0"; {call}', LIBRARY], text=True)
+    assert meaning(output.splitlines()[0]) == {tag: text}
+
+
+NOT_BOOTED = "Kernel 6.1.0-41-amd64 is installed but was not booted: check the boot loader's default entry"
+
+
+@pytest.mark.parametrize(
+    ("line", "tag", "text"),
+    [
+        (NOT_BOOTED, Tag.WARNING, NOT_BOOTED),
+        ("Tried before, on 2026-12-20 at 10:00 UTC", Tag.TRIED, "before, on 2026-12-20 at 10:00 UTC"),
+        ("apiserver ends on 2028-01-01; before: 2027-01-01", Tag.RENEWED, "apiserver 2028-01-01 2027-01-01"),
+        ("admin.conf expires on 2028-01-01; before: 2027-01-01", Tag.RENEWED, "admin.conf 2028-01-01 2027-01-01"),
+        ("update curl 1 2", Tag.UPDATE, "curl 1 2"),
+        ("held curl 1 2", Tag.HELD, "curl 1 2"),
+        ("needs-reboot a new kernel", Tag.NEEDS_REBOOT, "a new kernel"),
+    ],
+)
+def test_lines_of_released_versions_mean_the_same(line, tag, text):
+    assert meaning(line) == {tag: text}
+
+
+def test_truncated_lines_have_no_fields():
+    assert Tag.UPDATE.fields(["update curl 1", "update tar 1 2", "updated the lock"]) == [("tar", "1", "2")]
+
+
+def test_no_other_file_spells_out_a_tag():
+    spelled = re.compile(f"""["']({"|".join(tag.value for tag in Tag if tag.value.endswith(": "))})""")
+    files = [*NODE.rglob("*.sh"), *NODE.parent.rglob("*.py")]
+    assert {file.name for file in files if spelled.search(file.read_text())} == {LIBRARY.name, "tagged_lines.py"}
