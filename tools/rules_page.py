@@ -29,7 +29,7 @@ def _section(rules: Rules) -> Iterator[str]:
     yield f"## {rules.minor}"
     if end := rules.end_of_life:
         yield f"End of life: {end.date} ([source]({end.source}))."
-    yield "\n".join(f"- {line}" for line in (*_needs(rules), *_removes(rules)))
+    yield "\n".join(f"- {line}" for line in (*_needs(rules), *_changes(rules), *_removes(rules)))
 
 
 def _needs(rules: Rules) -> Iterator[str]:
@@ -43,12 +43,30 @@ def _needs(rules: Rules) -> Iterator[str]:
         yield f"**Linux** {kernel.minimum}: kubeadm {what} older kernels ([source]({kernel.source}))."
     if containerd := rules.containerd.recommended:
         lines = ", ".join(line.minimum.bare for line in containerd.lines)
-        yield f"**containerd** {lines} or a later patch release is recommended ([source]({containerd.source}))."
+        earlier = f", as for v{containerd.published_for}" if containerd.published_for else ""
+        reasons = "".join(f" {line.why}." for line in containerd.lines if line.why)
+        recommended = f"or a later patch release is recommended{earlier}"
+        yield f"**containerd** {lines} {recommended} ([source]({containerd.source})).{reasons}"
     if losing := rules.containerd.losing:
         below = losing.below.bare
         yield (
             f"containerd older than {below} still works, but a later minor version will reject it "
             f"([source]({losing.source}))."
+        )
+
+
+def _changes(rules: Rules) -> Iterator[str]:
+    for mode in rules.deprecated_proxy_modes:
+        yield (
+            f"**kube-proxy**'s {mode.mode} mode is deprecated. v{mode.disabled_in} disables it unless the feature gate "
+            f"`{mode.gate}` is set, and v{mode.removed_in} removes it ([source]({mode.source}))."
+        )
+    if default := rules.next_proxy_default:
+        yield f"**kube-proxy**'s default mode becomes {default.mode} in v{default.since} ([source]({default.source}))."
+    for conversion in rules.kubelet_conversions:
+        yield (
+            f"The kubelet converts {conversion.what} to the format that v{conversion.required_by} requires, so workers "
+            f"cannot skip this conversion ([source]({conversion.source}))."
         )
     for first in rules.created_first:
         what = f"New API servers create {first.resource} before they become ready"

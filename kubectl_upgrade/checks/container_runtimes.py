@@ -85,13 +85,13 @@ def _path(socket: str) -> str:
     return socket.removeprefix("unix://").replace("/var/run/", "/run/", 1)
 
 
-@Check(levels=(Level.INFO,), reads=("kubeadm_config", "nodes"))
+@Check(levels=(Level.WARN, Level.INFO), reads=("kubeadm_config", "nodes"))
 def container_runtime(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """The nodes' container runtimes support the target version.
 
     An upgrade does not change the container runtime. containerd 1.x cannot report its cgroup driver to the kubelet,
-    which a later Kubernetes minor requires. These findings are only informational: containerd's maintainers recommend
-    the versions that they test, and others work too. The check add-ons covers CRI-O.
+    which a later Kubernetes minor requires, so it gets a warning. Other findings are only informational: containerd's
+    maintainers recommend the versions that they test, and others work too. The check add-ons covers CRI-O.
     """
     rules = rules_for(context.target)
     is_patch = context.target.line == facts.kubeadm_config.kubernetes_version.line
@@ -101,26 +101,29 @@ def container_runtime(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     for runtime, names in runtimes.items():
         found = None if rules is None or is_patch else _unsuitable(runtime, rules)
         if found:
-            yield finding_on(names, Level.INFO, *found)
+            yield finding_on(names, *found)
 
 
-def _unsuitable(runtime: str, rules: Rules) -> tuple[str, str] | None:
-    """Message and fix; None when the runtime is fine."""
+def _unsuitable(runtime: str, rules: Rules) -> tuple[Level, str, str] | None:
+    """Level, message and fix; None when the runtime is fine."""
     # Debian reports 1.6.20~ds1
     match = re.match(r"containerd://v?([0-9]+\.[0-9]+\.[0-9]+)", runtime)
     if match is None:
         # there are no rules for other runtimes
         known = re.match(r"(?!containerd:)[a-z0-9-]+://", runtime)
-        return None if known else (f"unknown container runtime: the Node reports {runtime!r}", "")
+        return None if known else (Level.INFO, f"unknown container runtime: the Node reports {runtime!r}", "")
     version = Version.parse(match[1])
     losing, recommended = rules.containerd.losing, rules.containerd.recommended
     if losing and version < losing.below:
         message = f"containerd {version.bare} works with v{rules.minor}; a later minor will need {losing.below.bare}"
-        return message, f"move to containerd {losing.below.bare} or later before that; {losing.source}"
+        return Level.WARN, message, f"move to containerd {losing.below.bare} or later before that; {losing.source}"
     if recommended and not _recommended(version, recommended):
         wanted = ", ".join(f"{line.minimum.bare}+" for line in recommended.lines)
-        message = f"containerd {version.bare} is not a version that its maintainers recommend for v{rules.minor}"
-        return message, f"they recommend {wanted}; {recommended.source}"
+        message = f"containerd {version.bare} is not a recommended version for v{rules.minor}"
+        reasons = "".join(
+            f": {line.why}" for line in recommended.lines if line.why and line.minimum.line == version.line
+        )
+        return Level.INFO, message + reasons, f"use {wanted}; {recommended.source}"
     return None
 
 

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering, finding_on, systems
 from kubectl_upgrade.model.capacity_drains import shrinking_in_reconfiguration, shrinking_in_upgrade
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.kubelet_config import CONFIG_MAP, KUBEADM_CONFIG_FILE, KubeletConfig, ManagerState, Setting
 from kubectl_upgrade.model.unknown import Maybe, Unknown
-from kubectl_upgrade.rules import rules_for
+from kubectl_upgrade.rules import missed_conversions, rules_for
 
 _CHANGE = "https://kubernetes.io/docs/tasks/administer-cluster/cpu-management-policies/#changing-the-cpu-manager-policy"
 # resource → the kubelet's default policy (pkg/kubelet/apis/config/v1beta1/defaults.go)
@@ -54,18 +55,22 @@ def kubelet_config_file(facts: Facts, _: CheckContext) -> Iterator[Finding]:
 
 @Check(
     levels=(Level.BLOCKER,),
-    reads=("kubelet_values", "nodes"),
+    reads=("kubeadm_config", "kubelet_values", "machines", "nodes"),
     on_nodes=("host", "kubelet_config"),
     only_upgrades=True,
     reconfigures=True,
 )
 def kubelet_state(facts: Facts, context: CheckContext) -> Iterator[Finding]:
-    """Each kubelet's CPU and memory manager policies match its state files.
+    """Each new kubelet accepts the state files of the old one.
 
-    A kubelet exits at startup if its configuration names a different policy than its state file
+    A kubelet exits at startup if its configuration names a different CPU or memory manager policy than its state file
     (https://github.com/gardener/gardener/issues/9265). If cpuManagerPolicy was set in kubelet-config for new nodes, an
     upgrade or `plan --reconfigure` rolls it out to all existing nodes, and none of their kubelets comes back.
+
+    A kubelet also exits if it cannot read a checkpoint. So a worker must not skip the minor version that converts one
+    to a new format. A plan with several hops upgrades workers in that hop by itself.
     """
+    yield from _unconverted(facts, context)
     alike = defaultdict[tuple[ManagerState, str, str], list[str]](list)
     for node, host in answering(facts):
         for state in () if isinstance(host.kubelet_config, Unknown) else host.kubelet_config.managers:
@@ -84,6 +89,22 @@ def kubelet_state(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             f"set `{field}: {state.policy}` in {_PATCH if source == CONFIG_MAP else source} on the node; or change the "
             f"policy first, which requires draining the node and deleting the state file: {_CHANGE}",
         )
+
+
+def _unconverted(facts: Facts, context: CheckContext) -> Iterator[Finding]:
+    """Workers for which even the first hop is too late."""
+    current = facts.kubeadm_config.kubernetes_version
+    first = min(context.target, replace(current, minor=current.minor + 1))
+    for node in () if context.same_version else facts.workers:
+        if node.name in context.left_out or node.name in facts.machines.owners:
+            continue
+        for conversion in missed_conversions(node.kubelet, first):
+            yield Finding(
+                Level.BLOCKER,
+                f"kubelet {first.line} cannot read {conversion.what} that kubelet {node.kubelet} has written",
+                node.name,
+                f"first upgrade this node to the last minor before v{conversion.required_by}; {conversion.source}",
+            )
 
 
 @Check(

@@ -129,7 +129,7 @@ def removed_admission_plugins(facts: Facts, context: CheckContext) -> Iterator[F
 
 
 @Check(
-    levels=(Level.WARN,),
+    levels=(Level.WARN, Level.INFO),
     reads=("kubeadm_config", "kubelet_values", "nodes", "static_pods", "configured"),
     on_nodes=("host", "flags", "kubelet_config"),
     only_upgrades=True,
@@ -139,12 +139,13 @@ def upgrade_notes(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
     Release notes begin with what you have to do before an upgrade. For example, kubeadm 1.36 no longer mounts the
     directory of flex volumes (https://github.com/kubernetes/kubernetes/pull/136423): if the controller manager still
-    looks there, volumes no longer attach. A note is shown only if flags, operating systems or nodes that are not
-    drained suggest that it concerns the cluster.
+    looks there, volumes no longer attach. A note is a warning if flags, operating systems or nodes that are not
+    drained suggest that it concerns the cluster. It is informational if nothing shows which clusters it concerns.
     """
     for note in notes_between(facts.kubeadm_config.kubernetes_version, context.target):
-        if _concerns(note, facts, context):
-            yield Finding(Level.WARN, f"since {note.since} {note.what}", fix=f"{note.fix}; {note.source}")
+        if not note.conditions or _concerns(note, facts, context):
+            level = Level.WARN if note.conditions else Level.INFO
+            yield Finding(level, f"since {note.since} {note.what}", fix=f"{note.fix}; {note.source}")
 
 
 def _concerns(note: Note, facts: Facts, context: CheckContext) -> bool:

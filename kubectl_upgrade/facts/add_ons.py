@@ -39,6 +39,7 @@ async def read_add_ons(cluster: Cluster) -> AddOns:
     text = _value(dns, _DNS_KEY)
     return AddOns(
         kube_proxy=_yaml(_value(proxy, _PROXY_KEY)),
+        kube_proxy_mode=_mode(_value(proxy, _PROXY_KEY)),
         kube_proxy_server=_server(_value(proxy, "kubeconfig.conf")),
         corefile=corefile(text) if isinstance(text, str) else text,
         dns_images=deployments if isinstance(deployments, Unknown) else tuple(map(_image, deployments or ())),
@@ -50,6 +51,16 @@ def _value(config_map: Maybe[Json | None], key: str) -> Maybe[str | Broken | Non
         return config_map
     value = (config_map.get("data") or {}).get(key)
     return value if isinstance(value, str) else Broken(why=f"it has no key {key}")
+
+
+def _mode(configuration: Maybe[str | Broken | None]) -> str | None:
+    if not isinstance(configuration, str):
+        return None
+    try:
+        documents = list(yaml.load_all(configuration, yaml.CSafeLoader))
+    except (yaml.YAMLError, ValueError):
+        return None
+    return next((str(document.get("mode") or "") for document in documents if isinstance(document, dict)), None)
 
 
 def _server(kubeconfig: Maybe[str | Broken | None]) -> str:

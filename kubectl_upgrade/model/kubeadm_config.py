@@ -88,6 +88,8 @@ class AddOns:
 
     kube_proxy: Maybe[str | Broken | None]
     """config.conf of the ConfigMap kube-proxy"""
+    kube_proxy_mode: str | None = None
+    """`mode` in config.conf: empty for the default mode, and None when it cannot be read"""
     kube_proxy_server: str = ""
     """host:port of the API server in its kubeconfig.conf; empty when that cannot be read"""
     corefile: Maybe[Corefile | Broken | None]

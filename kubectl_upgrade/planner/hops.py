@@ -19,6 +19,7 @@ from kubectl_upgrade.model.versions import KUBELET_MAY_LAG, Version
 from kubectl_upgrade.planfile.plan import Hop
 from kubectl_upgrade.planner.inventory import ManagedEntries, component_version
 from kubectl_upgrade.planner.order import Order
+from kubectl_upgrade.rules import missed_conversions
 from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG
 
 
@@ -78,7 +79,7 @@ def hops_of(  # noqa: PLR0913, PLR0917 - everything that the hops depend on
     """Plan the stages of every hop, for the versions that nodes have when the hop begins.
 
     Control planes and their kubelets are upgraded in every hop. Workers are upgraded as rarely as the version skew
-    policy allows, because each upgrade requires a drain.
+    policy and the kubelet's state files allow, because each upgrade requires a drain.
     """
     made = []
     for index, (before, to) in enumerate(pairwise((start, *way))):
@@ -101,7 +102,7 @@ def _is_upgraded_in_hop(pool: Pool, to: Version, following: Version | None) -> b
     """Whether this hop upgrades the pool. The last hop also completes nodes that a stopped run left unfinished."""
     oldest = min(kubelets_of(pool))
     if oldest < to:
-        return not _may_skip_hop(oldest, following)
+        return not _may_skip_hop(oldest, following) or bool(following and missed_conversions(oldest, following))
     return following is None and pool.programs is not None
 
 

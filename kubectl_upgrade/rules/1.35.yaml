@@ -17,7 +17,7 @@ containerd:
   # what containerd's maintainers test; neither kubeadm nor the kubelet requires it
   recommended:
     lines:
-    - {line: "2.2", minimum: 2.2.0}
+    - {line: "2.2", minimum: 2.2.2, why: "`ctr images mount` fails in 2.2.0 and 2.2.1 (containerd/containerd#12549)"}
     - {line: "2.1", minimum: 2.1.5}
     - {line: "1.7", minimum: 1.7.28}
     source: https://containerd.io/releases/#kubernetes-support
@@ -45,6 +45,13 @@ badPatches:
   why: its kubeadm fails at the end of an upgrade if kubeadm-flags.env contains no flags, so a second run fails too
   fix: go to v1.35.1 or later
   source: https://github.com/kubernetes/kubeadm/issues/3279
+
+deprecatedProxyModes:
+- mode: ipvs
+  disabledIn: "1.40"
+  gate: KubeProxyIPVS
+  removedIn: "1.43"
+  source: https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/cmd/kube-proxy/app/server_linux.go#L192
 
 removedFlags:
 - component: kubelet

@@ -16,7 +16,7 @@ containerd:
   recommended:
     lines:
     - {line: "2.3", minimum: 2.3.0}
-    - {line: "2.2", minimum: 2.2.0}
+    - {line: "2.2", minimum: 2.2.2, why: "`ctr images mount` fails in 2.2.0 and 2.2.1 (containerd/containerd#12549)"}
     source: https://containerd.io/releases/#kubernetes-support
   # containerd 1.x lacks CRI's RuntimeConfig: kubeadm warns, and the kubelet uses its own cgroupDriver
   losing: {below: 2.0.0, source: "https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/cmd/kubelet/app/server.go#L1511"}

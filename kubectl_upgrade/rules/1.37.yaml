@@ -21,6 +21,12 @@ images:
   source: https://github.com/kubernetes/kubernetes/blob/v1.37.3/cmd/kubeadm/app/constants/constants.go
 
 containerd:
+  # what containerd's maintainers test; neither kubeadm nor the kubelet requires it
+  recommended:
+    lines:
+    - {line: "2.4", minimum: 2.4.0}
+    - {line: "2.3", minimum: 2.3.0}
+    source: https://github.com/containerd/containerd/blob/v2.4.3/RELEASES.md#kubernetes-support
   # containerd 1.x lacks CRI's RuntimeConfig: kubeadm warns, and the kubelet uses its own cgroupDriver
   losing: {below: 2.0.0, source: "https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/cmd/kubelet/app/server.go#L1511"}
 
@@ -49,6 +55,8 @@ notes:
   fix: "delete pods with hostUsers: false that are stuck in ContainerCreating"
   undrained: true
   source: https://github.com/kubernetes/kubernetes/pull/143213
+
+nextProxyDefault: {mode: nftables, since: "1.40", source: "https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/cmd/kube-proxy/app/server_linux.go#L140"}
 
 removedFlags:
 - component: kube-controller-manager

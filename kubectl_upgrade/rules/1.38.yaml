@@ -13,6 +13,13 @@ images:
   source: https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/cmd/kubeadm/app/constants/constants.go#L330
 
 containerd:
+  # what containerd's maintainers test; neither kubeadm nor the kubelet requires it
+  recommended:
+    lines:
+    - {line: "2.4", minimum: 2.4.0}
+    - {line: "2.3", minimum: 2.3.0}
+    publishedFor: "1.37"
+    source: https://github.com/containerd/containerd/blob/v2.4.3/RELEASES.md#kubernetes-support
   # containerd 1.x lacks CRI's RuntimeConfig: kubeadm warns, and the kubelet uses its own cgroupDriver
   losing: {below: 2.0.0, source: "https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/cmd/kubelet/app/server.go#L1511"}
 
@@ -24,6 +31,18 @@ kernel:
   source: https://github.com/kubernetes/system-validators/blob/v1.12.1/validators/types_unix.go#L34
 
 lastId: {since: 1.38.0, source: "https://github.com/kubernetes/kubernetes/pull/141345"}
+
+notes:
+- since: 1.38.0
+  what: "containers do not start if their env file (fileKeyRef) has a line such as KEY='value'#suffix or KEY= 'value'"
+  fix: "correct such lines; to see whether pods use env files, run `kubectl get pods -A -o yaml | grep -c fileKeyRef`"
+  source: https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/CHANGELOG/CHANGELOG-1.38.md
+
+# v1.39 is announced in the source's comments: confirm it when you write 1.39.yaml
+kubeletConversions:
+- what: the checkpoints of pod resources
+  requiredBy: "1.39"
+  source: https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/pkg/kubelet/allocation/state/checkpoint_v1.go#L33
 
 removedGates:
 - {gate: AggregatedDiscoveryRemoveBetaType, source: &gates https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/test/compatibility_lifecycle/reference/versioned_feature_list.yaml}

@@ -12,7 +12,7 @@ from kubectl_upgrade.documents.yaml import DocumentError, read_yaml
 from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.rules.rule_types import ImagesRule, Note, Rules
+from kubectl_upgrade.rules.rule_types import ImagesRule, KubeletConversion, Note, Rules
 
 T = TypeVar("T")
 
@@ -43,6 +43,17 @@ def rules_between(current: Version, target: Version) -> tuple[Rules, ...]:
     """
     above, up_to = (current.major, current.minor), (target.major, target.minor)
     return tuple(rules for minor in known_minors() if above < _order(minor) <= up_to and (rules := _load(minor)))
+
+
+def rules_up_to(target: Version) -> tuple[Rules, ...]:
+    """The rules of every known minor up to the target's, lowest first."""
+    return rules_between(Version(1, 0, 0), target)
+
+
+def missed_conversions(kubelet: Version, target: Version) -> tuple[KubeletConversion, ...]:
+    """The conversions that a node would miss if this kubelet were replaced directly by the target's."""
+    found = (conversion for rules in rules_between(kubelet, target) for conversion in rules.kubelet_conversions)
+    return tuple(conversion for conversion in found if _order(conversion.required_by) <= (target.major, target.minor))
 
 
 def notes_between(current: Version, target: Version) -> tuple[Note, ...]:

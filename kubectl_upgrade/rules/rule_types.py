@@ -22,6 +22,7 @@ Release = Annotated[Version, Pattern(r"[0-9]+\.[0-9]+\.[0-9]+", "a release such 
 Name = Annotated[str, Pattern(r"[A-Z][A-Za-z0-9]+", "a name such as SidecarContainers")]
 Flag = Annotated[str, Pattern(r"[a-z0-9-]+", "a flag such as boot-id-file")]
 Words = Annotated[str, Pattern(r"[^\n]{1,300}", "one line of at most 300 characters")]
+ProxyMode = Annotated[str, OneOf(("iptables", "ipvs", "nftables"))]
 Source = Annotated[str, Pattern(r"https://[^ ]+", "an https:// URL")]
 
 
@@ -172,7 +173,9 @@ class LastId:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Note:
-    """Something that you have to do before an upgrade to this release or a later one."""
+    """Something that you have to do before an upgrade to this release or a later one. A note without a condition is
+    only informational, because nothing shows whether it concerns a cluster.
+    """
 
     since: Release
     what: Words
@@ -188,6 +191,44 @@ class Note:
     undrained: bool = False
     """the note concerns only nodes that are not drained before their kubelet changes"""
 
+    @property
+    def conditions(self) -> int:
+        """How many conditions limit the clusters that it concerns."""
+        return sum(map(bool, (self.flag, self.systems, self.setting, self.undrained)))
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DeprecatedProxyMode:
+    """A mode of kube-proxy that this minor deprecates, and the schedule of its removal."""
+
+    mode: ProxyMode
+    disabled_in: Minor
+    gate: Name
+    """the feature gate that enables it until it is removed"""
+    removed_in: Minor
+    source: Source
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NextProxyDefault:
+    """A change of kube-proxy's default mode that this minor announces."""
+
+    mode: ProxyMode
+    since: Minor
+    source: Source
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class KubeletConversion:
+    """State on disk that this minor's kubelet converts to a new format. A node must run a kubelet that converts it
+    before one that no longer reads the old format, although the version skew policy would let it skip them.
+    """
+
+    what: Words
+    required_by: Minor
+    """the first minor whose kubelet does not read the old format"""
+    source: Source
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ContainerdLine:
@@ -195,6 +236,8 @@ class ContainerdLine:
 
     line: Annotated[str, Pattern(r"[12]\.[0-9]+", "a minor version such as 1.7")]
     minimum: Release
+    why: Words = ""
+    """why the minimum is higher than that of containerd's maintainers"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -204,6 +247,8 @@ class RecommendedContainerd:
     lines: Some[ContainerdLine]
     """newest first"""
     source: Source
+    published_for: Minor = ""
+    """the earlier minor that the recommendation is for, while there is none for this one"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -261,6 +306,9 @@ class Rules:
     bad_patches: Some[BadPatch] = ()
     created_first: Some[CreatedFirst] = ()
     notes: Some[Note] = ()
+    deprecated_proxy_modes: Some[DeprecatedProxyMode] = ()
+    next_proxy_default: NextProxyDefault | None = None
+    kubelet_conversions: Some[KubeletConversion] = ()
     removed_flags: Some[RemovedFlag] = ()
     replaced_flags: Some[ReplacedFlag] = ()
     removed_gates: Some[RemovedGate] = ()

@@ -78,11 +78,16 @@ def test_an_annotation_that_kubeadm_ignores_is_not_reported():
     [
         ("v1.35.4", "containerd://1.6.20~ds1", "containerd 1.6.20 works with v1.35; a later minor will need 2.0.0"),
         ("v1.35.4", "containerd://1.7.28", "containerd 1.7.28 works with v1.35; a later minor will need 2.0.0"),
-        ("v1.35.4", "containerd://2.0.7", "not a version that its maintainers recommend for v1.35"),
-        ("v1.35.4", "containerd://2.1.4", "not a version that its maintainers recommend for v1.35"),
+        ("v1.35.4", "containerd://2.0.7", "not a recommended version for v1.35"),
+        ("v1.35.4", "containerd://2.1.4", "not a recommended version for v1.35"),
         ("v1.35.4", "containerd://2.1.5", ""),
         ("v1.35.4", "containerd://2.3.0-rc.1", ""),
-        ("v1.35.4", "containerd://v2.2.0", ""),
+        ("v1.35.4", "containerd://v2.2.2", ""),
+        ("v1.36.3", "containerd://2.2.1", "ctr images mount"),
+        ("v1.37.3", "containerd://2.2.5", "not a recommended version for v1.37"),
+        ("v1.38.0", "containerd://2.2.5", "not a recommended version for v1.38"),
+        ("v1.38.0", "containerd://2.3.0", ""),
+        ("v1.38.0", "containerd://1.7.28", "will need 2.0.0"),
         ("v1.35.4", "cri-o://1.35.1", ""),
         ("v1.35.4", "containerd://unknown", "unknown container runtime"),
         ("v1.35.4", "", "unknown container runtime"),
@@ -91,4 +96,5 @@ def test_an_annotation_that_kubeadm_ignores_is_not_reported():
 )
 def test_an_unsupported_container_runtime_is_reported(target: str, runtime: str, message: str) -> None:
     found = findings_of(sample_facts(nodes={"w1": {"runtime": runtime}}), "container-runtime", target)
-    assert [(f.level.value, f.node, message in f.message) for f in found] == ([("info", "w1", True)] if message else [])
+    level = "warn" if "://1." in runtime else "info"
+    assert [(f.level.value, f.node, message in f.message) for f in found] == ([(level, "w1", True)] if message else [])

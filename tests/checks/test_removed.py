@@ -385,6 +385,12 @@ def test_an_api_server_without_request_metrics_is_reported() -> None:
     assert findings_of(with_host(facts, "cp2", apiserver=down), "removed-apis") == [], "node-answers reports it already"
 
 
+def test_a_note_without_a_condition_is_informational() -> None:
+    (found,) = findings_of(sample_facts(version="v1.37.3"), "upgrade-notes", "v1.38.0")
+    assert (found.level.value, "fileKeyRef" in found.message) == ("info", True)
+    assert findings_of(sample_facts(version="v1.38.0"), "upgrade-notes", "v1.38.1") == []
+
+
 def test_upgrade_notes_are_shown_only_where_they_apply() -> None:
     facts = sample_facts(version="v1.35.12")
     assert findings_of(facts, "upgrade-notes", "v1.36.8") == []

@@ -50,7 +50,7 @@ class Expected:
 
 
 # the lab has Debian's containerd
-EVERYWHERE = {("container-runtime", "info")}
+EVERYWHERE = {("container-runtime", "warn")}
 STACKED_ETCD_AND_APT = {("quorum", "warn"), ("package-holds", "info")}
 EXPECTED = {
     "kubespray": Expected(

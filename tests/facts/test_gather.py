@@ -143,6 +143,7 @@ def test_the_configuration_of_add_ons_is_read() -> None:
     add_ons = look(FakeCluster(lab()), FakeNodes()).add_ons
     assert add_ons == AddOns(
         kube_proxy="mode: nftables\n",
+        kube_proxy_mode="nftables",
         corefile=Corefile(plugins=(CorefilePlugin(name="errors", options=()),), closed=True),
         dns_images=("registry.k8s.io/coredns/coredns:v1.12.1",),
     )

@@ -24,7 +24,7 @@ from kubectl_upgrade.steps.binaries import InstallKubelet
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode
 from kubectl_upgrade.steps.kubelet import CleanKubeletFlags
-from tests.support.checks import with_host
+from tests.support.checks import findings_of, with_host
 from tests.support.sample_facts import sample_facts, waivers
 
 
@@ -155,6 +155,24 @@ def test_workers_move_at_most_three_minors_at_once() -> None:
     plan = make_plan(facts, Version.parse("v1.35.4"), (), options)
     assert [hop.to.line for hop in plan.hops if "workers" in _stages(hop)] == ["v1.33", "v1.35"]
     assert check(plan) == []
+
+
+@pytest.mark.parametrize(
+    ("via", "target", "upgraded"),
+    [("v1.37.3", "v1.38.0", ["v1.38"]), ("v1.37.3 v1.38.0", "v1.39.0", ["v1.38", "v1.39"])],
+)
+def test_workers_do_not_skip_a_kubelet_that_converts_their_state(via: str, target: str, upgraded: list[str]) -> None:
+    plan = make_plan(sample_facts(version="v1.36.3"), Version.parse(target), (), Options(via=_versions(via)))
+    assert [hop.to.line for hop in plan.hops if "workers" in _stages(hop)] == upgraded
+    assert check(plan) == []
+
+
+@pytest.mark.parametrize(("current", "blocked"), [("v1.38.0", ["w1"]), ("v1.37.3", [])])
+def test_a_worker_that_no_hop_can_convert_is_a_blocker(current: str, blocked: list[str]) -> None:
+    facts = _kubelets(sample_facts(version=current), "v1.37.3", "w1")
+    assert [finding.node for finding in findings_of(facts, "kubelet-state", "v1.39.0")] == blocked
+    assert not findings_of(facts, "kubelet-state", "v1.38.1")
+    assert not findings_of(facts, "kubelet-state", "v1.39.0", left_out=frozenset({"w1"}))
 
 
 def test_a_cluster_left_between_two_hops_needs_only_the_second() -> None:

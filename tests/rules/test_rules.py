@@ -18,9 +18,9 @@ FILES = sorted(FOLDER.glob("*.yaml"))
 
 
 @pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
-def test_each_note_says_which_clusters_it_concerns(file: Path) -> None:
+def test_a_note_has_at_most_one_condition(file: Path) -> None:
     for note in read_rules(file.read_bytes(), file.name).notes:
-        assert [bool(note.flag), bool(note.systems), bool(note.setting), note.undrained].count(True) == 1, note
+        assert note.conditions <= 1, note
         assert bool(note.flag) == bool(note.component), note
 
 
