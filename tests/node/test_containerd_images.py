@@ -8,7 +8,7 @@ import tarfile
 import pytest
 
 from tests.lab.place import Place
-from tests.node.conftest import KEEP
+from tests.support.node.machine import KEEP
 
 CACHE = Place.default().cache
 PATTERNS = {"debian": "rootfs-*/usr/bin/ctr", "2.x": "containerd*/ctr"}

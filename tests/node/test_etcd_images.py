@@ -4,9 +4,9 @@ import pytest
 
 from tests.e2e import recovery
 from tests.node import real_etcd
-from tests.node.conftest import KEEP
 from tests.node.manifests import manifest
 from tests.node.real_etcd import await_health, built, etcdctl, flags, member, peer_url
+from tests.support.node.machine import KEEP
 
 MANIFEST = "/etc/kubernetes/manifests/etcd.yaml"
 BACKUP = "/var/backups/upgrade-cp/0123-v1.34.1"
