@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+from kubectl_upgrade.engine.pod_test.manifest import pod_manifest
 from kubectl_upgrade.engine.preparation import Preparation
 from kubectl_upgrade.engine.run_state.events import Note, StepBegins
 from kubectl_upgrade.engine.run_state.run import Limits, Stop
@@ -14,9 +15,10 @@ from kubectl_upgrade.model.names import TEST_POD_LABEL, TEST_POD_NAMESPACE
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions
 from kubectl_upgrade.simulation.admission import Webhook
 from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.pinned_pods import schedule_pinned
 from kubectl_upgrade.simulation.restarts import leave
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.simulation.store import NAMESPACES
+from kubectl_upgrade.simulation.store import NAMESPACES, PODS
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support.operator import Operator, assert_upgraded, leftovers, when_stage_begins, when_step_begins
 
@@ -292,3 +294,16 @@ async def test_the_baseline_of_a_released_version_has_no_taints_so_all_are_toler
     when_stage_begins(operator, "workers", forget)
     await operator.apply(await operator.plan())
     assert passed(operator) == ["w1"]
+
+
+async def test_a_leftover_pod_stops_neither_a_drain_nor_the_health_gate(operator):
+    def leave_pods():
+        for name in ("w2", "removed"):  # the second one stays Pending
+            left = pod_manifest(
+                short_run_id="00000000", node=name, namespace="kube-system", image="p", tolerated=(), lifetime_seconds=1
+            )
+            schedule_pinned(operator.model, operator.model.store.add(PODS, left))
+
+    when_stage_begins(operator, "first-control-plane", leave_pods)
+    await operator.apply(await operator.plan())
+    assert await leftovers(operator.model) == []

@@ -11,12 +11,14 @@ from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.model.system import Host, Packages
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.action import Action
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.node import Node, Unit
 from kubectl_upgrade.simulation.rollback import current_state
 from kubectl_upgrade.simulation.sample import sample
+from kubectl_upgrade.simulation.store import PODS
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Fence, Machine
 from tests.traces.trace import RECORDED, Trace, facts
@@ -46,6 +48,7 @@ async def replay(trace: Trace) -> Replayed:
     node = model.nodes[trace.node]
     _prepare_node(model, node, facts(trace.before))
     _restore_hidden_state(node, trace)
+    _add_test_pod(model, trace)
     if trace.cluster_before:
         _add_fault(model, trace)
     else:  # the missing API server is the failure
@@ -130,6 +133,14 @@ def _apply_record(node: Node, record: RunRecord) -> None:
         node.boot_before, node.kernel_before = "an earlier boot", node.kernel
     if names["kubeadm-apply"] or names["kubeadm-node"]:
         node.kubelet.kubeadm_flags.clear()
+
+
+def _add_test_pod(model: ModelCluster, trace: Trace) -> None:
+    """The client creates the test pod before the action starts, and passes its UID."""
+    if trace.action in {"take-pod-baseline", "try-pod"} and "pod" in trace.args[:2]:
+        pod = objects.pod("upgrade-cp-try-pod", "kube-system", "pause", labels={}, node=trace.node)
+        pod["metadata"]["uid"] = trace.args[trace.args.index("pod") + 1]
+        model.store.add(PODS, pod)
 
 
 def _restore_hidden_state(node: Node, trace: Trace) -> None:
