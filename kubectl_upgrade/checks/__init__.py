@@ -62,6 +62,7 @@ _ALL = (
     node_access.node_answers,
     prerequisites.required_binaries,
     prerequisites.noexec_mount,
+    prerequisites.file_access,
     trials.trial_possible,
     node_access.cluster_endpoint,
     nodes.nodes_ready,

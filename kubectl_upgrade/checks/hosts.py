@@ -134,7 +134,7 @@ def _full_disks(node: NodeObject, host: HostFacts, system: System, hops: int, et
     wanted = defaultdict[str, dict[str, int]](dict)
     for room in system.free_space:
         free[room.mount] = room.mib
-        ours = {PACKAGES_FOLDER: _PACKAGES, system.programs: _PROGRAMS}.get(room.folder)
+        ours = {PACKAGES_FOLDER: _PACKAGES, **dict.fromkeys(system.programs, _PROGRAMS)}.get(room.folder)
         needs = {"packages": ours} if ours else _needs(room.folder, node, host, hops, etcd_upgrades)
         for what, mib in needs.items():
             wanted[room.mount][what] = wanted[room.mount].get(what, 0) + mib

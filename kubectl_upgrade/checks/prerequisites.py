@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on, systems
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.system import PACKAGES_FOLDER, Packages
-from kubectl_upgrade.packages import DNF, ZYPPER
+from kubectl_upgrade.packages import BINARY, DNF, ZYPPER
 
 # Of the binaries that system.sh looks for, these are needed only on some nodes. Every node needs the others.
 _FOR_RPM = frozenset({"cpio", "rpm2cpio"})
@@ -77,3 +77,49 @@ def noexec_mount(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             f"allow execution in that directory only: `mkdir -p -m 700 {directory} && mount --bind {directory} "
             f"{directory} && mount -o remount,bind,exec {directory}`; add it to /etc/fstab if the plan reboots nodes",
         )
+
+
+@Check(levels=(Level.BLOCKER,), reads=("nodes",), on_nodes=("host", "packages", "system"))
+def file_access(facts: Facts, _: CheckContext) -> Iterator[Finding]:
+    """curl and tar can read the certificates, and write the files, that the steps pass to them.
+
+    A security profile also applies to root. AppArmor 5 has one that confines curl to the home and temporary
+    directories. curl then cannot read etcd's client certificate, so the quorum check fails before the first control
+    plane is upgraded. Each node lets both binaries try these paths, and is left unchanged.
+    """
+    alike = defaultdict[tuple[str, str, tuple[str, ...]], list[str]](list)
+    for node, host, system in systems(facts):
+        downloads = isinstance(host.packages, Packages) and host.packages.family == BINARY.name
+        directories = defaultdict[tuple[str, str], list[str]](list)
+        for denied in system.denied:
+            # on a worker, curl writes files only to download plain binaries
+            if node.control_plane or downloads or denied.directory == _PIPES:
+                directories[denied.binary, denied.confinement].append(denied.directory)
+        for (binary, confinement), paths in directories.items():
+            alike[binary, confinement, tuple(paths)].append(node.name)
+    for (binary, confinement, where), nodes in alike.items():
+        cause, fix = _cause_and_fix(binary, confinement)
+        yield finding_on(nodes, Level.BLOCKER, f"{binary} cannot use the files in {', '.join(where)}: {cause}", fix)
+
+
+_PIPES = "/dev/fd"
+
+
+def _cause_and_fix(binary: str, confinement: str) -> tuple[str, str]:
+    if confinement == "apparmor":
+        return (
+            "an AppArmor profile confines it",
+            (
+                f"allow these paths in /etc/apparmor.d/local/{binary} and reload the profile, or run `aa-complain "
+                f"{binary}` (from apparmor-utils) now and `aa-enforce {binary}` after the upgrade"
+            ),
+        )
+    if confinement == "selinux":
+        return (
+            "SELinux is enforcing, and may deny it",
+            f"`ausearch -m avc -c {binary}` lists the denials; `restorecon -R` restores the labels of a directory",
+        )
+    return (
+        "it fails there although it is started as root",
+        f"check whether `command -v {binary}` is a wrapper or a snap, and install the distribution's package instead",
+    )

@@ -24,6 +24,7 @@ def survives_reboot(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
     Changes that were not made persistent are lost in a reboot. Swap may be enabled again so that the kubelet does not
     start, etcd's disk may not be mounted so that its member has no data, or the container runtime may not be enabled.
+    cloud-init may regenerate /etc/hosts without the name of the API endpoint, or the node may get another host name.
     The run would stop at the first such node, leaving it drained and down.
     """
     alike = defaultdict[tuple[Level, str, str], list[str]](list)
@@ -67,8 +68,41 @@ def _problems(
             "not start"
         )
         yield Level.WARN, message, "reserve this address for the node on the DHCP server"
+    yield from _name_problems(node, reboot)
     for reason in reboot.reasons:
         yield Level.INFO, f"a reboot is already pending: {reason}", ""
+
+
+_PURPOSES: Mapping[str, str] = {"api": "the API endpoint", "etcd": "the etcd endpoint", "registry": "the registry"}
+
+
+def _name_problems(node: NodeObject, reboot: Reboot) -> Iterator[tuple[Level, str, str]]:
+    """Level, message and fix of each change to the node's name, or to how it resolves names."""
+    for lost in reboot.lost_names:
+        dns = "resolves it to another address" if lost.in_dns else "does not resolve it"
+        yield (
+            Level.WARN if lost.in_dns or lost.purpose == "registry" else Level.BLOCKER,
+            (
+                f"cloud-init regenerates /etc/hosts at boot (manage_etc_hosts) without "
+                f"{_PURPOSES.get(lost.purpose, 'the name')} {lost.name}, and DNS {dns}"
+            ),
+            "add the entry to the template in /etc/cloud/templates that the header of /etc/hosts names",
+        )
+    if reboot.next_hostname not in {"", node.name}:
+        yield (
+            Level.WARN,
+            (
+                f"/etc/hostname contains {reboot.next_hostname}: unless a service sets the current host name again at "
+                "boot, the kubelet will use another node name and be rejected"
+            ),
+            f"run `hostnamectl set-hostname {node.name}` on the node",
+        )
+    if reboot.lost_nameservers:
+        yield (
+            Level.WARN,
+            f"NetworkManager regenerates /etc/resolv.conf at boot without {some_of(reboot.lost_nameservers)}",
+            "add the nameservers to the connection: `nmcli connection modify NAME +ipv4.dns ADDRESS`",
+        )
 
 
 _REBOOTERS: Mapping[str, str] = {

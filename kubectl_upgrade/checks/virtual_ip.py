@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering, finding_on
+from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.virtual_ip import holders
 
 
-@Check(levels=(Level.WARN, Level.INFO), reads=("nodes",), on_nodes=("endpoint",))
+@Check(levels=(Level.WARN, Level.INFO), reads=("nodes",), on_nodes=("host", "endpoint"))
 def virtual_ip(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     """The endpoint's virtual IP can be moved to another control plane before an API server stops.
 
@@ -17,6 +18,9 @@ def virtual_ip(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     is ready again. The control plane that holds the address is therefore upgraded last. If a node holds the address
     when its API server is about to stop, it suspends kube-vip or keepalived so that another node takes over. This works
     for static pods and for keepalived.service, but not for a DaemonSet.
+
+    With BGP, every control plane announces the address. kube-vip withdraws the route of a stopped API server only if
+    its health check is configured (https://github.com/kube-vip/kube-vip/pull/1498).
     """
     if len(facts.control_planes) == 1:
         return
@@ -33,3 +37,19 @@ def virtual_ip(facts: Facts, _: CheckContext) -> Iterator[Finding]:
                 name,
                 fix="expect a short outage of the API, or run kube-vip as a static pod instead of a DaemonSet",
             )
+    announcing = [
+        node.name
+        for node, host in answering(facts)
+        if isinstance(host.endpoint, EndpointSeen)
+        and host.endpoint.bgp_without_health_check
+        and not host.endpoint.virtual_ip
+    ]
+    if announcing:
+        yield finding_on(
+            announcing,
+            Level.WARN,
+            "kube-vip announces the control plane's address with BGP and has no health check, so some connections to "
+            "the API fail while an API server restarts",
+            "use kube-vip v1.2.0 or later, and set its control_plane_health_check_address to the /livez URL of the "
+            "node's own API server and control_plane_health_check_ca_path to the cluster's CA",
+        )

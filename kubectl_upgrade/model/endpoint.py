@@ -25,6 +25,8 @@ class EndpointSeen:
     """the endpoint's address, if that is a virtual IP which this node holds at the moment"""
     virtual_ip_managers: str = ""
     """what an action would suspend to move it: `kube-vip.yaml`, `keepalived.service`"""
+    bgp_without_health_check: bool = False
+    """kube-vip on this node announces the address with BGP, even while the node's API server is stopped"""
 
 
 # kubeadm's default port for a controlPlaneEndpoint without one

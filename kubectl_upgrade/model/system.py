@@ -11,9 +11,9 @@ from kubectl_upgrade.model.versions import Version
 
 # Directories that an upgrade writes to. Their file systems need free space, as does the container runtime's.
 PACKAGES_FOLDER = "/var/lib/upgrade-cp"
-PROGRAMS_FOLDER = "/usr"
-KUBEADM_FOLDER = "/etc/kubernetes"
-BACKUPS_FOLDER = "/var/backups"
+PROGRAMS_FOLDER = "/usr/bin"
+KUBEADM_FOLDER = "/etc/kubernetes/tmp"
+BACKUPS_FOLDER = "/var/backups/upgrade-cp"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -47,8 +47,8 @@ class System:
     clock: float
     """its time in seconds since 1970"""
     free_space: tuple[FreeSpace, ...] = ()
-    programs: str = PROGRAMS_FOLDER
-    """the directory in which kubeadm and kubelet are installed"""
+    programs: tuple[str, ...] = (PROGRAMS_FOLDER,)
+    """the directories in which kubeadm and kubelet are installed"""
     swaps: tuple[str, ...] = ()
     """swap devices and files in use"""
     kubelet_seconds: int | None = None
@@ -66,6 +66,17 @@ class System:
     """binaries that steps may call and that are not installed"""
     noexec_mount: str = ""
     """the mount point of PACKAGES_FOLDER if it has the option noexec"""
+    denied: tuple[DeniedAccess, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class DeniedAccess:
+    """A directory whose files steps pass to a binary, and that this binary cannot use."""
+
+    binary: str
+    directory: str
+    confinement: str
+    """`apparmor` if a profile is enforced for the binary, `selinux` if SELinux is enforcing, or else `unknown`"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -173,7 +184,7 @@ class Reboot:
     reasons: tuple[str, ...] = ()
     """why it needs one now"""
     off: tuple[str, ...] = ()
-    """units of the kubelet and the container runtime that do not start at boot"""
+    """units of the kubelet, its resolver and the container runtime that do not start at boot"""
     swaps: tuple[str, ...] = ()
     """swap that is turned on at boot"""
     by_hand: tuple[str, ...] = ()
@@ -190,6 +201,22 @@ class Reboot:
     """addresses from DHCP"""
     rebooters: tuple[str, ...] = ()
     """what else reboots this node: `kured`, `unattended-upgrades`"""
+    lost_names: tuple[LostName, ...] = ()
+    next_hostname: str = ""
+    """the host name after a reboot, if it differs and the kubelet takes its node's name from it"""
+    lost_nameservers: tuple[str, ...] = ()
+    """those in /etc/resolv.conf that NetworkManager does not write at boot"""
+
+
+@dataclass(frozen=True, slots=True)
+class LostName:
+    """A name that the node needs, and that cloud-init removes from /etc/hosts at the next boot."""
+
+    name: str
+    purpose: str
+    """`api`, `etcd` or `registry`"""
+    in_dns: bool
+    """DNS resolves it, but to other addresses"""
 
 
 ImageState: TypeAlias = Literal[

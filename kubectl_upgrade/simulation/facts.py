@@ -204,7 +204,7 @@ def _saved_config_maps(_: ModelCluster, node: Node, name: str) -> list[str]:
 
 # one disk, as most nodes have
 _MOUNT = "/"
-_FOLDERS = ("/var/lib/upgrade-cp", "/usr", "/var/lib/containerd", "/etc/kubernetes", "/var/backups")
+_FOLDERS = ("/var/lib/upgrade-cp", "/usr/bin", "/var/lib/containerd", "/etc/kubernetes/tmp", "/var/backups/upgrade-cp")
 
 
 def _system(cluster: ModelCluster, node: Node) -> list[str]:

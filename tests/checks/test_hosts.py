@@ -66,9 +66,9 @@ def test_folders_on_one_file_system_add_up() -> None:
 
 
 def test_binaries_need_space_in_their_own_folder() -> None:
-    there = tuple(replace(room, folder=room.folder.replace("/usr", "/opt/bin")) for room in free_space(usr=79))
-    facts = with_system(sample_facts(), "w1", free_space=there, programs="/opt/bin")
-    needs = "w1: the file system /usr has 79 MiB free, but the upgrade needs 80 MiB (packages 80)"
+    there = tuple(replace(room, folder=room.folder.replace("/usr/bin", "/opt/bin")) for room in free_space(usr=79))
+    facts = with_system(sample_facts(), "w1", free_space=there, programs=("/opt/bin",))
+    needs = "w1: the file system /usr/bin has 79 MiB free, but the upgrade needs 80 MiB (packages 80)"
     assert found(facts, "disk-room") == [("blocker", needs)]
 
 

@@ -1,4 +1,4 @@
-"""Missing binaries, and mounts with noexec."""
+"""Missing binaries, their access to files, and mounts with noexec."""
 
 from __future__ import annotations
 
@@ -6,7 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.model.system import Packages
+from kubectl_upgrade.model.system import DeniedAccess, Packages
+from tests.support import golden
 from tests.support.checks import findings_of, host_of, results_of, with_host, with_system
 from tests.support.sample_facts import sample_facts
 
@@ -41,3 +42,22 @@ def test_noexec_blocks_a_change_of_version() -> None:
         "blocker w1: /var is mounted with noexec, so the new kubeadm and kubelet cannot run in /var/lib/upgrade-cp"
     ]
     assert results_of(facts, "noexec-mount", same_version=True) == []
+
+
+@pytest.mark.parametrize("confinement", ["apparmor", "selinux", "unknown"])
+def test_a_binary_that_cannot_read_certificates_is_a_blocker(confinement):
+    assert findings_of(sample_facts(), "file-access") == []
+    denied = tuple(DeniedAccess("curl", path, confinement) for path in ("/etc/kubernetes/pki", "/run"))
+    (finding,) = findings_of(with_system(sample_facts(), "cp1", denied=denied), "file-access")
+    assert (finding.level.value, finding.node) == ("blocker", "cp1")
+    golden.check([finding.message, finding.fix], "/etc/kubernetes/pki")
+
+
+@pytest.mark.parametrize(
+    ("family", "path", "blockers"),
+    [("apt", "/var/lib/upgrade-cp", 0), ("binary", "/var/lib/upgrade-cp", 1), ("apt", "/dev/fd", 1)],
+)
+def test_a_worker_is_blocked_only_by_paths_that_it_uses(family, path, blockers):
+    facts = with_system(sample_facts(), "w1", denied=(DeniedAccess("curl", path, "apparmor"),))
+    facts = with_host(facts, "w1", packages=replace(host_of(facts, "w1").packages, family=family))
+    assert len(findings_of(facts, "file-access")) == blockers

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.facts import Facts
-from tests.support.checks import results_of, with_host
+from tests.support.checks import findings_of, results_of, with_host
 from tests.support.sample_facts import sample_facts
 
 
@@ -28,3 +28,10 @@ def test_an_address_that_cannot_be_moved_is_a_warning() -> None:
     (said,) = results_of(_held(sample_facts(), "cp2", ""), "virtual-ip")
     assert said.startswith("warn cp2: ")
     assert "the address cannot be moved" in said
+
+
+def test_bgp_without_a_health_check_is_a_warning():
+    seen = EndpointSeen(kubelet="a:1", endpoint="b:1", own=True, ready=True, said="", bgp_without_health_check=True)
+    (finding,) = findings_of(with_host(sample_facts(), "cp2", endpoint=seen), "virtual-ip")
+    assert (finding.level.value, finding.node) == ("warn", "cp2")
+    assert "control_plane_health_check_address" in finding.fix

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from kubectl_upgrade.model.system import KeptDirectory, System
+from tests.node.binaries import install_binaries
 from tests.support.checks import findings_of, with_host
 from tests.support.node.machine import Machine
 from tests.support.sample_facts import sample_facts
@@ -48,7 +49,13 @@ def test_a_healthy_machine_has_no_problems(bare: Machine) -> None:
     before = float(bare.must("date +%s.%N"))
     found = system(bare)
     assert before < found.clock < float(bare.must("date +%s.%N"))
-    folders = ["/var/lib/upgrade-cp", "/usr", "/var/lib/containerd", "/etc/kubernetes", "/var/backups"]
+    folders = [
+        "/var/lib/upgrade-cp",
+        "/usr/bin",
+        "/var/lib/containerd",
+        "/etc/kubernetes/tmp",
+        "/var/backups/upgrade-cp",
+    ]
     assert [room.folder for room in found.free_space] == folders
     assert all(room.mib > 0 for room in found.free_space)
     assert {room.mount for room in found.free_space} == {"/"}
@@ -63,7 +70,33 @@ def test_a_healthy_machine_has_no_problems(bare: Machine) -> None:
 
 def test_the_image_folder_is_the_runtimes(bare: Machine) -> None:
     bare.write("/var/lib/kubelet/config.yaml", "containerRuntimeEndpoint: unix:///var/run/crio/crio.sock\n")
-    assert system(bare).free_space[2].folder == "/var/lib/containers"
+    assert system(bare).free_space[2].folder == "/var/lib/containers/storage"
+    bare.write("/etc/containers/storage.conf", '[storage]\nrunroot = "/run/x"\ngraphroot = "/data/storage"\n')
+    assert system(bare).free_space[2].folder == "/data/storage"
+    bare.write("/etc/crio/crio.conf.d/10.conf", '[crio]\nroot = "/data/crio"\n# root = "/x"\nrunroot = "/run/x"\n')
+    assert system(bare).free_space[2].folder == "/data/crio"
+    bare.write("/var/lib/kubelet/config.yaml", "containerRuntimeEndpoint: unix:///run/cri-dockerd.sock\n")
+    assert system(bare).free_space[2].folder == "/var/lib/docker"
+    bare.write("/etc/docker/daemon.json", '{"debug": true, "data-root": "/data/docker"}')
+    assert system(bare).free_space[2].folder == "/data/docker"
+
+
+def test_space_is_measured_where_the_files_are_written(bare):
+    """As on Fedora CoreOS, the binaries are on another file system than /usr."""
+    install_binaries(bare, "file:///releases", "/usr/local/kubernetes")
+    sizes = {"/var/usrlocal": 3, "/etc/kubernetes/tmp": 4, "/var/backups/upgrade-cp": 5}
+    for directory, mib in sizes.items():
+        bare.must(f"mkdir -p {directory} && mount -t tmpfs -o size={mib}m tmpfs {directory}")
+    bare.must("cd /usr/local; mv kubernetes /var/usrlocal && ln -s /var/usrlocal/kubernetes .")
+    found = system(bare)
+    assert found.programs == ("/var/usrlocal/kubernetes",)
+    assert {room.mount: room.mib for room in found.free_space if room.mount != "/"} == sizes | {"/var/usrlocal": 2}
+
+
+def test_mounts_of_one_device_share_its_space(bare):
+    mounts = ("/dev/vda4 /var", "composefs /", "/dev/vda40 /data", "/dev/vda4 /etc", "/dev/vda40 /backups")
+    bare.program("df", "#!/bin/sh\necho header\n" + "".join(f"echo {m.replace(' ', ' 9 1 8 1% ')}\n" for m in mounts))
+    assert [room.mount for room in system(bare).free_space] == ["/var", "/", "/data", "/var", "/data"]
 
 
 def test_the_image_folder_is_read_from_containerds_configuration(bare: Machine) -> None:

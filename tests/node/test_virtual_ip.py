@@ -131,3 +131,28 @@ def test_the_unit_waits_for(holder: Machine, state: str) -> None:
     holder.must(f"{ACTION}; move_virtual_ip")
     assert holder.must(f"{ACTION}; {state}; timeout 2 {UNIT}; echo $?") == "124\n"
     assert not _runs(holder)
+
+
+BGP = "cp_enable=true bgp_enable=true"
+HEALTH_CHECK = "control_plane_health_check_address"
+
+
+@pytest.mark.parametrize("holder", ["vip.yaml"], indirect=True)
+@pytest.mark.parametrize(
+    ("environment", "flags", "has_feature", "warned"),
+    [
+        (BGP, "", True, True),
+        ("", "--controlplane --bgp", True, True),
+        (f"{BGP} {HEALTH_CHECK}=https://localhost:6443/livez", "", True, False),
+        (f"{BGP} {HEALTH_CHECK}=https://localhost:6443/livez", "", False, True),
+        ("cp_enable=true bgp_enable=false vip_arp=true", "", True, False),
+        ("svc_enable=true bgp_enable=true", "", True, False),
+    ],
+    ids=["variables", "flags", "health check", "before v1.2.0", "ARP", "only Services"],
+)
+def test_kube_vip_is_inspected_for_bgp_without_a_health_check(holder, environment, flags, has_feature, warned):
+    holder.must(f"echo lo >/interface; cp /bin/dash /kube-vip; echo {HEALTH_CHECK * has_feature} >>/kube-vip")
+    started = holder.start(f"exec env {environment} /kube-vip -c ': >/up; /bin/sleep 60; exit' manager {flags}")
+    holder.must("until [ -e /up ]; do /bin/sleep 0.05; done")
+    assert holder.fact("endpoint").bgp_without_health_check == warned
+    holder.power_off(started)

@@ -72,8 +72,8 @@ def with_system(facts: Facts, name: str, **changes: Any) -> Facts:
 
 def free_space(**mib: int) -> tuple[FreeSpace, ...]:
     """Free space by folder, each folder on its own file system."""
-    folders = {"keep": "/var/lib/upgrade-cp", "usr": "/usr", "images": "/var/lib/containerd"}
-    folders |= {"kubeadm": "/etc/kubernetes", "backups": "/var/backups"}
+    folders = {"keep": "/var/lib/upgrade-cp", "usr": "/usr/bin", "images": "/var/lib/containerd"}
+    folders |= {"kubeadm": "/etc/kubernetes/tmp", "backups": "/var/backups/upgrade-cp"}
     return tuple(FreeSpace(folder=folder, mount=folder, mib=mib.get(key, 9999)) for key, folder in folders.items())
 
 

@@ -20,7 +20,7 @@ from kubectl_upgrade.model.system import FreeSpace, Host, Packages, System
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Waiver
 
-_FOLDERS = ("/var/lib/upgrade-cp", "/usr", "/var/lib/containerd", "/etc/kubernetes", "/var/backups")
+_FOLDERS = ("/var/lib/upgrade-cp", "/usr/bin", "/var/lib/containerd", "/etc/kubernetes/tmp", "/var/backups/upgrade-cp")
 _UID = "00000000-0000-4000-8000-{:012d}"
 _NOW, _YEAR = 1_790_000_000, 365 * 86_400
 

@@ -107,4 +107,5 @@ def endpoint(lines: Lines) -> EndpointSeen:
         said="" if said == "ok" else said,
         virtual_ip="".join(lines.all("virtual-ip")),
         virtual_ip_managers="".join(lines.all("virtual-ip-managers")),
+        bgp_without_health_check="without-health-check" in lines.all("bgp"),
     )

@@ -12,6 +12,7 @@ from kubectl_upgrade.model.certificates import Identity
 from kubectl_upgrade.model.system import (
     PROGRAMS_FOLDER,
     Boot,
+    DeniedAccess,
     FreeSpace,
     Host,
     KeptDirectory,
@@ -66,7 +67,7 @@ def system(lines: Lines) -> System:
     return System(
         clock=_clock(lines.one("clock")),
         free_space=tuple(map(_free_space, lines.all("room"))),
-        programs=(*lines.all("programs"), PROGRAMS_FOLDER)[0],
+        programs=lines.all("programs") or (PROGRAMS_FOLDER,),
         swaps=lines.all("swap"),
         kubelet_seconds=int(since[0]) if since else None,
         subordinate_ids=next(map(_range, lines.all("subordinate-ids")), None),
@@ -77,6 +78,7 @@ def system(lines: Lines) -> System:
         kept=tuple(map(_kept, lines.all("kept"))),
         missing_binaries=lines.all("missing"),
         noexec_mount="".join(lines.all("noexec")),
+        denied=tuple(map(_denied, lines.all("denied"))),
     )
 
 
@@ -90,6 +92,11 @@ def _clock(text: str) -> float:
 def _free_space(line: str) -> FreeSpace:
     folder, kib, mount = line.split(" ", 2)
     return FreeSpace(folder=folder, mount=mount, mib=int(kib) // _KIB_IN_MIB)
+
+
+def _denied(line: str) -> DeniedAccess:
+    binary, *directory, confinement = line.split(" ")
+    return DeniedAccess(binary, " ".join(directory), confinement)
 
 
 def _range(line: str) -> tuple[int, int]:

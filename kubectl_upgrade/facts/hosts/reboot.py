@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from itertools import groupby
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
-from kubectl_upgrade.model.system import Reboot
+from kubectl_upgrade.model.system import LostName, Reboot
 
 _KIB_IN_MIB = 1024
 # states of a unit file that is masked, or exists only in /run
@@ -32,7 +32,15 @@ def reboot(lines: Lines) -> Reboot:
         relabels=bool(lines.all("relabels")),
         dynamic=lines.all("dynamic"),
         rebooters=lines.all("rebooter"),
+        lost_names=tuple(map(_lost_name, lines.all("lost-name"))),
+        next_hostname="".join(lines.all("next-hostname")),
+        lost_nameservers=lines.all("lost-nameserver"),
     )
+
+
+def _lost_name(line: str) -> LostName:
+    name, purpose, dns = line.split(" ")
+    return LostName(name, purpose, in_dns=dns == "other")
 
 
 def _units(lines: Lines) -> dict[str, dict[str, str]]:

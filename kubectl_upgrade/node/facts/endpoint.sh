@@ -18,4 +18,5 @@ if virtual_ip=$(held_virtual_ip); then
     echo "virtual-ip $virtual_ip"
     virtual_ip_managers | sed -n 's/^./virtual-ip-managers &/p'
 fi
+! announces_without_health_check || echo "bgp without-health-check"
 echo "readyz $(readyz_of "$endpoint")"

@@ -1,7 +1,7 @@
 # Whether this node needs a reboot, what a reboot would change, and what else might reboot it. facts/hosts/reboot.py compares the
 # current state with the configuration that the next boot reads.
 
-include container-runtime kernels reboot-needed
+include container-runtime free-space kernels names-at-boot reboot-needed
 
 runtime_unit() {
     case $(runtime_endpoint) in
@@ -11,10 +11,15 @@ runtime_unit() {
     esac
 }
 
+# The kubelet cannot create pods without the file that its resolvConf names.
+resolver_unit() {
+    case $(kubelet_setting resolvConf resolv-conf) in /run/systemd/resolve/*) echo systemd-resolved.service ;; esac
+}
+
 # by-hand MOUNT: mounted now, but neither by /etc/fstab nor by a unit
 mounts() {
     local directory mount
-    for directory in /var/lib/etcd /var/lib/kubelet /var/lib/containerd /var/lib/containers /var/lib/docker; do
+    for directory in /var/lib/etcd /var/lib/kubelet /var/lib/containerd /var/lib/containers /var/lib/docker "$(image_directory)"; do
         [ ! -d "$directory" ] || findmnt --noheadings --output TARGET --target "$directory"
     done | sort -u | while read -r mount; do
         if [ "$mount" != / ] && ! findmnt --fstab --mountpoint "$mount" >/dev/null &&
@@ -42,10 +47,12 @@ rebooters() {
         grep -qx enabled || echo "rebooter dnf-automatic"
 }
 
+load_kubelet_flags
 echo "boot $(free_kib /boot) $(($(kernel_bytes) / 1024))"
 reboot_reasons | sed 's/^/needed /'
+# shellcheck disable=SC2046 # one word or none
 timeout 10 systemctl show --property=Id,UnitFileState,SourcePath,WantedBy,RequiredBy,TriggeredBy \
-    kubelet.service "$(runtime_unit)" '*.swap' </dev/null 2>/dev/null | sed 's/^/unit /'
+    kubelet.service "$(runtime_unit)" $(resolver_unit) '*.swap' </dev/null 2>/dev/null | sed 's/^/unit /'
 echo "swap-target $(systemctl is-enabled swap.target 2>/dev/null </dev/null)"
 # other lines of fstab may have passwords
 grep -Es '^\s*\S+\s+\S+\s+swap\s' /etc/fstab | sed 's/^/fstab /'
@@ -58,5 +65,8 @@ done
 [ ! -e /.autorelabel ] || echo "relabels yes"
 # addresses from DHCP
 ip -oneline address show scope global dynamic 2>/dev/null </dev/null | awk '{ sub("/.*", "", $4); print "dynamic", $4 }'
+lost_names
+next_hostname
+lost_nameservers
 rebooters
 exit 0

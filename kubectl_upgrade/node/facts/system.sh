@@ -1,7 +1,7 @@
-# Host state that an upgrade needs: binaries, clock, free space, swap, failed units, the package manager's locks and broken
-# packages, and leftovers of earlier runs. It starts few processes, because a plan queries hundreds of nodes.
+# Host state that an upgrade needs: binaries and their access to files, clock, free space, swap, failed units, the package
+# manager's locks and broken packages, and leftovers of earlier runs. It starts few processes: a plan queries hundreds of nodes.
 
-include container-runtime node-binaries file-locks
+include file-access file-locks free-space node-binaries
 
 # start_ticks PID: print when a process started, in ticks since the boot. There are always 100 per second.
 start_ticks() {
@@ -28,52 +28,11 @@ missing_binaries() {
     done
 }
 
-# find_existing DIRECTORY: set `existing` to it, or to its nearest parent that exists.
-find_existing() {
-    existing=$1
-    while [ ! -d "$existing" ]; do
-        existing=${existing%/*}
-        existing=${existing:-/}
-    done
-}
-
 # noexec MOUNT, if new binaries cannot be tested in this tool's directory. The last of stacked mounts is the one in effect.
 noexec_mount() {
     find_existing /var/lib/upgrade-cp
     findmnt --noheadings --raw --output TARGET,OPTIONS --target "$existing" 2>/dev/null </dev/null |
         sed -En '$s/^([^ ]*) (.*,)?noexec(,.*)?$/noexec \1/p'
-}
-
-# free_space DIRECTORY…: print `room DIRECTORY KIB MOUNT` for each.
-free_space() {
-    local paths='' directory free mount
-    for directory; do
-        find_existing "$directory"
-        paths="$paths $existing"
-    done
-    # shellcheck disable=SC2086 # a list of words
-    timeout 10 df -Pk $paths </dev/null | {
-        read -r _
-        for directory; do
-            read -r _ _ _ free _ mount && echo "room $directory $free $mount"
-        done
-    }
-}
-
-# The top-level key `root` of its configuration; tables may have one too.
-containerd_root() {
-    local root
-    root=$(sed -n '/^[[:space:]]*\[/q; s#^[[:space:]]*root[[:space:]]*=[[:space:]]*["'\'']\(/[A-Za-z0-9._/-]*\)["'\''].*#\1#p' \
-        /etc/containerd/config.toml 2>/dev/null)
-    echo "${root:-/var/lib/containerd}"
-}
-
-image_directory() {
-    case $(runtime_endpoint) in
-        *crio*) echo /var/lib/containers ;;
-        *dockerd*) echo /var/lib/docker ;;
-        *) containerd_root ;;
-    esac
 }
 
 # subordinate-ids FIRST COUNT: the IDs that the kubelet may give to pods with hostUsers: false
@@ -142,14 +101,13 @@ kept() {
 now=$(start_ticks $$) || exit 1
 time=$(date +%s.%N) || exit 1
 echo "clock $time"
-kubelet=$(kubelet_binary)
-case $kubelet in
-    /usr/* | '') programs=/usr ;;
-    *) programs=${kubelet%/*} && echo "programs $programs" ;;
-esac
+programs=$(binary_directories)
+for directory in $programs; do echo "programs $directory"; done
 missing_binaries
 noexec_mount
-free_space /var/lib/upgrade-cp "$programs" "$(image_directory)" /etc/kubernetes /var/backups
+denied_paths
+# shellcheck disable=SC2086 # a list of words
+free_space /var/lib/upgrade-cp $programs "$(image_directory)" /etc/kubernetes/tmp /var/backups/upgrade-cp
 sed '1d; s/[[:space:]].*//; s/^/swap /' /proc/swaps 2>/dev/null
 subordinate_ids
 units

@@ -37,3 +37,19 @@ virtual_ip_managers() {
         ! keepalived_runs || echo keepalived.service
     } | paste -s -d ' '
 }
+
+# has_kube_vip_option PID VARIABLE FLAG: was kube-vip started with this option, and with a value other than false?
+has_kube_vip_option() {
+    cat "/proc/$1/environ" "/proc/$1/cmdline" 2>/dev/null | tr '\0' '\n' | grep -E "^($2=|--$3(=|\$))" | grep -Eviq '=(false|f|0|)$'
+}
+
+# Does kube-vip on this node announce the control plane's address with BGP, whether or not the API server is running? The process is
+# inspected, because it may belong to a static pod or to a DaemonSet. Versions before v1.2.0 ignore the health check's variable.
+announces_without_health_check() {
+    local pid health_check=control_plane_health_check_address
+    for pid in $(pids_named kube-vip); do
+        if ! has_kube_vip_option "$pid" bgp_enable bgp || ! has_kube_vip_option "$pid" cp_enable controlplane; then continue; fi
+        has_kube_vip_option "$pid" "$health_check" controlPlaneHealthCheckAddress && grep -qsF "$health_check" "/proc/$pid/exe" || return 0
+    done
+    return 1
+}
