@@ -137,6 +137,10 @@ class CheckContext:
     """the plan drains nodes; users can remove those steps"""
     keeps_unmanaged: bool = True
     """drains stop at a pod without a controller instead of deleting it"""
+    waits_for_work: bool = True
+    """drains wait for pods whose work an eviction would lose"""
+    keeps_majority: bool = True
+    """drains keep a majority of each StatefulSet that has no PodDisruptionBudget"""
     surge: frozenset[str] = frozenset()
     """Deployments whose only pod is replaced by a rolling restart instead of evicted"""
     left_out: frozenset[str] = frozenset()

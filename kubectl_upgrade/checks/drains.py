@@ -181,7 +181,7 @@ def unmanaged_pods(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
     Nothing recreates a pod without a controller after its node is drained. So a drain stops there, as `kubectl
     drain` does without --force (https://kubernetes.io/docs/reference/kubectl/generated/kubectl_drain/), with the
-    control plane upgraded and the workers not.
+    control plane upgraded and the workers not. A pod that runs to completion does not count: the drain waits for it.
     """
     order = {node.name: place for place, node in enumerate(context.drained(facts.nodes))}
     if not order:
@@ -191,6 +191,7 @@ def unmanaged_pods(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         yield Finding(Level.WARN, message, fix="grant what `kubectl upgrade-cp rbac` prints, then plan again")
         return
     alone = [pod for pod in facts.pods if not pod.managed and pod.node in order]
+    alone = [pod for pod in alone if not (pod.finishes and context.waits_for_work)]
     if not alone:
         return
     alone.sort(key=lambda pod: (order[pod.node], pod.namespace, pod.name))

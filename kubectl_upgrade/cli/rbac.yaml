@@ -13,6 +13,8 @@ rules:
 - {apiGroups: [apps], resources: [replicasets, statefulsets], verbs: [list]}
 - {apiGroups: [apiregistration.k8s.io], resources: [apiservices], verbs: [list]}
 - {apiGroups: [storage.k8s.io], resources: [csinodes], verbs: [list]}
+# a drain waits for the pods of Jobs that have no retry left; without this, it waits for those of all Jobs
+- {apiGroups: [batch], resources: [jobs], verbs: [list]}
 # to check what could block a drain, and which webhooks and policies could refuse kubeadm's changes
 - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [list]}
 - apiGroups: [admissionregistration.k8s.io]

@@ -12,12 +12,13 @@ from kubectl_upgrade.facts import kubeadm_config, kubelet_config
 from kubectl_upgrade.facts.add_ons import kube_proxy_gates, read_add_ons, read_kube_proxy
 from kubectl_upgrade.facts.admission import read_admission
 from kubectl_upgrade.facts.certificates import CA_PATH, ca_hash, read_unsigned_kubelets
+from kubectl_upgrade.facts.controllers import read_controllers
 from kubectl_upgrade.facts.hosts import FACTS, OF_CONTROL_PLANES, OF_ONE, ON_DEMAND
 from kubectl_upgrade.facts.hosts.packages import images_question
 from kubectl_upgrade.facts.machines import objects_of_cluster, read_machines
 from kubectl_upgrade.facts.nodes import read_nodes_apart
 from kubectl_upgrade.facts.pods import (
-    PdbMatcher,
+    by_namespace,
     read_advertised_endpoint,
     read_moving_pods,
     read_pdbs,
@@ -34,6 +35,7 @@ from kubectl_upgrade.model.nodes import MovingPod, NodeObject, Pdb, drained
 from kubectl_upgrade.model.system import ImageSeen
 from kubectl_upgrade.model.unknown import NOT_ASKED, Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.model.workloads import Controllers
 from kubectl_upgrade.world import Cluster, Json, Machine, World
 
 ProbeWorkers: TypeAlias = Literal["auto", "all", "sample", "none"]
@@ -87,7 +89,7 @@ async def gather(
     first = next((node.name for node in nodes if node.control_plane), "")
     # with external etcd there is no member to ask on a control plane
     usual = ("external-etcd" if name == "etcd" and config.etcd == "external" else name for name in ON_CONTROL_PLANES)
-    hosts, (moving, budgets), admission = await asyncio.gather(
+    hosts, (moving, budgets, controllers), admission = await asyncio.gather(
         _hosts(
             world,
             in_place(nodes, machines),
@@ -115,6 +117,7 @@ async def gather(
         configured={"kubelet-config": kubelet_config.feature_gates(kubelets), **kube_proxy_gates(add_ons)},
         pods=moving,
         budgets=budgets,
+        controllers=controllers,
         admission=admission,
         machines=machines,
         kubelet_values=kubelet_config.plain_values(kubelets),
@@ -150,8 +153,8 @@ async def ask_for_drains(world: World, facts: Facts) -> Facts:
     """Adds pods and PodDisruptionBudgets to the facts, if they were left out because no drain was expected."""
     if facts.pods != _NOTHING_DRAINED:
         return facts
-    pods, budgets = await _drains(world.cluster, facts.nodes, None)
-    return replace(facts, pods=pods, budgets=budgets)
+    pods, budgets, controllers = await _drains(world.cluster, facts.nodes, None)
+    return replace(facts, pods=pods, budgets=budgets, controllers=controllers)
 
 
 async def ask_others_for_objects(world: World, facts: Facts) -> Facts:
@@ -241,19 +244,17 @@ async def probe_nodes(world: World, objects: Sequence[NodeObject], facts: Sequen
 
 async def _drains(
     api: Cluster, nodes: Sequence[NodeObject], target: Version | None
-) -> tuple[Maybe[tuple[MovingPod, ...]], Maybe[tuple[Pdb, ...]]]:
-    """The pods that drains will evict, and the PodDisruptionBudgets. All pods are listed in pages, because one request
-    per node would mean thousands of requests.
+) -> tuple[Maybe[tuple[MovingPod, ...]], Maybe[tuple[Pdb, ...]], Controllers]:
+    """The pods that drains will evict, with their PodDisruptionBudgets and controllers. All pods are listed in pages,
+    because one request per node would mean thousands of requests.
     """
     if target is not None and not drained(nodes, target):
-        return _NOTHING_DRAINED, _NOTHING_DRAINED
+        return _NOTHING_DRAINED, _NOTHING_DRAINED, Controllers()
     matchers = await read_pdbs(api)
-    if isinstance(matchers, Unknown):
-        return await read_moving_pods(api, {}), matchers
-    by_namespace: dict[str, list[PdbMatcher]] = {}
-    for matcher in matchers:
-        by_namespace.setdefault(matcher.budget.namespace, []).append(matcher)
-    return await read_moving_pods(api, by_namespace), tuple(matcher.budget for matcher in matchers)
+    pods = await read_moving_pods(api, by_namespace(matchers))
+    controllers = await read_controllers(api, () if isinstance(pods, Unknown) else {pod.kind for pod in pods})
+    pdbs = matchers if isinstance(matchers, Unknown) else tuple(matcher.budget for matcher in matchers)
+    return pods, pdbs, controllers
 
 
 async def _required_config_map(api: Cluster, path: str) -> Json:

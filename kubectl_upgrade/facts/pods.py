@@ -17,7 +17,7 @@ from kubectl_upgrade.model.facts import StaticPod
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, emulated_line
 from kubectl_upgrade.model.names import TEST_POD_LABEL, TEST_POD_NAMESPACES
 from kubectl_upgrade.model.nodes import MovingPod, Pdb
-from kubectl_upgrade.model.unknown import Maybe
+from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.world import Cluster, Json
 
 _PODS = "/api/v1/pods"
@@ -25,6 +25,15 @@ _PODS = "/api/v1/pods"
 UNFINISHED = "status.phase!=Succeeded,status.phase!=Failed"
 _LABELS_KEPT = 10_000
 MIRROR = "kubernetes.io/config.mirror"
+# the annotations with which a pod asks the cluster autoscaler and Karpenter not to evict it
+_DO_NOT_EVICT = {
+    "cluster-autoscaler.kubernetes.io/safe-to-evict": "false",
+    "karpenter.sh/do-not-disrupt": "true",
+    "karpenter.sh/do-not-evict": "true",
+}
+_INDEX_FAILURES = "batch.kubernetes.io/job-index-failure-count"
+# the API groups of Kubernetes' own workload controllers
+_BUILT_IN = frozenset({"", "apps", "batch"})
 
 
 async def read_moving_pods(
@@ -62,12 +71,19 @@ def _names(matchers: Sequence[PdbMatcher], labels: Mapping[str, str]) -> tuple[s
 
 def _moving_pod(pod: Json, budgets: tuple[str, ...]) -> MovingPod:
     metadata, status, owner = pod["metadata"], pod.get("status", {}), controller(pod)
+    labels, annotations = metadata.get("labels") or {}, metadata.get("annotations") or {}
+    failures = annotations.get(_INDEX_FAILURES, "")
     return MovingPod(
         namespace=intern(metadata["namespace"]),
         name=metadata["name"],
         node=intern(pod["spec"]["nodeName"]),
         managed=owner is not None,
         owner=intern(owner["name"]) if owner else "",
+        kind=intern(_kind(owner)) if owner else "",
+        revision=intern(labels.get("controller-revision-hash") or labels.get("pod-template-hash", "")),
+        finishes=pod["spec"].get("restartPolicy", "Always") != "Always",
+        index_failures=int(failures) if failures.isdecimal() else 0,
+        do_not_evict=next((f"{k}={v}" for k, v in _DO_NOT_EVICT.items() if annotations.get(k) == v), ""),
         empty_dir=keeps_empty_dir(pod),
         pending=status.get("phase") == "Pending",
         ready=is_ready(pod),
@@ -78,6 +94,11 @@ def _moving_pod(pod: Json, budgets: tuple[str, ...]) -> MovingPod:
             for toleration in pod["spec"].get("tolerations") or ()
         ),
     )
+
+
+def _kind(owner: Json) -> str:
+    group = owner.get("apiVersion", "").rpartition("/")[0]
+    return str(owner["kind"]) if group in _BUILT_IN else f"{owner['kind']}.{group}"
 
 
 def must_move(pod: Json) -> bool:
@@ -136,6 +157,14 @@ async def read_pdbs(cluster: Cluster, namespace: str = "") -> Maybe[tuple[PdbMat
     return await unless_forbidden(
         cluster.list_mapped(_BUDGETS, pdb_matcher), "list poddisruptionbudgets.policy in all namespaces"
     )
+
+
+def by_namespace(matchers: Maybe[Sequence[PdbMatcher]]) -> dict[str, list[PdbMatcher]]:
+    """Group PodDisruptionBudgets by namespace. Empty if they could not be read."""
+    found: dict[str, list[PdbMatcher]] = {}
+    for matcher in () if isinstance(matchers, Unknown) else matchers:
+        found.setdefault(matcher.budget.namespace, []).append(matcher)
+    return found
 
 
 def pdb_matcher(raw: Json) -> PdbMatcher:

@@ -75,6 +75,7 @@ class _Toleration(TypedDict, total=False):
 
 class _PodSpec(TypedDict, total=False):
     nodeName: str
+    restartPolicy: str
     tolerations: list[_Toleration] | None
     volumes: list[_Volume] | None
 
@@ -136,6 +137,7 @@ class _ReplicaSpec(TypedDict, total=False):
 
 class _ReplicaStatus(TypedDict, total=False):
     phase: str
+    nominatedNodeName: str
     conditions: list[_Cause] | None
     initContainerStatuses: list[_Container] | None
     containerStatuses: list[_Container] | None
@@ -165,6 +167,47 @@ class OwnerShape(TypedDict, total=False):
     metadata: _Metadata
     spec: _OwnerSpec
     status: _OwnerStatus
+
+
+class _JobSpec(TypedDict, total=False):
+    backoffLimit: int
+    backoffLimitPerIndex: int
+    podFailurePolicy: dict[str, Any] | None
+    podReplacementPolicy: str
+
+
+class _JobStatus(TypedDict, total=False):
+    active: int
+    failed: int
+    terminating: int
+    completionTime: str | None
+    uncountedTerminatedPods: dict[str, Any] | None
+
+
+class JobShape(TypedDict, total=False):
+    """The fields of a Job that decide how many evictions it survives."""
+
+    metadata: _Metadata
+    spec: _JobSpec
+    status: _JobStatus
+
+
+class _StatefulSetSpec(TypedDict, total=False):
+    replicas: int
+    ordinals: dict[str, Any] | None
+    updateStrategy: dict[str, Any] | None
+
+
+class _StatefulSetStatus(TypedDict, total=False):
+    updateRevision: str
+
+
+class StatefulSetShape(TypedDict, total=False):
+    """The fields of a StatefulSet that decide how it recreates a pod."""
+
+    metadata: _Metadata
+    spec: _StatefulSetSpec
+    status: _StatefulSetStatus
 
 
 class _Image(TypedDict, total=False):

@@ -7,9 +7,8 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from kubectl_upgrade.facts.forbidden import unless_forbidden
-from kubectl_upgrade.facts.pods import UNFINISHED, PdbMatcher, is_ready, read_pdbs
-from kubectl_upgrade.facts.shapes import ReplicaShape
+from kubectl_upgrade.facts.pods import by_namespace, read_pdbs
+from kubectl_upgrade.forecast.census import read_census
 from kubectl_upgrade.forecast.cluster_copy import ClusterCopy, CopyError, Relay, TimeLimitError
 from kubectl_upgrade.forecast.result import Forecast
 from kubectl_upgrade.forecast.scheduler import Scheduler
@@ -17,9 +16,8 @@ from kubectl_upgrade.forecast.workloads import Move, Workloads, allowed_eviction
 from kubectl_upgrade.model.errors import AccessError
 from kubectl_upgrade.model.nodes import Pdb
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.workloads.health import Workload
-from kubectl_upgrade.workloads.replicas import replica
-from kubectl_upgrade.world import Clock, Cluster, Json
+from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.world import Clock, Cluster
 
 # No drain is skipped in the first part of the time limit. From then on drains are skipped evenly, so that the last one
 # starts when the second part has passed.
@@ -33,6 +31,7 @@ class DrainStage(NamedTuple):
 
     nodes: Sequence[str]
     at_once: int
+    step: DrainNode = DrainNode()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -42,6 +41,8 @@ class Drains:
     stages: Sequence[DrainStage]
     surge: Collection[str] = ()
     """as in the plan"""
+    ignored: Collection[str] = ()
+    """the workloads of --ignore-workload"""
     limit_seconds: float
 
     @property
@@ -58,24 +59,19 @@ async def rehearse(  # noqa: PLR0913 - the two clusters, and what to do with the
     clock: Clock,
     progress: Callable[[str], None],
 ) -> Forecast:
-    """Rehearse the drains on the copy behind `relay`. Of the real `cluster`, only pods and PDBs are listed."""
+    """Rehearse the drains on the copy behind `relay`. The real `cluster` is only read."""
     began = clock.monotonic()
     matchers = await read_pdbs(cluster)
-    ready = await unless_forbidden(
-        cluster.list_mapped("/api/v1/pods", _ready_workload, shape=ReplicaShape, fields=UNFINISHED),
-        "list pods in all namespaces",
-    )
-    if isinstance(ready, Unknown):
-        return Forecast(drains=drains.count, incomplete=ready.reason)
-    by_namespace: dict[str, list[PdbMatcher]] = {}
-    for matcher in () if isinstance(matchers, Unknown) else matchers:
-        by_namespace.setdefault(matcher.budget.namespace, []).append(matcher)
+    census = await read_census(cluster)
+    if isinstance(census, Unknown):
+        return Forecast(drains=drains.count, incomplete=census.reason)
     workloads = Workloads(
         scheduler=Scheduler(ClusterCopy(relay, clock, began + drains.limit_seconds)),
         scheduler_names=scheduler_names,
-        ready=Counter(ready),
-        matchers=by_namespace,
+        census=census,
+        matchers=by_namespace(matchers),
         surge=drains.surge,
+        ignored=drains.ignored,
     )
     rehearsal = _Rehearsal(drains=drains, workloads=workloads, began=began, progress=progress)
     incomplete = [await rehearsal.run()]
@@ -88,11 +84,6 @@ async def rehearse(  # noqa: PLR0913 - the two clusters, and what to do with the
         incomplete="; ".join(filter(None, incomplete)),
         workloads=dict(workloads.effects),
     )
-
-
-def _ready_workload(pod: Json) -> Workload | None:
-    instance = replica(pod) if is_ready(pod) else None
-    return instance.workload if instance and not instance.terminating else None
 
 
 @dataclass(slots=True)
@@ -136,16 +127,18 @@ class _Rehearsal:
         """Returns why not all drains were rehearsed; empty if they were."""
         sampled = f"a sample, to finish within {self.drains.limit_seconds:.0f} s"
         try:
+            await self.workloads.remove_queued()
             for stage in self.drains.stages:
                 await self._stage(stage)
+            await self.workloads.record_still_pending()
         except TimeLimitError:
             return f"stopped at the time limit of {self.drains.limit_seconds:.0f} s"
         except (CopyError, AccessError) as error:
             return str(error)
-        self.workloads.record_still_pending()
         return sampled if self.rehearsed < self.drains.count else ""
 
     async def _stage(self, stage: DrainStage) -> None:
+        self.workloads.step = stage.step
         queue, batch = deque(stage.nodes), list[_Node]()
         while queue or batch:
             # a stage's first batch is never skipped, so that every pool is in the sample
@@ -206,7 +199,7 @@ class _Rehearsal:
         await self._copy.cordon([node.name for node in starting])
         drained = [node for node in starting if node.drained]
         for node, pods in zip(drained, await self._copy.pods_on([node.name for node in drained]), strict=True):
-            node.moves = self.workloads.judged(self.workloads.moves(pods))
+            node.moves = self.workloads.judged(await self.workloads.wait_for_work(self.workloads.moves(pods)))
         return bool(starting)
 
 

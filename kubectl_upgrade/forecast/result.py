@@ -2,17 +2,30 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple, TypeAlias, get_args
 
 from kubectl_upgrade.model.text import duration, several, visible
 from kubectl_upgrade.workloads.health import Workload
 from kubectl_upgrade.world import Json
 
-Kind: TypeAlias = Literal["deadlock", "down", "deleted", "restart", "pending", "preempted", "not-judged"]
 # the most serious first
-_KINDS: tuple[Kind, ...] = ("deadlock", "down", "deleted", "restart", "pending", "preempted", "not-judged")
+Kind: TypeAlias = Literal[
+    "deadlock",
+    "outage",
+    "down",
+    "no-majority",
+    "deleted",
+    "waits",
+    "interrupted",
+    "outdated",
+    "restart",
+    "pending",
+    "preempted",
+    "not-judged",
+]
+_KINDS: tuple[Kind, ...] = get_args(Kind)
 _LINES_PER_WORKLOAD = 4
 
 
@@ -24,7 +37,7 @@ class Effect(NamedTuple):
     until: str = ""
     """for `down` and `pending`: the node whose uncordon ends it; empty if none does"""
     reason: str = ""
-    """the scheduler's message, or why the workload is not judged"""
+    """the scheduler's message, or what else causes the effect"""
     pdb: str = ""
     """for a deadlock: the PodDisruptionBudget; empty if the drain waits for a surge pod"""
 
@@ -34,6 +47,11 @@ class Effect(NamedTuple):
         waits = f"PodDisruptionBudget {self.pdb} allows no further eviction" if self.pdb else "the old pod is kept"
         said = {
             "deadlock": f"the drain of {self.node} cannot finish, because {waits} while a replacement is Pending",
+            "outage": f"no Ready replica from the drain of {self.node}, and no node can take its pods afterwards",
+            "no-majority": f"the drain of {self.node} leaves it without a majority of Ready replicas",
+            "waits": f"the drain of {self.node} waits for {several(pods, 'pod')}, up to its timeout",
+            "interrupted": f"the drain of {self.node} evicts {several(pods, 'unfinished pod')}",
+            "outdated": f"the drain of {self.node} recreates {several(pods, 'pod')} from a newer template",
             "down": f"no Ready replica from the drain of {self.node} {until}",
             "deleted": f"no controller recreates it after the drain of {self.node}",
             "restart": f"no Ready replica from the drain of {self.node} until its replacement has started",
@@ -41,7 +59,7 @@ class Effect(NamedTuple):
             "preempted": f"{several(pods, 'pod')} preempted on {self.node} by pods of a higher priority",
             "not-judged": "",
         }[self.kind]
-        return visible(f"{self.kind:<10}  {': '.join(filter(None, (said, self.reason)))}")
+        return visible(f"{self.kind:<11}  {': '.join(filter(None, (said, self.reason)))}")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -62,9 +80,9 @@ class Forecast:
         """Whether nothing could be rehearsed. `incomplete` says why."""
         return bool(self.incomplete) and not self.rehearsed and not self.workloads
 
-    def having(self, kind: Kind) -> list[Workload]:
-        """The workloads with an effect of this kind."""
-        return [workload for workload in self._affected() if any(e.kind == kind for e in self.workloads[workload])]
+    def having(self, *kinds: Kind) -> list[Workload]:
+        """The workloads with an effect of one of these kinds."""
+        return [workload for workload in self._affected() if any(e.kind in kinds for e in self.workloads[workload])]
 
     def summary(self) -> str:
         """One line: how much was rehearsed, and how many workloads have each kind of effect."""
@@ -78,14 +96,17 @@ class Forecast:
             f"{duration(self.seconds)}{incomplete}; {several(len(self.workloads), 'workload')}: {', '.join(counts)}"
         )
 
-    def lines(self, only: Kind | None = None) -> Iterator[str]:
-        """Each affected workload with its effects, the most serious first."""
-        for workload in self.having(only) if only else self._affected():
-            effects = [(effect, pods) for effect, pods in self._effects(workload) if only in {None, effect.kind}]
+    def lines(self, only: Collection[Kind] = _KINDS, most: int | None = None) -> Iterator[str]:
+        """Each affected workload with its effects, the most serious first. `most` limits the number of workloads."""
+        workloads = self.having(*only)
+        for workload in workloads[:most]:
+            effects = [(effect, pods) for effect, pods in self._effects(workload) if effect.kind in only]
             yield visible(f"  {workload}")
             yield from (f"    {effect.text(pods)}" for effect, pods in effects[:_LINES_PER_WORKLOAD])
             if len(effects) > _LINES_PER_WORKLOAD:
                 yield f"    and {len(effects) - _LINES_PER_WORKLOAD} more, which `prepare -o json` lists"
+        if most is not None and len(workloads) > most:
+            yield f"  and {several(len(workloads) - most, 'more workload')}, which `prepare` lists"
 
     def as_json(self) -> Json:
         """Everything, also the workloads without effects."""

@@ -7,14 +7,19 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
-from kubectl_upgrade.facts.pods import PdbMatcher, controller, is_ready, must_move
+from kubectl_upgrade.facts.pods import PdbMatcher, controller, is_ready, moving_pod, must_move
+from kubectl_upgrade.forecast.census import Census
 from kubectl_upgrade.forecast.cluster_copy import deletion
 from kubectl_upgrade.forecast.replacement import replacement, why_not_judged
 from kubectl_upgrade.forecast.result import Effect
 from kubectl_upgrade.forecast.scheduler import Placement, Scheduler
-from kubectl_upgrade.model.nodes import Pdb
+from kubectl_upgrade.model.nodes import MovingPod, Pdb
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.model.workloads import JOB, STATEFUL_SET, StatefulSet
+from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.workloads import holds
 from kubectl_upgrade.workloads.health import DEPLOYMENT, Workload
 from kubectl_upgrade.workloads.replicas import replica
 from kubectl_upgrade.world import Json
@@ -25,6 +30,7 @@ class Move:
     """A pod that has to leave its node, from the cordon until its replacement has a node."""
 
     pod: Json
+    facts: MovingPod
     workload: Workload
     serves: bool
     """it is a Ready replica; a Job's pod is none"""
@@ -56,23 +62,52 @@ class Workloads:
 
     scheduler: Scheduler
     scheduler_names: Collection[str]
-    ready: Mapping[Workload, int]
-    """Ready replicas before the first drain"""
+    census: Census
     matchers: Mapping[str, Sequence[PdbMatcher]]
     """by namespace"""
     surge: Collection[str]
     """`namespace/name` of Deployments whose replacement starts before the old pod is deleted"""
+    ignored: Collection[str] = ()
+    step: DrainNode = field(default_factory=DrainNode)
+    """the drain of the current stage"""
     effects: defaultdict[Workload, Counter[Effect]] = field(default_factory=lambda: defaultdict(Counter))
     pending: list[Move] = field(default_factory=list)
     """moves whose replacement has no node"""
     _missing: Counter[Workload | Pdb] = field(default_factory=Counter)
     """Ready pods that are gone and not replaced yet"""
-    _ready_replacements: set[str] = field(default_factory=set)
-    """uids"""
+    _replacements: dict[str, bool] = field(default_factory=dict)
+    """uid of a pod that the forecast has created → whether it counts as Ready"""
+    _is_over: bool = False
+    """all nodes are uncordoned"""
+    _interrupted: Counter[str] = field(default_factory=Counter)
+    """how many pods of each Job were evicted"""
+
+    async def remove_queued(self) -> None:
+        """Remove the Pending pods of batch queues. No Job finishes in the copy, so they would fill each uncordoned node
+        for good.
+        """
+        await self._delete(self.census.queued)
 
     def moves(self, pods: Iterable[Json]) -> list[Move]:
         """What a drain has to do for the pods of a node."""
         return [self._move(pod) for pod in pods if must_move(pod) and not pod["metadata"].get("deletionTimestamp")]
+
+    async def wait_for_work(self, moves: Sequence[Move]) -> list[Move]:
+        """Record which pods the drain waits for, and assume that they finish. Returns the pods that it then evicts."""
+        finished = []
+        for move, hold in [(move, self._unfinished_work(move)) for move in moves]:
+            if hold and self.step.unfinished_work != "evict" and move.workload.name not in self.ignored:
+                self.effects[move.workload][Effect("waits", move.node, reason=hold.reason)] += 1
+                finished += [move] if move.facts.finishes else []
+            # the pod of a custom resource may be a virtual machine, which a PodDisruptionBudget lets migrate first
+            elif move.facts.finishes and move.facts.managed and (hold or move.facts.kind == JOB or not move.pdbs):
+                repeats = "its Job starts it again" if move.facts.kind == JOB else "its operator may start it again"
+                self.effects[move.workload][
+                    Effect("interrupted", move.node, reason=hold.reason if hold else repeats)
+                ] += 1
+                self._interrupted[move.workload.name] += 1
+        await self._delete(move.pod for move in finished)
+        return [move for move in moves if move not in finished]
 
     def judged(self, moves: Iterable[Move]) -> list[Move]:
         """The moves that can be rehearsed. The other pods stay where they are in the copy."""
@@ -88,7 +123,7 @@ class Workloads:
     async def evict(self, moves: Sequence[Move], *, force: bool = False) -> bool:
         """Evict those of the pods that may be evicted now, and replace them. Returns whether there were any.
 
-        `force`: do not wait for a second Ready replica, or for a PodDisruptionBudget that an operator manages.
+        `force`: do not wait for other replicas, or for a PodDisruptionBudget that an operator manages.
         """
         chosen = []
         for move in moves:
@@ -97,7 +132,7 @@ class Workloads:
             chosen.append(move)
             if not move.surge:
                 self._count_as_gone(move)
-        await self._delete(move for move in chosen if move.gone)
+        await self._delete(move.pod for move in chosen if move.gone)
         await self._replace(chosen, ())
         return bool(chosen)
 
@@ -117,22 +152,33 @@ class Workloads:
                 reason = next((one.unschedulable for one in self.pending if pdb in one.pdbs), "")
                 self.effects[move.workload][Effect("deadlock", move.node, reason=reason, pdb=str(pdb))] += 1
 
-    def record_still_pending(self) -> None:
-        """At the end: these replacements have no node although every node is uncordoned."""
+    async def record_still_pending(self) -> None:
+        """At the end, record the replacements that have no node although every node is uncordoned.
+
+        A workload without a Ready replica has a permanent outage only if the end of all Jobs does not help either.
+        """
+        self._is_over = True
+        if any(move.down for move in self.pending):
+            await self._delete(self.census.finishing)
+            await self.retry_pending(())
         for move in self.pending:
-            self._record_pending(move, "")
+            if move.down and move.workload.name not in self.ignored:
+                self.effects[move.workload][Effect("outage", move.node, reason=move.unschedulable)] += 1
+            else:
+                self._record_pending(move, "")
 
     def _move(self, pod: Json) -> Move:
         metadata, instance, owner = pod["metadata"], replica(pod), controller(pod)
         namespace = metadata["namespace"]
         named = owner or {"kind": "Pod", "name": metadata["name"]}
         workload = instance.workload if instance else Workload(named["kind"], f"{namespace}/{named['name']}")
-        ready = is_ready(pod) or metadata["uid"] in self._ready_replacements
+        ready = is_ready(pod) or self._replacements.get(metadata["uid"], False)
         labels = metadata.get("labels") or {}
         # as in steps/draining/surge.py, other pods of a listed Deployment are evicted
-        is_only_replica = ready and workload.kind == DEPLOYMENT and self.ready.get(workload, 1) == 1
+        is_only_replica = ready and workload.kind == DEPLOYMENT and self._healthy(workload) == 1
         return Move(
             pod=pod,
+            facts=moving_pod(pod, self.matchers.get(namespace, ())),
             workload=workload,
             serves=ready and instance is not None,
             ready=ready,
@@ -146,15 +192,36 @@ class Workloads:
             return []
         return [pdb for pdb in move.pdbs if self._missing[pdb] >= allowed_evictions(pdb)]
 
+    def _unfinished_work(self, move: Move) -> holds.Hold | None:
+        jobs, name = self.census.controllers.jobs, move.workload.name
+        if not isinstance(jobs, Unknown) and name in jobs:
+            jobs = {name: replace(jobs[name], retries=jobs[name].retries - self._interrupted[name])}
+        return holds.unfinished_work(move.facts, jobs)
+
+    def _stateful_set(self, move: Move) -> StatefulSet:
+        """For other kinds, and without the permission to read it, a StatefulSet with only the Ready replicas."""
+        found = self.census.controllers.stateful_sets
+        known = None if isinstance(found, Unknown) or move.facts.kind != STATEFUL_SET else found.get(move.workload.name)
+        return known or StatefulSet(replicas=self._healthy(move.workload))
+
+    def _healthy(self, workload: Workload) -> int:
+        return self.census.ready.get(workload, 1)
+
     def _serving(self, workload: Workload) -> int:
-        return self.ready.get(workload, 1) - self._missing[workload]
+        return self._healthy(workload) - self._missing[workload]
 
     def _may_evict(self, move: Move, *, force: bool) -> bool:
         exhausted = self._exhausted(move)
         if not force:
-            # as workloads/last_replicas.py
-            is_last = move.serves and self._missing[move.workload] > 0 and self._serving(move.workload) <= 1
-            return not exhausted and not is_last
+            needed = holds.minimum_ready(
+                desired=self._stateful_set(move).replicas,
+                healthy=self._healthy(move.workload),
+                keep_majority=self.step.keep_majority and holds.may_need_majority(move.facts),
+            )
+            is_needed = (
+                move.serves and move.workload.name not in self.ignored and self._serving(move.workload) <= needed
+            )
+            return not exhausted and not is_needed
         if not all(pdb.owner for pdb in exhausted):
             return False
         for pdb in exhausted:
@@ -165,15 +232,20 @@ class Workloads:
     def _count_as_gone(self, move: Move) -> None:
         move.gone = True
         self._count_missing(move, 1)
-        move.down = move.serves and self._serving(move.workload) <= 0
+        serving, stateful_set = self._serving(move.workload), self._stateful_set(move)
+        move.down = move.serves and serving <= 0
+        if move.serves and holds.may_need_majority(move.facts) and serving + 1 == holds.majority(stateful_set.replicas):
+            self.effects[move.workload][Effect("no-majority", move.node)] += 1
+        if move.pod["metadata"]["uid"] not in self._replacements and holds.is_outdated(move.facts, stateful_set):
+            self.effects[move.workload][Effect("outdated", move.node)] += 1
 
     def _count_missing(self, move: Move, change: int) -> None:
         self._missing[move.workload] += change * move.serves
         for pdb in move.pdbs:
             self._missing[pdb] += change * move.ready
 
-    async def _delete(self, moves: Iterable[Move]) -> None:
-        await self.scheduler.copy.change([request for move in moves for request in deletion(move.pod)])
+    async def _delete(self, pods: Iterable[Json]) -> None:
+        await self.scheduler.copy.change([request for pod in pods for request in deletion(pod)])
 
     async def _replace(self, moves: Sequence[Move], uncordoned: Sequence[str]) -> None:
         """Create the replacements, and then those of the pods that they preempt."""
@@ -186,7 +258,7 @@ class Workloads:
             placements = await self.scheduler.place([replacement(move.pod) for move in moves])
             for move, placement in zip(moves, placements, strict=True):
                 self._take(move, placement, uncordoned)
-            await self._delete(move for move in moves if move.surge and move.gone)
+            await self._delete(move.pod for move in moves if move.surge and move.gone)
             moves = self._preempted()
         for move in self.pending:
             move.down = move.gone and move.serves and self._serving(move.workload) <= 0
@@ -198,12 +270,15 @@ class Workloads:
             return
         if placement.error:
             self.effects[move.workload][Effect("not-judged", reason=placement.error)] += 1
+        elif move.unschedulable and self._is_over:
+            self._record_pending(move, "")
         elif move.unschedulable and uncordoned:
             self._record_pending(move, placement.node if placement.node in uncordoned else uncordoned[0])
         elif move.down:
             self.effects[move.workload][Effect("restart", move.node)] += 1
-        if placement.node and move.ready:
-            self._ready_replacements.add(placement.pod["metadata"]["uid"])
+        if placement.node:
+            self._replacements[placement.pod["metadata"]["uid"]] = move.ready
+            self.census.finishing += [placement.pod] if move.facts.kind == JOB else []
         if move.gone:
             self._count_missing(move, -1)
         move.gone = True

@@ -29,7 +29,7 @@ from kubectl_upgrade.model.records import Backup, LastOutput, RunRecord, SavedCo
 from kubectl_upgrade.model.system import Boot, Host, ImageSeen, Offers, Packages, Reboot, System, Updates
 from kubectl_upgrade.model.unknown import NOT_ASKED, Maybe
 from kubectl_upgrade.model.versions import Version, image_version, package_version
-from kubectl_upgrade.model.workloads import ApiWriter, RunningImage, SingleReplica
+from kubectl_upgrade.model.workloads import ApiWriter, Controllers, RunningImage, SingleReplica
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -68,6 +68,8 @@ class Facts:
     pods: Maybe[tuple[MovingPod, ...]] = NOT_ASKED
     """pods that a drain of their node has to evict"""
     budgets: Maybe[tuple[Pdb, ...]] = NOT_ASKED
+    controllers: Controllers = field(default_factory=Controllers)
+    """read together with `pods`"""
     single_replicas: tuple[SingleReplica, ...] = ()
     """read only for `--surge`"""
     running_images: Maybe[tuple[RunningImage, ...]] = NOT_ASKED

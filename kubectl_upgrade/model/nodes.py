@@ -82,6 +82,16 @@ class MovingPod:
     """a controller starts it again on another node"""
     owner: str = ""
     """the name of that controller"""
+    kind: str = ""
+    """its kind; for a custom resource with the API group, as in `InstanceManager.longhorn.io`"""
+    revision: str = ""
+    """the hash of the template that the pod was made from"""
+    finishes: bool = False
+    """its restartPolicy lets it run to completion"""
+    index_failures: int = 0
+    """how often its index of an Indexed Job has failed"""
+    do_not_evict: str = ""
+    """the annotation that tells autoscalers not to evict it"""
     empty_dir: bool
     """it has an emptyDir volume, whose data is lost"""
     pending: bool = False
@@ -94,6 +104,25 @@ class MovingPod:
 
     def __str__(self) -> str:
         return f"{self.namespace}/{self.name}"
+
+    @property
+    def is_one_off(self) -> bool:
+        """It has no controller, and runs to completion."""
+        return self.finishes and not self.managed
+
+    @property
+    def workload(self) -> str:
+        """The kind and name of its Deployment, of any other controller, or of the pod itself."""
+        if not self.managed:
+            return f"Pod {self}"
+        if self.kind == "ReplicaSet" and self.revision and self.owner.endswith(f"-{self.revision}"):
+            return f"Deployment {self.deployment}"
+        return f"{self.kind} {self.namespace}/{self.owner}"
+
+    @property
+    def workload_name(self) -> str:
+        """`namespace/name` of its workload."""
+        return self.workload.partition(" ")[2]
 
     @property
     def deployment(self) -> str:

@@ -1,8 +1,45 @@
-"""What runs on the cluster, as far as an upgrade concerns it: single replicas, add-ons, and clients of old APIs."""
+"""What runs on the cluster, as far as an upgrade concerns it: controllers, add-ons, and clients of old APIs."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from math import inf
+
+from kubectl_upgrade.model.unknown import Maybe
+
+JOB = "Job"
+STATEFUL_SET = "StatefulSet"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Job:
+    """How many evictions a Job survives."""
+
+    retries: float
+    """how many more of its pods may be evicted; infinite if its podFailurePolicy ignores evictions"""
+    retries_per_index: float = inf
+    """backoffLimitPerIndex"""
+    active: int = 1
+    """the number of its pods"""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StatefulSet:
+    """The size of a StatefulSet, and the template from which it recreates pods."""
+
+    replicas: int
+    update_revision: str = ""
+    first_updated: int = 0
+    """pods with a lower ordinal keep their revision, because of the rolling update's partition"""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Controllers:
+    """The Jobs and StatefulSets of a cluster, by `namespace/name`."""
+
+    jobs: Maybe[Mapping[str, Job]] = field(default_factory=dict)
+    stateful_sets: Maybe[Mapping[str, StatefulSet]] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, order=True)

@@ -135,8 +135,10 @@ def _drains(plan: Plan) -> str:
     skips = ", then a worker is skipped" if any(drain.on_timeout == "skip-node" for drain in drains) else ""
     deletes_data = any(drain.empty_dir == "delete" for drain in drains)
     deletes_pods = any(drain.unmanaged_pods == "delete" for drain in drains)
+    waits = all(drain.unfinished_work != "evict" for drain in drains)
     return (
         f"{several(len(drained), 'node')}, timeout {timeouts}{skips}; "
+        f"{'they wait for unfinished work; ' if waits else ''}"
         f"{'emptyDir data is deleted' if deletes_data else 'emptyDir volumes stop the run'}; "
         f"pods without a controller {'are deleted' if deletes_pods else 'stop the run'}"
     )
@@ -145,7 +147,8 @@ def _drains(plan: Plan) -> str:
 def _surge(plan: Plan) -> str:
     if not plan.surge:
         return ""
-    return f"drains restart {several(len(plan.surge), 'Deployment')} with one replica: {some_of(plan.surge, 10)}"
+    deployments = several(len(plan.surge), "Deployment")
+    return f"no downtime for {deployments} with one replica, whose new pod starts first: {some_of(plan.surge, 10)}"
 
 
 def _rollback(plan: Plan) -> str:

@@ -191,5 +191,11 @@ class BaseOrder:
         )
 
     def _drained(self, steps: tuple[Step, ...], on_timeout: Literal["stop", "skip-node"] = "stop") -> tuple[Step, ...]:
-        drain = DrainNode(timeout_seconds=self.drain_seconds, on_timeout=on_timeout, unmanaged_pods=self.unmanaged_pods)
+        drain = DrainNode(
+            timeout_seconds=self.drain_seconds,
+            on_timeout=on_timeout,
+            unmanaged_pods=self.unmanaged_pods,
+            unfinished_work="wait",
+            keep_majority=True,
+        )
         return (drain, *steps, UncordonNode())

@@ -59,6 +59,8 @@ def context_of_plan(plan: Plan, facts: Facts, run: str = "") -> CheckContext:
         drains=bool(drains),
         drains_all=plan.drains_all,
         keeps_unmanaged=any(drain.unmanaged_pods != "delete" for drain in drains),
+        waits_for_work=all(drain.unfinished_work != "evict" for drain in drains),
+        keeps_majority=all(drain.keep_majority for drain in drains),
         surge=frozenset(plan.surge),
         etcd_tags=dict(_etcd_tags(plan)),
         rollback=plan.is_rollback,

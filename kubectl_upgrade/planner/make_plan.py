@@ -251,7 +251,7 @@ def order_of(
         max_unavailable=options.max_unavailable,
         drain_seconds=options.drain_seconds,
         pool_options=options.pool_options,
-        unmanaged_pods="delete" if waived("unmanaged-pods", check_results) else "stop",
+        unmanaged_pods="delete" if "unmanaged-pods" in options.waived else "stop",
         one_restart=options.one_restart and not one_restart_obstacle(facts, max(way)),
         kubelet_via_endpoint=options.kubelet_via_endpoint and may_use_endpoint(facts),
         trial=options.trial,

@@ -176,7 +176,7 @@ def config_map(name: str, data: Mapping[str, str]) -> Json:
 def workload(  # noqa: PLR0913 - a workload is all of these
     kind: str, name: str, space: str, image: str, *, labels: Mapping[str, str], replicas: int | None = None
 ) -> Json:
-    """A DaemonSet, Deployment or ReplicaSet. status.py adds the status when a client reads it."""
+    """A DaemonSet, Deployment, ReplicaSet, StatefulSet or Job. status.py adds the status when a client reads it."""
     spec: Json = {
         "selector": {"matchLabels": dict(labels)},
         "template": {"metadata": {"labels": dict(labels)}, "spec": {"containers": [{"name": name, "image": image}]}},
@@ -184,7 +184,7 @@ def workload(  # noqa: PLR0913 - a workload is all of these
     if replicas is not None:
         spec["replicas"] = replicas
     return {
-        "apiVersion": "apps/v1",
+        "apiVersion": "batch/v1" if kind == "Job" else "apps/v1",
         "kind": kind,
         "metadata": {"name": name, "namespace": space, "labels": dict(labels), "generation": 1},
         "spec": spec,

@@ -7,8 +7,19 @@ from typing import cast
 
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.controllers import update_revision
 from kubectl_upgrade.simulation.selectors import matches_labels
-from kubectl_upgrade.simulation.store import BUDGETS, DAEMON_SETS, DEPLOYMENTS, MACHINE_APIS, NODES, PODS, copied
+from kubectl_upgrade.simulation.store import (
+    BUDGETS,
+    DAEMON_SETS,
+    DEPLOYMENTS,
+    JOBS,
+    MACHINE_APIS,
+    NODES,
+    PODS,
+    STATEFUL_SETS,
+    copied,
+)
 from kubectl_upgrade.world import Json
 
 
@@ -102,16 +113,33 @@ def _deployment(cluster: ModelCluster, obj: Json) -> Json:
     }
 
 
+def _stateful_set(_: ModelCluster, obj: Json) -> Json:
+    return {**obj["status"], "updateRevision": update_revision(obj)}
+
+
+def _job(cluster: ModelCluster, obj: Json) -> Json:
+    pods = _pods_of(cluster, obj) if "selector" in obj["spec"] else []
+    active = [pod for pod in pods if pod["status"]["phase"] in {"Pending", "Running"}]
+    return {
+        **copied(obj.get("status", {})),
+        "active": sum("deletionTimestamp" not in pod["metadata"] for pod in active),
+    }
+
+
 def _budget(cluster: ModelCluster, obj: Json) -> Json:
     pods = [pod for pod in _pods_of(cluster, obj) if "deletionTimestamp" not in pod["metadata"]]
     healthy = sum(map(objects.is_ready, pods))
     spec = obj["spec"]
-    desired = spec["minAvailable"] if "minAvailable" in spec else len(pods) - int(spec["maxUnavailable"])
+    # unlike a ReplicaSet, a StatefulSet lacks a pod for a while after an eviction
+    owners = cluster.store.within(STATEFUL_SETS, obj["metadata"]["namespace"])
+    chosen = [one for one in owners if matches_labels(one["spec"]["template"], spec["selector"]["matchLabels"])]
+    expected = sum(one["spec"]["replicas"] for one in chosen) or len(pods)
+    desired = spec["minAvailable"] if "minAvailable" in spec else expected - int(spec["maxUnavailable"])
     return {
         "currentHealthy": healthy,
         "desiredHealthy": max(desired, 0),
         "disruptionsAllowed": max(healthy - desired, 0),
-        "expectedPods": len(pods),
+        "expectedPods": expected,
     }
 
 
@@ -123,6 +151,8 @@ _STATUS: dict[str, Callable[[ModelCluster, Json], Json]] = {
     NODES: _node,
     DAEMON_SETS: _daemon_set,
     DEPLOYMENTS: _deployment,
+    STATEFUL_SETS: _stateful_set,
+    JOBS: _job,
     BUDGETS: _budget,
     **{f"/apis/{api}/machinedeployments": _machine_deployment for api in MACHINE_APIS},
 }

@@ -7,12 +7,21 @@ from datetime import timedelta
 
 from kubectl_upgrade.model.errors import ApiError, ConflictError
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.simulation import identity, objects
+from kubectl_upgrade.simulation import controllers, identity, objects
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.selectors import matches_labels
 from kubectl_upgrade.simulation.status import disruptions_allowed
-from kubectl_upgrade.simulation.store import BUDGETS, DAEMON_SETS, DEPLOYMENTS, PODS, REPLICA_SETS, Location
+from kubectl_upgrade.simulation.store import (
+    BUDGETS,
+    DAEMON_SETS,
+    DEPLOYMENTS,
+    JOBS,
+    PODS,
+    REPLICA_SETS,
+    STATEFUL_SETS,
+    Location,
+)
 from kubectl_upgrade.world import Json
 
 # seconds; the lab drained a node in 0 to 12
@@ -21,10 +30,11 @@ READY_AFTER = 4.0
 OBSERVED_AFTER = 1.0
 # Kubernetes' default; most pods end sooner
 DEFAULT_GRACE = 30
+_CONTROLLERS = {"ReplicaSet": REPLICA_SETS, "DaemonSet": DAEMON_SETS, "StatefulSet": STATEFUL_SETS, "Job": JOBS}
 
 
 class Workloads:
-    """The controllers of a cluster: ReplicaSets, DaemonSets, the scheduler, the eviction API."""
+    """The controllers of a cluster: those of workloads, the scheduler, the eviction API."""
 
     def __init__(self, cluster: ModelCluster) -> None:
         self._cluster = cluster
@@ -35,13 +45,15 @@ class Workloads:
         self._names: list[str] = []
         self._turn = 0
 
-    def start(self, owner: Json, node: str = "", *, anywhere: bool = False, at_once: bool = False) -> Json:
+    def start(
+        self, owner: Json, node: str = "", *, name: str = "", anywhere: bool = False, at_once: bool = False
+    ) -> Json:
         """Create a pod from a workload's template. The scheduler chooses its node unless `node` is given."""
         self._made += 1
         suffix = identity.digest(self._cluster.seed, "pod", self._made)[:5]
         template, metadata = owner["spec"]["template"], owner["metadata"]
         obj = objects.pod(
-            f"{metadata['name']}-{suffix}{self._made:x}",
+            name or f"{metadata['name']}-{suffix}{self._made:x}",
             metadata["namespace"],
             template["spec"]["containers"][0]["image"],
             labels=template["metadata"]["labels"],
@@ -51,6 +63,7 @@ class Workloads:
         )
         if annotations := template["metadata"].get("annotations"):
             obj["metadata"]["annotations"] = dict(annotations)
+        obj["spec"] |= _pod_fields(template)
         self._cluster.store.add(PODS, obj)
         if not node:
             self._schedule(obj, at_once=at_once)
@@ -88,6 +101,8 @@ class Workloads:
         owner = self._controller(obj)
         if owner is not None and owner["kind"] == "ReplicaSet":
             self.start(owner, anywhere="tolerations" in obj["spec"])
+        elif owner is not None and owner["kind"] == "Job":
+            controllers.fail_job_pod(self._cluster, owner)
 
     def forget(self, obj: Json) -> None:
         """Delete a pod whose machine is gone, without a grace period. Its ReplicaSet starts another pod."""
@@ -128,6 +143,8 @@ class Workloads:
         owner = self._controller(obj)
         if owner is not None and owner["kind"] == "DaemonSet":
             self.start(owner, obj["spec"]["nodeName"])
+        elif owner is not None and owner["kind"] == "StatefulSet":
+            controllers.sync_stateful_set(self._cluster, owner)
         elif "kubernetes.io/config.mirror" in metadata.get("annotations", {}):
             node = self._cluster.nodes[obj["spec"]["nodeName"]]
             self._cluster.show_static_pod(node, metadata["labels"]["component"])
@@ -139,9 +156,10 @@ class Workloads:
         return node is None or mirror or (node.up and node.kubelet.active)
 
     def _controller(self, obj: Json) -> Json | None:
+        """The pod's controller. None for a custom resource, whose operator is not simulated."""
         for reference in obj["metadata"].get("ownerReferences", []):
-            collection = {"ReplicaSet": REPLICA_SETS, "DaemonSet": DAEMON_SETS}[reference["kind"]]
-            return self._cluster.store.find(collection, reference["name"], obj["metadata"]["namespace"])
+            if collection := _CONTROLLERS.get(reference["kind"]):
+                return self._cluster.store.find(collection, reference["name"], obj["metadata"]["namespace"])
         return None
 
     # the scheduler
@@ -162,7 +180,9 @@ class Workloads:
             self._schedule(pod)
 
     def _schedule(self, obj: Json, *, at_once: bool = False) -> None:
-        node = self._place("tolerations" in obj["spec"])
+        pinned = obj["spec"].get("nodeSelector", {}).get("kubernetes.io/hostname")
+        anywhere = "tolerations" in obj["spec"]
+        node = self._place(anywhere) if pinned is None else pinned if self._accepts(pinned, anywhere=anywhere) else ""
         if not node:
             self._pending[obj["metadata"]["uid"]] = obj
             objects.set_unschedulable(obj)
@@ -182,12 +202,15 @@ class Workloads:
             self._names = list(nodes)
         for _ in nodes:
             self._turn = (self._turn + 1) % len(nodes)
-            name = self._names[self._turn]
-            node = nodes[name]
-            spec = self._cluster.node_object(node)["spec"]
-            if not spec.get("unschedulable") and self._cluster.ready(node) and (anywhere or not node.control_plane):
-                return name
+            if self._accepts(self._names[self._turn], anywhere=anywhere):
+                return self._names[self._turn]
         return ""
+
+    def _accepts(self, name: str, *, anywhere: bool) -> bool:
+        node = self._cluster.nodes.get(name)
+        if node is None or self._cluster.node_object(node)["spec"].get("unschedulable"):
+            return False
+        return self._cluster.ready(node) and (anywhere or not node.control_plane)
 
     def _run(self, obj: Json) -> None:
         if self._cluster.store.holds(PODS, obj) and "deletionTimestamp" not in obj["metadata"]:
@@ -198,6 +221,8 @@ class Workloads:
             else:
                 objects.set_running(obj, running=True)
             self._cluster.store.touch(obj)
+            if (owner := self._controller(obj)) and owner["kind"] == "StatefulSet":
+                controllers.sync_stateful_set(self._cluster, owner)
 
     # rollouts
 
@@ -226,6 +251,7 @@ class Workloads:
         made = objects.workload(
             "ReplicaSet", name, metadata["namespace"], image, labels=labels, replicas=spec["replicas"]
         )
+        made["spec"]["template"]["spec"] |= _pod_fields(spec["template"])
         if annotations := spec["template"]["metadata"].get("annotations"):
             made["spec"]["template"]["metadata"]["annotations"] = dict(annotations)
         return self._cluster.store.add(REPLICA_SETS, made)
@@ -292,6 +318,11 @@ class Workloads:
     async def _observe(self, obj: Json) -> None:
         await asyncio.sleep(OBSERVED_AFTER)
         obj["status"]["observedGeneration"] = obj["metadata"]["generation"]
+
+
+def _pod_fields(template: Json) -> Json:
+    """The fields of a template's spec that the simulation acts on, apart from the container."""
+    return {key: template["spec"][key] for key in ("restartPolicy", "nodeSelector") if key in template["spec"]}
 
 
 def _image(spec_holder: Json) -> str:

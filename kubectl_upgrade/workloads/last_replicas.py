@@ -1,4 +1,4 @@
-"""Keeps drains from evicting the last Ready replica of a workload whose other replicas have not come back.
+"""Keeps drains from evicting a replica that its workload needs: the last Ready one, or one of a bare majority.
 
 A drain claims all pods of its node at once, and a claimed pod no longer counts as a Ready replica. So a drain only ever
 waits for earlier ones, and two drains cannot wait for each other.
@@ -7,12 +7,15 @@ waits for earlier ones, and two drains cannot wait for each other.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
 from kubectl_upgrade.facts.nodes import read_nodes
+from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.workloads.health import Baseline, Health, Replica, Workload
+from kubectl_upgrade.workloads.holds import Hold, majority, minimum_ready
 from kubectl_upgrade.workloads.read_health import HealthReader
 from kubectl_upgrade.workloads.regressions import why_not_ready
 from kubectl_upgrade.workloads.replicas import replica
@@ -22,6 +25,14 @@ from kubectl_upgrade.world import Json
 _SHARE_SECONDS = 1.0
 # how long an operator may take to create the replacement of a pod that is gone
 _RECREATE_SECONDS = 30.0
+# A held pod's namespace is listed again after this share of the time that its drain has taken, up to the longest pause.
+_PAUSE_SHARE, _LONGEST_PAUSE = 0.05, 10.0
+# after this, a count no longer allows any eviction
+_OLDEST_COUNT_SECONDS = 300.0
+# the cluster autoscaler and Karpenter react to a Pending pod within about 10 s
+_AUTOSCALER_SECONDS = 20.0
+# the reasons of the Events with which they announce a node for a pod
+_SCALE_UP_EVENTS = frozenset({"TriggeredScaleUp", "Nominated"})
 
 
 @dataclass(slots=True)
@@ -30,18 +41,40 @@ class _Count:
 
     most: int = 0
     """the most that were Ready at once"""
-    spare: int = 0
-    """how many may be evicted without counting again: half of those that were Ready at the last count"""
+    serving: int = 0
+    """how many were Ready and not claimed at the last count"""
+    counted_at: float = 0
+    evicted_since: int = 0
+    """how many were claimed after that count"""
     evicted_at: float | None = None
     """when one was last evicted or seen terminating, by the monotonic clock; None if this apply has evicted none"""
 
+    def has_spare(self, now: float) -> bool:
+        """Whether the last count still allows an eviction.
 
-@dataclass(slots=True)
+        It allows half of the replicas. The workload may have been scaled down since, so for all but the first of them
+        the count is only valid for one second per replica. That also limits what large workloads cost the API server.
+        """
+        lifetime = min(self.serving, _OLDEST_COUNT_SECONDS) if self.evicted_since else _OLDEST_COUNT_SECONDS
+        return self.evicted_since < self.serving // 2 and now - self.counted_at <= lifetime
+
+
+@dataclass(slots=True, kw_only=True)
 class _Drain:
+    began: float
     resumed: bool
     """an earlier apply has evicted some of the node's pods"""
+    members: Collection[str]
+    """uids of the pods whose workload has to keep a majority"""
     found: dict[Workload, set[str]] = field(default_factory=dict)
     """uids of the Ready pods that it has found"""
+    held: dict[str, Hold] = field(default_factory=dict)
+    recount_at: float = 0
+    awaited: Replica | None = None
+    """a pod that is not Ready, and for which a held pod waits"""
+    unschedulable_since: dict[Workload, float] = field(default_factory=dict)
+    scales_up: dict[Workload, bool] = field(default_factory=dict)
+    """whether an autoscaler adds a node for the workload's Pending pods"""
 
 
 @dataclass(slots=True)
@@ -51,6 +84,8 @@ class LastReplicas:
     health: HealthReader
     baseline: Baseline | None = None
     """the run's health baseline, from its first change on"""
+    never_finishing: set[str] = field(default_factory=set)
+    """long-running workloads whose do-not-evict annotation has already outlasted a drain's timeout"""
     _counts: dict[Workload, _Count] = field(default_factory=dict)
     _claimed: set[str] = field(default_factory=set)
     """uids of pods that drains may evict"""
@@ -65,76 +100,132 @@ class LastReplicas:
             if not workload.is_per_node:
                 count = self._counts.setdefault(workload, _Count())
                 count.most = max(count.most, sum(one.ready for one in health.live(workload)))
-                count.spare = len(self._serving(workload, health)) // 2
+                count.serving, count.evicted_since = len(self._serving(workload, health)), 0
+                count.counted_at = self.health.world.clock.monotonic()
 
-    async def begin(self, node: str, pods: Sequence[Json], *, resumed: bool) -> None:
-        """Start a drain, and claim the pods that may be evicted at once."""
+    async def begin(self, node: str, pods: Sequence[Json], *, resumed: bool, members: Collection[str] = ()) -> None:
+        """Start a drain, and claim the pods that may be evicted at once. `members`: the uids of those whose workload
+        has to keep a majority.
+        """
         async with self._one_at_a_time:
             self.give_up(node)
-            self._drains[node] = _Drain(resumed)
-            await self._claim(node, pods)
+            self._drains[node] = _Drain(began=self.health.world.clock.monotonic(), resumed=resumed, members=members)
+            await self._claim(node, pods, ())
 
-    async def held(self, node: str, pods: Sequence[Json]) -> Mapping[str, str]:
-        """The pods of a drain that must not be evicted yet: uid → why."""
+    async def held(self, node: str, pods: Sequence[Json], overdue: Collection[str] = ()) -> Mapping[str, Hold]:
+        """The pods of a drain that must not be evicted yet, by uid. For `overdue` uids, only a firm hold counts."""
         async with self._one_at_a_time:
-            return await self._claim(node, pods)
+            return await self._claim(node, pods, overdue)
+
+    async def last_warning(self, node: str) -> str:
+        """The latest Warning of a pod that this drain waits for. Listing Events is expensive, so never poll this."""
+        drain = self._drains[node]
+        return await self.health.last_warning(drain.awaited) if drain.held and drain.awaited else ""
 
     def give_up(self, node: str) -> None:
         """Let the pods that a drain has not evicted count as replicas again."""
-        for uids in self._drains.pop(node, _Drain(resumed=False)).found.values():
-            self._claimed -= uids
+        if drain := self._drains.pop(node, None):
+            self._claimed.difference_update(*drain.found.values())
 
     def is_ignored(self, name: str) -> bool:
         """Whether the operator accepts downtime of this workload (--ignore-workload)."""
         return self.baseline is not None and name in self.baseline.ignored
 
-    async def _claim(self, node: str, pods: Sequence[Json]) -> dict[str, str]:
-        held = {}
-        for pod in filter(None, map(replica, pods)):
-            if not pod.ready or pod.uid in self._claimed:
-                continue
-            self._drains[node].found.setdefault(pod.workload, set()).add(pod.uid)
-            why = "" if self._is_spare(pod.workload) else await self._why_it_stays(pod)
-            if why:
-                held[pod.uid] = why
+    async def _claim(self, node: str, pods: Sequence[Json], overdue: Collection[str]) -> dict[str, Hold]:
+        drain, now, held = self._drains[node], self.health.world.clock.monotonic(), {}
+        ready = [pod for pod in filter(None, map(replica, pods)) if pod.ready and pod.uid not in self._claimed]
+        for pod in ready:
+            drain.found.setdefault(pod.workload, set()).add(pod.uid)
+        for pod in ready:
+            if now < drain.recount_at and pod.uid in drain.held:
+                hold: Hold | None = drain.held[pod.uid]
+            else:
+                hold = None if self._is_spare(pod, drain) else await self._hold(pod, drain, overdue=pod.uid in overdue)
+            if hold:
+                held[pod.uid] = hold
                 continue
             self._claimed.add(pod.uid)
             count = self._counts.setdefault(pod.workload, _Count())
-            count.spare -= 1
+            count.evicted_since += 1
             count.evicted_at = self.health.world.clock.monotonic()
+        if now >= drain.recount_at:
+            drain.recount_at = now + min(_PAUSE_SHARE * (now - drain.began), _LONGEST_PAUSE)
+        drain.held = held
         return held
 
-    def _is_spare(self, workload: Workload) -> bool:
+    def _is_spare(self, pod: Replica, drain: _Drain) -> bool:
         """May a pod be evicted without a request to the API? A large cluster cannot list pods for each eviction."""
-        count = self._counts.get(workload)
-        if self.is_ignored(workload.name):
+        count = self._counts.get(pod.workload)
+        if self.is_ignored(pod.workload.name):
             return True
         if count is None:
             return False
-        return count.spare > 0 or (count.evicted_at is None and max(count.most, self._before(workload)) <= 1)
+        if count.evicted_at is None and max(count.most, self._before(pod.workload)) <= 1:
+            return True
+        return pod.uid not in drain.members and count.has_spare(self.health.world.clock.monotonic())
 
-    async def _why_it_stays(self, pod: Replica) -> str:
+    async def _hold(self, pod: Replica, drain: _Drain, *, overdue: bool) -> Hold | None:
         workload, health = pod.workload, await self._pods_in(pod.workload.namespace)
-        if health is None or any(one.uid != pod.uid for one in self._serving(workload, health)):
-            return ""
-        count = self._counts.setdefault(workload, _Count())
-        expected = max(count.most, self._before(workload))
-        if len(health.live(workload)) < expected:
+        if health is None:
+            return None
+        count, is_member = self._counts.setdefault(workload, _Count()), pod.uid in drain.members
+        others = sum(one.uid != pod.uid for one in self._serving(workload, health))
+        expected, live = max(count.most, self._before(workload)), health.live(workload)
+        if others >= max(1, majority(max(expected, len(live))) if is_member else 0):
+            return None
+        if len(live) < expected:
             health = replace(health, owners=await self.health.owners([workload]))
-        wanted = min(expected, self._wanted(workload, health))
+        desired = self._wanted(workload, health)
+        healthy = min(expected, desired)
+        needed = minimum_ready(desired=desired, healthy=healthy, keep_majority=is_member)
         # without evictions in this apply, the others may have been evicted by an earlier one
         ours = count.evicted_at is not None or not (self.baseline and self.baseline.is_redeployed(workload, health))
-        if wanted <= 1 or not ours:
-            return ""
+        if others >= needed or not ours:
+            if is_member and ours and others + 1 == majority(desired):
+                self.health.notify(
+                    f"{workload} loses its majority: only {healthy} of its {desired} replicas were Ready"
+                )
+            return None
+        hold = self._explained(pod, drain, health, needed)
+        unready = [one for one in live if not one.ready]
+        if not (
+            unready and all(one.unschedulable for one in unready) and await self._needs_node(pod, healthy - needed)
+        ):
+            drain.unschedulable_since.pop(workload, None)
+            return hold
+        if not overdue and await self._may_get_node(drain, unready[0]):
+            return hold._replace(firm=False)
+        loss = "has no majority" if others else "is down"
+        self.health.notify(f"{workload} {loss} until {pod.node} is uncordoned: no other node can take its pods")
+        return None
+
+    def _explained(self, pod: Replica, drain: _Drain, health: Health, needed: int) -> Hold:
+        workload = pod.workload
         unready = [one for one in health.live(workload) if not one.ready]
-        if unready and all(one.unschedulable for one in unready) and await self._needs_this_node(pod, wanted):
-            self.health.notify(f"{workload} is down until {pod.node} is uncordoned: no other node can take its pods")
-            return ""
         leaving = any(one.uid in self._claimed for one in health.instances.get(workload, ())) and not unready
         other = min(unready, key=lambda one: one.pod, default=None)
-        why = "the others are being evicted" if leaving else why_not_ready(workload, other, health)
-        warning = await self.health.last_warning(other) if other and not other.unschedulable else ""
-        return f"it is the last Ready replica of {workload} ({why}{f'; last warning: {warning}' if warning else ''})"
+        why = "others are being evicted" if leaving else why_not_ready(workload, other, health)
+        if other and not other.unschedulable:
+            drain.awaited = other
+        role = "the last Ready replica" if needed == 1 else "needed for a majority"
+        return Hold(
+            f"it is {role} of {workload} ({why})",
+            fix=f"repair the other replicas of {workload}, then run apply again; to evict this one anyway, add "
+            f"`--ignore-workload {workload.name}`",
+        )
+
+    async def _may_get_node(self, drain: _Drain, pending: Replica) -> bool:
+        """Whether an autoscaler is adding a node for an unschedulable pod, or may still decide to."""
+        workload, now = pending.workload, self.health.world.clock.monotonic()
+        if now - drain.unschedulable_since.setdefault(workload, now) < _AUTOSCALER_SECONDS:
+            return True
+        if workload not in drain.scales_up:
+            drain.scales_up[workload] = False
+            with suppress(ApiError):
+                path = f"/api/v1/namespaces/{workload.namespace}/events"
+                events = await self.health.world.cluster.list(path, fields=f"involvedObject.uid={pending.uid}")
+                drain.scales_up[workload] = any(event.get("reason") in _SCALE_UP_EVENTS for event in events)
+        return drain.scales_up[workload]
 
     def _wanted(self, workload: Workload, health: Health) -> int:
         """How many replicas the workload wants. Without an owner, expect evicted pods to be replaced within 30 s."""
@@ -145,10 +236,12 @@ class LastReplicas:
             count.evicted_at = now
         return count.most if now - count.evicted_at < _RECREATE_SECONDS else health.replicas_wanted(workload)
 
-    async def _needs_this_node(self, pod: Replica, wanted: int) -> bool:
-        """Do the missing replicas wait for this pod's own node? Then waiting for them would never end."""
+    async def _needs_node(self, pod: Replica, spare: int) -> bool:
+        """Do the missing replicas wait for this pod's own node? Then waiting for them would never end. `spare`: how
+        many replicas the workload can do without.
+        """
         drain = self._drains[pod.node]
-        if not drain.resumed and len(drain.found[pod.workload]) < wanted:
+        if not drain.resumed and len(drain.found[pod.workload]) <= spare:
             return False
         order = list(self._drains)
         later = order[order.index(pod.node) :]

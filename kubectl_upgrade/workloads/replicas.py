@@ -71,6 +71,8 @@ def replica(pod: Json, now: float = inf) -> Replica | None:
         reason = "a container keeps restarting"
     ready = not reason
     unschedulable = _condition(pod, "PodScheduled").get("reason") == "Unschedulable"
+    # the scheduler also reports Unschedulable while it preempts pods on the nominated node
+    has_node = spec.get("nodeName") or pod.get("status", {}).get("nominatedNodeName")
     return Replica(
         workload=workload,
         node=intern(spec.get("nodeName", "")),
@@ -80,7 +82,7 @@ def replica(pod: Json, now: float = inf) -> Replica | None:
         uid=metadata["uid"],
         revision="" if workload in _ADD_ONS else intern(revision),
         terminating=bool(metadata.get("deletionTimestamp")),
-        unschedulable=unschedulable and not spec.get("nodeName"),
+        unschedulable=unschedulable and not has_node,
         starting=not ready and workload.kind == STATIC_POD and _is_starting_component(pod),
         crashed_at=max((crash.at for crash in crashes), default=0),
     )

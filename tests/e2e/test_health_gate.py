@@ -62,7 +62,8 @@ def test_a_broken_cni_stops_the_run_while_the_workload_still_serves(tmp_path: Pa
 
         stopped = operator.run(*apply, code=5).stderr
         assert "it is the last Ready replica of Deployment default/shop" in stopped
-        assert " on w1: ContainerCreating; last warning: FailedCreatePodSandBox" in stopped
+        assert " on w1: ContainerCreating" in stopped
+        assert "; last warning: FailedCreatePodSandBox" in stopped
         assert "lack the permission" not in stopped
         assert ready(lab, "shop") == 1
 

@@ -96,7 +96,7 @@ async def test_two_budgets_over_one_pod_end_the_drain_at_once() -> None:
 
 async def test_pods_that_the_plan_keeps_stop_the_drain_before_anything_is_evicted() -> None:
     operator = small()
-    plan = await operator.plan(options=options())
+    plan = await operator.plan(options=options(waivers=()))
     (alone,) = add_workload(operator.model, "alone", "w1")
     del alone["metadata"]["ownerReferences"]
     with pytest.raises(StepError, match=r"no controller would recreate shop/alone.*this run did not cordon it"):

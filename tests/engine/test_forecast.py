@@ -4,20 +4,14 @@ scripted.
 
 from __future__ import annotations
 
-import gzip
-import json
-from dataclasses import dataclass, field, replace
-from urllib.parse import unquote
-
 import pytest
 
 from kubectl_upgrade.engine.apply import execute, preflight
-from kubectl_upgrade.engine.on_nodes.forecast import require_no_deadlock
-from kubectl_upgrade.engine.preparation import Preparation
+from kubectl_upgrade.engine.on_nodes.forecast import require_safe_drains
 from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.forecast.drains import Drains, DrainStage, rehearse
-from kubectl_upgrade.model.errors import NodeUnreachableError, PreflightError
+from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.planfile.plan import Waiver
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.sample import sample
@@ -25,46 +19,19 @@ from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.forecast import ForecastDrains
 from tests.support.operator import Operator, assert_upgraded, changed_nodes, leftovers
 from tests.support.rollback import rollback_plan
-
-FULL = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": "0/3 nodes. No victims."}
-
-
-@dataclass
-class NodesWithCopy:
-    """Simulated nodes, of which one answers like a copy whose scheduler finds no node for any pod."""
-
-    world: object
-    seconds_per_message: float = 0
-    breaks_at: str = ""
-    requests: list[str] = field(default_factory=list)
-    created: list[dict] = field(default_factory=list)
-
-    def __getattr__(self, name):
-        return getattr(self.world.nodes, name)
-
-    async def ask(self, _machine, _fence, message):
-        await self.world.clock.sleep(self.seconds_per_message)
-        lines = message.decode().splitlines()
-        self.requests += lines
-        if lines[0] in {"BEGIN", "PASS", "FAIL"}:
-            return b'"schedulerName":"default-scheduler"\n'
-        if self.breaks_at and self.breaks_at in lines[0]:
-            raise NodeUnreachableError("ssh to cp1: connection closed")
-        bodies = [json.dumps(await self._respond(*line.split(" ", 2))) for line in lines]
-        return gzip.compress("".join(f"{body}\nHTTP 200\n" for body in bodies).encode())
-
-    async def _respond(self, method, path, body=""):
-        if method == "POST":
-            self.created.append({**json.loads(body), "status": {"conditions": [FULL]}})
-        if "fieldSelector" in path:
-            pods = await self.world.cluster.list("/api/v1/pods", fields=unquote(path.partition("=")[2]))
-            return {"items": [{**p, "spec": {**p["spec"], "schedulerName": "default-scheduler"}} for p in pods]}
-        return {"items": self.created, "spec": {}}
+from tests.support.scripted_copy import effects_on, forecast_of, with_copy
+from tests.support.surge import add_deployment
+from tests.support.workloads import add_job, add_pod, pinned
 
 
-def with_copy(model, **script):
-    world = simulated_world(model)
-    return replace(world, nodes=NodesWithCopy(world, **script))
+def full(model, **script):
+    """A copy in which no node takes a second pod of payments/ledger."""
+
+    def fits(pod, neighbours):
+        apps = [one["metadata"]["labels"].get("k8s-app") for one in (pod, *neighbours)]
+        return apps[0] != "ledger" or apps.count("ledger") == 1
+
+    return with_copy(model, fits=fits, **script)
 
 
 @pytest.fixture
@@ -73,24 +40,19 @@ def operator():
     return Operator(sample(1, 2))
 
 
-async def apply(world, plan):
+async def apply(world, plan, **options):
     """Returns the notes of the run."""
     events = []
     await execute(
-        world, await preflight(world, plan, ""), ApplyOptions(who="ops@test", watch=events.append, stop=Stop())
+        world,
+        await preflight(world, plan, ""),
+        ApplyOptions(who="ops@test", watch=events.append, stop=Stop(), **options),
     )
     return "\n".join(event.line for event in events if isinstance(event, Note))
 
 
-async def prepare(world, plan):
-    preparation = Preparation(world=world, plan=plan, watch=lambda _: None, stop=Stop())
-    await preparation.prepare()
-    assert all(node.error is None for node in preparation.found.values())
-    return preparation.forecasts[0]
-
-
 async def test_a_deadlock_stops_the_run_before_any_change(operator):
-    world = with_copy(operator.model)
+    world = full(operator.model)
     with pytest.raises(
         PreflightError, match="the drain of w1 cannot finish, because PodDisruptionBudget payments/ledger"
     ) as e:
@@ -103,15 +65,13 @@ async def test_a_deadlock_stops_the_run_before_any_change(operator):
 async def test_a_waived_deadlock_is_only_reported(operator):
     waiver = Waiver(check="disruption-budgets", reason="we move it by hand", until="2999-01-01")
     plan = await operator.plan(options=Options(availability_probe=False, waivers=(waiver,)))
-    assert "PodDisruptionBudget payments/ledger allows no further eviction" in await apply(
-        with_copy(operator.model), plan
-    )
+    assert "PodDisruptionBudget payments/ledger allows no further eviction" in await apply(full(operator.model), plan)
     assert_upgraded(operator.model)
 
 
 async def test_prepare_reports_a_deadlock_and_leaves_nothing(operator):
     plan = await operator.plan()
-    forecast = await prepare(with_copy(operator.model), plan)
+    forecast = await forecast_of(full(operator.model), plan)
     (ledger,) = (one for one in forecast.as_json()["workloads"] if one["name"] == "payments/ledger")
     deadlock = {
         "kind": "deadlock",
@@ -123,8 +83,45 @@ async def test_prepare_reports_a_deadlock_and_leaves_nothing(operator):
     }
     assert ledger["effects"][0] == deadlock
     with pytest.raises(PreflightError, match="drains would deadlock"):
-        require_no_deadlock(plan, forecast, "prepare")
+        require_safe_drains(plan, forecast, "prepare")
     assert await leftovers(operator.model) == []
+
+
+async def test_a_permanent_outage_stops_the_run_unless_its_workload_is_ignored(operator):
+    add_deployment(operator.model, "legacy", pod=pinned("retired"))
+    add_deployment(operator.model, "local", pod=pinned("w1"))
+    plan = await operator.plan()
+    with pytest.raises(PreflightError, match="Deployment shop/legacy") as caught:
+        await apply(with_copy(operator.model), plan)
+    assert "`apply --ignore-workload shop/legacy`" in caught.value.fix
+    assert "shop/local" not in caught.value.message
+    assert changed_nodes(operator.model) == set()
+    await apply(with_copy(operator.model), plan, ignored_workloads=frozenset({"shop/legacy"}))
+    assert_upgraded(operator.model)
+
+
+def one_large_pod_per_node(pod, neighbours):
+    large = [one["metadata"]["labels"].get("k8s-app") in {"large", "batch"} for one in (pod, *neighbours)]
+    return not large[0] or not any(large[1:])
+
+
+async def test_a_batch_queue_does_not_take_the_node_that_a_pod_waits_for(operator):
+    add_deployment(operator.model, "large", pod=pinned("w1"))
+    add_pod(operator.model, "batch", "", restartPolicy="Never", **pinned("w1"))
+    forecast = await forecast_of(with_copy(operator.model, fits=one_large_pod_per_node), await operator.plan())
+    assert "until w1 is uncordoned" in "\n".join(forecast.lines(["down"]))
+
+
+async def test_waiting_for_the_capacity_of_a_job_is_no_permanent_outage(operator):
+    add_job(operator.model, "batch", "w1")
+    add_deployment(operator.model, "large", "w2", pod=pinned("w1"))
+    forecast = await forecast_of(with_copy(operator.model, fits=one_large_pod_per_node), await operator.plan())
+    assert effects_on(forecast, "shop/large") == {"down"}
+
+
+async def test_apply_names_the_work_that_drains_interrupt(operator):
+    add_job(operator.model, "export", "w1")
+    assert "Job shop/export" in await apply(with_copy(operator.model), await operator.plan())
 
 
 async def test_a_forecast_that_breaks_off_says_so_and_stops_nothing(operator):
@@ -134,7 +131,7 @@ async def test_a_forecast_that_breaks_off_says_so_and_stops_nothing(operator):
 
 
 async def test_the_simulation_makes_no_forecast(operator):
-    forecast = await prepare(simulated_world(operator.model), await operator.plan())
+    forecast = await forecast_of(simulated_world(operator.model), await operator.plan())
     assert forecast.summary().startswith("no drain forecast: the simulation has no scheduler")
 
 

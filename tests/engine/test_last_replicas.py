@@ -2,28 +2,15 @@
 
 from __future__ import annotations
 
-import asyncio
+import pytest
 
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.faults import Fault
-from kubectl_upgrade.simulation.store import BUDGETS
+from kubectl_upgrade.simulation.store import BUDGETS, EVENTS, PODS, REPLICA_SETS, Location
 from tests.support.drains import TO, add_workload, notes, options, small, upgraded_workers
 from tests.support.health_gate import finish, place, pods_of, repair, stop
-from tests.support.operator import assert_upgraded, when_step_begins
-
-
-def ready(model, app):
-    return sum(map(objects.is_ready, pods_of(model, app)))
-
-
-async def fewest_ready(model, apps, work):
-    """The fewest Ready replicas that one of these workloads had while the work ran."""
-    task, fewest = asyncio.ensure_future(work), 99
-    while not task.done():
-        fewest = min(fewest, *(ready(model, app) for app in apps))
-        await asyncio.sleep(0.5)
-    await task
-    return fewest
+from tests.support.operator import assert_upgraded, when_step_begins, when_step_ends
+from tests.support.workloads import fewest_ready, pinned, ready
 
 
 def killed_after_evicting(pod):
@@ -121,3 +108,90 @@ async def test_a_drain_waits_for_an_operator_that_moves_its_primary():
     assert_upgraded(model, str(TO))
     assert "Cluster db manages it and decides when its pods may be evicted" in notes(operator)
     assert "never" not in notes(operator)
+
+
+async def test_a_count_from_before_a_scale_down_does_not_release_the_last_replica():
+    operator = small(workers=30)
+    model = operator.model
+    pods = add_workload(model, "api", "w3", "w3", *[f"w{number}" for number in range(10, 18)])
+
+    def scale_down():
+        model.store.find(REPLICA_SETS, "api", "shop")["spec"]["replicas"] = 2
+        for pod in pods[2:]:
+            model.store.delete(Location(PODS, "shop", pod["metadata"]["name"]), pod["metadata"]["uid"])
+
+    plan = await operator.plan(options=options(max_unavailable="1"))
+    when_step_ends(operator, "w2", "drain-node", scale_down)
+    assert await fewest_ready(model, ["api"], finish(operator, plan)) == 1
+
+
+@pytest.mark.parametrize(("sign", "seconds"), [("nominated", 45), ("event", 45), ("none", 15)])
+async def test_the_last_replica_waits_for_a_preemption_and_for_an_autoscaler(sign, seconds):
+    operator = small()
+    model, pods = operator.model, add_workload(operator.model, "ingress", "w1", "w1")
+    template_of(model, "ingress")["spec"] |= pinned("full")
+
+    def announce():
+        (pending,) = (pod for pod in pods_of(model, "ingress") if pod not in pods)
+        if sign == "nominated":
+            pending["status"]["nominatedNodeName"] = "w2"
+        if sign == "event":
+            model.store.add(EVENTS, event_of(pending, "Normal", "TriggeredScaleUp"))
+
+    def make_room():
+        template_of(model, "ingress")["spec"]["nodeSelector"].clear()
+        model.workloads.schedule_pending()
+
+    plan = await operator.plan(options=options(drain_seconds=300))
+    when_step_begins(operator, "w1", "drain-node", lambda: (model.later(5, announce), model.later(seconds, make_room)))
+    assert await fewest_ready(model, ["ingress"], finish(operator, plan)) == 1
+
+
+def template_of(model, app):
+    return model.store.find(REPLICA_SETS, app, "shop")["spec"]["template"]
+
+
+def event_of(pod, kind, reason):
+    metadata = {"name": pod["metadata"]["name"], "namespace": "shop"}
+    return {"metadata": metadata, "involvedObject": {"uid": pod["metadata"]["uid"]}, "type": kind, "reason": reason}
+
+
+def when_replaced(operator, app, original, kind, reason):
+    """Soon after the drain of w1 has begun, the new pods of this workload get an Event."""
+
+    def add():
+        for pod in pods_of(operator.model, app):
+            if pod not in original:
+                operator.model.store.add(EVENTS, event_of(pod, kind, reason))
+
+    when_step_begins(operator, "w1", "drain-node", lambda: operator.model.later(10, add))
+
+
+async def test_an_autoscaler_that_adds_no_node_delays_the_drain_but_does_not_stop_it():
+    operator = small()
+    pods = add_workload(operator.model, "ingress", "w1", "w1")
+    template_of(operator.model, "ingress")["spec"] |= pinned("w1")
+    plan = await operator.plan(options=options())
+    when_replaced(operator, "ingress", pods, "Normal", "TriggeredScaleUp")
+    await finish(operator, plan)
+    assert "shop/ingress is down until w1 is uncordoned" in notes(operator)
+
+
+async def test_a_held_drain_backs_off_and_reads_events_only_for_its_error():
+    operator = small()
+    model, pods = operator.model, []
+    for number in range(5):
+        pods += add_workload(model, f"slow{number}", "w1", "w1")
+        model.workloads.crashing[f"slow{number}"] = model.configuration.version
+    plan = await operator.plan(options=options(drain_seconds=600))
+    when_replaced(operator, "slow4", pods, "Warning", "FailedMount")
+    lists, request = [], model.faults.due
+
+    def counting(point, moment):
+        lists.extend([point.path] if moment == "before" else [])
+        return request(point, moment)
+
+    model.faults.due = counting
+    assert "FailedMount" in (await stop(operator, plan)).message
+    assert lists.count("/api/v1/namespaces/shop/events") <= 2
+    assert 0 < lists.count("/api/v1/namespaces/shop/pods") < 300

@@ -76,6 +76,8 @@ def test_each_workload_gets_its_own_forecast(copy, objects):
     objects.run(bare, "w1")
     objects.run(job, "w1")
     effects, text = forecast(copy, profiles=("default-scheduler", "second-profile"))
+    # its replacement may get a node that is drained later
+    assert effects.pop("job")[0] == "interrupted w1"
     assert effects == {
         "pinned": ["down w2 w2"],
         "local": ["down w3 w3"],
@@ -85,7 +87,6 @@ def test_each_workload_gets_its_own_forecast(copy, objects):
         "apart": ["pending w1 w1", "pending w2 w2", "pending w3 w3"],
         "web": [],
         "bare-abc-0": ["deleted w1"],
-        "job": [],
     }
     assert "2 node(s) didn't match pod anti-affinity rules" in text
     assert "its pods use the scheduler volcano" in text

@@ -60,7 +60,7 @@ def prepare(
 def _prepare_plan(world: World, plan: Plan, *, output: Output, progress: ProgressForm, verbose: bool) -> None:
     """Prepare one cluster, and print the result for each node and the forecast."""
     from kubectl_upgrade.cli.terminal.progress import watching
-    from kubectl_upgrade.engine.on_nodes.forecast import require_no_deadlock
+    from kubectl_upgrade.engine.on_nodes.forecast import require_safe_drains
     from kubectl_upgrade.engine.preparation import Preparation
     from kubectl_upgrade.engine.run_state.run import Stop
 
@@ -86,7 +86,7 @@ def _prepare_plan(world: World, plan: Plan, *, output: Output, progress: Progres
             fix="fix the errors above, then run prepare again",
         )
     for forecast in preparation.forecasts:
-        require_no_deadlock(plan, forecast, "prepare")
+        require_safe_drains(plan, forecast, "prepare")
     ready = "the node is ready" if len(nodes) == 1 else f"all {len(nodes)} nodes are ready"
     notify(f"{ready} for {plan.hops[0].to if plan.hops else plan.cluster.to}{_skipped(preparation)}")
 

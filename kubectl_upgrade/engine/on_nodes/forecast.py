@@ -13,7 +13,7 @@ from kubectl_upgrade.engine.on_nodes.step_call import StepCall, action_runner
 from kubectl_upgrade.engine.run_state.retry import retry_ssh
 from kubectl_upgrade.forecast import cluster_copy
 from kubectl_upgrade.forecast.drains import Drains, DrainStage, rehearse
-from kubectl_upgrade.forecast.result import Forecast
+from kubectl_upgrade.forecast.result import Forecast, Kind
 from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError, PreflightError, StepError
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.text import several
@@ -23,44 +23,54 @@ from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.forecast import ForecastDrains
 from kubectl_upgrade.world import Fence, Machine, World
 
+_BLOCKING: tuple[Kind, ...] = ("deadlock", "outage")
+# `apply` names the workloads with these effects, and only counts the others
+_NAMED: tuple[Kind, ...] = (*_BLOCKING, "no-majority", "waits", "interrupted", "outdated")
+_MOST_NAMED = 10
+
 
 def drains_of(plan: Plan, hop: Hop, step: ForecastDrains, ignored: frozenset[str] = frozenset()) -> Drains:
-    """The hop's drains, stage by stage. `ignored`: workloads that are evicted although the plan would surge them."""
+    """The hop's drains, stage by stage. `ignored`: the workloads of --ignore-workload."""
     stages = [
-        DrainStage([target.name for target in targets], nodes_at_once(stage, targets))
+        DrainStage([target.name for target in targets], nodes_at_once(stage, targets), stage.steps_of(DrainNode)[0])
         for stage, targets in zip(hop.stages, targets_of_hop(plan, hop), strict=True)
         if targets and stage.steps_of(DrainNode)
     ]
-    return Drains(stages=stages, surge=frozenset(plan.surge) - ignored, limit_seconds=step.limit_seconds)
+    return Drains(
+        stages=stages, surge=frozenset(plan.surge) - ignored, ignored=ignored, limit_seconds=step.limit_seconds
+    )
 
 
 def blocks(plan: Plan, forecast: Forecast) -> bool:
-    """Has the forecast found a deadlock that the plan does not waive?"""
-    return bool(forecast.having("deadlock")) and all(one.check != disruption_budgets.name for one in plan.waivers)
+    """Has the forecast found a deadlock or a permanent outage that the plan does not waive?"""
+    return bool(forecast.having(*_BLOCKING)) and all(one.check != disruption_budgets.name for one in plan.waivers)
 
 
-def require_no_deadlock(plan: Plan, forecast: Forecast, command: str) -> None:
+def require_safe_drains(plan: Plan, forecast: Forecast, command: str) -> None:
     """PreflightError if the forecast blocks the upgrade."""
     if not blocks(plan, forecast):
         return
     abort = "run `kubectl upgrade-cp abort` and " if command == "apply" else ""
-    lines = "\n".join(forecast.lines("deadlock"))
+    lines = "\n".join(forecast.lines(_BLOCKING))
     effects = [effect for found in forecast.workloads.values() for effect in found if effect.kind == "deadlock"]
-    remedies = ["add capacity for the Pending pods"]
+    remedies = ["make the Pending pods schedulable"]
     if any(effect.pdb for effect in effects):
         remedies.append("relax the PodDisruptionBudget")
     if not all(effect.pdb for effect in effects):
         remedies.append("accept a surged Deployment's downtime with `apply --ignore-workload NAMESPACE/NAME`")
+    harm = [f"deadlock on {several(len(forecast.having('deadlock')), 'workload')}"] if effects else []
+    if down := forecast.having("outage"):
+        harm.append(f"leave {several(len(down), 'workload')} without a Ready replica permanently")
+        remedies.append(f"accept the outage with `apply --ignore-workload {','.join(one.name for one in down)}`")
     raise PreflightError(
-        f"drains would deadlock on {several(len(forecast.having('deadlock')), 'workload')}, so none was "
-        f"started:\n{lines}",
+        f"drains would {' and '.join(harm)}, so none was started:\n{lines}",
         fix=f"{' or '.join(remedies)}, then run {command} again; to upgrade anyway, for example because an autoscaler "
         f"will add nodes, {abort}plan again with --waive '{disruption_budgets.name}=REASON@until=YYYY-MM-DD'",
     )
 
 
 async def run_forecast(call: StepCall[ForecastDrains]) -> None:
-    """Forecast as a step of `apply`: print the summary and any waived deadlock, and record the summary."""
+    """Forecast as a step of `apply`: print the summary and the serious effects, and record the summary."""
     run = call.run
     async with action_runner(call) as (runner, action):
         # a campaign needs no approval: a forecast also fails when its client is killed, and finds a real deadlock again
@@ -75,8 +85,8 @@ async def run_forecast(call: StepCall[ForecastDrains]) -> None:
         )
         forecast = await forecaster.run(partial(runner, action))
     run.notify_once(forecast.summary())
-    require_no_deadlock(run.plan, forecast, "apply")
-    for line in forecast.lines("deadlock"):
+    require_safe_drains(run.plan, forecast, "apply")
+    for line in forecast.lines(_NAMED, _MOST_NAMED):
         run.note(line)
     if forecast.rehearsed:
         call.recorded.append(forecast.summary())

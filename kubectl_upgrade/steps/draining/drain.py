@@ -4,20 +4,31 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import field
+from functools import partial
 from typing import Literal
 
-from kubectl_upgrade.facts.pods import PdbMatcher, controller, keeps_empty_dir, moving_pod, must_move, read_pdbs
+from kubectl_upgrade.facts.pods import (
+    PdbMatcher,
+    by_namespace,
+    controller,
+    keeps_empty_dir,
+    moving_pod,
+    must_move,
+    read_pdbs,
+)
 from kubectl_upgrade.model.errors import NodeSkippedError, StepError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, EPOCH_ANNOTATION, RUN_LABEL
 from kubectl_upgrade.model.nodes import MovingPod
 from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.types import Seconds
-from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.steps.api_objects import change_node, read_node
-from kubectl_upgrade.steps.base import SHOWN, EvictionRefusedError, Permission, Step, StepContext, step
+from kubectl_upgrade.steps.base import SHOWN, EvictionRefusedError, Permission, Step, StepContext, Worker, step
 from kubectl_upgrade.steps.draining.evictions import Evictions, pod_name
 from kubectl_upgrade.steps.draining.surge import cancel_restarts, surged_deployment
-from kubectl_upgrade.world import Cluster, Json
+from kubectl_upgrade.steps.draining.unfinished_work import UnfinishedWork, UnfinishedWorkError
+from kubectl_upgrade.workloads.holds import may_need_majority
+from kubectl_upgrade.world import Json
 
 
 @step(
@@ -37,7 +48,8 @@ class DrainNode(Step):
 
     Only pods that are on the node at the cordon are evicted. The last Ready replica of a workload stays until another
     one is Ready, unless no other node can take the workload. The only pod of a Deployment in the plan's `surge` is
-    not evicted: a rolling restart replaces it.
+    not evicted: a rolling restart replaces it. With `unfinishedWork`, the drain first waits for pods whose work an
+    eviction would lose. That wait and the evictions may each take `timeoutSeconds`.
 
     If the drain times out, the node is uncordoned, provided that this run cordoned it. The run then stops, or continues
     with the other nodes.
@@ -52,39 +64,62 @@ class DrainNode(Step):
     """what to do with pods that have emptyDir volumes, whose data an eviction deletes"""
     unmanaged_pods: Literal["delete", "stop"] = field(default="stop", metadata=SHOWN)
     """what to do with pods that no controller would recreate on another node"""
+    unfinished_work: Literal["evict", "wait", "wait-then-evict"] = "evict"
+    """what to do with pods whose work an eviction would lose: those that run to completion without a controller, those
+    of Jobs without a retry left, and those with an autoscaler's do-not-evict annotation. With `wait`, a worker is
+    skipped if they have not finished in time, and at a control plane the run stops
+    """
+    keep_majority: bool = False
+    """keep a majority of each StatefulSet Ready if it has no PodDisruptionBudget"""
 
     async def run(self, context: StepContext) -> None:
         name, evictions = context.node.name, Evictions(context, self._refuse)
         try:
-            await self._look_ahead(context)
+            pdbs = await self._look_ahead(context)
             resumed = (await read_node(context))["metadata"].get("annotations", {}).get(CORDON_ANNOTATION)
             await cordon(context)
-            await evictions.begin(resumed=resumed == context.short_run_id)
-            # The list of pods is a consistent read, and a pod that is gone never comes back with the same UID.
-            await context.until(f"{name} drained", self.timeout_seconds, evictions.round, conclusive=True)
+            if self.unfinished_work != "evict":
+                await UnfinishedWork(context, evictions.remaining, self._may_lose).wait(self.timeout_seconds)
+            await evictions.begin(resumed=resumed == context.short_run_id, majority=partial(self._is_member, pdbs))
+            await evictions.finish(self.timeout_seconds)
         except EvictionRefusedError as error:
             where = await _give_up(context)
             raise StepError(
                 f"drain of {name}: {error.message}; {where}", f"{error.fix}, then run apply again"
             ) from error
         except StepError as error:
-            kind = NodeSkippedError if self.on_timeout == "skip-node" else StepError
             message = f"drain of {name}: {error.message}; {await _give_up(context)}"
-            raise kind(message, fix=evictions.fix) from error
+            if isinstance(error, UnfinishedWorkError) and isinstance(context.node, Worker):
+                # the list of skipped nodes shows only messages
+                raise NodeSkippedError(f"{message}; {error.fix}", fix=error.fix) from error
+            kind = NodeSkippedError if self.on_timeout == "skip-node" else StepError
+            raise kind(message, fix=error.fix) from error
 
-    async def _look_ahead(self, context: StepContext) -> None:
-        """Print what will delay the drain. Raises EvictionRefusedError, before anything is evicted, if the plan forbids
-        an eviction.
+    async def _look_ahead(self, context: StepContext) -> Mapping[str, Sequence[PdbMatcher]]:
+        """Print what will delay the drain, and return the PodDisruptionBudgets by namespace. Raises
+        EvictionRefusedError, before anything is evicted, if the plan forbids an eviction.
         """
         found = await context.cluster.list("/api/v1/pods", fields=f"spec.nodeName={context.node.name}")
         pods = [pod for pod in found if must_move(pod) and not pod["metadata"].get("deletionTimestamp")]
-        self._refuse(pods)
+        self._refuse([pod for pod in pods if not self._may_finish_first(pod)])
         evicted = [pod for pod in pods if not surged_deployment(context, pod)]
-        for line in await expected_delays(context.cluster, evicted, self.timeout_seconds):
+        matchers = await read_pdbs(context.cluster)
+        for line in expected_delays(evicted, matchers, self.timeout_seconds):
             context.notify(f"this will delay the drain: {line}")
+        return by_namespace(matchers)
+
+    def _may_finish_first(self, pod: Json) -> bool:
+        return self.unfinished_work != "evict" and moving_pod(pod, ()).finishes
+
+    def _may_lose(self, pod: MovingPod) -> bool:
+        return self.unfinished_work == "wait-then-evict" or (not pod.managed and self.unmanaged_pods == "delete")
+
+    def _is_member(self, pdbs: Mapping[str, Sequence[PdbMatcher]], pod: Json) -> bool:
+        return self.keep_majority and may_need_majority(moving_pod(pod, pdbs.get(pod["metadata"]["namespace"], ())))
 
     def _refuse(self, pods: Sequence[Json]) -> None:
-        alone = [pod_name(pod) for pod in pods if controller(pod) is None] if self.unmanaged_pods == "stop" else []
+        unmanaged = (pod for pod in pods if controller(pod) is None and not self._may_finish_first(pod))
+        alone = [pod_name(pod) for pod in unmanaged] if self.unmanaged_pods == "stop" else []
         if alone:
             raise EvictionRefusedError(
                 f"no controller would recreate {some_of(alone)}",
@@ -140,7 +175,7 @@ async def _give_up(context: StepContext) -> str:
     return f"{'the node was uncordoned' if lifted else 'this run did not cordon it'}; its kubelet is still running"
 
 
-async def expected_delays(cluster: Cluster, pods: Sequence[Json], limit_seconds: int) -> list[str]:
+def expected_delays(pods: Sequence[Json], matchers: Maybe[Sequence[PdbMatcher]], limit_seconds: int) -> list[str]:
     """Predict what will delay the drain of these pods: one line for each PodDisruptionBudget and each slow pod."""
     slow = [pod for pod in pods if pod["spec"].get("terminationGracePeriodSeconds", 0) > limit_seconds]
     lines = [
@@ -148,7 +183,6 @@ async def expected_delays(cluster: Cluster, pods: Sequence[Json], limit_seconds:
         f"{pod['spec']['terminationGracePeriodSeconds']} s to terminate; the drain times out after {limit_seconds} s"
         for pod in slow
     ]
-    matchers = await read_pdbs(cluster)
     if isinstance(matchers, Unknown):
         return [*lines, f"PodDisruptionBudgets could not be read: {matchers.reason}"]
     return [*lines, *_budgets(guarded(pods, matchers))]
@@ -157,11 +191,9 @@ async def expected_delays(cluster: Cluster, pods: Sequence[Json], limit_seconds:
 def guarded(pods: Sequence[Json], matchers: Sequence[PdbMatcher]) -> dict[PdbMatcher, list[MovingPod]]:
     """Map each PodDisruptionBudget to the pods that it selects."""
     found: dict[PdbMatcher, list[MovingPod]] = {}
-    by_namespace: dict[str, list[PdbMatcher]] = {}
-    for matcher in matchers:
-        by_namespace.setdefault(matcher.budget.namespace, []).append(matcher)
+    grouped = by_namespace(matchers)
     for pod in pods:
-        near = by_namespace.get(pod["metadata"]["namespace"], [])
+        near = grouped.get(pod["metadata"]["namespace"], [])
         moving = moving_pod(pod, near)
         for matcher in near:
             if matcher.budget.name in moving.budgets:

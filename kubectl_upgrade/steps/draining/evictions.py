@@ -13,8 +13,9 @@ from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.api_objects import read_node
 from kubectl_upgrade.steps.base import EvictionRefusedError, StepContext
-from kubectl_upgrade.steps.draining.surge import Surge, accept_downtime, surged_deployment
-from kubectl_upgrade.workloads.replicas import reason_of, replica
+from kubectl_upgrade.steps.draining.surge import Surge, surged_deployment
+from kubectl_upgrade.workloads.holds import Hold
+from kubectl_upgrade.workloads.replicas import reason_of
 from kubectl_upgrade.world import Json
 
 _FORBIDDEN = 403
@@ -48,60 +49,71 @@ class Evictions:
     _holding: dict[str, str] = field(default_factory=dict)
     """pod's uid → why its last eviction was refused"""
     _reported: set[str] = field(default_factory=set)
-    _to_evict: frozenset[str] = frozenset()
+    _to_evict: frozenset[str] | None = None
     """uids of the pods that were on the node at the cordon"""
-    _last_replica: Json | None = None
-    """a pod that the last round kept because it is the last Ready replica"""
-    _replacing: str = ""
-    """a Deployment whose replacement the last round waited for"""
+    _holds: dict[str, Hold] = field(default_factory=dict)
+    """pod's uid → why the last round did not try to evict it"""
+    _overdue: set[str] = field(default_factory=set)
+    """uids of the pods whose hold has ended with the first timeout"""
 
     def __post_init__(self) -> None:
         self._refusals = Refusals(self.context)
         self._surge = Surge(self.context)
 
-    async def begin(self, *, resumed: bool = False) -> None:
-        """Record the pods to evict. A replacement that tolerates the cordon would come back after every eviction."""
-        pods = await self._pods()
-        self._to_evict = frozenset(pod["metadata"]["uid"] for pod in pods)
-        staying = [pod for pod in pods if not pod["metadata"].get("deletionTimestamp")]
-        evicted = [pod for pod in staying if not surged_deployment(self.context, pod)]
-        await self.context.replicas.begin(self.context.node.name, evicted, resumed=resumed)
+    async def remaining(self) -> list[Json]:
+        """The pods that still have to leave. The first call records them, because a replacement that tolerates the
+        cordon would come back after every eviction.
+        """
+        found = await self.context.cluster.list("/api/v1/pods", fields=f"spec.nodeName={self.context.node.name}")
+        pods = [pod for pod in found if must_move(pod)]
+        if self._to_evict is None:
+            self._to_evict = frozenset(pod["metadata"]["uid"] for pod in pods)
+        left = [pod for pod in pods if pod["metadata"]["uid"] in self._to_evict]
+        for pod in () if left else pods:
+            self._report(f"{pod_name(pod)} was placed here despite the cordon, and is not evicted")
+        return left
 
-    @property
-    def fix(self) -> str:
-        """What to do if the drain times out."""
-        if self._replacing:
-            return f"fix what keeps the new pod from starting, or {accept_downtime(self._replacing)}; then apply again"
-        last = replica(self._last_replica) if self._last_replica else None
-        if last is None:
-            return "fix what blocks the eviction of these pods, then run apply again"
-        return (
-            f"repair the other replicas of {last.workload}, then run apply again; to evict its last replica anyway,"
-            f" add `--ignore-workload {last.workload.name}`"
-        )
+    async def begin(self, *, resumed: bool = False, majority: Callable[[Json], bool] = lambda _: False) -> None:
+        """Claim the replicas that may be evicted at once. `majority`: whether a pod's workload has to keep one."""
+        staying = [pod for pod in await self.remaining() if not pod["metadata"].get("deletionTimestamp")]
+        evicted = [pod for pod in staying if not surged_deployment(self.context, pod)]
+        members = {pod["metadata"]["uid"] for pod in evicted if majority(pod)}
+        await self.context.replicas.begin(self.context.node.name, evicted, resumed=resumed, members=members)
+
+    async def finish(self, limit_seconds: int) -> None:
+        """Evict the pods, and wait until they are gone. Raises StepError on timeout.
+
+        Holds that are not firm end at the timeout, and their pods then get the same time again.
+        """
+        name = self.context.node.name
+        while True:
+            try:
+                # The list of pods is a consistent read, and a pod that is gone never comes back with the same UID.
+                return await self.context.until(f"{name} drained", limit_seconds, self.round, conclusive=True)
+            except StepError as error:
+                firm = [hold for hold in self._holds.values() if hold.firm]
+                if firm or not self._holds or self._overdue:
+                    warning = await self.context.replicas.last_warning(name)
+                    fix = firm[0].fix if firm else "fix what blocks the eviction of these pods, then run apply again"
+                    raise StepError(error.message + (f"; last warning: {warning}" if warning else ""), fix) from error
+            self._overdue = set(self._holds)
 
     async def round(self) -> str | None:
         """Evict the pods whose turn it is. Return None when no pod is left, else which are left and why."""
-        found = await self._pods()
-        pods = [pod for pod in found if pod["metadata"]["uid"] in self._to_evict]
+        pods = await self.remaining()
         if not pods:
-            for pod in found:
-                self._report(f"{pod_name(pod)} was placed here despite the cordon, and is not evicted")
             return None
         staying = [pod for pod in pods if not pod["metadata"].get("deletionTimestamp")]
         self.refuse(staying)
-        replacing = await self._surge.held(staying)
-        others = [pod for pod in staying if pod["metadata"]["uid"] not in replacing]
-        last = await self.context.replicas.held(self.context.node.name, others)
-        self._last_replica, self._replacing = None, ""
+        holds = await self._surge.held(staying)
+        others = [pod for pod in staying if pod["metadata"]["uid"] not in holds]
+        holds |= await self.context.replicas.held(self.context.node.name, others, self._overdue)
+        self._holds = holds
         for pod in staying:
             uid = pod["metadata"]["uid"]
-            if uid in replacing:
-                self._holding[uid], self._replacing = replacing[uid], surged_deployment(self.context, pod)
-                self._report(f"waiting for {pod_name(pod)}: {replacing[uid]}", once=uid)
-            elif uid in last:
-                self._holding[uid], self._last_replica = last[uid], pod
-                self._report(f"waiting for {pod_name(pod)}: {last[uid]}", once=uid)
+            if uid in holds:
+                self._holding[uid] = holds[uid].reason
+                self._report(f"waiting for {pod_name(pod)}: {holds[uid].reason}", once=uid)
             elif self.context.clock.monotonic() >= self._next.get(uid, 0.0):
                 await self._try_to_evict(pod)
         held = {uid: self._holding[uid] for uid in (p["metadata"]["uid"] for p in staying) if uid in self._holding}
@@ -109,10 +121,6 @@ class Evictions:
         lines += await self._describe_terminating([pod for pod in pods if pod["metadata"].get("deletionTimestamp")])
         left = "1 pod" if len(pods) == 1 else f"{len(pods)} pods"
         return f"{left} left ({'; '.join(lines[:_SHOWN]) or 'evicted just now'})"
-
-    async def _pods(self) -> list[Json]:
-        found = await self.context.cluster.list("/api/v1/pods", fields=f"spec.nodeName={self.context.node.name}")
-        return [pod for pod in found if must_move(pod)]
 
     async def _try_to_evict(self, pod: Json) -> None:
         uid = pod["metadata"]["uid"]
@@ -122,8 +130,7 @@ class Evictions:
             return
         except ApiError as error:
             # The API refuses evictions in a namespace that is being deleted. Its pods terminate anyway: wait, as
-            # kubectl
-            # drain does.
+            # kubectl drain does.
             ending = "is being terminated" in error.message
             if error.status == _FORBIDDEN and not error.starting and not ending:
                 raise EvictionRefusedError(error.message, error.fix) from error

@@ -18,6 +18,7 @@ from kubectl_upgrade.model.names import SURGE_ANNOTATION
 from kubectl_upgrade.steps.api_objects import change_object
 from kubectl_upgrade.steps.base import EvictionRefusedError, StepContext
 from kubectl_upgrade.workloads.health import DEPLOYMENT
+from kubectl_upgrade.workloads.holds import Hold
 from kubectl_upgrade.workloads.replicas import reason_and_message, reason_of, replica
 from kubectl_upgrade.workloads.single_replicas import collection, read_constraints
 from kubectl_upgrade.world import Json
@@ -40,7 +41,7 @@ class Surge:
     _decided: dict[str, tuple[float, str]] = field(default_factory=dict)
     """pod's uid → until when the last decision holds, and why the pod stays; empty if it may be evicted"""
 
-    async def held(self, pods: Sequence[Json]) -> dict[str, str]:
+    async def held(self, pods: Sequence[Json]) -> dict[str, Hold]:
         """Restart Deployments as needed. Return the pods that must not be evicted, as uid → why."""
         held = {}
         for pod in pods:
@@ -51,7 +52,8 @@ class Surge:
             if uid not in self._decided or now >= self._decided[uid][0]:
                 self._decided[uid] = now + _RECHECK_SECONDS, await self._decide(name, pod)
             if why := self._decided[uid][1]:
-                held[uid] = why
+                fix = f"fix what keeps the new pod from starting, or {accept_downtime(name)}; then apply again"
+                held[uid] = Hold(why, fix=fix)
         return held
 
     async def _decide(self, name: str, pod: Json) -> str:

@@ -1,0 +1,112 @@
+"""Checks what evictions cost workloads that no PodDisruptionBudget protects: work, a majority, or a template."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
+from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.nodes import MovingPod
+from kubectl_upgrade.model.text import several, some_of
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.model.workloads import JOB, STATEFUL_SET
+from kubectl_upgrade.workloads import holds
+
+_READS = ("nodes", "pods", "controllers")
+
+
+@Check(levels=(Level.WARN, Level.INFO), reads=_READS)
+def unfinished_work(facts: Facts, context: CheckContext) -> Iterator[Finding]:
+    """Drains do not evict pods whose work cannot be repeated.
+
+    An evicted pod counts as a failure of its Job
+    (https://kubernetes.io/docs/concepts/workloads/controllers/job/#pod-backoff-failure-policy), and nothing repeats a
+    pod without a controller, such as a CI job's. A drain therefore waits for such pods, and for pods with the
+    do-not-evict annotation of the cluster autoscaler or Karpenter. This check names the ones that run now.
+    """
+    held: dict[holds.Hold, dict[str, None]] = {}
+    repeated: dict[str, None] = {}
+    for pod in _evicted(facts, context):
+        if hold := holds.unfinished_work(pod, facts.controllers.jobs):
+            held.setdefault(hold, {})[pod.workload] = None
+        elif pod.kind == JOB:
+            repeated[pod.workload_name] = None
+    for hold, workloads in held.items():
+        names = some_of(sorted(workloads))
+        if not context.waits_for_work:
+            fix = "let them finish first, or make a new plan, whose drains wait for them"
+            yield Finding(Level.WARN, f"drains do not wait for a pod although {hold.reason}: {names}", fix=fix)
+            continue
+        fix = (
+            "if one runs longer than --drain-timeout, its node is left for the next apply"
+            if hold.firm
+            else "such a pod is evicted after --drain-timeout"
+        )
+        fix += "; `apply --ignore-workload NAMESPACE/NAME` evicts it at once"
+        yield Finding(Level.WARN, f"a drain waits for a pod if {hold.reason}: {names}", fix=fix)
+    if repeated:
+        message = f"drains interrupt {several(len(repeated), 'Job')} with retries left: {some_of(sorted(repeated))}"
+        yield Finding(Level.INFO, message, fix="their pods start again on another node")
+
+
+@Check(levels=(Level.WARN,), reads=_READS, all_nodes=True)
+def stateful_set_majority(facts: Facts, context: CheckContext) -> Iterator[Finding]:
+    """A StatefulSet without a PodDisruptionBudget keeps a majority of its replicas Ready.
+
+    Databases and message brokers lose quorum if a drain evicts several members together
+    (https://github.com/rabbitmq/cluster-operator/issues/18). A drain evicts only as many as a majority allows. That is
+    not possible if too few members are Ready, or if they cannot run on another node.
+    """
+    if isinstance(facts.pods, Unknown) or isinstance(facts.controllers.stateful_sets, Unknown):
+        return  # unmanaged-pods and outdated-pods report it
+    ready = Counter(pod.workload_name for pod in facts.pods if pod.kind == STATEFUL_SET and pod.ready)
+    members = (pod for pod in _evicted(facts, context) if pod.ready and holds.may_need_majority(pod))
+    fullest: dict[str, tuple[str, int]] = {}
+    for (name, node), count in Counter((pod.workload_name, pod.node) for pod in members).most_common():
+        fullest.setdefault(name, (node, count))
+    for name, (node, count) in sorted(fullest.items()):
+        found = facts.controllers.stateful_sets.get(name)
+        if found is None or not ready[name] - count < holds.majority(found.replicas) <= ready[name]:
+            continue
+        if ready[name] == holds.majority(found.replicas):
+            message = f"has only {ready[name]} of {found.replicas} replicas Ready, so a drain takes its majority"
+            yield Finding(Level.WARN, f"StatefulSet {name} {message}", fix="repair its other replicas first")
+            continue
+        outcome = "if they cannot run on another node" if context.keeps_majority else "when they are evicted together"
+        message = f"has {count} of {found.replicas} replicas on {node}, and loses its majority {outcome}"
+        fix = "spread its pods over more nodes; `prepare` forecasts whether the scheduler can move them"
+        yield Finding(Level.WARN, f"StatefulSet {name} {message}", fix=fix)
+
+
+@Check(levels=(Level.WARN, Level.INFO), reads=_READS)
+def outdated_pods(facts: Facts, context: CheckContext) -> Iterator[Finding]:
+    """No drain rolls out a StatefulSet's pending template.
+
+    With the update strategy OnDelete, or after a rolling update has stalled, pods keep running an older template
+    (https://kubernetes.io/docs/concepts/workloads/controllers/statefulset/#update-strategies). An evicted pod is
+    recreated from the current one, which may never have run.
+    """
+    stateful_sets = facts.controllers.stateful_sets
+    if isinstance(stateful_sets, Unknown):
+        yield Finding(Level.INFO, f"StatefulSets were not checked: {stateful_sets.reason}")
+        return
+    outdated = Counter(
+        pod.workload_name
+        for pod in _evicted(facts, context)
+        if pod.kind == STATEFUL_SET
+        and (found := stateful_sets.get(pod.workload_name))
+        and holds.is_outdated(pod, found)
+    )
+    for name, count in sorted(outdated.items()):
+        yield Finding(
+            Level.WARN,
+            f"StatefulSet {name} has {several(count, 'pod')} of an older template, so drains roll out the current one",
+            fix="roll it out or revert it before the upgrade",
+        )
+
+
+def _evicted(facts: Facts, context: CheckContext) -> list[MovingPod]:
+    """The pods on the nodes that the plan drains. unmanaged-pods reports it if they could not be read."""
+    drained = {node.name for node in context.drained(facts.nodes)}
+    return [] if isinstance(facts.pods, Unknown) else [pod for pod in facts.pods if pod.node in drained]

@@ -1,0 +1,84 @@
+"""Reads Jobs and StatefulSets, whose settings decide what the eviction of one of their pods costs."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from math import inf
+
+from kubectl_upgrade.facts.forbidden import unless_forbidden
+from kubectl_upgrade.facts.shapes import JobShape, StatefulSetShape
+from kubectl_upgrade.model.unknown import Maybe, Unknown
+from kubectl_upgrade.model.workloads import JOB, STATEFUL_SET, Controllers, Job, StatefulSet
+from kubectl_upgrade.world import Cluster, Json
+
+# the API server's default
+_BACKOFF_LIMIT = 6
+# the exit codes of a process that SIGKILL or SIGTERM has stopped
+_SIGNALLED = (137, 143)
+
+
+async def read_controllers(cluster: Cluster, kinds: Collection[str]) -> Controllers:
+    """The Jobs and StatefulSets of all namespaces. Only those of the given `kinds` are listed."""
+    return Controllers(
+        jobs=await read_jobs(cluster) if JOB in kinds else {},
+        stateful_sets=await _read_stateful_sets(cluster) if STATEFUL_SET in kinds else {},
+    )
+
+
+async def read_jobs(cluster: Cluster, namespace: str = "", name: str = "") -> Maybe[Mapping[str, Job]]:
+    """The Jobs that have not completed, by `namespace/name`: all of them, or one."""
+    path = f"/apis/batch/v1/namespaces/{namespace}/jobs" if namespace else "/apis/batch/v1/jobs"
+    listed = cluster.list_mapped(path, _job, shape=JobShape, fields=f"metadata.name={name}" if name else "")
+    found = await unless_forbidden(listed, "list jobs.batch")
+    return found if isinstance(found, Unknown) else dict(found)
+
+
+async def _read_stateful_sets(cluster: Cluster) -> Maybe[Mapping[str, StatefulSet]]:
+    listed = cluster.list_mapped("/apis/apps/v1/statefulsets", _stateful_set, shape=StatefulSetShape)
+    found = await unless_forbidden(listed, "list statefulsets.apps")
+    return found if isinstance(found, Unknown) else dict(found)
+
+
+def _job(raw: Json) -> tuple[str, Job] | None:
+    """Follows pkg/controller/job: a deleted pod counts as failed, unless the podFailurePolicy says otherwise."""
+    spec, status = raw["spec"], raw.get("status") or {}
+    if status.get("completionTime"):
+        return None
+    action = _action_on_eviction((spec.get("podFailurePolicy") or {}).get("rules") or ())
+    if action != "Count":
+        return _name(raw), Job(retries=inf if action == "Ignore" else 0)
+    failed = status.get("failed", 0) + len((status.get("uncountedTerminatedPods") or {}).get("failed") or ())
+    if spec.get("podReplacementPolicy") == "Failed":  # these count only once they have terminated
+        failed += status.get("terminating", 0)
+    return _name(raw), Job(
+        retries=spec.get("backoffLimit", _BACKOFF_LIMIT) - failed,
+        retries_per_index=spec.get("backoffLimitPerIndex", inf),
+        active=max(status.get("active", 0), 1),
+    )
+
+
+def _action_on_eviction(rules: Collection[Json]) -> str:
+    """The action of the first rule of a podFailurePolicy that an evicted pod matches."""
+    for rule in rules:
+        conditions = {(one["type"], one.get("status", "True")) for one in rule.get("onPodConditions") or ()}
+        codes = rule.get("onExitCodes")
+        matches = [(code in codes["values"]) == (codes["operator"] == "In") for code in _SIGNALLED] if codes else []
+        # either signal may stop the container, so assume the worse one
+        by_exit_code = bool(matches) and (all(matches) if rule["action"] == "Ignore" else any(matches))
+        if by_exit_code or ("DisruptionTarget", "True") in conditions:
+            return str(rule["action"])
+    return "Count"
+
+
+def _stateful_set(raw: Json) -> tuple[str, StatefulSet]:
+    spec = raw["spec"]
+    partition = ((spec.get("updateStrategy") or {}).get("rollingUpdate") or {}).get("partition", 0)
+    return _name(raw), StatefulSet(
+        replicas=spec.get("replicas", 1),
+        update_revision=(raw.get("status") or {}).get("updateRevision", ""),
+        first_updated=(spec.get("ordinals") or {}).get("start", 0) + partition,
+    )
+
+
+def _name(raw: Json) -> str:
+    return f"{raw['metadata']['namespace']}/{raw['metadata']['name']}"

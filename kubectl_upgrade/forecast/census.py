@@ -1,0 +1,58 @@
+"""What the forecast has to know about the whole cluster. It reads this from the real one, and not through the relay."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, field
+
+from kubectl_upgrade.facts.controllers import read_controllers
+from kubectl_upgrade.facts.forbidden import unless_forbidden
+from kubectl_upgrade.facts.pods import UNFINISHED, controller, is_ready
+from kubectl_upgrade.facts.shapes import ReplicaShape
+from kubectl_upgrade.model.unknown import Maybe, Unknown
+from kubectl_upgrade.model.workloads import JOB, Controllers
+from kubectl_upgrade.workloads.health import Workload
+from kubectl_upgrade.workloads.replicas import replica
+from kubectl_upgrade.world import Cluster, Json
+
+
+@dataclass(slots=True)
+class Census:
+    """The pods and controllers before the first drain."""
+
+    ready: Counter[Workload] = field(default_factory=Counter)
+    """Ready replicas"""
+    controllers: Controllers = field(default_factory=Controllers)
+    queued: list[Json] = field(default_factory=list)
+    """pods that run to completion and have no node yet"""
+    finishing: list[Json] = field(default_factory=list)
+    """pods of Jobs, and others without a controller that run to completion, whose capacity becomes free again"""
+
+
+async def read_census(cluster: Cluster) -> Maybe[Census]:
+    """Unknown if pods cannot be listed."""
+    census, kinds = Census(), set()
+
+    def keep(pod: Json) -> tuple[str, Workload | Json | None]:
+        kind = (controller(pod) or {}).get("kind", "")
+        if pod["spec"].get("restartPolicy", "Always") != "Always":
+            # a Job's pods have a finalizer, which the list leaves out
+            metadata = {key: pod["metadata"][key] for key in ("namespace", "name")}
+            return kind, {"metadata": {**metadata, "finalizers": True}, "spec": pod["spec"]}
+        instance = replica(pod) if is_ready(pod) else None
+        return kind, instance.workload if instance and not instance.terminating else None
+
+    listed = cluster.list_mapped("/api/v1/pods", keep, shape=ReplicaShape, fields=UNFINISHED)
+    pods = await unless_forbidden(listed, "list pods in all namespaces")
+    if isinstance(pods, Unknown):
+        return pods
+    for kind, found in pods:
+        kinds.add(kind)
+        if isinstance(found, Workload):
+            census.ready[found] += 1
+        elif found and not found["spec"].get("nodeName"):
+            census.queued.append(found)
+        elif found and kind in {JOB, ""}:
+            census.finishing.append(found)
+    census.controllers = await read_controllers(cluster, kinds)
+    return census

@@ -1,0 +1,105 @@
+"""Waits for the pods of a cordoned node whose work an eviction would lose.
+
+No other pod is evicted meanwhile. A pod that can only run on this node is therefore not down during the wait, and a
+node whose work does not finish in time is uncordoned with all its pods.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import dataclass, field
+
+from kubectl_upgrade.facts.controllers import read_jobs
+from kubectl_upgrade.facts.pods import moving_pod
+from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.model.nodes import MovingPod
+from kubectl_upgrade.model.text import duration, some_of
+from kubectl_upgrade.model.workloads import JOB
+from kubectl_upgrade.steps.base import StepContext
+from kubectl_upgrade.workloads.holds import Hold, Jobs, unfinished_work
+from kubectl_upgrade.world import Json
+
+_POLL_SECONDS = 3.0
+# how long a Job is cached while one of its pods is held
+_JOB_SECONDS = 30.0
+
+
+class UnfinishedWorkError(StepError):
+    """Pods have not finished within the drain's timeout, and the plan does not allow their eviction."""
+
+
+@dataclass(slots=True)
+class UnfinishedWork:
+    """The first part of one drain."""
+
+    context: StepContext
+    pods: Callable[[], Awaitable[Sequence[Json]]]
+    """lists the pods that the drain still has to evict"""
+    may_lose: Callable[[MovingPod], bool]
+    """whether the plan allows evicting this pod at the timeout"""
+    _held: dict[MovingPod, Hold] = field(default_factory=dict)
+    _reported: set[str] = field(default_factory=set)
+    _jobs: dict[str, tuple[float, Jobs]] = field(default_factory=dict)
+    """a Job's name → when it was read, and the result"""
+
+    async def wait(self, limit_seconds: int) -> None:
+        """Return when the node's pods may be evicted. Raises UnfinishedWorkError if some must stay."""
+        try:
+            await self.context.until(
+                "pods to finish", limit_seconds, self._unfinished, every_seconds=_POLL_SECONDS, conclusive=True
+            )
+        except StepError:
+            # The API may have been unavailable, so decide on current pods.
+            await self._unfinished()
+            self._time_out(duration(limit_seconds))
+
+    async def _unfinished(self) -> str | None:
+        held = {}
+        for raw in await self.pods():
+            pod = moving_pod(raw, ())
+            if raw["metadata"].get("deletionTimestamp") or not (hold := unfinished_work(pod, await self._job(pod))):
+                continue
+            if self.context.replicas.is_ignored(pod.workload_name):
+                self._report_eviction(pod, hold, "because of --ignore-workload")
+            elif pod.workload in self.context.replicas.never_finishing:
+                self._report_eviction(pod, hold, "because an earlier drain has waited for its workload in vain")
+            else:
+                held[pod] = hold
+                self._report(f"waiting for {pod} to finish: {hold.reason}")
+        self._held = held
+        return f"{some_of([str(pod) for pod in held])} still running" if held else None
+
+    def _time_out(self, waited: str) -> None:
+        staying = {pod: hold for pod, hold in self._held.items() if hold.firm and not self.may_lose(pod)}
+        if staying:
+            names = ",".join(dict.fromkeys(pod.workload_name for pod in staying))
+            pods = some_of([f"{pod} ({hold.reason})" for pod, hold in staying.items()])
+            raise UnfinishedWorkError(
+                f"no pod was evicted, because these have not finished after {waited}: {pods}",
+                fix=f"run apply again when they have finished; to evict them anyway, add `--ignore-workload {names}`",
+            )
+        for pod, hold in self._held.items():
+            self._report_eviction(pod, hold, f"after waiting for {waited}")
+            if not pod.finishes:
+                self.context.replicas.never_finishing.add(pod.workload)
+
+    async def _job(self, pod: MovingPod) -> Jobs:
+        if pod.kind != JOB:
+            return {}
+        name, now = pod.workload_name, self.context.clock.monotonic()
+        is_held = any(other.workload == pod.workload for other in self._held)
+        if name not in self._jobs or now - self._jobs[name][0] >= (_JOB_SECONDS if is_held else _POLL_SECONDS):
+            self._jobs[name] = now, await read_jobs(self.context.cluster, pod.namespace, pod.owner)
+        return self._jobs[name][1]
+
+    def _report_eviction(self, pod: MovingPod, hold: Hold, why: str) -> None:
+        if self._report(line := f"evicting {pod} {why}, although {hold.reason}"):
+            self.context.record(line)
+
+    def _report(self, line: str) -> bool:
+        """Print a line once. Returns whether it was new."""
+        if line in self._reported:
+            return False
+        self._reported.add(line)
+        self.context.notify(line)
+        return True

@@ -1,0 +1,94 @@
+"""The reasons for which a drain holds a pod instead of evicting it, apart from PodDisruptionBudgets.
+
+The drain, the forecast and the checks all use these rules. Each of them supplies the facts in its own way.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import NamedTuple, TypeAlias
+
+from kubectl_upgrade.model.nodes import MovingPod
+from kubectl_upgrade.model.text import several
+from kubectl_upgrade.model.unknown import Maybe, Unknown
+from kubectl_upgrade.model.workloads import JOB, STATEFUL_SET, Job, StatefulSet
+
+# a StatefulSet with fewer replicas has no majority without any one of them
+_SMALLEST_QUORUM = 3
+
+
+class Hold(NamedTuple):
+    """Why a pod is not evicted yet."""
+
+    reason: str
+    firm: bool = True
+    """the pod also stays when the drain times out. Otherwise it is evicted then"""
+    fix: str = ""
+    """what to do if the drain times out"""
+
+
+Jobs: TypeAlias = "Maybe[Mapping[str, Job]]"
+
+
+def unfinished_work(pod: MovingPod, jobs: Jobs) -> Hold | None:
+    """Why an eviction would lose the pod's work. A drain waits for such pods before it evicts any other."""
+    holds = [hold for rule in _WORK_RULES if (hold := rule(pod, jobs))]
+    return max(holds, key=lambda hold: hold.firm, default=None)
+
+
+def _no_controller(pod: MovingPod, _: Jobs) -> Hold | None:
+    """Such as the pod of a CI job."""
+    return Hold("it runs to completion, and no controller would repeat it") if pod.is_one_off else None
+
+
+def _no_retry(pod: MovingPod, jobs: Jobs) -> Hold | None:
+    """An eviction counts as a failure. The drains reach every pod of a Job, so it needs a retry for each of them."""
+    if pod.kind != JOB:
+        return None
+    if isinstance(jobs, Unknown):
+        return Hold(f"its Job may have no retry left ({jobs.reason})", firm=False)
+    job = jobs.get(pod.workload_name)
+    if job is None:
+        return None
+    if job.retries < 1 or pod.index_failures >= job.retries_per_index:
+        return Hold("its Job has no retry left, so an eviction would fail it")
+    if job.retries < job.active:
+        return Hold(f"its Job has {job.active} pods, and fails after {several(int(job.retries) + 1, 'eviction')}")
+    return None
+
+
+def _do_not_evict(pod: MovingPod, _: Jobs) -> Hold | None:
+    """A pod that never finishes may have the annotation forever, so it only delays a drain."""
+    return Hold(f"it has the annotation {pod.do_not_evict}", firm=pod.finishes) if pod.do_not_evict else None
+
+
+_WORK_RULES: tuple[Callable[[MovingPod, Jobs], Hold | None], ...] = (_no_controller, _no_retry, _do_not_evict)
+
+
+def may_need_majority(pod: MovingPod) -> bool:
+    """Whether the pod may be a member of a quorum. A PodDisruptionBudget would say how many members are needed."""
+    return pod.kind == STATEFUL_SET and not pod.budgets
+
+
+def majority(replicas: int) -> int:
+    """The majority of a StatefulSet; 0 if it is too small to keep one while a member is evicted."""
+    return replicas // 2 + 1 if replicas >= _SMALLEST_QUORUM else 0
+
+
+def minimum_ready(*, desired: int, healthy: int, keep_majority: bool) -> int:
+    """How many other replicas must be Ready before a Ready one is evicted.
+
+    `healthy`: how many of the `desired` replicas were Ready before the drains. Waiting for the others would not help.
+    """
+    return min(max(1, majority(desired) if keep_majority else 0), max(healthy - 1, 0))
+
+
+def is_outdated(pod: MovingPod, stateful_set: StatefulSet) -> bool:
+    """Whether the pod would be recreated from a newer template (newVersionedStatefulSetPod in Kubernetes).
+
+    A Deployment's pod is not affected: its ReplicaSet keeps the old template.
+    """
+    ordinal = pod.name.rpartition("-")[2]
+    if ordinal.isdecimal() and int(ordinal) < stateful_set.first_updated:
+        return False
+    return bool(pod.revision and stateful_set.update_revision) and pod.revision != stateful_set.update_revision

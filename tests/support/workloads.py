@@ -1,0 +1,106 @@
+"""Jobs, StatefulSets and pods without a built-in controller, in the namespace `shop` of a simulated cluster."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import replace
+
+from kubectl_upgrade.simulation import objects
+from kubectl_upgrade.simulation.controllers import start_member
+from kubectl_upgrade.simulation.store import JOBS, PODS, STATEFUL_SETS
+from kubectl_upgrade.steps.draining.drain import DrainNode
+from tests.support.health_gate import pods_of
+
+DO_NOT_EVICT = {"cluster-autoscaler.kubernetes.io/safe-to-evict": "false"}
+
+
+def pinned(node):
+    """The fields of a pod's spec that keep it on this node, as a local volume would."""
+    return {"nodeSelector": {"kubernetes.io/hostname": node}}
+
+
+def _add(model, kind, name, pod, spec):
+    made = objects.workload(kind, name, "shop", f"example.org/{name}:1", labels={"k8s-app": name})
+    made["spec"] |= spec
+    made["spec"]["template"]["spec"] |= pod or {}
+    return model.store.add(JOBS if kind == "Job" else STATEFUL_SETS, made)
+
+
+def add_job(model, name, *nodes, seconds=None, **spec):
+    """A Job with a pod on each of these nodes. The pods succeed after `seconds`."""
+    job = _add(model, "Job", name, {"restartPolicy": "Never"}, spec)
+    for node in nodes:
+        succeed_after(model, model.workloads.start(job, node, at_once=True), seconds)
+    return job
+
+
+def has_failed(job):
+    return any(one["type"] == "Failed" for one in job["status"].get("conditions", ()))
+
+
+def add_stateful_set(model, name, *nodes, pod=None, **spec):
+    """A StatefulSet with a Ready pod on each of these nodes."""
+    made = _add(model, "StatefulSet", name, pod, {"replicas": len(nodes), **spec})
+    for ordinal, node in enumerate(nodes):
+        start_member(model, made, ordinal, node)
+    return made
+
+
+def add_pod(model, name, node, *, owner=None, seconds=None, **spec):
+    """A Ready pod without a controller, or of a custom resource: `owner` is its (apiVersion, kind)."""
+    owner = owner and {"apiVersion": owner[0], "kind": owner[1], "metadata": {"name": name}}
+    pod = objects.pod(name, "shop", f"example.org/{name}:1", labels={"k8s-app": name}, owner=owner, node=node)
+    pod["spec"] |= spec
+    objects.set_running(model.store.add(PODS, pod), running=True)
+    succeed_after(model, pod, seconds)
+    return pod
+
+
+def succeed_after(model, pod, seconds):
+    def succeed():
+        if not was_evicted(pod):
+            pod["status"] = {"phase": "Succeeded"}
+
+    if seconds is not None:
+        model.later(seconds, succeed)
+
+
+def was_evicted(pod):
+    return "deletionTimestamp" in pod["metadata"]
+
+
+def ready(model, app):
+    return sum(map(objects.is_ready, pods_of(model, app)))
+
+
+async def fewest_ready(model, apps, work):
+    """The fewest Ready replicas that one of these workloads had while the work ran."""
+    task, fewest = asyncio.ensure_future(work), 99
+    while not task.done():
+        fewest = min(fewest, *(ready(model, app) for app in apps))
+        await asyncio.sleep(0.5)
+    await task
+    return fewest
+
+
+def with_drains(plan, **changes):
+    """The plan with these fields in all its drains."""
+
+    def step(planned):
+        is_drain = isinstance(planned.step, DrainNode)
+        return replace(planned, step=replace(planned.step, **changes)) if is_drain else planned
+
+    def stages(hop):
+        return tuple(replace(stage, steps=tuple(map(step, stage.steps))) for stage in hop.stages)
+
+    return replace(plan, hops=tuple(replace(hop, stages=stages(hop)) for hop in plan.hops))
+
+
+def as_released(plan):
+    """The plan with the drains that earlier releases planned."""
+    return with_drains(plan, unfinished_work="evict", keep_majority=False)
+
+
+def findings_in(plan, check):
+    """`RESULT: MESSAGE` of each finding of this check."""
+    return [f"{entry.result}: {entry.message}" for entry in plan.preflight if entry.check == check]
