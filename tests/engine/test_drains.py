@@ -19,8 +19,9 @@ from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.draining.evictions import Evictions, Refusals
 from kubectl_upgrade.world import Json
 from tests.support.drains import add_budget, add_workload, delete_budget, notes, options, small, upgraded_workers
-from tests.support.operator import Operator, assert_upgraded, leftovers
+from tests.support.operator import Operator, assert_upgraded, leftovers, when_stage_begins
 from tests.support.step_context import step_context
+from tests.support.workloads import add_pod
 
 
 async def apply_error(operator: Operator, kind: type[Exception], chosen: Options) -> str:
@@ -97,8 +98,7 @@ async def test_two_budgets_over_one_pod_end_the_drain_at_once() -> None:
 async def test_pods_that_the_plan_keeps_stop_the_drain_before_anything_is_evicted() -> None:
     operator = small()
     plan = await operator.plan(options=options(waivers=()))
-    (alone,) = add_workload(operator.model, "alone", "w1")
-    del alone["metadata"]["ownerReferences"]
+    when_stage_begins(operator, "workers", lambda: add_pod(operator.model, "alone", "w1"))
     with pytest.raises(StepError, match=r"no controller would recreate shop/alone.*this run did not cordon it"):
         await operator.apply(plan)
     assert not any("/shop/" in landed.what for landed in operator.model.landed)
