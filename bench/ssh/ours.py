@@ -9,7 +9,7 @@ from tempfile import TemporaryDirectory
 
 from bench.ssh.steps import STEPS
 from kubectl_upgrade.engine.on_nodes.actions import ActionRunner
-from kubectl_upgrade.planfile.plan import StepId
+from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.world import Fence, Machine, RealClock
 from kubectl_upgrade.world.nodes import SshNodes

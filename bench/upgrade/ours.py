@@ -54,7 +54,4 @@ def seconds_by_step(past: JournalState) -> Mapping[str, float]:
 def _past(run: Run) -> JournalState:
     """Read the journal of the only run."""
     (journal,) = (run.folder / "state").glob("upgrade-cp/*/*/journal.jsonl")
-    past = JournalState()
-    for entry in read_entries(journal):
-        past.take(entry)
-    return past
+    return JournalState.of(read_entries(journal))

@@ -13,7 +13,8 @@ from kubectl_upgrade.engine.step_table import Handling, handlings_of
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import StepError, UpgradeError
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.planfile.plan import PlannedStep, StepId
+from kubectl_upgrade.planfile.ids import StepId
+from kubectl_upgrade.planfile.plan import PlannedStep
 from kubectl_upgrade.steps.base import NodeTarget, Step, WholeCluster, machine
 
 

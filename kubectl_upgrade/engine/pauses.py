@@ -17,7 +17,7 @@ def is_pause_after(run: Run, hop: Hop, stage: Stage, pause_after: str) -> bool:
     """Does `pause_after` name this stage? A name without a hop no longer counts once a later hop with that stage has
     started.
     """
-    if pause_after == f"{hop.to}/{stage.stage}":
+    if pause_after == str(hop.id_of(stage)):
         return True
     following = run.plan.hops[run.plan.hops.index(hop) + 1 :]
     again = [later for later in following if any(s.stage == pause_after for s in later.stages)]
@@ -28,7 +28,7 @@ async def soak_and_pause(run: Run, hop: Hop, stage: Stage) -> None:
     """Soak and pause after a stage, if the plan says so. The next apply ends the pause."""
     if stage.after is None:
         return
-    subject = f"{hop.to}/{stage.stage}"
+    subject = str(hop.id_of(stage))
     if subject in run.history.pauses:
         return
     if not await require_canary(run, hop, stage):
@@ -42,7 +42,7 @@ async def soak_and_pause(run: Run, hop: Hop, stage: Stage) -> None:
 
 async def pause_on_request(run: Run, hop: Hop, stage: Stage) -> None:
     """Stop for --pause-after. A campaign repeats its command with that flag, so it stops only once after a stage."""
-    subject = f"{hop.to}/{stage.stage}"
+    subject = str(hop.id_of(stage))
     pause = StoppedError(f"stopped after {subject}, as requested", fix="run apply again to continue")
     if run.campaign is None or run.campaign.state == "manual":
         raise pause
@@ -73,7 +73,7 @@ def _pause(hop: Hop, stage: Stage) -> StoppedError:
             "rollback.yaml`, then `kubectl upgrade-cp apply rollback.yaml`",
         )
     return StoppedError(
-        f"the plan pauses after {hop.to}/{stage.stage}", fix="check the cluster, then run apply again to continue"
+        f"the plan pauses after {hop.id_of(stage)}", fix="check the cluster, then run apply again to continue"
     )
 
 

@@ -18,7 +18,8 @@ from kubectl_upgrade.forecast.result import Forecast
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
 from kubectl_upgrade.model.tagged_lines import Tag, tagged
-from kubectl_upgrade.planfile.plan import Hop, Plan, Stage, StepId
+from kubectl_upgrade.planfile.ids import StepId
+from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
 from kubectl_upgrade.planfile.targets import node_targets, targets_of
 from kubectl_upgrade.steps.base import NodeTarget, Target, WholeCluster, machine
 from kubectl_upgrade.steps.etcd import BackupEtcd

@@ -23,6 +23,7 @@ from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model.errors import AccessError, LockedError, PreflightError, StepError, StoppedError, UpgradeError
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.planfile.ids import TargetId
 from kubectl_upgrade.planfile.plan import PARALLEL, Hop, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, nodes_at_once, stage_targets, targets_of
 from kubectl_upgrade.steps.base import Managed, Target, WholeCluster, Worker
@@ -78,7 +79,8 @@ def _require_none_skipped(run: Run, hop: Hop, absent: frozenset[str]) -> None:
     ignored.
     """
     gone = {node.name for pool in run.plan.pools for node in pool.nodes if node.uid in absent}
-    left = [s for s in run.history.skipped if s.startswith(f"{hop.to}/") and s.rpartition("/")[2] not in gone]
+    skipped = map(TargetId.parse, run.history.skipped)
+    left = [str(one) for one in skipped if one.hop == str(hop.to) and one.target not in gone]
     if left:
         told = "\n".join(f"  {subject}: {run.history.skipped[subject]}" for subject in left)
         raise StepError(

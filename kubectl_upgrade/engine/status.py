@@ -25,6 +25,7 @@ from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.records import LastOutput, RunRecord, UnitRecord
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import image_version
+from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_unchecked
 from kubectl_upgrade.planfile.targets import node_targets
@@ -33,8 +34,6 @@ from kubectl_upgrade.steps.maintenance import RebootNode
 from kubectl_upgrade.world import Cluster, KnownRun, Machine, World
 
 _FACTS = ("run", "last-output")
-# hop/stage/target/step
-_WORDS_OF_STEP = 4
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -164,9 +163,7 @@ def _fences(hosts: Mapping[str, Maybe[HostFacts]]) -> list[RunRecord]:
 
 def _can_resume(known: KnownRun, held: lock.Holder | None, fences: Sequence[RunRecord]) -> bool:
     """Can this machine resume the run? Not if the lock or a fence shows that another client has taken it over."""
-    past = JournalState()
-    for entry in known.entries:
-        past.take(entry)
+    past = JournalState.of(known.entries)
     owner = lock.owner(known.nonce)
     taken = any(f.run == known.run and f.epoch >= past.epoch and f.owner != owner for f in fences)
     return not taken and (held is None or held.nonce_hash == lock.hashed(known.nonce))
@@ -189,7 +186,7 @@ def _machines(plan: Plan, known: Sequence[KnownRun]) -> list[Machine]:
     for run in known:
         for entry in run.entries:
             if entry["event"] in {"target-begins", "target-done", "target-skipped"}:
-                states[entry["subject"].rpartition("/")[2]] = entry["event"]
+                states[TargetId.parse(entry["subject"]).target] = entry["event"]
     names = {node.name for node in plan.control_planes} | {n for n, s in states.items() if s == "target-begins"}
     return [Machine(target.name, target.address) for target in node_targets(plan) if target.name in names]
 
@@ -198,12 +195,8 @@ def _open_steps(held: lock.Holder | None, own: Sequence[KnownRun]) -> dict[str, 
     """Name of a node → the step that the run has begun there, as far as the lock or its journal names one."""
     steps = [held.step] if held is not None else []
     for run in own:
-        past = JournalState()
-        for entry in run.entries:
-            past.take(entry)
-        steps += past.steps_open
-    parts = [step.split("/") for step in steps]
-    return {words[2]: words[3] for words in parts if len(words) == _WORDS_OF_STEP}
+        steps += JournalState.of(run.entries).steps_open
+    return {one.target: one.step for one in StepId.among(steps)}
 
 
 def _doing(step: str, *, answers: bool) -> str:

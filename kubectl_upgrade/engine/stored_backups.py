@@ -19,7 +19,7 @@ from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.records import Backup
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
-from kubectl_upgrade.planfile.plan import StepId
+from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planner.backups import needed_backups, version_after, version_before
 from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.world import Machine, World

@@ -17,6 +17,7 @@ from kubectl_upgrade.model.system import Host, Packages
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.planfile.expected import Expected, Progress, etcd_tags, expected, objects_restored
+from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.steps.base import Managed
 
@@ -144,9 +145,9 @@ def _cluster_versions(plan: Plan, progress: Progress) -> set[Version]:
         upgraded_elsewhere = _upgraded_elsewhere(plan)
         return {plan.cluster.from_, first, *upgraded_elsewhere} if upgraded_elsewhere else {plan.cluster.from_}
     allowed = {plan.cluster.from_, *_upgraded_elsewhere(plan)}
+    applied = {one.hop for one in map(StepId.parse, progress.steps_done) if one.step == "kubeadm-apply"}
     for hop in plan.hops:
-        applied = [s for s in progress.steps_done if s.startswith(f"{hop.to}/") and s.endswith("/kubeadm-apply")]
-        if not applied:
+        if str(hop.to) not in applied:
             return allowed | {hop.to}
         allowed = {hop.to}
     return allowed

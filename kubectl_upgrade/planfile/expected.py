@@ -8,7 +8,8 @@ from typing import Any, Literal
 
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.planfile.plan import Plan, StepId
+from kubectl_upgrade.planfile.ids import StepId
+from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import StageTarget, stage_targets, stages_of
 from kubectl_upgrade.steps.base import Step, Target, WholeCluster
 from kubectl_upgrade.steps.released import MoveEtcd, PinEtcd
@@ -78,7 +79,7 @@ def _move(found: Expected, pin: str, step: Step, *, settled: bool) -> None:
 
 def _settled(pin: str, step_id: StepId, progress: Progress) -> bool:
     """Whether the old value is certainly gone. The API, unlike the node, may show it until the target's waits end."""
-    return pin == "repository" or step_id.stage_target in progress.targets_done
+    return pin == "repository" or str(step_id.target_id) in progress.targets_done
 
 
 def etcd_tags(plan: Plan, progress: Progress) -> tuple[str, ...]:
@@ -106,7 +107,7 @@ def objects_restored(plan: Plan, progress: Progress) -> Literal["no", "perhaps",
 
 
 def _is_done(step_id: StepId, progress: Progress) -> bool:
-    return str(step_id) in progress.steps_done or step_id.stage_target in progress.targets_done
+    return str(step_id) in progress.steps_done or str(step_id.target_id) in progress.targets_done
 
 
 def _moves(plan: Plan, line: str) -> Iterator[StepId]:

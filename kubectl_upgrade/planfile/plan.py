@@ -38,6 +38,7 @@ from kubectl_upgrade.model.types import (
 )
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.model.window import SECONDS_BESIDE_DRAIN, Window
+from kubectl_upgrade.planfile.ids import StageId
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.draining.drain import DrainNode
@@ -216,6 +217,10 @@ class Hop:
             return ""
         return next((step.line for step in self.steps_of(EmulateVersion)), "")
 
+    def id_of(self, stage: Stage) -> StageId:
+        """The ID of one of the hop's stages."""
+        return StageId(str(self.to), stage.stage)
+
     @property
     def is_maintenance(self) -> bool:
         """Is the Kubernetes version unchanged? In that case, kubelets may also stay at older versions."""
@@ -361,29 +366,6 @@ class StepEntry:
     """the step's fields in camelCase"""
     as_: Slug | None = None
     """another name for this step, if its stage has the same `do` more than once"""
-
-
-@dataclass(frozen=True, slots=True)
-class StepId:
-    """Names one step on one target: `v1.35.4/first-control-plane/cp1/kubeadm-apply`."""
-
-    hop: str
-    stage: str
-    target: str
-    step: str
-
-    @property
-    def stage_target(self) -> str:
-        """Names the target in its stage: `v1.35.4/first-control-plane/cp1`."""
-        return f"{self.hop}/{self.stage}/{self.target}"
-
-    @property
-    def file(self) -> str:
-        """Name of the file in the run's directory that keeps the step's output."""
-        return f"{self}.txt".replace("/", "_")
-
-    def __str__(self) -> str:
-        return f"{self.stage_target}/{self.step}"
 
 
 def digest(plan: Plan) -> str:

@@ -7,7 +7,8 @@ from typing import NamedTuple
 
 from kubectl_upgrade.model.inventory import Pool
 from kubectl_upgrade.model.machines import ClusterTopology, MachineDeployment
-from kubectl_upgrade.planfile.plan import Hop, Plan, PlannedStep, PoolTargets, Stage, StepId
+from kubectl_upgrade.planfile.ids import StepId, TargetId
+from kubectl_upgrade.planfile.plan import Hop, Plan, PlannedStep, PoolTargets, Stage
 from kubectl_upgrade.steps.base import Managed, NodeTarget, Target, WholeCluster, Worker
 
 # targets whose nodes are replaced by controllers in the cluster
@@ -22,7 +23,7 @@ class StageTarget(NamedTuple):
     target: Target
 
     def __str__(self) -> str:
-        return f"{self.hop.to}/{self.stage.stage}/{self.target.name}"
+        return str(TargetId(str(self.hop.to), self.stage.stage, self.target.name))
 
     def id_of(self, planned: PlannedStep) -> StepId:
         """The id of a step of the stage, on this target."""

@@ -10,6 +10,7 @@ from typing import Literal, TypeAlias
 from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model.text import duration, some_of
+from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.targets import left_behind
 from kubectl_upgrade.report.run_report import Apply, RunReport, TargetReport
 
@@ -67,13 +68,13 @@ def times_of(past: JournalState) -> dict[str, NodeTimes]:
     """Name of a target → its times, in the order of the upgrade."""
     times: dict[str, NodeTimes] = {}
     for subject, seconds in past.seconds.items():
-        _, _, target, step = subject.split("/")
-        node = times.setdefault(target, NodeTimes())
-        kind = kind_of(step)
+        step_id = StepId.parse(subject)
+        node = times.setdefault(step_id.target, NodeTimes())
+        kind = kind_of(step_id.step)
         setattr(node, kind, getattr(node, kind) + seconds)
-    preparing = {subject.rpartition("/")[0] for subject in past.seconds if subject.rpartition("/")[2] in _PREPARE}
+    preparing = {str(one.target_id) for one in map(StepId.parse, past.seconds) if one.step in _PREPARE}
     for subject, seconds in past.between.items():
-        node = times.setdefault(subject.rpartition("/")[2], NodeTimes())
+        node = times.setdefault(TargetId.parse(subject).target, NodeTimes())
         node.waits += past.gates.get(subject, 0.0)
         if subject in preparing:
             node.prepare += seconds

@@ -129,7 +129,7 @@ class ProgressTracker:
 
     def _name(self, index: int) -> str:
         hop, stage, _ = self._stages[index]
-        return f"{hop.to}/{stage.stage}"
+        return str(hop.id_of(stage))
 
     @property
     def waiting(self) -> int:

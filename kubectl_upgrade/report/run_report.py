@@ -13,6 +13,7 @@ from kubectl_upgrade.engine.run_state.skipped_trials import SkippedTrial, skippe
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.text import redacted
+from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_unchecked
 from kubectl_upgrade.planfile.targets import stage_targets, stages_of
@@ -162,9 +163,7 @@ def run_report_of(run: str, entries: Sequence[Json]) -> RunReport | None:
     _Replay(report, targets).all(entries)
     report.targets = [target for target in targets.values() if target.planned or target.works]
     report.stages = list(_stages(plan, report, entries))
-    past = JournalState()
-    for entry in entries:
-        past.take(entry)
+    past = JournalState.of(entries)
     report.backups, report.neighbours = list(kept_backups(plan, past, run)), past.neighbours
     report.untested = skipped_trials(past.not_tried)
     if plan.cluster_configuration.etcd == "stacked":
@@ -229,12 +228,13 @@ class _Replay:
                 self._report.state = "withdrawn"
 
     def _step(self, event: str, subject: str, entry: Json, at: datetime) -> None:
-        stage, name, step = subject.rsplit("/", 2)
-        target = self._targets.get(name)
+        step_id = StepId.parse(subject)
+        target = self._targets.get(step_id.target)
         if target is None:
             return
         if event == "step-begins":
-            self._open[subject] = Work(stage=stage, target=name, step=step, began=at)
+            stage = str(step_id.target_id.stage_id)
+            self._open[subject] = Work(stage=stage, target=step_id.target, step=step_id.step, began=at)
             target.works.append(self._open[subject])
             return
         work = self._open.pop(subject, None)
@@ -249,7 +249,7 @@ class _Replay:
             target.told += map(redacted, entry.get("told", ()))
 
     def _target(self, event: str, subject: str, entry: Json) -> None:
-        target = self._targets.get(subject.rpartition("/")[2])
+        target = self._targets.get(TargetId.parse(subject).target)
         if target is None:
             return
         if event == "target-begins":
@@ -281,7 +281,7 @@ def _stages(plan: Plan, report: RunReport, entries: Sequence[Json]) -> Iterator[
         for work in target.works:
             works.setdefault(work.stage, []).append(work)
     for hop, stage, targets in stages_of(plan):
-        name = f"{hop.to}/{stage.stage}"
+        name = str(hop.id_of(stage))
         subjects = {f"{name}/{target.name}" for target in targets}
         here = works.get(name, [])
         ended = [work.ended for work in here if work.ended is not None]

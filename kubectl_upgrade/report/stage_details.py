@@ -55,7 +55,7 @@ def stages(plan: Plan, node: str = "") -> Iterator[StageReview]:
             comment = stage_comment(stage, targets, upgrade=plan.purpose == "upgrade")
             about = [line for line in comment.splitlines() if line not in told]
             told.update(about)
-            yield StageReview(f"{hop.to}/{stage.stage}", tuple(about), tuple(parts.items()))
+            yield StageReview(str(hop.id_of(stage)), tuple(about), tuple(parts.items()))
 
 
 def _action(plan: Plan, step: Step, target: Target) -> str:

@@ -34,7 +34,7 @@ from kubectl_upgrade.engine.run_state.events import (
     TargetEnds,
 )
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.planfile.plan import StepId
+from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.read import load_checked
 
 PLAN = load_checked((Path(__file__).parents[2] / "plans" / "canary-and-window.yaml").read_bytes(), "")

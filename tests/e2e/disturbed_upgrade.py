@@ -112,10 +112,7 @@ def in_restart_now(lab: Lab, node: str) -> str:
 def past(operator: Operator) -> JournalState:
     """The journal of the operator's unfinished run."""
     (known,) = asyncio.run(DirectoryState(operator.state / "upgrade-cp").unfinished())
-    found = JournalState()
-    for entry in known.entries:
-        found.take(entry)
-    return found
+    return JournalState.of(known.entries)
 
 
 def holder(message: str) -> str:

@@ -24,7 +24,8 @@ from kubectl_upgrade.engine.on_nodes.actions import unit_stem
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.model.errors import PlanError, UpgradeError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
-from kubectl_upgrade.planfile.plan import Plan, StepId
+from kubectl_upgrade.planfile.ids import StepId
+from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import targets_of
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.cluster import ModelCluster

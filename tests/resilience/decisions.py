@@ -15,7 +15,8 @@ from kubectl_upgrade.engine.run_state.lock import holder
 from kubectl_upgrade.model.errors import PlanError, PreflightError, StoppedError, UpgradeError, UsageError
 from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.model.versions import RequestedVersion, Version, image_version
-from kubectl_upgrade.planfile.plan import Plan, StepId, Waiver
+from kubectl_upgrade.planfile.ids import StepId
+from kubectl_upgrade.planfile.plan import Plan, Waiver
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.targets import left_behind, node_targets
 from kubectl_upgrade.planfile.write import write

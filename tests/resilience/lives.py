@@ -17,7 +17,8 @@ from random import Random
 from bench.figures import print_error, print_figure
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.versions import Version, image_version
-from kubectl_upgrade.planfile.plan import Plan, StepId
+from kubectl_upgrade.planfile.ids import StepId
+from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import stage_targets
 from tests.resilience.decisions import Situation, plan_of_rollback, plan_of_upgrade
 from tests.resilience.edits import EDITS

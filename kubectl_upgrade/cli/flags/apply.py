@@ -57,7 +57,7 @@ class ApplyFlags:
         stages = dict.fromkeys(stage.stage for hop in plan.hops for stage in hop.stages)
         if pause_after and pause_after not in {
             *stages,
-            *(f"{hop.to}/{s.stage}" for hop in plan.hops for s in hop.stages),
+            *(str(hop.id_of(s)) for hop in plan.hops for s in hop.stages),
         }:
             raise UsageError(f"the plan has no stage {pause_after}", fix=f"its stages: {', '.join(stages)}")
         known = {node.name for pool in plan.pools for node in pool.nodes}

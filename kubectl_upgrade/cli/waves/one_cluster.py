@@ -24,6 +24,7 @@ from kubectl_upgrade.model.errors import (
     UpgradeError,
     WindowClosedError,
 )
+from kubectl_upgrade.planfile.ids import TargetId
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.world import World
 
@@ -99,5 +100,5 @@ async def _with_journal(found: ClusterState, world: World, plan: Plan) -> Cluste
         begun = [entry["subject"] for entry in await journal.entries() if entry["event"] == "target-begins"]
     finally:
         await journal.close()
-    at = begun[-1].rpartition("/")[0] if begun else ""
+    at = str(TargetId.parse(begun[-1]).stage_id) if begun else ""
     return replace(found, run=journal.run, at=at, changed=bool(history.changed_nodes(plan)))

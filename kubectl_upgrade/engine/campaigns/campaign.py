@@ -217,7 +217,7 @@ async def _confirm_versions(world: World, plan: Plan, result: Result) -> None:
 
 def _window_at(plan: Plan, at: str) -> Window | None:
     """The window of the stage `hop/stage`, or the plan's first window if `at` is empty."""
-    stages = (stage for hop in plan.hops for stage in hop.stages if at in {f"{hop.to}/{stage.stage}", ""})
+    stages = (stage for hop in plan.hops for stage in hop.stages if at in {str(hop.id_of(stage)), ""})
     return next((stage.window for stage in stages if stage.window is not None), None)
 
 

@@ -35,7 +35,7 @@ def state_after(run: Run, error: UpgradeError) -> CampaignState | None:
     return replace(
         current,
         state=state,
-        at=f"{hop.to}/{stage.stage}",
+        at=str(hop.id_of(stage)),
         approval="" if state == "waiting" else approval,
         message=redacted(error.message).partition("\n")[0].removesuffix(":")[:_MESSAGE_LENGTH],
         changed=bool(run.history.changed_nodes(run.plan)),

@@ -16,7 +16,7 @@ from kubectl_upgrade.facts.nodes import node_object, read_nodes
 from kubectl_upgrade.model.errors import AccessError, ApiError, ConflictError, NotFoundError
 from kubectl_upgrade.model.names import BASELINE_NAME, LOCK_COLLECTION, PROBE_NAME
 from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.planfile.plan import StepId
+from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.targets import node_targets
 from kubectl_upgrade.steps.base import NodeTarget, Step, Target, Worker, machine
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode, UnmarkNode

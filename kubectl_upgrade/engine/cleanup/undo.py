@@ -19,7 +19,7 @@ from kubectl_upgrade.model.kept_settings import is_in_api
 from kubectl_upgrade.model.machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Maybe
-from kubectl_upgrade.planfile.plan import StepId
+from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.targets import StageTarget, stage_targets, stages_of
 from kubectl_upgrade.steps import managed_object
 from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG
@@ -64,8 +64,8 @@ def manual_undo(run: Run, target: NodeTarget) -> str:
     # without a journal, any step may have been started
     unsure = target.name in history.adopted or not history.nodes_begun()
     for _, via_own in _pairs(run, target):
-        returned = str(via_own) in history.steps_done or via_own.stage_target in history.targets_done
-        if not returned and (unsure or via_own.stage_target in history.targets_begun):
+        returned = str(via_own) in history.steps_done or str(via_own.target_id) in history.targets_done
+        if not returned and (unsure or str(via_own.target_id) in history.targets_begun):
             return f"its kubelet may still use the control plane endpoint; to revert that, run {_by_hand(target)}"
     return ""
 
@@ -132,7 +132,7 @@ async def return_settings(run: Run, without: Collection[str]) -> None:
 
     Otherwise the next plan would mistake kubeadm's defaults for the cluster's own settings.
     """
-    steps = [step for hop in run.plan.hops for stage in hop.stages for step in stage.steps_of(KeepSettings)]
+    steps = run.plan.steps_of(KeepSettings)
     kept = [name for step in steps for name in step.settings if is_in_api(name)]
     begun = (stage_target for stage_target in stage_targets(run.plan) if stage_target.stage.steps_of(KubeadmApply))
     if kept and any(map(run.history.has_begun, begun)):
@@ -185,7 +185,7 @@ async def undo_pin(run: Run) -> None:
 
 def _tags_in_plan(run: Run) -> set[str]:
     """Etcd tags that the plan's pin-etcd steps set, except the one that was there before."""
-    pins = (pin for hop in run.plan.hops for stage in hop.stages for pin in stage.steps_of(PinEtcd))
+    pins = run.plan.steps_of(PinEtcd)
     return {pin.tag for pin in pins} - {run.plan.cluster_configuration.etcd_image_tag}
 
 

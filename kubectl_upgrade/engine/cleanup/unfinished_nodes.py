@@ -12,7 +12,7 @@ from kubectl_upgrade.model.errors import (
     StepError,
 )
 from kubectl_upgrade.model.text import some_of
-from kubectl_upgrade.planfile.plan import StepId
+from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.steps.base import Target, Worker
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode, UnmarkNode

@@ -40,7 +40,7 @@ async def turn_to_drain(call: StepCall[DrainNode]) -> AsyncIterator[None]:
         try:
             yield
         finally:
-            run.state(DrainTimes).seconds[f"{hop.to}/{stage.stage}"] += run.world.clock.monotonic() - began
+            run.state(DrainTimes).seconds[str(hop.id_of(stage))] += run.world.clock.monotonic() - began
 
 
 async def require_drain_allowed(call: StepCall[Step]) -> None:
@@ -76,10 +76,10 @@ async def is_drained(run: Run, hop: Hop, stage: Stage, worker: Worker) -> bool:
 
 def require_drain_limit(run: Run, hop: Hop, stage: Stage) -> None:
     """Raise StoppedError if the stage's drains have used up its drainLimitSeconds in this apply."""
-    taken, limit = run.state(DrainTimes).seconds[f"{hop.to}/{stage.stage}"], stage.drain_limit_seconds
+    taken, limit = run.state(DrainTimes).seconds[str(hop.id_of(stage))], stage.drain_limit_seconds
     if limit is not None and taken >= limit:
         raise StoppedError(
-            f"{hop.to}/{stage.stage}: its drains have taken {taken:.0f} s in total, and the plan's limit is {limit} s",
+            f"{hop.id_of(stage)}: its drains have taken {taken:.0f} s in total, and the plan's limit is {limit} s",
             fix="see above for what delayed them, then run apply again to continue; each apply counts from zero",
         )
 

@@ -66,7 +66,7 @@ async def require_supported_kubelets(run: Run, hop: Hop) -> None:
 
 def _has_begun(run: Run, hop: Hop) -> bool:
     preparing = preparing_stages(run.plan)
-    return any(subject.rpartition("/")[0] not in preparing for subject in run.history.begun_in(hop))
+    return any(one.stage_id not in preparing for one in run.history.begun_in(hop))
 
 
 async def _apiserver_versions(run: Run) -> set[Version]:

@@ -39,11 +39,11 @@ async def require_healthy_workers(run: Run, hop: Hop, stage: Stage, worker: Work
     """
     size = len(worker.pool.nodes)
     batch = max(stage.most_unavailable(size), size // _CHECKS_PER_POOL)
-    subject = f"{hop.to}/{stage.stage}"
+    subject = str(hop.id_of(stage))
     batches = run.state(_Batches)
     async with batches.lock:
         run.raise_if_stopped()
-        done = sum(run.history.done_in[f"{hop.to}/{one.stage}"] for one in _worker_stages(hop))
+        done = sum(run.history.done_in[str(hop.id_of(one))] for one in _worker_stages(hop))
         before = batches.done_at_last_check.get(subject)
         if before is not None and done < before + batch:
             return
@@ -111,7 +111,7 @@ async def require_canary(run: Run, hop: Hop, stage: Stage) -> bool:
     if not _others_follow(run, hop, stage, {node.uid for node in nodes}):
         return False
     raise StepError(
-        f"no node of {hop.to}/{stage.stage} ({some_of([c.name for c in canaries])}) is in the cluster at {hop.to}, "
+        f"no node of {hop.id_of(stage)} ({some_of([c.name for c in canaries])}) is in the cluster at {hop.to}, "
         "so there is nothing to check before the other nodes are upgraded",
         fix="end this run with `kubectl upgrade-cp abort`, then create a new plan, which chooses a canary from the "
         "existing nodes",

@@ -66,7 +66,7 @@ def _does_not_fit(run: Run, hop: Hop, stage: Stage, seconds: float, needs: str) 
     opens = window.opens(now)
     when = f"{opens:%a %Y-%m-%d %H:%M} {window.zone}"
     why = "is not open" if closes is None else f"closes in {(closes - now).total_seconds():.0f} s, but {needs}"
-    message = f"{hop.to}/{stage.stage}: the window {window} {why}; it opens again on {when}"
+    message = f"{hop.id_of(stage)}: the window {window} {why}; it opens again on {when}"
     return WindowClosedError(message, f"run apply again at that time ({when}) to continue", opens)
 
 
@@ -78,7 +78,7 @@ def _expected_seconds(run: Run, hop: Hop, stage: Stage) -> tuple[float, str]:
     """
     alike = [other for other in hop.stages if other.works_on_pool]
     for stages in ([stage], alike):
-        times = [run.history.slowest.get(f"{hop.to}/{one.stage}", 0.0) for one in stages]
+        times = [run.history.slowest.get(str(hop.id_of(one)), 0.0) for one in stages]
         if any(times):
             return max(times), "the time of the slowest node so far"
     return stage.longest_seconds, (

@@ -14,7 +14,7 @@ from kubectl_upgrade.model.errors import NodeUnreachableError, StepError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.model.unknown import Maybe
-from kubectl_upgrade.planfile.plan import StepId
+from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.world import Clock, Fence, Machine, Nodes, UnitStatus
 

@@ -11,7 +11,7 @@ from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
-from kubectl_upgrade.planfile.targets import targets_of
+from kubectl_upgrade.planfile.targets import StageTarget, targets_of
 from kubectl_upgrade.steps.base import machine
 from kubectl_upgrade.steps.etcd import BackupEtcd
 from kubectl_upgrade.world import BACKUP_SUMS
@@ -42,7 +42,7 @@ def _saved(plan: Plan, hop: Hop, stage: Stage, past: JournalState) -> Iterator[C
     """Control planes of the stage whose backup is done, according to the journal."""
     names = {planned.name for planned in stage.steps if isinstance(planned.step, BackupEtcd)}
     for target in targets_of(plan, hop, stage):
-        subject = f"{hop.to}/{stage.stage}/{target.name}"
+        subject = str(StageTarget(hop, stage, target))
         done = subject in past.targets_done or any(f"{subject}/{name}" in past.steps_done for name in names)
         if names and done and isinstance(target, ControlPlane):
             yield target

@@ -14,7 +14,7 @@ from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
 from kubectl_upgrade.model.unknown import Maybe
-from kubectl_upgrade.planfile.plan import StepId
+from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.world import Fence, Machine, World
 

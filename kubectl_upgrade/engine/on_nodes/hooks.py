@@ -12,7 +12,8 @@ from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_node
 from kubectl_upgrade.model.errors import StepError, StoppedError, UpgradeError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
-from kubectl_upgrade.planfile.plan import StepId, digest
+from kubectl_upgrade.planfile.ids import StepId
+from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.targets import StageTarget, stages_of
 from kubectl_upgrade.steps.base import NodeTarget, Step, Target, WholeCluster, Worker
 from kubectl_upgrade.steps.hooks import AfterUncordon, Hook

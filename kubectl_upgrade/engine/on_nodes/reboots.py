@@ -9,6 +9,7 @@ from functools import partial
 
 from kubectl_upgrade.engine.run_state.retry import retry_ssh, run_limited
 from kubectl_upgrade.model.errors import NodeUnreachableError
+from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import node_targets
 from kubectl_upgrade.steps.base import NodeTarget, Worker, machine
@@ -22,8 +23,8 @@ async def wait_for_rebooting(world: World, plan: Plan, steps: Mapping[str, datet
     Until they are back, the API of a single control plane is unavailable, and the cluster cannot be compared with the
     plan. `steps` maps the id of each unfinished step to its start time.
     """
-    since = {step.split("/")[2]: at for step, at in steps.items() if step.endswith(f"/{RebootNode.NAME}")}
-    limits = [step.timeout_seconds for hop in plan.hops for stage in hop.stages for step in stage.steps_of(RebootNode)]
+    since = {one.target: steps[str(one)] for one in StepId.among(steps) if one.step == RebootNode.NAME}
+    limits = [step.timeout_seconds for step in plan.steps_of(RebootNode)]
 
     async def wait(target: NodeTarget) -> None:
         left = max(limits) - (world.clock.now() - since[target.name]).total_seconds()

@@ -18,7 +18,8 @@ from kubectl_upgrade.engine.run_state.run import Run, step_context
 from kubectl_upgrade.model.errors import ApiError, UpgradeError
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.tagged_lines import Tag
-from kubectl_upgrade.planfile.plan import PlannedStep, StepId
+from kubectl_upgrade.planfile.ids import StepId
+from kubectl_upgrade.planfile.plan import PlannedStep
 from kubectl_upgrade.planfile.targets import StageTarget
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, Target, WholeCluster, machine
 

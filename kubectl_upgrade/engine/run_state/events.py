@@ -9,7 +9,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Literal, TypeAlias
 
-from kubectl_upgrade.planfile.plan import StepId
+from kubectl_upgrade.planfile.ids import StepId
 
 
 @dataclass(frozen=True, slots=True)

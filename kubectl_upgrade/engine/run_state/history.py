@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from datetime import datetime
 
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model.tagged_lines import Tag
-from kubectl_upgrade.planfile.plan import Hop, Plan, StepId
+from kubectl_upgrade.planfile.ids import StageId, StepId, TargetId
+from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import StageTarget
 from kubectl_upgrade.world import Clock, Journal, Json
 
@@ -69,6 +71,14 @@ class JournalState:
     _in_steps: Counter[str] = field(default_factory=Counter)
     """unfinished target → seconds in its steps so far"""
 
+    @staticmethod
+    def of(entries: Iterable[Json]) -> JournalState:
+        """Replay a journal's entries."""
+        state = JournalState()
+        for entry in entries:
+            state.take(entry)
+        return state
+
     def take(self, entry: Json) -> None:
         """Update the state from one entry. Its subject is a step's id, `hop/stage/target` or `hop/stage`."""
         kinds = {
@@ -89,7 +99,7 @@ class JournalState:
         if entry["event"] == "step-done":
             self.seconds[entry["subject"]] = entry["seconds"]
             self.not_tried[entry["subject"]] = Tag.NOT_TRIED.texts(entry.get("told", ()))
-            self._in_steps[entry["subject"].rpartition("/")[0]] += entry["seconds"]
+            self._in_steps[str(StepId.parse(entry["subject"]).target_id)] += entry["seconds"]
         if entry["event"] == "step-undone":
             self.steps_done.discard(entry["subject"])
         if entry["event"] == "availability":
@@ -130,7 +140,7 @@ class JournalState:
         """
         self.between[subject] = between
         self.skipped.pop(subject, None)
-        stage = subject.rpartition("/")[0]
+        stage = str(TargetId.parse(subject).stage_id)
         self.done_in[stage] += subject not in self.targets_done
         seconds = self._in_steps.pop(subject, 0.0)
         if seconds and between:  # time in the gate is left out: it does not predict how long the next target takes
@@ -138,25 +148,26 @@ class JournalState:
 
     def nodes_begun(self) -> frozenset[str]:
         """Names of all targets that the run has started or prepared."""
-        return frozenset(subject.rpartition("/")[2] for subject in self.targets_begun) | self.adopted | self.prepared
+        return frozenset(TargetId.parse(one).target for one in self.targets_begun) | self.adopted | self.prepared
 
     def nodes_done(self, plan: Plan) -> frozenset[str]:
         """Names of the targets that the run has changed, without workers that left the cluster meanwhile."""
         preparing = preparing_stages(plan)
-        split = (subject.rpartition("/") for subject in self.targets_done - self.left)
-        return frozenset(name for stage, _, name in split if stage not in preparing)
+        done = map(TargetId.parse, self.targets_done - self.left)
+        return frozenset(one.target for one in done if one.stage_id not in preparing)
 
     def changed_nodes(self, plan: Plan, hop: Hop | None = None) -> frozenset[str]:
         """Names of nodes that the run has started to change, in this hop or in any. Stages that only prepare nodes do
         not count. Adopted nodes always count, because their stage is unknown.
         """
         preparing = preparing_stages(plan)
-        split = (subject.rpartition("/") for subject in (self.targets_begun if hop is None else self.begun_in(hop)))
-        return frozenset(name for stage, _, name in split if stage not in preparing) | self.adopted
+        begun = map(TargetId.parse, self.targets_begun) if hop is None else self.begun_in(hop)
+        return frozenset(one.target for one in begun if one.stage_id not in preparing) | self.adopted
 
-    def begun_in(self, hop: Hop) -> frozenset[str]:
-        """The hop's targets that were started, as `hop/stage/target`."""
-        return frozenset(subject for subject in self.targets_begun if subject.startswith(f"{hop.to}/"))
+    def begun_in(self, hop: Hop) -> frozenset[TargetId]:
+        """The hop's targets that were started."""
+        version = str(hop.to)
+        return frozenset(one for one in map(TargetId.parse, self.targets_begun) if one.hop == version)
 
     def has_begun(self, stage_target: StageTarget) -> bool:
         """Whether the run has started this target, according to the journal or to its marks on the node."""
@@ -191,6 +202,6 @@ class History(JournalState):
         self.take(entry)
 
 
-def preparing_stages(plan: Plan) -> frozenset[str]:
-    """`hop/stage` of each stage that only prepares nodes."""
-    return frozenset(f"{hop.to}/{stage.stage}" for hop in plan.hops for stage in hop.stages if stage.is_harmless)
+def preparing_stages(plan: Plan) -> frozenset[StageId]:
+    """The stages that only prepare nodes."""
+    return frozenset(hop.id_of(stage) for hop in plan.hops for stage in hop.stages if stage.is_harmless)

@@ -15,7 +15,8 @@ from kubectl_upgrade.engine.run_state.lock import GuardedCluster
 from kubectl_upgrade.engine.run_state.node_list import SharedNodeList
 from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, retry_api, until
 from kubectl_upgrade.model.errors import LockedError, StoppedError
-from kubectl_upgrade.planfile.plan import Hop, Plan, Stage, StepId, digest
+from kubectl_upgrade.planfile.ids import StepId
+from kubectl_upgrade.planfile.plan import Hop, Plan, Stage, digest
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.steps.base import Act, StepContext, Target, machine
 from kubectl_upgrade.workloads.last_replicas import LastReplicas
