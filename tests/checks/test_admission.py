@@ -10,6 +10,7 @@ import pytest
 from kubectl_upgrade.checks.base import Finding, Level
 from kubectl_upgrade.model.apiserver import Admission, Rehearsal, RequiredWebhook
 from kubectl_upgrade.model.unknown import Unknown
+from tests.support import golden
 from tests.support.checks import findings_of, results_of
 from tests.support.sample_facts import sample_facts
 
@@ -39,11 +40,8 @@ def test_a_webhook_is_reported_once_with_everything_it_refuses() -> None:
     (finding,) = found(*refused, PROXY, NODE)
     assert finding.level is Level.BLOCKER
     assert finding.waivable
-    assert finding.message == (
-        f"{POLICY} denies the request to create a Job in kube-system, create a Pod in kube-system (kubeadm would fail "
-        "with CreateJob): needs an owner"
-    )
-    assert finding.fix == "exclude kube-system in its namespaceSelector, or correct its rules"
+    golden.check(finding.message, POLICY, "kube-system", "CreateJob")
+    golden.check(finding.fix, "kube-system", "namespaceSelector")
 
 
 def test_requests_outside_kubeadms_preflight_name_no_preflight_error() -> None:
@@ -54,8 +52,8 @@ def test_requests_outside_kubeadms_preflight_name_no_preflight_error() -> None:
 def test_a_namespace_selector_is_not_suggested_for_nodes() -> None:
     (finding,) = found(*refusals(PROXY, NODE, outcome="broken", by=POLICY, said="connection refused"))
     assert finding.level is Level.BLOCKER
-    assert "is required but unavailable" in finding.message
-    assert finding.fix == "exclude this request in its rules, or fix its service, or set its failurePolicy to Ignore"
+    golden.check(finding.message)
+    golden.check(finding.fix, "failurePolicy")
 
 
 @pytest.mark.parametrize(
@@ -63,20 +61,20 @@ def test_a_namespace_selector_is_not_suggested_for_nodes() -> None:
     [
         ("PodSecurity", "denied", "pod-security.kubernetes.io/enforce=privileged"),
         ("ValidatingAdmissionPolicy 'p' with binding 'b'", "denied", "change the policy"),
-        ("", "silent", "that the API server is waiting for"),
+        ("", "silent", "waiting"),
     ],
 )
 def test_other_refusals_block_too(by: str, outcome: str, fix: str) -> None:
     (finding,) = found(*refusals(POD, outcome=outcome, by=by, said="what came back"))
     assert finding.level is Level.BLOCKER
-    assert fix in finding.fix
+    golden.check(finding.fix, fix)
     assert "what came back" in finding.message
 
 
 def test_webhooks_that_no_dry_run_reaches_are_mentioned() -> None:
     (finding,) = found(*refusals(JOB, NODE, outcome="untried", by=POLICY))
     assert finding.level is Level.INFO
-    assert finding.message.startswith(f"{POLICY} does not support dry runs")
+    golden.check(finding.message, POLICY)
 
 
 def test_a_missing_right_is_named() -> None:
@@ -84,7 +82,7 @@ def test_a_missing_right_is_named() -> None:
     (finding,) = found(*lacking, NODE, configurations=("MutatingWebhookConfiguration mesh",))
     assert finding.level is Level.INFO
     assert "(MutatingWebhookConfiguration mesh)" in finding.message
-    assert finding.message.endswith("you lack the permission to create jobs.batch, create pods, patch daemonsets.apps")
+    golden.check(finding.message, "jobs.batch", "daemonsets.apps")
 
 
 def test_an_unclear_answer_warns() -> None:

@@ -10,6 +10,7 @@ from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
 from kubectl_upgrade.model.certificates import Certificate, CertificateAuthority, Certificates
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.unknown import Unknown
+from tests.support import golden
 from tests.support.checks import findings_of, host_of, results_of, with_host
 from tests.support.sample_facts import sample_facts
 
@@ -59,9 +60,7 @@ def test_certificates_that_the_upgrade_renews_share_one_line() -> None:
 def test_certificates_of_an_external_etcd_are_not_renewed() -> None:
     facts = _ending(sample_facts(), "cp1", 20, "etcd/server")
     facts = replace(facts, kubeadm_config=replace(facts.kubeadm_config, etcd="external"))
-    assert results_of(facts, "certificates")[0].startswith(
-        "warn cp1: etcd/server expires 2026-10-11, and kubeadm cannot"
-    )
+    golden.check(results_of(facts, "certificates")[0], "2026-10-11", "warn", "cp1")
 
 
 @pytest.mark.parametrize(
@@ -109,7 +108,7 @@ def test_an_expired_certificate_that_a_kubelet_needs_to_start_is_reported(node: 
     (alone,) = findings_of(
         with_host(facts, node, certificates=replace(changed, certificates=(replace(old, ends=now),))), "certificates"
     )
-    assert "generate a new kubelet.conf" in alone.fix
+    golden.check(alone.fix, "kubelet.conf")
 
 
 def test_a_short_lived_certificate_is_judged_by_its_lifetime() -> None:
@@ -140,19 +139,17 @@ def test_an_expiring_authority_is_reported_once(days: int, level: str) -> None:
 
 def test_unreadable_certificates_are_reported() -> None:
     facts = with_host(sample_facts(), "cp1", certificates=Unknown("no awk"))
-    assert results_of(facts, "certificates") == ["warn cp1: could not read the node's certificates: no awk"]
+    golden.check(results_of(facts, "certificates"), "warn", "cp1")
     assert results_of(with_host(sample_facts(), "w1", certificates=HostFacts().certificates), "certificates") == []
 
 
 def test_kubelets_without_a_serving_certificate_are_reported() -> None:
     facts = replace(sample_facts(), unsigned_kubelets=("w1", "w2"))
-    assert results_of(facts, "serving-certificates") == [
-        "warn CertificateSigningRequests for kubelet serving certificates are pending: w1, w2"
-    ]
+    golden.check(results_of(facts, "serving-certificates"), "warn", "w1", "w2")
     many = replace(facts, unsigned_kubelets=tuple(f"w{i}" for i in range(12)))
-    assert results_of(many, "serving-certificates")[0].endswith("w9 and 2 more")
+    golden.check(results_of(many, "serving-certificates")[0], "w9")
     denied = replace(facts, unsigned_kubelets=Unknown("may not list certificatesigningrequests"))
-    assert "may not list certificatesigningrequests" in results_of(denied, "serving-certificates")[0]
+    golden.check(results_of(denied, "serving-certificates")[0])
 
 
 @pytest.mark.parametrize(("days", "date"), [(31, ""), (5, "2026-09-26"), (-100, "2026-06-13")])

@@ -11,6 +11,7 @@ from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.model.configuration import Difference, Rendered
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
+from tests.support import golden
 from tests.support.checks import with_host
 from tests.support.sample_facts import sample_facts
 
@@ -40,9 +41,8 @@ def test_changes_are_named_and_may_be_waived():
     del now["scheduler.extraArgs.v"]
     (found,) = results({"kubeadm-config": now})
     assert found.result == "blocker"
-    assert found.finding.message.endswith(
-        "reverts these later changes: added apiServer.extraArgs.oidc-issuer-url; changed apiServer.extraArgs.v; "
-        "removed scheduler.extraArgs.v"
+    golden.check(
+        found.finding.message, "apiServer.extraArgs.oidc-issuer-url", "apiServer.extraArgs.v", "scheduler.extraArgs.v"
     )
     assert "get cm kubeadm-config -o yaml >kubeadm-config.yaml" in found.finding.fix
     assert "example.com" not in str(found)
@@ -52,7 +52,7 @@ def test_changes_are_named_and_may_be_waived():
 def test_data_that_was_encrypted_since_has_to_be_decrypted_first():
     now = {**BEFORE, "apiServer.extraArgs.encryption-provider-config": '"/etc/kubernetes/encryption.yaml"'}
     (found,) = results({"kubeadm-config": now})
-    assert "decrypt the data that has been encrypted since (https://" in found.finding.fix
+    golden.check(found.finding.fix)
 
 
 @pytest.mark.parametrize(
@@ -68,7 +68,7 @@ def test_data_that_was_encrypted_since_has_to_be_decrypted_first():
 def test_what_cannot_be_compared_blocks(today, backup):
     (found,) = results(today, backup)
     assert found.result == "blocker"
-    assert "for changes since the upgrade" in found.finding.message
+    golden.check(found.finding.message)
 
 
 def test_removed_and_new_add_ons_are_not_reported():
@@ -86,7 +86,7 @@ def test_manifests_that_were_changed_by_hand_are_named():
     changed = replace(RENDERED, differences={"kube-apiserver": (added, missing), "kube-scheduler": (ours,), "etcd": ()})
     (found,) = results({"kubeadm-config": BEFORE}, rendered=changed)
     assert (found.result, found.finding.node) == ("blocker", "cp1")
-    assert found.finding.message.endswith("since the upgrade: --audit-log-path")
+    golden.check(found.finding.message, "--audit-log-path")
 
 
 @pytest.mark.parametrize("rendered", [Unknown("no answer"), replace(RENDERED, kubeadm=Version.parse("v1.36.3"))])
@@ -99,7 +99,7 @@ def test_a_kube_proxy_that_the_upgrade_has_added_is_reported():
     """The upgrade by kubeadm installs one beside a network plugin that replaces it."""
     (found,) = results({"kubeadm-config": BEFORE, "kube-proxy": {}})
     assert found.result == "blocker"
-    assert found.finding.fix == "remove it: kubectl -n kube-system delete ds/kube-proxy cm/kube-proxy"
+    golden.check(found.finding.fix, "-n", "kube-system", "ds/kube-proxy")
 
 
 def test_the_check_runs_only_for_rollbacks():

@@ -19,6 +19,7 @@ from kubectl_upgrade.model.kubeadm_config import Broken
 from kubectl_upgrade.model.kubelet_endpoint import may_use_endpoint
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
+from tests.support import golden
 from tests.support.checks import findings_of, messages_of, results_of, with_add_ons, with_host
 from tests.support.sample_facts import sample_facts
 
@@ -67,7 +68,7 @@ def test_v1beta3_cannot_disable_kube_proxy():
         facts, kubeadm_config=old, kube_proxy=Unknown("none"), add_ons=replace(facts.add_ons, kube_proxy=None)
     )
     assert not findings_of(facts, "kubeadm-config-maps", "v1.31.14")
-    assert "upgrade to v1.31 first" in how_to_disable(old, "proxy")
+    golden.check(how_to_disable(old, "proxy"), "v1.31")
 
 
 @pytest.mark.parametrize(("version", "blocks"), [("v1.30.4", True), ("v1.31.4", False)])
@@ -122,21 +123,13 @@ def test_a_missing_or_broken_kube_proxy_configuration_is_reported() -> None:
     check = "kubeadm-config-maps"
     facts = sample_facts()
     lacks = with_add_ons(facts, kube_proxy=None)
-    assert results_of(lacks, check) == [
-        (
-            "warn kube-proxy is deployed, but the ConfigMap kube-proxy is missing: kubeadm will create one with "
-            "default "
-            "settings"
-        )
-    ]
+    golden.check(results_of(lacks, check), "warn", "kube-proxy", "ConfigMap")
     replaced = replace(lacks, kube_proxy=Unknown("no DaemonSet"))
     assert results_of(replaced, check) == []
     off = replace(replaced, kubeadm_config=replace(facts.kubeadm_config, proxy_disabled=True))
     assert results_of(off, check) == []
     broken = with_add_ons(facts, kube_proxy=Broken(why="it has no key config.conf"))
-    assert results_of(broken, check)[0].startswith(
-        "blocker kubeadm cannot read the ConfigMap kube-proxy: it has no key"
-    )
+    golden.check(results_of(broken, check)[0], "blocker", "ConfigMap", "kube-proxy")
     assert "may not get" in results_of(with_add_ons(facts, kube_proxy=Unknown("may not get it")), check)[0]
 
 
@@ -186,7 +179,7 @@ def test_an_endpoint_on_every_control_plane_helps_no_kubelet() -> None:
     for name in ("cp1", "cp2", "cp3"):
         seen = EndpointSeen(kubelet="a:1", endpoint="10.0.0.1:6443", own=True, ready=True, said="")
         facts = with_host(facts, name, endpoint=seen)
-    assert "is a local address on every control plane" in messages_of(facts, "kubelets-via-endpoint")[0]
+    golden.check(messages_of(facts, "kubelets-via-endpoint")[0])
     assert not may_use_endpoint(facts)
 
 
@@ -207,8 +200,7 @@ def test_an_unknown_endpoint_is_reported() -> None:
     facts = sample_facts()
     facts = replace(facts, hosts={**facts.hosts, "cp2": Unknown("timed out")})
     (found,) = messages_of(with_host(facts, "cp3", endpoint=Unknown("no admin.conf")), "kubelets-via-endpoint")
-    assert found.startswith("cp2: kubeadm takes a minute or two longer")
-    assert found.endswith("from this node: timed out")
+    golden.check(found, "cp2")
     assert not may_use_endpoint(facts)
 
 
@@ -222,7 +214,7 @@ def test_one_restart_says_why_kubeadm_restarts_each_program() -> None:
         facts = with_host(facts, node.name, rendered=rendered)
     assert found(facts) == []
     local = replace(_seen(facts, "cp2"), kubelet="127.0.0.1:8443")
-    assert "the kubelet of cp2 uses 127.0.0.1:8443" in found(with_host(facts, "cp2", endpoint=local))[0]
+    golden.check(found(with_host(facts, "cp2", endpoint=local))[0], "cp2", "127.0.0.1:8443")
     gate = ComponentFlags(component="kubeadm", place="kubeadm-config", off=("ControlPlaneKubeletLocalMode",))
     config = replace(facts.kubeadm_config, given=(gate,))
     assert "disables ControlPlaneKubeletLocalMode" in found(replace(facts, kubeadm_config=config))[0]
@@ -231,7 +223,7 @@ def test_one_restart_says_why_kubeadm_restarts_each_program() -> None:
     (one_hop,) = messages_of(
         facts, "one-restart", Version.parse("v1.33.9"), one_restart=True, intermediate_versions=stops
     )
-    assert "one at a time in the upgrade to v1.32.13: before v1.33" in one_hop
+    golden.check(one_hop, "v1.32.13", "v1.33")
     assert "kubeadm is missing" in found(with_host(facts, "cp1", rendered=Unknown("kubeadm is missing")))[0]
 
 

@@ -13,6 +13,7 @@ from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.kubeadm_config import Broken
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
+from tests.support import golden
 from tests.support.checks import TARGET, results_of, with_add_ons
 from tests.support.sample_facts import sample_facts
 
@@ -54,9 +55,7 @@ def test_a_later_hop_may_have_to_migrate_the_corefile() -> None:
     """Kubeadm 1.35 finds the CoreDNS that it would install. kubeadm 1.36 finds another one."""
     facts = _dns(sample_facts(), STRANGE, "r/coredns:v1.13.1")
     assert not results_of(facts, "coredns-migratable", "v1.35.4")
-    assert results_of(facts, "coredns-migratable", "v1.36.3") == [
-        "blocker kubeadm v1.36 cannot migrate these parts of the Corefile: template, forward bogus"
-    ]
+    golden.check(results_of(facts, "coredns-migratable", "v1.36.3"), "blocker", "v1.36")
 
 
 @pytest.mark.parametrize(
@@ -82,7 +81,7 @@ def test_a_coredns_version_that_kubeadm_cannot_upgrade_blocks(image: str, blocks
 def test_a_cluster_without_coredns_needs_a_waiver() -> None:
     facts = with_add_ons(sample_facts(), corefile=None, dns_images=())
     (check_result,) = blockers(run_checks(facts, CheckContext(TARGET)))
-    assert "so that kubeadm does not install CoreDNS as well" in str(check_result)
+    golden.check(str(check_result), "CoreDNS")
     assert not blockers(run_checks(facts, CheckContext(TARGET), {"coredns-migratable"}))
 
 
@@ -92,7 +91,4 @@ def test_unknown_facts_about_coredns_are_reported() -> None:
         (found,) = results_of(with_add_ons(facts, **changes), "coredns-migratable")
         assert found.startswith("warn could not")
     assert "blocker 2 Deployments" in results_of(_dns(facts, PLAIN, "a:v1.12.1", "b:v1.12.1"), "coredns-migratable")[0]
-    assert (
-        "blocker kubeadm cannot read"
-        in results_of(with_add_ons(facts, corefile=Broken(why="x")), "coredns-migratable")[0]
-    )
+    golden.check(results_of(with_add_ons(facts, corefile=Broken(why="x")), "coredns-migratable")[0], "blocker")

@@ -20,6 +20,7 @@ from kubectl_upgrade.rules import known_minors
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
+from tests.support import golden
 from tests.support.checks import held_to_declaration
 from tests.support.sample_facts import sample_facts
 from tools.checks_page import PUBLISHED, page
@@ -68,5 +69,5 @@ def test_an_undeclared_fact_cannot_be_read() -> None:
     def careless(facts: Facts, _: CheckContext) -> Iterator[Finding]:
         yield Finding(Level.INFO, f"{len(facts.nodes)} nodes of {facts.uid}")
 
-    with pytest.raises(AssertionError, match="careless reads uid, but does not declare it"):
+    with golden.raises(AssertionError):
         list(held_to_declaration(careless)(sample_facts(), CheckContext(Version.parse("v1.35.4"))))

@@ -13,6 +13,7 @@ from kubectl_upgrade.model.etcd import EtcdEndpoint
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
+from tests.support import golden
 from tests.support.checks import (
     TARGET,
     findings_of,
@@ -27,19 +28,17 @@ from tests.support.sample_facts import sample_facts
 
 
 def test_two_etcd_members_block_and_a_single_one_is_mentioned() -> None:
-    assert messages_of(sample_facts(control_planes=2), "quorum") == [
-        "with 2 members, etcd loses quorum when one of them stops"
-    ]
-    assert "the API is unavailable" in messages_of(sample_facts(control_planes=1), "quorum")[0]
+    golden.check(messages_of(sample_facts(control_planes=2), "quorum"))
+    golden.check(messages_of(sample_facts(control_planes=1), "quorum")[0])
     assert not blockers(run_checks(sample_facts(control_planes=1), CheckContext(TARGET)))
 
 
 def test_an_unhealthy_etcd_blocks_and_cannot_be_waived() -> None:
     facts = with_etcd(sample_facts(), "cp2", alarms=("NOSPACE on 2",))
-    assert results_of(facts, "etcd-healthy") == ["blocker etcd is not healthy: cp2: etcd has the alarm NOSPACE on 2"]
+    golden.check(results_of(facts, "etcd-healthy"), "blocker", "cp2")
     assert [j.check for j in blockers(run_checks(facts, CheckContext(TARGET), {"etcd-healthy"}))] == ["etcd-healthy"]
     behind = with_etcd(sample_facts(), "cp3", raft_applied_index=-9000)
-    assert "cp3: etcd is 9100 entries behind" in results_of(behind, "etcd-healthy")[0]
+    golden.check(results_of(behind, "etcd-healthy")[0], "cp3", "9100")
 
 
 def test_silent_etcd_members_do_not_hide_problems_of_others() -> None:
@@ -137,7 +136,7 @@ def test_an_etcd_member_too_old_for_the_next_etcd_is_reported(cluster: str, targ
 def test_an_old_etcd_member_is_reported_with_a_fix() -> None:
     facts = with_etcd_versions(sample_facts(version="v1.33.9"), cp1="3.5.24")
     (found,) = findings_of(facts, "etcd-minimum", "v1.34.4")
-    assert found.message.startswith("etcd is at 3.5.24, but the upgrade to v1.34 requires 3.5.26 first: ")
+    golden.check(found.message, "3.5.24", "v1.34", "3.5.26")
     assert "etcd.local.imageTag to 3.5.32-0" in found.fix
     assert "https://etcd.io/" in found.fix
     assert blockers(run_checks(facts, CheckContext(Version.parse("v1.34.4"))))
@@ -148,7 +147,7 @@ def test_two_required_etcd_versions_are_both_reported() -> None:
     facts = with_etcd_versions(sample_facts(version="v1.33.9"), cp1="3.5.24")
     first, second, *others = findings_of(facts, "etcd-minimum", "v1.37.1")
     assert "v1.34" in first.message
-    assert second.fix.startswith("upgrade the cluster to the minor version before v1.37 first")
+    golden.check(second.fix, "v1.37")
     assert {finding.node for finding in others} == {"cp2", "cp3"}, "their 3.6.5 is too old for 3.7 too"
 
 

@@ -20,6 +20,7 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
+from tests.support import golden
 from tests.support.checks import findings_of, found, free_space, host_of, levels_of, with_host, with_system
 from tests.support.sample_facts import sample_facts
 
@@ -58,9 +59,7 @@ def test_folders_on_one_file_system_add_up() -> None:
     etcd = replace(etcd, db_size=100 << 20)
     facts = with_system(with_host(facts, "cp1", etcd=etcd), "cp1", free_space=single)
     needs = "packages 280, images 450, copies of etcd 264"
-    assert found(facts, "disk-room") == [
-        ("blocker", f"cp1: the file system / has 993 MiB free, but the upgrade needs 994 MiB ({needs})")
-    ]
+    golden.check(found(facts, "disk-room"), needs, "blocker", "cp1")
     just = tuple(replace(room, mib=994) for room in single)
     assert found(with_system(facts, "cp1", free_space=just), "disk-room") == []
 
@@ -81,14 +80,14 @@ def test_too_little_disk_space_is_reported(node: str, folder: str, least: int) -
     assert found(with_system(facts, node, free_space=free_space(**{folder: least})), "disk-room") == []
     ((level, message),) = found(with_system(facts, node, free_space=free_space(**{folder: least - 1})), "disk-room")
     assert level == "blocker"
-    assert f"has {least - 1} MiB free, but the upgrade needs {least} MiB " in message
+    golden.check(message, least - 1, least)
 
 
 def test_backups_of_several_hops_add_up() -> None:
     facts = with_system(sample_facts(), "cp1", free_space=free_space(images=899))
     findings = [str(f.message) for f in findings_of(facts, "disk-room", "v1.36.3")]
     assert len(findings) == 1
-    assert "899 MiB free, but the upgrade needs 900 MiB (images 900)" in findings[0]
+    golden.check(findings[0], "899", "900")
 
 
 def test_a_worker_needs_no_space_for_etcd() -> None:
@@ -126,7 +125,7 @@ def test_swap_that_the_kubelet_will_refuse_is_reported(config: Any, *, fails: bo
 def test_a_maintenance_restarts_the_kubelet_with_its_present_file() -> None:
     facts = with_system(replace(sample_facts(), fail_swap_on=False), "w1", swaps=("/swapfile",))
     (finding,) = findings_of(facts, "swap", same_version=True)
-    assert finding.fix.endswith("set failSwapOn to false in /var/lib/kubelet/config.yaml")
+    golden.check(finding.fix, "failSwapOn", "/var/lib/kubelet/config.yaml")
     assert (
         findings_of(with_host(facts, "w1", kubelet_config=KubeletConfig(values=ALLOWED)), "swap", same_version=True)
         == []
@@ -176,7 +175,7 @@ async def test_this_machines_clock_does_not_count() -> None:
     assert level == "info"
     assert message.startswith(("this machine's clock is 599 s behind", "this machine's clock is 600 s behind"))
     ((level, message),) = found(await _gather({}, here=-600), "clock-skew")
-    assert "s ahead of the control planes" in message
+    golden.check(message)
 
 
 def test_a_slow_round_trip_proves_nothing() -> None:
@@ -258,4 +257,4 @@ def test_nodes_with_the_same_old_kernel_share_one_line() -> None:
     old = {name: {"kernel": "4.18.0"} for name in ("cp1", "w1", "w2")}
     (found,) = findings_of(sample_facts(version="v1.32.9", nodes=old), "kernel", "v1.33.9")
     assert found.node is None
-    assert found.message.startswith("kernel 4.18.0 on cp1, w1, w2 is older than 4.19: kubeadm 1.33 rejects it")
+    golden.check(found.message, "cp1", "w1", "w2")

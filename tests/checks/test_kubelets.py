@@ -11,6 +11,7 @@ from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.facts.kubelet_config import fields
 from kubectl_upgrade.model.configuration import Difference, KubeletSettings
 from kubectl_upgrade.model.kubelet_config import KubeletConfig, ManagerState, Setting
+from tests.support import golden
 from tests.support.checks import findings_of, results_of, with_host, with_system
 from tests.support.sample_facts import sample_facts
 
@@ -54,7 +55,7 @@ def test_the_memory_manager_has_a_state_of_its_own() -> None:
     facts = with_host(facts, "w1", kubelet_config=KubeletConfig(managers=(NONE, MEMORY)))
     (finding,) = findings_of(facts, "kubelet-state")
     assert finding.node == "w1"
-    assert finding.fix.startswith("set `memoryManagerPolicy: None` in /etc/kubernetes/patches/")
+    golden.check(finding.fix, "memoryManagerPolicy", "/etc/kubernetes/patches/")
 
 
 def test_a_configuration_file_that_is_not_kubeadms_is_named_once() -> None:
@@ -108,4 +109,4 @@ def test_a_reconfiguration_checks_the_state_files_too() -> None:
     facts = with_host(facts, "w1", kubelet_config=KubeletConfig(managers=(NONE,)))
     context = CheckContext(facts.kubeadm_config.kubernetes_version, same_version=True, reconfigures=True)
     (blocker,) = [one for one in blockers(run_checks(facts, context)) if one.check == "kubelet-state"]
-    assert "would get cpuManagerPolicy: static" in str(blocker)
+    golden.check(str(blocker), "cpuManagerPolicy")

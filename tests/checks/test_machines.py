@@ -10,6 +10,7 @@ from kubectl_upgrade.checks.base import Finding, Level
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.machines import DeploymentObject, Machines, NodeOwner, Rollout
 from kubectl_upgrade.model.versions import Version
+from tests.support import golden
 from tests.support.checks import TARGET, findings_of
 from tests.support.sample_facts import sample_facts
 
@@ -53,13 +54,13 @@ def test_unreadable_machines_block() -> None:
     (finding,) = found(sample_facts(), unread=("machines.cluster.k8s.io: this identity may not list them",))
     assert finding.level is Level.BLOCKER
     assert finding.waivable
-    assert "this identity may not list them" in finding.message
+    golden.check(finding.message)
 
 
 def test_a_paused_deployment_or_cluster_blocks() -> None:
     (finding,) = found(sample_facts(), deployments=(deployment(paused="its Cluster prod/prod"),))
     assert finding.level is Level.BLOCKER
-    assert "paused by its Cluster prod/prod" in finding.message
+    golden.check(finding.message, "prod/prod")
     assert found(sample_facts(), deployments=(deployment(paused="it", version=TARGET),)) == []
 
 
@@ -82,15 +83,15 @@ def test_unusual_machine_deployments_are_reported_without_blocking() -> None:
 def test_deployments_of_unclear_ownership_are_left_alone() -> None:
     (finding,) = found(sample_facts(), elsewhere={"MachineDeployment prod/md-0": "no Machine of it is a node here"})
     assert finding.level is Level.INFO
-    assert finding.message == "MachineDeployment prod/md-0 is not upgraded: no Machine of it is a node here"
+    golden.check(finding.message, "MachineDeployment", "prod/md-0")
 
 
 def test_nodes_that_no_deployment_replaces_are_reported() -> None:
     owners = {"w1": owner(owner="MachineSet/old", deployment=""), "w2": owner(here=False, deployment="")}
     findings = found(sample_facts(), owners=owners)
     assert [finding.level for finding in findings] == [Level.WARN, Level.WARN]
-    assert "not upgraded: w1, managed by MachineSet/old" in findings[0].message
-    assert "which has no Machine in this cluster's API" in findings[1].message
+    golden.check(findings[0].message, "w1", "MachineSet/old")
+    golden.check(findings[1].message)
 
 
 def test_a_node_whose_kubelet_would_be_too_old_blocks_without_a_waiver() -> None:
@@ -109,10 +110,7 @@ def test_a_control_plane_that_cluster_api_manages_blocks() -> None:
     owners = {"cp2": owner(machine="fleet/cp-2", owner="KubeadmControlPlane/prod", here=False, deployment="")}
     (finding,) = found(sample_facts(), "managed-control-plane", owners=owners)
     assert (finding.level, finding.node) == (Level.BLOCKER, "cp2")
-    assert (
-        "upgrade it with Cluster API (in the management cluster): change the version of KubeadmControlPlane/prod"
-        in finding.fix
-    )
+    golden.check(finding.fix, "KubeadmControlPlane/prod")
     assert CHECKS["managed-control-plane"].mandatory
 
 
@@ -125,6 +123,6 @@ def test_a_control_plane_machine_without_a_controller_is_reported() -> None:
 def test_machines_that_are_deleted_without_a_drain_are_reported() -> None:
     (finding,) = found(sample_facts(), deployments=(deployment(drained=False),))
     assert finding.level is Level.WARN
-    assert "without draining or deleting their Nodes" in finding.message
+    golden.check(finding.message)
     assert "externalManagedControlPlane" in finding.fix
     assert found(sample_facts(), deployments=(deployment(drained=False, version=TARGET),)) == []

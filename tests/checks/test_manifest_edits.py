@@ -11,6 +11,7 @@ from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
 from kubectl_upgrade.model.configuration import Difference, Rendered, component_flags
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
+from tests.support import golden
 from tests.support.checks import findings_of, results_of, with_host
 from tests.support.sample_facts import sample_facts
 
@@ -105,5 +106,5 @@ def test_flags_of_a_wrapped_command_are_not_kept():
 def test_manifests_that_cannot_be_compared_block():
     facts = with_host(facts_with(skipped="no such version"), "cp2", rendered=Unknown("no such version"))
     (found,) = results_of(facts, CHECK, TARGET)
-    assert found.startswith("blocker cp1, cp2: kubeadm cannot render the static pod manifests for comparison")
+    golden.check(found, "blocker", "cp1", "cp2")
     assert found.endswith("no such version")

@@ -15,6 +15,7 @@ from kubectl_upgrade.model.configuration import ConfiguredPaths
 from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.facts import Facts, Kubeadm
 from kubectl_upgrade.model.unknown import Unknown
+from tests.support import golden
 from tests.support.checks import TARGET, findings_of, host_of, messages_of, with_add_ons, with_host
 from tests.support.sample_facts import sample_facts
 
@@ -29,21 +30,18 @@ def test_an_unreachable_node_is_reported_with_a_command_to_try():
 def test_a_node_that_does_not_answer_blocks() -> None:
     facts = sample_facts()
     facts = replace(facts, hosts={**facts.hosts, "w1": Unknown("Connection refused")})
-    assert messages_of(facts, "nodes-reachable") == ["w1: not reachable over ssh: Connection refused"]
+    golden.check(messages_of(facts, "nodes-reachable"), "w1")
 
 
 def test_a_control_plane_without_facts_blocks() -> None:
     facts = sample_facts()
     hosts = {name: host for name, host in facts.hosts.items() if name != "cp2"}
-    assert messages_of(replace(facts, hosts=hosts), "nodes-reachable") == ["cp2: was not probed over ssh"]
+    golden.check(messages_of(replace(facts, hosts=hosts), "nodes-reachable"), "cp2")
 
 
 def test_shared_and_missing_addresses_are_reported() -> None:
     facts = sample_facts(nodes={"w1": {"internal_ip": ""}, "w2": {"internal_ip": "10.0.0.11"}})
-    assert messages_of(facts, "node-addresses") == [
-        "w1: the Node has no InternalIP",
-        "w2: has the same InternalIP 10.0.0.11 as cp1",
-    ]
+    golden.check(messages_of(facts, "node-addresses"), "w1", "w2", "cp1")
 
 
 def test_a_virtual_ip_is_not_a_nodes_address() -> None:
@@ -53,7 +51,7 @@ def test_a_virtual_ip_is_not_a_nodes_address() -> None:
     assert "--node-ip=ADDRESS" in finding.fix
     gone = sample_facts(nodes={"cp1": shared, "cp2": shared | {"ready": False}})
     (finding,) = findings_of(gone, "node-addresses")
-    assert finding.fix == "delete the Node whose machine no longer exists (not Ready: cp2)"
+    golden.check(finding.fix, "cp2")
 
 
 def test_a_node_that_reports_a_virtual_ip_as_its_address_is_mentioned() -> None:
@@ -77,9 +75,7 @@ def test_a_node_that_reports_a_virtual_ip_as_its_address_is_mentioned() -> None:
 def test_an_address_that_does_not_lead_to_the_node_is_reported(address: str) -> None:
     """A kubelet writes its own Node's addresses."""
     facts = sample_facts(nodes={"w1": {"internal_ip": address}})
-    assert messages_of(facts, "node-addresses") == [
-        f"w1: the InternalIP {address} is not a valid address for a remote node"
-    ]
+    golden.check(messages_of(facts, "node-addresses"), address, "w1", "InternalIP")
 
 
 def test_a_machine_that_is_another_node_blocks() -> None:
@@ -89,9 +85,9 @@ def test_a_machine_that_is_another_node_blocks() -> None:
     facts = with_host(facts, "w2", identity=Identity(user="system:node:w2", authorities=("sha256:" + "b" * 64,)))
     facts = with_host(facts, "cp2", identity=Unknown("no /etc/kubernetes/kubelet.conf on this node"))
     cp2, w1, w2 = messages_of(facts, "node-identity")
-    assert "its identity could not be read: no /etc/kubernetes/kubelet.conf" in cp2
-    assert "w1: could not verify that the machine at 10.0.0.14 is this node: it is another node" in w1
-    assert "it belongs to another cluster" in w2
+    golden.check(cp2, "/etc/kubernetes/kubelet.conf")
+    golden.check(w1, "w1", "10.0.0.14")
+    golden.check(w2)
     assert {"node-identity"} <= {
         check_result.check for check_result in blockers(run_checks(facts, CheckContext(TARGET)))
     }
@@ -144,8 +140,8 @@ def test_a_machine_that_contradicts_its_nodes_role_is_reported() -> None:
     facts = with_host(facts, "w1", kubeadm=replace(host.kubeadm, initialised=False, control_plane=True))
     found = messages_of(facts, "nodes-initialised")
     assert len(found) == 2
-    assert "w1: was not joined by kubeadm" in found[0]
-    assert "lacks the control plane label" in found[1]
+    golden.check(found[0], "w1")
+    golden.check(found[1])
 
 
 @pytest.mark.parametrize(
@@ -167,4 +163,4 @@ def test_everything_that_apply_will_ask_must_answer_now(changes: dict[str, Any],
 def test_an_etcd_outside_static_pods_has_a_fix() -> None:
     facts = with_host(sample_facts(), "cp1", etcd=Unknown("no /etc/kubernetes/manifests/etcd.yaml on this node"))
     (finding,) = findings_of(facts, "node-answers")
-    assert "etcd.external with its endpoints" in finding.fix
+    golden.check(finding.fix, "etcd.external")

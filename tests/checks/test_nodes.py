@@ -24,12 +24,13 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.store import NODES
 from kubectl_upgrade.simulation.world import simulated_world
+from tests.support import golden
 from tests.support.checks import TARGET, findings_of, found, host_of, messages_of, results_of, with_host, with_system
 from tests.support.sample_facts import sample_facts
 
 
 def test_a_node_that_is_not_ready_is_reported() -> None:
-    assert messages_of(sample_facts(nodes={"w2": {"ready": False}}), "nodes-ready") == ["w2: is not Ready"]
+    golden.check(messages_of(sample_facts(nodes={"w2": {"ready": False}}), "nodes-ready"), "w2")
 
 
 @pytest.mark.parametrize(
@@ -69,7 +70,7 @@ def test_a_kubelet_that_another_check_reports_is_not_repeated() -> None:
     facts = sample_facts(nodes={"w1": {"ready": False}})
     for name in ("w1", "w2", "cp1"):
         facts = with_host(facts, name, kubelet=Unknown("no systemd"))
-    assert found(facts, "kubelet-steady") == [("blocker", "w2: could not query the kubelet: no systemd")]
+    golden.check(found(facts, "kubelet-steady"), "blocker", "w2")
 
 
 @pytest.mark.parametrize(
@@ -97,11 +98,9 @@ def test_a_hostname_that_differs_from_the_node_blocks(
 def test_nodes_cordoned_by_others_are_reported() -> None:
     own = "upgrade-cp.node-restriction.kubernetes.io/cordoned-by"
     facts = sample_facts(nodes={"w1": {"cordoned": True}, "cp1": {"cordoned": True, "annotations": {own: "12345678"}}})
-    assert results_of(facts, "cordoned-nodes", short_run_id="12345678") == [
-        "info these nodes are already cordoned, and will stay cordoned after the upgrade: w1"
-    ]
+    golden.check(results_of(facts, "cordoned-nodes", short_run_id="12345678"), "info", "w1")
     all_of_them = sample_facts(nodes={name: {"cordoned": True} for name in ("w1", "w2")})
-    assert results_of(all_of_them, "cordoned-nodes")[0].startswith("warn these nodes are already cordoned")
+    golden.check(results_of(all_of_them, "cordoned-nodes")[0], "warn")
 
 
 def test_left_out_workers_are_reported_and_not_counted_as_drained() -> None:
@@ -110,7 +109,7 @@ def test_left_out_workers_are_reported_and_not_counted_as_drained() -> None:
     assert "w2" not in {node.name for node in context.drained(facts.nodes)}
     (finding,) = CHECKS["left-out-workers"].judge(facts, context)
     assert finding.level is Level.INFO
-    assert finding.message == "the plan excludes 1 worker: w2 (v1.34.4)"
+    golden.check(finding.message, "w2", "v1.34.4")
     assert findings_of(facts, "left-out-workers") == []
 
 
@@ -133,9 +132,7 @@ def test_a_worker_that_is_off_is_reported_and_does_not_block():
     assert blockers(check_results) == ()
     warnings = [str(check_result) for check_result in check_results if check_result.result == "warn"]
     assert len(warnings) == 1
-    assert warnings[0].startswith(
-        "left-out-workers: w2: is not Ready and is excluded from the plan (delete the Node if"
-    )
+    golden.check(warnings[0], "w2", "left-out-workers")
 
 
 def test_a_worker_that_is_off_may_be_too_old():
@@ -151,7 +148,7 @@ def test_an_unhealthy_worker_that_answers_is_not_off():
     facts = sample_facts(workers=2, nodes={"w2": {"ready": False}})
     assert left_out_of(facts, Selection()) == frozenset()
     (finding,) = findings_of(facts, "nodes-ready")
-    assert finding.fix.endswith("or plan without it: --exclude w2")
+    golden.check(finding.fix, "--exclude", "w2")
 
 
 def test_workers_block_when_none_of_them_answers():
@@ -255,7 +252,8 @@ def test_kubeadms_job_may_run_on_windows(changes: dict[str, Any], target: str, *
 
 def test_windows_workers_are_the_only_finding() -> None:
     (finding,) = findings_of(with_windows(), "windows-workers")
-    assert (finding.level.value, finding.message) == ("info", "Windows nodes are not upgraded: w2 (v1.34.4)")
+    assert finding.level.value == "info"
+    golden.check(finding.message, "w2", "v1.34.4")
     others = [
         j
         for j in run_checks(with_windows(), CheckContext(TARGET))

@@ -10,6 +10,7 @@ from kubectl_upgrade.checks import blockers, run_checks
 from kubectl_upgrade.checks.base import CheckContext, Level
 from kubectl_upgrade.model.records import RunRecord, UnitRecord
 from kubectl_upgrade.model.system import KeptDirectory, Packages
+from tests.support import golden
 from tests.support.checks import TARGET, findings_of, found, messages_of, with_host, with_system
 from tests.support.sample_facts import sample_facts
 
@@ -40,7 +41,7 @@ def test_another_runs_fence_blocks_even_when_forced() -> None:
     held = RunRecord(run="12345678" * 4, epoch=2, owner="0" * 16, units=())
     facts = with_host(sample_facts(), "cp2", run=held)
     (found,) = blockers(run_checks(facts, CheckContext(TARGET), {"no-upgrade-in-process"}))
-    assert "cp2: is fenced by run 12345678 " in str(found)
+    golden.check(str(found), "12345678", "cp2")
     assert "abort --run 12345678 PLAN" in str(found)
     assert not blockers(run_checks(facts, CheckContext(TARGET, "12345678")))
 
@@ -51,21 +52,16 @@ OTHER = "0123456789abcdef" * 2
 def test_leftover_folders_of_a_run_are_reported() -> None:
     kept = (KeptDirectory(run=OTHER, holds=False), KeptDirectory(run="f" * 32, holds=True))
     facts = with_system(sample_facts(), "w1", kept=kept)
-    assert found(facts, "leftovers") == [
-        ("info", f"w1: run 01234567 left the directory /var/lib/upgrade-cp/keep-{OTHER} behind"),
-        ("warn", "w1: run ffffffff was interrupted before it restored the package holds"),
-    ]
+    golden.check(found(facts, "leftovers"), OTHER, "01234567", "ffffffff")
     assert [level for level, _ in found(facts, "leftovers", short_run_id="ffffffff")] == ["info"]
 
 
-@pytest.mark.parametrize(
-    ("family", "command"), [("apt", "xargs apt-mark hold <"), ("dnf", "xargs dnf versionlock add <")]
-)
-def test_holds_that_were_lost_are_put_back_in_the_familys_way(family: str, command: str) -> None:
+@pytest.mark.parametrize("family", ["apt", "dnf"])
+def test_holds_that_were_lost_are_put_back_in_the_familys_way(family: str) -> None:
     facts = with_system(sample_facts(), "w1", kept=(KeptDirectory(run="f" * 32, holds=True),))
     packages = Packages(family=family, repository="none", held=(), installed={})
     (finding,) = findings_of(with_host(facts, "w1", packages=packages), "leftovers")
-    assert command in finding.fix
+    golden.check(finding.fix)
 
 
 def test_a_running_action_without_a_fence_blocks() -> None:
@@ -77,6 +73,6 @@ def test_a_running_action_without_a_fence_blocks() -> None:
     (finding,) = findings_of(facts, "leftovers")
     assert finding.level is Level.BLOCKER
     assert not finding.waivable
-    assert finding.message == "kubeadm-apply of run 01234567 is still running, although that run's fence is gone"
+    golden.check(finding.message, "01234567", "kubeadm-apply")
     # with a fence it belongs to that run, which the check no-upgrade-in-process reports
     assert found(with_host(facts, "cp1", run=replace(record, run=OTHER)), "leftovers") == []

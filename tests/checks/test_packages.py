@@ -17,6 +17,7 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import needed_images
 from kubectl_upgrade.world import FactOutput
+from tests.support import golden
 from tests.support.checks import TARGET, found, host_of, with_host, with_system
 from tests.support.sample_facts import sample_facts
 
@@ -24,13 +25,11 @@ from tests.support.sample_facts import sample_facts
 def test_a_package_lock_that_is_held_for_long_warns() -> None:
     lock = PackageLock(file="/var/lib/dpkg/lock", pid=7, seconds=40, program="apt-get")
     facts = with_system(sample_facts(), "w1", locks=(lock,))
-    assert found(facts, "package-lock") == [
-        ("info", "w1: apt-get (pid 7) holds /var/lib/dpkg/lock; steps wait up to 5 min for the lock")
-    ]
+    golden.check(found(facts, "package-lock"), "5 min", "info", "w1")
     facts = with_system(facts, "w1", locks=(lock, replace(lock, pid=8, seconds=3600, program="unattended-upgr")))
     ((level, message),) = found(facts, "package-lock")
     assert level == "warn"
-    assert "unattended-upgr (pid 8) holds /var/lib/dpkg/lock and has been running for 60 min" in message
+    golden.check(message, "60 min", "unattended-upgr", "/var/lib/dpkg/lock")
 
 
 def test_broken_packages_during_an_installation_only_warn() -> None:
@@ -45,9 +44,7 @@ def test_package_holds_share_one_line() -> None:
     assert isinstance(packages, Packages)
     facts = with_host(facts, "w1", packages=replace(packages, held=("kubeadm", "kubectl", "cri-tools")))
     where = "on w1: cri-tools, kubectl; on every node: kubeadm; on 4 of 5 nodes: kubelet"
-    assert found(facts, "package-holds") == [
-        ("info", f"held {where}; the packages are upgraded despite the hold, which is then restored")
-    ]
+    golden.check(found(facts, "package-holds"), where, "info")
     for name in facts.hosts:
         facts = with_host(facts, name, packages=replace(packages, held=()))
     assert found(facts, "package-holds") == []
@@ -96,7 +93,7 @@ def test_binaries_need_a_download_source_and_image_based_systems_are_unsupported
 def test_a_problem_of_several_nodes_is_reported_once() -> None:
     packages = Packages(family="binary", repository="none", held=(), installed={}, trouble="there is no such file")
     facts = with_host(with_host(sample_facts(), "w1", packages=packages), "w2", packages=packages)
-    assert found(facts, "os-supported") == [("blocker", "w1, w2: there is no such file")]
+    golden.check(found(facts, "os-supported"), "blocker", "w1", "w2")
 
 
 def test_dpkg_problems_do_not_matter_where_kubernetes_is_no_package() -> None:
@@ -110,9 +107,7 @@ def test_dpkg_problems_do_not_matter_where_kubernetes_is_no_package() -> None:
 
 def test_packages_that_cannot_be_read_block() -> None:
     facts = with_host(sample_facts(), "w1", packages=Unknown("several apt sources"))
-    assert found(facts, "os-supported") == [
-        ("blocker", "w1: could not read the installed packages: several apt sources")
-    ]
+    golden.check(found(facts, "os-supported"), "blocker", "w1")
 
 
 DATA = Path(__file__).parents[1] / "data" / "facts"
@@ -164,11 +159,11 @@ def test_apply_does_not_ask_again() -> None:
 @pytest.mark.parametrize(
     ("case", "level", "expected"),
     [
-        ("lagging", "blocker", "the repository does not offer v1.35.4; its newest v1.35 is v1.35.3"),
-        ("half", "blocker", "the repository offers kubeadm v1.35.4, but not kubelet v1.35.4"),
-        ("unbelieved", "blocker", "the package repository cannot be used for v1.35: GPG error: "),
-        ("silent", "warn", "could not check whether the repository offers v1.35.4: no answer within 8 s"),
-        ("one-for-all", "warn", "v1.35.4 is not in the node's package lists, which may be out of date"),
+        ("lagging", "blocker", "v1.35.3"),
+        ("half", "blocker", "v1.35.4"),
+        ("unbelieved", "blocker", "v1.35"),
+        ("silent", "warn", "8 s"),
+        ("one-for-all", "warn", "v1.35.4"),
     ],
 )
 def test_a_repository_without_the_target_is_reported(healthy: Facts, case: str, level: str, expected: str) -> None:
@@ -176,14 +171,14 @@ def test_a_repository_without_the_target_is_reported(healthy: Facts, case: str, 
         with_facts(healthy, "w2", offers=recorded("offers", case)), "packages-offered"
     )
     assert (result, node) == (level, "w2")
-    assert message.startswith(expected)
+    golden.check(message, expected)
 
 
 def test_nodes_with_the_same_problem_share_one_line(healthy: Facts) -> None:
     facts = with_facts(healthy, *ALL, offers=recorded("offers", "lagging"))
     ((_, node, message),) = findings(facts, "packages-offered")
     assert node is None
-    assert message.startswith("cp1, cp2, cp3, w1, w2: the repository does not offer v1.35.4")
+    golden.check(message, "cp1", "cp2", "cp3")
 
 
 def test_a_node_that_could_not_ask_is_reported(healthy: Facts) -> None:
@@ -215,25 +210,25 @@ def test_control_planes_need_the_versions_in_between_too(healthy: Facts) -> None
     context = CheckContext(Version.parse("v1.35.4"), intermediate_versions=(Version.parse("v1.34.9"),))
     ((level, node, message),) = findings(healthy, "packages-offered", context)
     assert (level, node) == ("warn", None)
-    assert message.startswith("cp1, cp2, cp3: v1.34.9 is not in the node's package lists")
+    golden.check(message, "cp1", "cp2", "cp3")
 
 
 @pytest.mark.parametrize(
     ("case", "level", "expected"),
     [
-        ("lagging-mirror", "blocker", "no registry has registry.k8s.io/kube-scheduler:v1.35.4: "),
-        ("guarded", "info", "not checked, because only the container runtime has the registry credentials for"),
+        ("lagging-mirror", "blocker", "registry.k8s.io/kube-scheduler:v1.35.4"),
+        ("guarded", "info", "credentials"),
         (
             "nobody-answers",
             "warn",
-            "could not check whether the node can pull registry.k8s.io/kube-apiserver:v1.35.4, ",
+            "registry.k8s.io/kube-apiserver:v1.35.4",
         ),
     ],
 )
 def test_a_registry_without_an_image_is_reported(healthy: Facts, case: str, level: str, expected: str) -> None:
     ((result, node, message),) = findings(with_facts(healthy, "cp2", images=recorded("images", case)), "images-offered")
     assert (result, node) == (level, "cp2")
-    assert message.startswith(expected)
+    golden.check(message, expected)
 
 
 def test_images_of_an_unknown_minor_are_reported_once(healthy: Facts) -> None:
@@ -242,13 +237,7 @@ def test_images_of_an_unknown_minor_are_reported_once(healthy: Facts) -> None:
         image: recorded("images", "all-offered").popitem()[1] for image in needed_images(healthy.kubeadm_config, later)
     }
     facts = with_facts(healthy, "cp1", "cp2", "cp3", images=images)
-    assert findings(facts, "images-offered", CheckContext(later)) == [
-        (
-            "info",
-            None,
-            "this version of upgrade-cp does not know which coredns and etcd and pause images kubeadm v1.35.99 uses",
-        )
-    ]
+    golden.check(findings(facts, "images-offered", CheckContext(later)), "info", "v1.35.99")
 
 
 DROP_IN = "/usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf"
@@ -262,10 +251,7 @@ def test_changed_files_of_packages_are_reported() -> None:
         facts = with_host(facts, node, changed_files=(DROP_IN, "/usr/bin/kubeadm"))
     (unit, program) = found(facts, "changed-files")
     assert unit[0] == "blocker"
-    assert unit[1].startswith(
-        "w1, w2: files of the Kubernetes packages were modified, and the new packages will overwrite them"
-    )
-    assert unit[1].endswith(f"without the changes in {DROP_IN}")
+    golden.check(unit[1], "w1", "w2", DROP_IN)
     assert (program[0], program[1].endswith("overwrite them: /usr/bin/kubeadm")) == ("warn", True)
     ((level, _),) = found(with_host(sample_facts(), "w1", changed_files=Unknown("it hangs")), "changed-files")
     assert level == "warn"

@@ -38,9 +38,7 @@ def test_a_node_with_rpm_needs_cpio() -> None:
 def test_noexec_blocks_a_change_of_version() -> None:
     assert results_of(sample_facts(), "noexec-mount") == []
     facts = with_system(sample_facts(), "w1", noexec_mount="/var")
-    assert results_of(facts, "noexec-mount") == [
-        "blocker w1: /var is mounted with noexec, so the new kubeadm and kubelet cannot run in /var/lib/upgrade-cp"
-    ]
+    golden.check(results_of(facts, "noexec-mount"), "blocker", "w1", "/var")
     assert results_of(facts, "noexec-mount", same_version=True) == []
 
 

@@ -13,6 +13,7 @@ from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.kubelet_config import KubeletConfig
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
+from tests.support import golden
 from tests.support.checks import findings_of, host_of, results_of, with_host
 from tests.support.sample_facts import sample_facts
 
@@ -52,9 +53,9 @@ def test_each_difference_is_told_once_for_all_its_nodes() -> None:
     for node in ("w1", "w2"):
         facts = with_kubelet(facts, node, Difference(what="kubelet/maxPods", now="110", later="200"))
     manifests, kubelets = findings(facts)
-    assert manifests.message == "cp1, cp2, cp3: kube-apiserver.yaml is updated to match the current kubeadm-config"
+    golden.check(manifests.message, "cp1", "cp2", "cp3")
     assert manifests.diff == ("- --profiling: true", "+ --profiling: false")
-    assert kubelets.message == "w1, w2: the kubelet's config.yaml is updated to match the current kubelet-config"
+    golden.check(kubelets.message, "w1", "w2", "config.yaml")
     assert kubelets.diff == ("- maxPods: 110", "+ maxPods: 200")
 
 
@@ -65,9 +66,7 @@ def test_a_kubelet_that_reads_another_file_cannot_be_reconfigured() -> None:
     assert findings(facts) == []
     unread = (Difference(what="kubelet/maxPods", now="110", later="55"),)
     facts = with_host(facts, "w1", kubelet_settings=replace(settings, unread=unread))
-    assert results(facts) == [
-        "blocker w1: the kubelet cannot be reconfigured: it reads /etc/kubelet.yaml, which kubeadm does not write"
-    ]
+    golden.check(results(facts), "blocker", "w1", "/etc/kubelet.yaml")
     assert findings(facts)[0].diff == ("- maxPods: 110", "+ maxPods: 55")
 
 
@@ -80,7 +79,7 @@ def test_a_flag_that_only_the_manifest_has_is_lost_with_a_warning() -> None:
     audit = Difference(what="--audit-log-path", now="/var/log/audit", later=None)
     (found,) = findings(with_manifest(sample_facts(), "cp2", audit))
     assert (found.level.value, found.node) == ("warn", "cp2")
-    assert "add them to kubeadm-config or to kubeadm's patches" in found.fix
+    golden.check(found.fix, "kubeadm-config")
 
 
 @pytest.mark.parametrize(
@@ -102,7 +101,7 @@ def test_what_no_restart_can_change_blocks(flag: str, now: str | None, later: st
         assert not blocked
     else:
         (line,) = blocked
-        assert line.startswith(f"blocker {flag} cannot be changed from {now or 'nothing'} to {later}: ")
+        golden.check(line, flag, now or "nothing", later)
         assert reason in line
 
 

@@ -24,6 +24,7 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import FactOutput
+from tests.support import golden
 from tests.support.checks import TARGET, findings_of, host_of, levels_of, with_host
 from tests.support.sample_facts import sample_facts
 
@@ -153,7 +154,7 @@ def test_removed_flags_of_a_pinned_etcd_only_warn() -> None:
     facts = replace(facts, kubeadm_config=replace(facts.kubeadm_config, etcd_image_tag="3.6.11-0"))
     (finding,) = findings_of(facts, "removed-flags", target)
     assert finding.level is Level.WARN
-    assert "is pinned to 3.6.11-0" in finding.message
+    golden.check(finding.message, "3.6.11-0")
 
 
 @pytest.mark.parametrize("rules", ALL, ids=lambda rules: rules.minor)
@@ -203,7 +204,7 @@ def test_every_removed_admission_plugin_blocks(rules: Rules) -> None:
         more = ComponentFlags(component="kube-apiserver", place="apiServer.extraArgs", plugins=(removed.plugin,))
         facts = in_kubeadm_config(sample_facts(version=str(below)), more)
         (finding,) = findings_of(facts, "removed-admission-plugins", target)
-        assert f"admission plugin {removed.plugin}, which v{rules.minor} removed" in finding.message
+        golden.check(finding.message, removed.plugin, rules.minor)
         assert finding.level is Level.BLOCKER
 
 
@@ -253,7 +254,7 @@ def test_a_node_with_unreadable_flags_is_reported_once(check: str) -> None:
     messages = [(f.node, f.message) for f in findings_of(replace(facts, hosts=hosts), check)]
     if check == "removed-flags":
         assert [node for node, _ in messages] == ["cp1", "w1"]
-        assert "it is not known whether kubelet v1.35 would start" in messages[1][1]
+        golden.check(messages[1][1], "v1.35")
         assert "systemd knows no unit" in messages[1][1]
     else:
         assert messages == []
@@ -264,7 +265,7 @@ def test_a_node_with_unreadable_flags_is_reported_once(check: str) -> None:
 def test_an_unreadable_kube_proxy_configuration_is_reported() -> None:
     facts = replace(sample_facts(), configured={"kube-proxy": Unknown("its config.conf is not understood")})
     (finding,) = findings_of(facts, "removed-feature-gates")
-    assert "it is not known whether kube-proxy v1.35 would start: its config.conf" in finding.message
+    golden.check(finding.message, "kube-proxy", "v1.35", "config.conf")
 
 
 @pytest.mark.parametrize("minor", [minor for minor in known_minors() if minor >= "1.34"])
@@ -282,7 +283,7 @@ def test_only_one_of_kubeadms_own_flags_was_ever_removed() -> None:
     facts = in_kubeadm_config(with_flags(sample_facts(version="v1.28.4"), "cp1", *more), *more)
     every = [finding.message for name in NAMES for finding in findings_of(facts, name, "v1.37.4")]
     assert len(every) == 1
-    assert f"kubelet the flag --{FLAG}" in every[0]
+    golden.check(every[0], FLAG)
     # only this test puts it there; kubeadm removes the flag from its own file
     assert "ConfigMap kubeadm-config" in every[0]
 
@@ -372,9 +373,7 @@ def test_objects_that_the_target_cannot_read_are_reported() -> None:
         with_host(sample_facts(version="v1.36.8"), "cp1", deprecated_apis=use), "cp2", deprecated_apis=use
     )
     (found,) = findings_of(facts, "removed-apis", "v1.37.3")
-    assert found.message == (
-        "there are workloads.scheduling.k8s.io, stored as scheduling.k8s.io/v1alpha2: v1.37 cannot read them"
-    )
+    golden.check(found.message, "workloads.scheduling.k8s.io", "scheduling.k8s.io/v1alpha2", "v1.37")
     assert findings_of(facts, "removed-apis", "v1.36.9") == []
 
 
@@ -397,7 +396,7 @@ def test_upgrade_notes_are_shown_only_where_they_apply() -> None:
     flag = ComponentFlags(component="kube-controller-manager", place="x", flags=("flex-volume-plugin-dir",))
     facts = replace(facts, kubeadm_config=replace(facts.kubeadm_config, given=(flag,)))
     (found,) = findings_of(facts, "upgrade-notes", "v1.36.8")
-    assert found.message.startswith("since v1.36.0 kubeadm no longer mounts the FlexVolume plugin directory")
+    golden.check(found.message, "v1.36.0", "FlexVolume")
     in_use = replace(flag, place="/etc/kubernetes/manifests/kube-controller-manager.yaml")
     facts = with_host(facts, "cp1", flags=(replace(in_use, empty_directories=flag.flags),))
     assert findings_of(facts, "upgrade-notes", "v1.36.8") == [], "no flex volume driver is installed"
@@ -410,7 +409,7 @@ def test_upgrade_notes_are_shown_only_where_they_apply() -> None:
     (found,) = findings_of(with_host(facts, "w1", host=replace(host.host, os_id="rocky")), "upgrade-notes", "v1.37.3")
     assert "SELinux" in found.message
     (found,) = findings_of(replace(facts, kubelet_values={"eventRecordQPS": "0"}), "upgrade-notes", "v1.37.3")
-    assert "eventRecordQPS: 0 means that kubelets record events without a rate limit" in found.message
+    golden.check(found.message, "eventRecordQPS")
     assert findings_of(replace(facts, kubelet_values={"eventRecordQPS": "50"}), "upgrade-notes", "v1.37.3") == []
 
 

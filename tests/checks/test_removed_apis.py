@@ -8,6 +8,7 @@ from kubectl_upgrade.facts.api_writers import read_api_writers
 from kubectl_upgrade.model.apiserver import ApiUse, DeprecatedApi
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.world.list_page import shaped
+from tests.support import golden
 from tests.support.checks import findings_of, messages_of, with_host
 from tests.support.sample_facts import sample_facts
 
@@ -54,18 +55,18 @@ async def facts_with(api, *requests):
 
 async def test_a_request_to_an_api_that_is_not_deprecated_yet_is_reported():
     facts = await facts_with(Api(), REQUEST, replace(REQUEST, version="v1beta2"))
-    assert messages_of(facts, "removed-apis", "v1.38.0") == [f"{GONE}it was requested on cp2"]
+    golden.check(messages_of(facts, "removed-apis", "v1.38.0"), GONE, "cp2")
     assert messages_of(replace(facts, api_writers={}), "removed-apis", "v1.37.3") == []
 
 
 async def test_writers_are_named_even_after_the_api_servers_have_restarted():
     api = Api([device_class("gpu", helm=OLD, kubectl=NEW), device_class("nic", helm=OLD, kube_apiserver=OLD)])
     (finding,) = findings_of(await facts_with(api), "removed-apis", "v1.38.0")
-    assert finding.message == f"{GONE}helm wrote gpu, nic with it (last on 2026-03-04)"
+    golden.check(finding.message, GONE, "2026-03-04")
     assert "Helm cannot upgrade" in finding.fix
 
 
 async def test_without_permission_the_request_is_still_reported():
     (message,) = messages_of(await facts_with(Api(forbidden=True), REQUEST), "removed-apis", "v1.38.0")
-    assert message.startswith(f"{GONE}it was requested on cp2; its writers are not known: ")
+    golden.check(message, GONE, "cp2")
     assert message.endswith("list deviceclasses.resource.k8s.io")

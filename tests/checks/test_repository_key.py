@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from kubectl_upgrade.model.repository_key import SigningKey
+from tests.support import golden
 from tests.support.checks import findings_of, results_of
 from tests.support.signing_keys import EXPIRED, EXPIRING, EXTENDED, OTHER, with_key
 
@@ -17,17 +18,17 @@ KEY = "the repository's signing key in /k8s.gpg"
         (
             EXPIRED,
             (EXTENDED,),
-            f"info w1: {KEY} expired on 2026-12-25; the same key in the v1.35 repository expires on",
+            "2026-12-25",
         ),
-        (EXPIRING, (OTHER, EXTENDED), f"info w1: {KEY} expires on 2026-12-29; the same key in the v1.35 repository"),
-        (EXPIRING, (EXPIRED,), f"warn w1: {KEY} expires on 2026-12-29, and Release.key of the v1.35 repository has no"),
-        (EXPIRING, (), f"warn w1: {KEY} expires on 2026-12-29, and Release.key of the v1.35 repository could not be"),
-        (EXPIRING, (OTHER,), "blocker w1: the v1.35 repository publishes the signing key BBBB, but /k8s.gpg has AAAA"),
+        (EXPIRING, (OTHER, EXTENDED), "2026-12-29"),
+        (EXPIRING, (EXPIRED,), "2026-12-29"),
+        (EXPIRING, (), "2026-12-29"),
+        (EXPIRING, (OTHER,), "/k8s.gpg"),
     ],
 )
 def test_an_expiring_key_is_reported(trusted: SigningKey, published: tuple[SigningKey, ...], expected: str) -> None:
     (found,) = results_of(with_key(trusted, *published), "repository-key")
-    assert found.startswith(expected)
+    golden.check(found, expected)
 
 
 @pytest.mark.parametrize("published", [(), (EXTENDED,), (EXPIRED,), (OTHER,)])
@@ -40,7 +41,7 @@ def test_a_valid_key_that_apt_accepts_needs_nothing(published: tuple[SigningKey,
 def test_a_repository_signed_by_another_key_blocks(published: tuple[SigningKey, ...]) -> None:
     (finding,) = findings_of(with_key(EXTENDED, *published, refused=True), "repository-key")
     assert finding.level.value == "blocker"
-    assert "verify the new fingerprint" in finding.fix
+    golden.check(finding.fix)
 
 
 @pytest.mark.parametrize("published", [OTHER, EXTENDED])

@@ -16,6 +16,7 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
+from tests.support import golden
 from tests.support.checks import TARGET, free_space, with_etcd_versions, with_host, with_system
 from tests.support.sample_facts import sample_facts
 
@@ -84,7 +85,7 @@ def test_a_check_names_the_fact_that_it_lacks() -> None:
     facts = replace(sample_facts(), unsigned_kubelets=Unknown("may not list certificate requests"))
     lacking = with_host(facts, "cp2", kubelet=Unknown("no systemctl"))
     told = [str(j) for j in run_checks(lacking, CheckContext(TARGET)) if j.result == "unknown"]
-    assert "kubelet-steady: cp2: could not read kubelet: no systemctl" in told
+    golden.check(told, "cp2", "kubelet-steady")
 
 
 @pytest.mark.parametrize("version", ["v1.28.3", "v1.29.6", "v1.32.9", "v1.34.4", "v1.35.4", "v1.36.5"])
@@ -108,10 +109,6 @@ async def test_facts_of_a_simulated_cluster_reach_the_checks() -> None:
     check_results = run_checks(await gather(simulated_world(model)), CheckContext(Version.parse("v1.35.4")))
     warns = [str(j) for j in check_results if j.finding and j.check in ours]
     assert len(warns) == 3
-    assert warns[0].startswith(
-        "removed-apis: v1.35 does not serve x of storagemigration.k8s.io/v1alpha1: it was requested on cp2"
-    )
-    assert warns[1].startswith("kernel: w1: kernel 4.18.0 is older than 5.4: kubeadm 1.35 warns about it")
-    assert warns[2].startswith(
-        "container-runtime: w1: containerd 1.7.20 works with v1.35; a later minor will need 2.0.0 (move to"
-    )
+    golden.check(warns[0], "cp2", "removed-apis", "v1.35")
+    golden.check(warns[1], "w1", "4.18.0", "5.4")
+    golden.check(warns[2], "w1", "container-runtime", "1.7.20")

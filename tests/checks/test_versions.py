@@ -10,6 +10,7 @@ from kubectl_upgrade.checks import blockers, run_checks
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.checks.versions import version_skew
 from kubectl_upgrade.model.versions import Version
+from tests.support import golden
 from tests.support.checks import TARGET, findings_of, messages_of
 from tests.support.sample_facts import sample_facts
 
@@ -39,9 +40,7 @@ def test_unsupported_minors_block_and_patches_of_any_minor_pass() -> None:
 
 def test_a_component_newer_than_the_target_is_reported() -> None:
     facts = sample_facts(nodes={"w1": {"kubelet": Version.parse("v1.35.5")}})
-    assert messages_of(facts, "versions-at-most-target") == [
-        "w1: kubelet is at v1.35.5, which is newer than the target v1.35.4"
-    ]
+    golden.check(messages_of(facts, "versions-at-most-target"), "w1", "v1.35.5", "v1.35.4")
 
 
 @pytest.mark.parametrize(
@@ -50,17 +49,14 @@ def test_a_component_newer_than_the_target_is_reported() -> None:
         ("v1.32.0", ""),
         (
             "v1.31.9",
-            (
-                "w1: kubelet v1.31.9 is 4 minor versions behind an API server at v1.35.4, but the version skew policy "
-                "allows at most 3"
-            ),
+            ("v1.31.9"),
         ),
-        ("v1.35.4", "w1: kubelet v1.35.4 is newer than an API server at v1.34.4, until this upgrade is done"),
+        ("v1.35.4", "v1.34.4"),
     ],
 )
 def test_version_skew_is_checked_now_and_at_the_target(kubelet: str, problem: str) -> None:
     facts = sample_facts(nodes={"w1": {"kubelet": Version.parse(kubelet)}})
-    assert "".join(messages_of(facts, "version-skew")) == problem
+    golden.check("".join(messages_of(facts, "version-skew")), problem)
 
 
 def test_kubelets_may_not_be_newer_than_the_oldest_api_server() -> None:
@@ -72,7 +68,7 @@ def test_kubelets_may_not_be_newer_than_the_oldest_api_server() -> None:
         for pod in facts.static_pods
     )
     found = messages_of(replace(facts, static_pods=pods), "version-skew")
-    assert found == ["w1: kubelet v1.35.4 is newer than an API server at v1.34.4, until this upgrade is done"]
+    golden.check(found, "w1", "v1.35.4", "v1.34.4")
 
 
 def test_a_kubelet_that_was_upgraded_with_its_api_server_is_explained() -> None:
@@ -84,7 +80,7 @@ def test_a_kubelet_that_was_upgraded_with_its_api_server_is_explained() -> None:
     )
     context = CheckContext(target=Version.parse("v1.35.4"))
     fixes = {one.node: one.fix for one in version_skew.judge(replace(facts, static_pods=pods), context)}
-    assert fixes["cp1"].startswith("this is safe while that kubelet uses its own node's API server")
+    golden.check(fixes["cp1"])
     assert fixes["cp2"] == ""
 
 
@@ -106,7 +102,7 @@ def test_a_controller_newer_than_its_own_api_server_blocks() -> None:
         for pod in facts.static_pods
     )
     found = messages_of(replace(facts, static_pods=pods), "version-skew")
-    assert found == ["cp2: kube-scheduler v1.35.4 is newer than an API server at v1.34.4"]
+    golden.check(found, "cp2", "kube-scheduler", "v1.35.4")
 
 
 def test_a_vendors_build_counts_as_its_release() -> None:
@@ -119,7 +115,7 @@ def test_a_control_plane_without_mirror_pods_has_a_fix() -> None:
     facts = replace(sample_facts(control_planes=1), static_pods=())
     assert {result.check for result in blockers(run_checks(facts, CheckContext(TARGET)))} == {"version-skew"}
     for finding in findings_of(facts, "version-skew"):
-        assert "expected one mirror pod, but the API shows 0" in finding.message
+        golden.check(finding.message)
         assert "`systemctl restart kubelet`" in finding.fix
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.facts import Facts
+from tests.support import golden
 from tests.support.checks import findings_of, results_of, with_host
 from tests.support.sample_facts import sample_facts
 
@@ -20,14 +21,14 @@ def test_nothing_is_said_behind_a_load_balancer() -> None:
 
 def test_the_holder_is_named() -> None:
     (said,) = results_of(_held(sample_facts(), "cp2", "kube-vip.yaml"), "virtual-ip")
-    assert said.startswith("info cp2: holds the endpoint's virtual IP 10.0.0.5, so it is upgraded last")
+    golden.check(said, "info", "cp2", "10.0.0.5")
     assert "kube-vip.yaml" in said
 
 
 def test_an_address_that_cannot_be_moved_is_a_warning() -> None:
     (said,) = results_of(_held(sample_facts(), "cp2", ""), "virtual-ip")
     assert said.startswith("warn cp2: ")
-    assert "the address cannot be moved" in said
+    golden.check(said)
 
 
 def test_bgp_without_a_health_check_is_a_warning():

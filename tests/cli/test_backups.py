@@ -19,6 +19,7 @@ from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.cli.program import run_program
+from tests.support import golden
 from tests.support.operator import Operator, leftovers
 
 FIRST, SECOND = "v1.36.3", "v1.37.3"
@@ -96,11 +97,10 @@ async def test_a_needed_backup_is_deleted_after_a_yes_that_knows_what_is_lost(ca
         await pruned(operator, *names, older=older, answer="y")
     assert stored(operator) == {key: [old, new] for key in NODES}
     said = capsys.readouterr().err
-    assert f"you cannot roll back from {SECOND} to {FIRST}." in said
-    assert "No backup will be left for" in said
+    golden.check(said, SECOND, FIRST)
     await pruned(operator, *names, older=older)
     assert stored(operator) == {key: [] for key in NODES}
-    assert (await listed(operator, capsys)).err == "no control plane has a backup\n"
+    golden.check((await listed(operator, capsys)).err)
     with pytest.raises(PreflightError):
         await plan_rollback(simulated_world(operator.model), Options())
 
@@ -108,7 +108,7 @@ async def test_a_needed_backup_is_deleted_after_a_yes_that_knows_what_is_lost(ca
 async def test_young_backups_and_unknown_names_are_left_alone():
     operator, old, new = await upgraded()
     assert await pruned(operator, older=1) == []
-    with pytest.raises(UsageError, match="no control plane has a backup 00000000"):
+    with golden.raises(UsageError, "00000000"):
         await pruned(operator, old, "00000000")
     assert stored(operator) == {key: [old, new] for key in NODES}
 
@@ -118,9 +118,9 @@ async def test_a_control_plane_that_does_not_answer_is_unknown(capsys):
     operator.model.nodes["cp3"].up = False
     printed = await listed(operator, capsys)
     assert printed.out.splitlines()[-1].split() == ["unknown", "unknown", "unknown", "cp3"]
-    assert "cp3: cannot list its backups: " in printed.err
+    golden.check(printed.err, "cp3")
     assert f"{SECOND} to {FIRST}  yes" in printed.out
-    with pytest.raises(AccessError, match="the backups on 1 control plane, so they were not deleted:\n  cp3: "):
+    with golden.raises(AccessError, "cp3"):
         await pruned(operator)
     assert stored(operator) == {"cp1": [new], "cp2": [new], "cp3": [old, new]}
 
@@ -128,7 +128,7 @@ async def test_a_control_plane_that_does_not_answer_is_unknown(capsys):
 async def test_another_machine_at_a_nodes_address_is_left_alone(capsys):
     operator, old, new = await upgraded()
     operator.model.nodes["cp2"].joined = ("cp2", f"sha256:{'f' * 64}")
-    assert "cp2: cannot list its backups: a different machine responds" in (await listed(operator, capsys)).err
+    golden.check((await listed(operator, capsys)).err, "cp2")
     with pytest.raises(AccessError):
         await pruned(operator, older=0)
     assert stored(operator) == {"cp1": [], "cp2": [old, new], "cp3": []}
@@ -140,7 +140,7 @@ async def test_nothing_is_deleted_while_a_run_holds_the_cluster(capsys):
     with pytest.raises(StoppedError):
         await operator.apply(await operator.plan("v1.37.4"))
     run = await operator.run_id()
-    assert f"{run[:8]}-v1.37.4  v1.37.4 to {SECOND}  yes" in (await listed(operator, capsys)).out
+    golden.check((await listed(operator, capsys)).out, run[:8], SECOND, "-v1.37.4")
     with pytest.raises(LockedError):
         await pruned(operator, old)
     # somebody has deleted the lock, but the nodes still know their run

@@ -17,6 +17,7 @@ from kubectl_upgrade.planner.stages import STAGES
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import WholeCluster, Worker
 from kubectl_upgrade.steps.pod_test import TakePodBaseline
+from tests.support import golden
 
 PLANS = sorted((Path(__file__).parents[2] / "plans").glob("*.yaml"))
 
@@ -41,28 +42,26 @@ def test_without_a_name_it_lists_every_check_step_and_stage(capsys: pytest.Captu
 
 def test_explain_shows_how_to_waive_a_check(explained: Callable[[str], str]) -> None:
     text = explained("cgroup-v1")
-    assert "Since 1.35 the kubelet does not start on cgroup v1 by default" in text
-    assert "reads from the API: fail_cgroup_v1; on nodes: host" in text
-    assert "kubeadm if the check is waived, kubeadm ignores the preflight errors SystemVerification" in text
-    assert "waive --waive 'cgroup-v1=REASON@until=YYYY-MM-DD' with plan or check (some of its findings" in text
+    golden.check(
+        text, "1.35", "v1", "fail_cgroup_v1", "SystemVerification", "--waive", "cgroup-v1=REASON@until=YYYY-MM-DD"
+    )
 
 
 def test_explain_says_whether_a_check_can_block_and_be_waived(explained: Callable[[str], str]) -> None:
     text = explained("nodes-ready")
-    assert "waive not possible: fix the cause" in text
-    assert "stops `plan` and `check` (exit 4), and every `apply`" in text
-    assert "stops nothing: its findings are only reported" in explained("kubelets-via-endpoint")
+    golden.check(text)
+    golden.check(explained("kubelets-via-endpoint"))
 
 
 def test_explain_describes_steps_and_their_options(explained: Callable[[str], str]) -> None:
     drain = explained("drain-node")
     assert "with timeoutSeconds (default 900)" in drain
-    assert "with emptyDir (default delete): what to do with pods that have emptyDir volumes" in drain
+    golden.check(drain, "emptyDir")
     assert "undo uncordon-node" in drain
     assert "with version (required)" in explained("kubeadm-apply")
     assert "runs apt-install-kubelet" in explained("install-kubelet")
-    assert "reads on nodes: apiserver, components" in explained("wait-control-plane")
-    assert "a wait: changes nothing" in explained("wait-etcd")
+    golden.check(explained("wait-control-plane"))
+    golden.check(explained("wait-etcd"))
 
 
 @pytest.mark.parametrize("name", [*CHECKS, *STEPS, *STAGES])
@@ -76,16 +75,16 @@ def test_every_explanation_fits_a_terminal(name: str, capsys: pytest.CaptureFixt
 @pytest.mark.parametrize(
     ("name", "suggestion"),
     [
-        ("cgroups-v1", "did you mean cgroup-v1"),
-        ("drain_node", "did you mean drain-node"),
-        ("etcd-member", "did you mean etcd-members"),
+        ("cgroups-v1", "cgroup-v1"),
+        ("drain_node", "drain-node"),
+        ("etcd-member", "etcd-members"),
         ("zzz", "lists them all"),
     ],
 )
 def test_an_unknown_name_is_a_usage_error(name: str, suggestion: str) -> None:
     with pytest.raises(UsageError) as caught:
         explain(name)
-    assert suggestion in caught.value.fix
+    golden.check(caught.value.fix, suggestion)
     assert caught.value.exit_code == 2
 
 

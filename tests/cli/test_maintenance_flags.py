@@ -10,6 +10,7 @@ from kubectl_upgrade.cli.app import as_pflag
 from kubectl_upgrade.cli.flags.maintenance import OsUpdates, Reboot, maintenance_of, only_maintains
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.planner.options import Maintenance
+from tests.support import golden
 
 
 @pytest.fixture(autouse=True)
@@ -52,5 +53,5 @@ def test_without_a_version_only_flags_keep_kubernetes_where_it_is(settings: Path
 
 
 def test_a_flag_that_would_do_nothing_is_refused() -> None:
-    with pytest.raises(UsageError, match="--reboot never has no effect without updates"):
+    with golden.raises(UsageError, "--reboot"):
         maintenance_of(None, Reboot.NEVER)

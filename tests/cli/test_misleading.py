@@ -9,6 +9,7 @@ import pytest
 from kubectl_upgrade.cli.commands.faults import parsed
 from kubectl_upgrade.cli.flags.planning import whole_seconds
 from tests.cli.program import run_program
+from tests.support import golden
 
 PLAN = Path("plans/three-control-planes.yaml")
 
@@ -30,15 +31,15 @@ def test_a_duration_that_no_plan_can_hold_is_refused(text: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("words", "told"),
+    "words",
     [
-        ("status -o wide", "'wide' is not one of 'text'"),
-        ("plan --canary x", "a whole number is expected"),
-        (f"apply {PLAN} --auto-approve", "`--yes` does not ask"),
+        "status -o wide",
+        "plan --canary x",
+        f"apply {PLAN} --auto-approve",
     ],
 )
-def test_wrong_flags_are_explained_in_our_own_words(words: str, told: str) -> None:
+def test_wrong_flags_are_explained_in_our_own_words(words: str) -> None:
     ended = run_program(*words.split())
     assert ended.returncode == 2
-    assert told in ended.stderr
+    golden.check(ended.stderr)
     assert "Value error" not in ended.stderr

@@ -10,6 +10,7 @@ from typer.testing import CliRunner
 from kubectl_upgrade.cli.app import app
 from kubectl_upgrade.cli.config import SETTINGS, Settings, config_path, flag_of, seconds, variable_of
 from kubectl_upgrade.model.errors import UsageError
+from tests.support import golden
 
 
 def _file(folder: Path, text: str) -> Path:
@@ -64,36 +65,36 @@ def test_every_setting_is_a_flag() -> None:
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("ssh: {usr: ops}", "there is no setting 'ssh.usr' -> did you mean ssh.user?"),
-        ("colour: red", "there is no setting 'colour' -> the settings are ssh.user, "),
-        ("ssh: {user: -oProxyCommand=x}", "ssh.user: '-oProxyCommand=x' is not valid; expected: a name"),
+        ("ssh: {usr: ops}", "ssh.usr"),
+        ("colour: red", "ssh.user"),
+        ("ssh: {user: -oProxyCommand=x}", "-oProxyCommand=x"),
         ("ssh: {jump: 'a;b'}", "expected: [USER@]HOST[:PORT]"),
         ("ssh: {jump: 'ops@-oProxyCommand'}", "expected: [USER@]HOST[:PORT]"),
-        ("ssh: {config: ssh.conf}", "expected: an absolute path"),
-        ("ssh: {connections: 0}", "expected: a number from 1 to 999"),
-        ("binariesUrl: 'http://mirror.example/{version}'", "expected: an https:// or file:/// URL"),
-        ("binariesUrl: 'https://mirror.example/v1.37.3'", "with {version} in its path"),
-        ("binariesUrl: 'https://mirror.example/$(id)/{version}'", "expected: an https:// or file:/// URL"),
+        ("ssh: {config: ssh.conf}", "absolute"),
+        ("ssh: {connections: 0}", "999"),
+        ("binariesUrl: 'http://mirror.example/{version}'", "https"),
+        ("binariesUrl: 'https://mirror.example/v1.37.3'", "version"),
+        ("binariesUrl: 'https://mirror.example/$(id)/{version}'", "https"),
         ("binariesUrl: 'https://ann:secret@mirror.example/{version}'", "without credentials"),
-        ("requestTimeout: soon", "expected: seconds, or a duration such as 10s or 2m"),
-        ("ssh: {user: }", "ssh.user has no value"),
+        ("requestTimeout: soon", "10s"),
+        ("ssh: {user: }", "ssh.user"),
         ("ssh: {user: a, user: b}", "duplicate key"),
         ("ssh: [", ":2:1: invalid YAML"),
-        ("- a", "is not a YAML mapping"),
+        ("- a", "mapping"),
     ],
 )
 def test_invalid_settings_are_refused(text: str, message: str, tmp_path: Path) -> None:
     path = _file(tmp_path, text)
     with pytest.raises(UsageError) as caught:
         _ = [Settings(path).chosen(key) for key in SETTINGS]
-    assert message in f"{caught.value.message} -> {caught.value.fix}"
+    golden.check(f"{caught.value.message} -> {caught.value.fix}", message)
     assert caught.value.message.startswith(str(path))
 
 
 def test_a_file_that_others_can_write_to_is_refused(tmp_path: Path) -> None:
     path = _file(tmp_path, "ssh: {user: ops}")
     path.chmod(0o664)
-    with pytest.raises(UsageError, match="other users can write to it"):
+    with golden.raises(UsageError):
         Settings(path)
 
 
@@ -105,7 +106,7 @@ def test_the_working_directory_does_not_matter(tmp_path: Path, monkeypatch: pyte
         monkeypatch.setenv("XDG_CONFIG_HOME", home)
         assert config_path() == Path(path) / "config.yaml"
     monkeypatch.setenv("UPGRADE_CP_SSH_CONFIG", "ssh.conf")
-    with pytest.raises(UsageError, match=r"\$UPGRADE_CP_SSH_CONFIG: 'ssh.conf' is not valid"):
+    with golden.raises(UsageError, "UPGRADE_CP_SSH_CONFIG", "ssh.conf"):
         Settings(config_path()).chosen("ssh.config")
 
 

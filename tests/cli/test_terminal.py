@@ -12,6 +12,8 @@ import time
 
 import pytest
 
+from tests.support import golden
+
 # a world without connections; WORK is the program to run
 PROGRAM = """
 import asyncio, sys
@@ -100,7 +102,7 @@ def test_ctrl_c_lets_the_step_finish() -> None:
     terminal.until("begun")
     terminal.signal(signal.SIGINT)
     terminal.until("finished the step")
-    assert "stopping after the running step" in terminal.seen
+    golden.check(terminal.seen)
     assert terminal.code() == 0
 
 

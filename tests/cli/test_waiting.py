@@ -157,4 +157,5 @@ def test_ctrl_c_ends_a_waiting_command_at_once(tmp_path) -> None:
             began = time.monotonic()
             out, err = command.communicate(timeout=90)
     assert time.monotonic() - began < 50
-    assert (command.returncode, out, err) == (130, "", "interrupted; nothing was changed\n")
+    assert (command.returncode, out) == (130, "")
+    golden.check(err)

@@ -12,6 +12,7 @@ from kubectl_upgrade.cli.flags.planning import OnDrainTimeout, WorkerFlags, wind
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.window import Day, Window
 from kubectl_upgrade.planner.options import PoolOptions, Selection
+from tests.support import golden
 
 
 @pytest.mark.parametrize(
@@ -28,22 +29,22 @@ def test_a_window_can_be_written_in_several_ways(text: str, days: tuple[Day, ...
 
 
 @pytest.mark.parametrize(
-    ("text", "message"),
+    "text",
     [
-        ("22:00-04:00", "has no time zone"),
-        ("at night", "is not in the form"),
-        ("22-04 UTC", "'22' is not a time such as 22:00"),
-        ("22:00-24:00 UTC", "'24:00' is not a time"),
-        ("22:00-22:00 UTC", "opens and closes at the same time"),
-        ("22:00-04:00 Europe/Nowhere", "time zone database has no Europe/Nowhere"),
-        ("22:00-04:00 ../../etc/passwd", "is not a time zone"),
-        ("someday 22:00-04:00 UTC", "'someday' is not a day"),
-        ("mon-tue-wed 22:00-04:00 UTC", "'mon-tue-wed' is not a day"),
-        ("mon- 22:00-04:00 UTC", "'mon-' is not a day"),
+        "22:00-04:00",
+        "at night",
+        "22-04 UTC",
+        "22:00-24:00 UTC",
+        "22:00-22:00 UTC",
+        "22:00-04:00 Europe/Nowhere",
+        "22:00-04:00 ../../etc/passwd",
+        "someday 22:00-04:00 UTC",
+        "mon-tue-wed 22:00-04:00 UTC",
+        "mon- 22:00-04:00 UTC",
     ],
 )
-def test_invalid_windows_are_refused(text: str, message: str) -> None:
-    with pytest.raises(UsageError, match=message) as refused:
+def test_invalid_windows_are_refused(text: str) -> None:
+    with golden.raises(UsageError) as refused:
         window_of(text)
     assert refused.value.fix
 
@@ -86,6 +87,6 @@ def test_a_simulated_run_goes_on_when_the_window_opens(tmp_path: Path) -> None:
     words: list[str | Path] = [program, "rehearse", plan, "--pace", "0"]
     done = subprocess.run(words, capture_output=True, text=True, timeout=120, check=False)
     assert done.returncode == 0, done.stderr
-    assert "opens again on Thu 2026-01-01 02:00 Europe/Berlin" in done.stdout
-    assert "the plan pauses after v1.37.3/canary" in done.stdout
-    assert "ended at v1.37.3; all locks, labels, cordons and files of this run were removed" in done.stdout
+    golden.check_lines(done.stdout, "2026-01-01", "Europe/Berlin")
+    golden.check_lines(done.stdout, "v1.37.3/canary")
+    golden.check_lines(done.stdout, "v1.37.3", "cordons")

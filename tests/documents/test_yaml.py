@@ -17,6 +17,7 @@ from kubectl_upgrade.documents.yaml import (
     resolve,
 )
 from kubectl_upgrade.documents.yaml_writer import stays_text
+from tests.support import golden
 
 REFUSED = {
     "empty": (b"", (1, 1), "empty"),
@@ -74,16 +75,16 @@ def test_unsafe_yaml_is_refused(case: str) -> None:
 
 @pytest.mark.parametrize(
     ("pasted", "fix"),
-    [("```yaml\na: 1\n```\n", "remove the lines"), ("a:\n  b: 1\n \xa0c: 2\n", "replace its no-break spaces")],
+    [("```yaml\na: 1\n```\n", "remove the lines"), ("a:\n  b: 1\n \xa0c: 2\n", "no-break")],
 )
 def test_text_pasted_from_a_web_page_is_recognised(pasted, fix):
     with pytest.raises(DocumentError) as refused:
         read_yaml(pasted.encode())
-    assert refused.value.fix.startswith(fix)
+    golden.check(refused.value.fix, fix)
 
 
 def test_too_many_values_are_refused() -> None:
-    with pytest.raises(DocumentError, match=f"more than {MAX_VALUES} values"):
+    with golden.raises(DocumentError):
         read_yaml(b"- a\n" * (MAX_VALUES + 1))
 
 
@@ -205,7 +206,7 @@ def test_comments_in_the_users_own_file_may_hold_joined_emoji() -> None:
     scientist = "\U0001f468\u200d\U0001f52c"
     commented = f"# {scientist}\nuser: 'a # b' # it's\t{scientist}\n".encode()
     assert read_yaml(commented, own=True).data == {"user": "a # b"}
-    with pytest.raises(DocumentError, match=r"invisible character U\+200D is not allowed"):
+    with golden.raises(DocumentError, "200D"):
         read_yaml(commented)
     for text in ("user: a\u200db # c", "user: 'a #\u200d'", "user: a#\u200d", "# a\u2028user: b"):
         with pytest.raises(DocumentError, match="invisible character"):
