@@ -9,7 +9,6 @@ from typing import Literal, TypeAlias
 
 from kubectl_upgrade.engine.on_nodes.backups import kept_backups
 from kubectl_upgrade.engine.run_state.history import JournalState
-from kubectl_upgrade.engine.run_state.skipped_trials import SkippedTrial, skipped_trials
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.text import redacted
@@ -17,6 +16,7 @@ from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_unchecked
 from kubectl_upgrade.planfile.targets import stage_targets, stages_of
+from kubectl_upgrade.report.skipped_trials import SkippedTrial, skipped_trials
 from kubectl_upgrade.steps.base import Target, Worker
 from kubectl_upgrade.world import Json
 

@@ -12,7 +12,7 @@ from tests.support.node.machine import KEEP
 
 CACHE = Place.default().cache
 PATTERNS = {"debian": "rootfs-*/usr/bin/ctr", "2.x": "containerd*/ctr"}
-CTR = "ctr --namespace k8s.io"
+CTR = "env CONTAINERD_SUPPRESS_DEPRECATION_WARNINGS=true ctr --namespace k8s.io"
 IMAGE = "registry.k8s.io/etcd:3.6.4-0"
 START = """
 mkdir /memory && mount -t tmpfs tmpfs /memory && mkdir -p /etc/containerd
@@ -108,7 +108,9 @@ def test_an_image_with_one_layer_is_mounted_by_its_digest(node):
 @pytest.mark.parametrize("snapshotter", ["overlayfs", "native"])
 def test_an_image_whose_layers_were_discarded_stays_mounted_until_it_is_released(node, snapshotter):
     """`discard_unpacked_layers` deletes them, and the kubelet may remove an image that no pod uses."""
-    load(node, {"linux/amd64": LAYERS}, f"--snapshotter {snapshotter}")
+    # the transfer service of 2.x unpacks only for the default snapshotter
+    local = "--local" if "--local" in node.must("ctr images import --help") else ""
+    load(node, {"linux/amd64": LAYERS}, f"{local} --snapshotter {snapshotter}")
     node.must(f"{CTR} content rm $({CTR} content ls | awk '/^sha256:/ && !/gc.ref/ {{ print $1 }}')")
     assert mounted_files(node) == FILES
     node.must(f"{CTR} images rm --sync {IMAGE}")

@@ -2,6 +2,7 @@
 
 import pytest
 
+from kubectl_upgrade.model.tagged_lines import Tag
 from tests.e2e import recovery
 from tests.node import real_etcd
 from tests.node.manifests import manifest
@@ -92,7 +93,10 @@ def test_other_images_are_backed_up(node, tag, has_etcdutl):
         done = node.act("backup-etcd", "v1.34.1")
     assert done.code == 0, done.text
     assert node.file(f"{BACKUP}/etcd.db").exists()
-    assert (node.file(f"{BACKUP}/etcdutl").exists(), "Attention: " in done.text) == (has_etcdutl, not has_etcdutl)
+    assert (node.file(f"{BACKUP}/etcdutl").exists(), bool(Tag.WARNING.texts(done.text.splitlines()))) == (
+        has_etcdutl,
+        not has_etcdutl,
+    )
 
 
 @pytest.mark.parametrize(

@@ -24,9 +24,9 @@ ip link set lo up; start_component etcd; await_component etcd etcd_serves; trial
 
 
 @pytest.fixture
-def node(bare):
+def node(bare, request):
     bare.must("rm -rf /var/backups /etc/kubernetes /var/lib/kubelet")
-    real_etcd.install(bare, "3.6")
+    real_etcd.install(bare, getattr(request, "param", "3.6"))
     bare.must(real_etcd.CERTIFICATES)
     return bare
 
@@ -54,6 +54,15 @@ def test_it_is_saved_and_copied_with_the_installed_binaries(control_plane):
     done = control_plane.act("backup-etcd", "v1.35.4")
     assert (done.code, ", revision 2, 1 keys, " in done.text) == (0, True), done.text
     assert control_plane.must(f"cd {BACKUP} && sha256sum --check SHA256SUMS").count(": OK") == 3
+    assert trial(control_plane) == "value\n"
+
+
+@pytest.mark.parametrize("node", ["3.5"], indirect=True)
+def test_etcd_3_5_needs_no_etcdutl(control_plane):
+    control_plane.must("rm /usr/local/bin/etcdutl")
+    assert control_plane.fact("external-etcd")[1].has_tools
+    done = control_plane.act("backup-etcd", "v1.35.4")
+    assert (done.code, control_plane.file(f"{BACKUP}/etcd.db").exists()) == (0, True), done.text
     assert trial(control_plane) == "value\n"
 
 

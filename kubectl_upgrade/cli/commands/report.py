@@ -56,11 +56,11 @@ def report(
 
 def written(run: str, entries: Sequence[Json], form: Form, *, rehearsal: bool = False) -> str:
     """The report in the requested format. Raises UsageError if the run was killed before it wrote its plan."""
-    from kubectl_upgrade.engine.run_state.skipped_trials import in_rehearsal
     from kubectl_upgrade.report.as_html import html_of
     from kubectl_upgrade.report.as_json import json_of
     from kubectl_upgrade.report.as_markdown import markdown_of
     from kubectl_upgrade.report.run_report import run_report_of
+    from kubectl_upgrade.report.skipped_trials import in_rehearsal
 
     run_report = run_report_of(run, entries)
     if run_report is None:

@@ -58,7 +58,7 @@ def print_rehearsal_result(plan: Plan, history: History) -> None:
 
 def result_lines(plan: Plan, history: History, *, rehearsal: bool = False) -> Iterator[str]:
     """The end of a summary: the trials that were skipped, and the outcome. The last line names those trials too."""
-    from kubectl_upgrade.engine.run_state.skipped_trials import in_rehearsal, skipped_trials
+    from kubectl_upgrade.report.skipped_trials import in_rehearsal, skipped_trials
 
     skipped = skipped_trials(history.not_tried)
     if rehearsal:

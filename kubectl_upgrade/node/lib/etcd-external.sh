@@ -43,6 +43,6 @@ END
 # nothing restores a snapshot.
 installed_etcd() {
     local directory
-    directory=$(command -v etcdctl) && directory=${directory%/*} && find_etcdutl "$directory" >/dev/null &&
+    directory=$(command -v etcd) && directory=${directory%/*} && [ -x "$directory/etcdctl" ] && find_etcdutl "$directory" >/dev/null &&
         timeout 5 "$directory/etcd" --version 2>/dev/null </dev/null | grep -Fq "etcd Version: $(etcd_minor "$1")." && echo "$directory"
 }
