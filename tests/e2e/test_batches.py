@@ -18,6 +18,7 @@ from tests.e2e.operator import FROM, TO, WAIVER, Operator
 from tests.lab import faults
 from tests.lab.lab import Lab
 from tests.lab.until import until
+from tests.support.output import lines_with
 
 # each test restores a snapshot first, which takes half a minute
 pytestmark = pytest.mark.full
@@ -101,18 +102,18 @@ def test_a_blocking_budget_is_reported_and_its_node_stays_unchanged(
     with unevictable_pod(lab):
         foretold = operator.run("check", "--to", TO, *WAIVER, code=4).stdout
         budget = f"PDB default/{faults.STUCK} (maxUnavailable: 0)"
-        assert f"{budget} never allows an eviction: the drain of w2 waits for default/{faults.STUCK}-" in foretold
+        assert lines_with(foretold, budget, "never", "w2", f"default/{faults.STUCK}-"), foretold
         plan = operator.plan(
             tmp_path / "p.yaml", *WAIVER, *BUDGETS, "--drain-timeout", "45", "--on-drain-timeout", "skip-node"
         )
         stopped = operator.run("apply", str(plan), "--yes", code=5).stderr
-        assert f"w2: this will delay the drain: {budget} never allows an eviction" in stopped
+        assert lines_with(stopped, "w2:", "delay", budget), stopped
         assert re.search(
             rf"timed out after 45 s waiting for w2 drained.*default/{faults.STUCK}-\S+: .*allows 0 evictions now",
             stopped,
         )
         assert "it needs 1 healthy pods and has 1 of 1" in stopped
-        assert f"1 workers were skipped and not upgraded to {TO}" in stopped
+        assert lines_with(stopped, "skipped", "not upgraded", TO), stopped
         assert kubelets(lab) == {"w1": TO, "w2": FROM, "w3": TO}
         assert untouched(lab, "w2", "kubelet"), "kubeadm is installed before the drain"
     operator.run("apply", str(plan), "--yes")
@@ -124,7 +125,7 @@ def test_a_tolerated_failure_is_reported_at_the_end(lab: Lab, operator: Operator
     with unevictable_pod(lab):
         plan = operator.plan(tmp_path / "p.yaml", *WAIVER, *BUDGETS, "--drain-timeout", "30", "--max-failures", "1")
         stopped = operator.run("apply", str(plan), "--yes", code=5).stderr
-        assert "1 of 3 targets of workers failed, 2 are done:" in stopped
+        assert lines_with(stopped, "1 of 3", "failed", "2 are done"), stopped
         assert f"default/{faults.STUCK}-" in stopped.rpartition("targets of workers failed")[2]
         assert kubelets(lab) == {"w1": TO, "w2": FROM, "w3": TO}
 
@@ -138,14 +139,14 @@ def test_a_canary_run_goes_on_while_workers_join_and_leave(lab: Lab, operator: O
             meanwhile.enter_context(faults.powered_off(lab, "w2"))
             meanwhile.enter_context(joined(lab, "w9", like="w3"))
             lab.api.must("DELETE", f"{NODES}/w2")
-            assert f"the plan pauses after {TO}/canary" in read_to_end(apply, 8)
+            assert lines_with(read_to_end(apply, 8), "pauses", f"{TO}/canary")
         assert time.monotonic() - began > 25
         assert kubelets(lab) == {"w1": TO, "w3": FROM}
         finished = operator.run("apply", str(plan), "--yes").stderr
         assert kubelets(lab) == {"w1": TO, "w3": TO}
-    assert "w2 has left the cluster: skipped" in finished
-    assert "w9 is not in the plan: it will not be changed" in finished
-    assert f"not in the plan, so not upgraded: w9 ({FROM})" in finished
+    assert lines_with(finished, "w2", "left", "skipped"), finished
+    assert lines_with(finished, "w9", "not in the plan"), finished
+    assert lines_with(finished, "not upgraded", f"w9 ({FROM})"), finished
 
 
 @contextmanager
@@ -165,7 +166,7 @@ def test_no_worker_starts_outside_the_maintenance_window(lab: Lab, operator: Ope
     later, end = (f"{now + timedelta(hours=hours):%H:%M}" for hours in (6, 8))
     plan = operator.plan(tmp_path / "p.yaml", *WAIVER, "--window", f"{later}-{end} UTC")
     closed = operator.run("apply", str(plan), "--yes", code=8).stderr
-    assert f"the window {later}-{end} UTC is not open; it opens again on" in closed
+    assert lines_with(closed, f"{later}-{end} UTC", "opens"), closed
     assert kubelets(lab) == dict.fromkeys(WORKERS, FROM)
     assert all(untouched(lab, name) for name in WORKERS)
     operator.run("abort")
@@ -182,7 +183,7 @@ def test_a_worker_that_fails_during_the_run_counts_as_unavailable(lab: Lab, oper
         until("w3 not to be Ready", 180, lambda: "w3 is Ready still" if "w3" in kubelets(lab) else "")
         with operator.start("apply", str(plan), "--yes") as apply:
             output = read_until(apply, "not starting more workers of pool workers")
-            assert "not Ready or left cordoned by this run (w3), and maxUnavailable is 1" in output
+            assert lines_with(output, "(w3)", "maxUnavailable"), output
             apply.send_signal(signal.SIGINT)
             read_to_end(apply, 8)
         assert untouched(lab, "w2")

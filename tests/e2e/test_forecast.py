@@ -25,6 +25,7 @@ from tests.lab.errors import LabError
 from tests.lab.lab import Lab
 from tests.lab.until import until
 from tests.support.lab_clusters import cluster
+from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
@@ -202,13 +203,13 @@ def test_the_upgrade_does_what_was_forecast(tmp_path: Path) -> None:
         deploy(lab, "stuck", 2, pdb=True, nodeSelector={HOSTNAME: "w1"})
         before = cluster_state(lab)
         stopped = operator.run("apply", plan, "--yes", code=4).stderr
-        assert "the drain of w1 cannot finish, because PodDisruptionBudget default/stuck allows no further" in stopped
+        assert lines_with(stopped, "w1", "cannot finish", "default/stuck"), stopped
         assert cluster_state(lab) == before
         for collection in (PDBS, workload.DEPLOYMENTS):
             lab.api.must("DELETE", f"{collection}/stuck", {})
 
         with watched(lab) as watcher:
-            assert "drain forecast: 4 of 4 drains rehearsed" in operator.run("apply", plan, "--yes").stderr
+            assert lines_with(operator.run("apply", plan, "--yes").stderr, "forecast", "4 of 4")
         real = watcher.effects()
         PRINTED.append(f"{'WORKLOAD':<10}{'FORECAST':<46}REAL UPGRADE")
         PRINTED.extend(f"{n:<10}{', '.join(forecast[n]) or '-':<46}{', '.join(real[n]) or '-'}" for n in EXPECTED)

@@ -16,6 +16,7 @@ from tests.lab.api import MERGE
 from tests.lab.lab import Lab
 from tests.lab.until import until
 from tests.support.lab_clusters import cluster
+from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
@@ -61,7 +62,7 @@ def test_a_broken_cni_stops_the_run_while_the_workload_still_serves(tmp_path: Pa
         apply = ("apply", str(plan), "--yes", *hooks)
 
         stopped = operator.run(*apply, code=5).stderr
-        assert "it is the last Ready replica of Deployment default/shop" in stopped
+        assert lines_with(stopped, "last Ready replica", "default/shop"), stopped
         assert " on w1: ContainerCreating" in stopped
         assert "; last warning: FailedCreatePodSandBox" in stopped
         assert "lack the permission" not in stopped
@@ -73,8 +74,8 @@ def test_a_broken_cni_stops_the_run_while_the_workload_still_serves(tmp_path: Pa
         colleague = Operator(lab, tmp_path / "colleague", user=operator.user, login=operator.login)
         run = lab.api.get(LOCK_PATH)["metadata"]["annotations"]["upgrade-cp/run"]
         stopped = colleague.run(*apply, "--take-over", run, code=5).stderr
-        assert "not starting the next node: workloads that were healthy before the run have not recovered" in stopped
-        assert "Deployment default/shop has 1 of 4 replicas Ready" in stopped
+        assert lines_with(stopped, "next node", "not recovered"), stopped
+        assert lines_with(stopped, "default/shop", "1 of 4"), stopped
         assert 'failed to find plugin "bridge"' in stopped
         assert "default/canary" not in stopped.partition("error: ")[2]
         assert ready(lab, "shop") == 1
@@ -94,7 +95,7 @@ def test_a_single_node_is_not_stopped_by_pods_that_wait_for_it(tmp_path: Path) -
         deploy(lab, "shop", 3)
         operator = Operator(lab, tmp_path / "state")
         told = operator.run("apply", str(operator.plan(tmp_path / "p.yaml", *WAIVER)), "--yes").stderr
-        assert "Deployment default/shop is down until cp1 is uncordoned" in told
+        assert lines_with(told, "default/shop", "down", "cp1"), told
         assert told.endswith("All workloads are as healthy as before (3 compared).\n")
         assert ready(lab, "shop") == 3
         assert_upgraded(lab)

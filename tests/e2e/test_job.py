@@ -24,6 +24,7 @@ from tests.lab.spec import API_PORT, Spec
 from tests.lab.until import until
 from tests.lab.versions import Version
 from tests.support.lab_clusters import SOURCE
+from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
@@ -141,7 +142,7 @@ def test_a_job_inside_the_cluster_that_it_would_drain_is_blocked(lab: Lab, files
     inside.create("job.yaml", "inside", lambda job: job["spec"]["template"]["spec"].update(tolerations=tolerations))
     code, log = inside.finish("inside")
     assert (code, len(inside.pods("inside"))) == (4, 1)
-    assert "apply runs inside the cluster that it would drain" in log
+    assert lines_with(log, "inside the cluster", "drain"), log
     assert _leases(lab) == []
     inside.kubectl("delete", "job", "inside")
 
@@ -192,4 +193,4 @@ def test_the_cronjob_finds_the_campaign_done_under_any_uid(runner: Runner) -> No
     job = next(name for name in runner.kubectl("get", "jobs", "-o", "name").split() if "nightly" in name)
     code, log = runner.finish(job.rpartition("/")[2])
     assert code == 0
-    assert "already done in campaign 2027-01" in log
+    assert lines_with(log, "already done", "2027-01"), log

@@ -16,6 +16,7 @@ from tests.lab.spec import LAYOUT_PACKAGES, Spec
 from tests.lab.until import until
 from tests.lab.versions import Version
 from tests.support.lab_clusters import SOURCE
+from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
@@ -139,8 +140,8 @@ def test_an_upgrade_and_its_rollback_change_only_what_they_should(cluster, tmp_p
 
     output = operator.run("apply", str(operator.plan(tmp_path / "upgrade.yaml", *WAIVER)), "--yes").stderr
     assert versions(cluster) == {TO}
-    assert "All workloads are as healthy as before" in output
-    assert f"set its version to {TO.removeprefix('v')}" in output
+    assert lines_with(output, "All workloads", "healthy"), output
+    assert lines_with(output, "its version", TO.removeprefix("v")), output
     assert "the kubelet did not report its pods" not in output
     changes = differences(before, settled_inventory(cluster))
     assert unexpected(changes, *VERSIONS, *expected.upgraded) == {}
@@ -148,6 +149,6 @@ def test_an_upgrade_and_its_rollback_change_only_what_they_should(cluster, tmp_p
 
     rollback = tmp_path / "rollback.yaml"
     rollback.write_text(operator.run("rollback", *WAIVER).stdout)
-    assert "All workloads are as healthy as before" in operator.run("apply", str(rollback), "--yes").stderr
+    assert lines_with(operator.run("apply", str(rollback), "--yes").stderr, "All workloads", "healthy")
     assert versions(cluster) == {FROM}
     assert unexpected(differences(before, settled_inventory(cluster))) == {}

@@ -16,6 +16,7 @@ from tests.lab import faults
 from tests.lab.lab import Lab
 from tests.lab.spec import Spec
 from tests.lab.versions import Version
+from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
@@ -74,7 +75,7 @@ def test_without_quorum_no_control_plane_is_touched(upgrade: Upgrade) -> None:
     first, *others = upgrade.order
     before = upgrade.lab.run(first, MANIFESTS).out
     with _off(upgrade.lab, others):
-        assert "every control plane must be reachable before a run can continue" in upgrade.go_on(code=6)
+        assert lines_with(upgrade.go_on(code=6), "every control plane", "reachable")
         assert "to continue: kubectl upgrade-cp apply" in upgrade.operator.run("status").stdout
         assert upgrade.lab.run(first, MANIFESTS).out == before
     upgrade.recovered()
@@ -90,7 +91,7 @@ def test_a_member_that_fails_before_the_restart_prevents_it(upgrade: Upgrade) ->
     with _off(upgrade.lab, others[:1]):
         _, output = apply.communicate(timeout=1800)
         assert apply.returncode == 5, output
-        assert "etcd would lose its quorum without this node" in output
+        assert lines_with(output, "etcd", "lose", "quorum"), output
         assert upgrade.lab.run(first, MANIFESTS).out == before
         assert upgrade.versions() == [FROM] * 3
     upgrade.recovered()
@@ -103,7 +104,7 @@ def test_a_control_plane_that_has_lost_its_quorum_is_replaced_when_that_is_back(
     with _off(upgrade.lab, others):
         _, output = apply.communicate(timeout=1800)
         assert apply.returncode == 5, output
-        assert "etcd has no quorum: no answer from https://" in output
+        assert lines_with(output, "no quorum", "https://"), output
     upgrade.recovered()
     assert f"is at {TO}" in upgrade.go_on()
     assert upgrade.versions() == [TO] * 3

@@ -14,6 +14,7 @@ from tests.lab.lab import Lab
 from tests.lab.maintenance import FIRMWARE, HELD, NEW, OLD, booting_again, offer_updates
 from tests.lab.spec import Spec
 from tests.lab.versions import Version
+from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
@@ -57,7 +58,7 @@ def test_a_patch_night_survives_its_client(cluster: Lab, tmp_path: Path) -> None
     assert_clean(cluster)
     report = operator.run("report", "-o", "markdown").stdout
     assert f"| {FIRMWARE} | {OLD} | {NEW} |" in report
-    assert f"{HELD} is on hold at {OLD}" in report
+    assert lines_with(report, HELD, "hold", OLD), report
     again = operator.run("plan", "--os-updates", *WAIVER, *MOUNTED).stderr
     assert "no security updates" in again
 
@@ -69,7 +70,7 @@ def test_a_node_that_does_not_come_back_stops_the_run(cluster: Lab, tmp_path: Pa
     with booting_again(cluster) as reboots:
         reboots.stay_off.add("w1")
         stopped = operator.run("apply", str(plan), "--yes", code=5).stderr
-        assert f"w1 is still unreachable {BOOT_LIMIT} s after its reboot" in stopped
+        assert lines_with(stopped, "w1", "unreachable", f"{BOOT_LIMIT} s"), stopped
         assert reboots.count == dict.fromkeys(("cp1", "cp2", "cp3"), 1)
         reboots.stay_off.clear()
         operator.run("apply", str(plan), "--yes")

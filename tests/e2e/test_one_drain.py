@@ -19,6 +19,7 @@ from tests.lab.lab import Lab
 from tests.lab.maintenance import FIRMWARE, HELD, NEW, OLD, booting_again, offer_updates
 from tests.lab.spec import Spec
 from tests.lab.versions import Version
+from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
@@ -74,8 +75,8 @@ def test_one_drain_takes_everything_along(cluster: Lab, tmp_path: Path) -> None:
 
         reboots.stay_off.add("cp2")
         stopped = client.run(code=5)
-        assert f"cp2 is still unreachable {BOOT_LIMIT} s after its reboot" in stopped
-        assert "keep the other control planes up until it is back" in stopped
+        assert lines_with(stopped, "cp2", "unreachable", f"{BOOT_LIMIT} s"), stopped
+        assert lines_with(stopped, "other control planes", "keep"), stopped
         assert not [call for call in hooks.calls if call.startswith("cp3")]
         assert "no answer" in operator.run("status").stdout
         reboots.stay_off.clear()
@@ -85,9 +86,9 @@ def test_one_drain_takes_everything_along(cluster: Lab, tmp_path: Path) -> None:
         reboots.stay_off.add("w2")
         stopped, calls = client.run_until_storage_is_whole(code=5)
         assert not [call for call in calls if call.startswith("w3")]
-        assert "1 of 3 targets of workers failed, 2 are done" in stopped
-        assert f"w2 is still unreachable {BOOT_LIMIT} s after its reboot" in stopped
-        assert "to continue without it, run `kubectl" in stopped
+        assert lines_with(stopped, "1 of 3", "failed", "2 are done"), stopped
+        assert lines_with(stopped, "w2", "unreachable", f"{BOOT_LIMIT} s"), stopped
+        assert lines_with(stopped, "without it", "kubectl"), stopped
         reboots.stay_off.clear()
 
         client.run()

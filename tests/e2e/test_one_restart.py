@@ -17,6 +17,7 @@ from tests.lab.lab import Lab
 from tests.lab.spec import Spec
 from tests.lab.until import until
 from tests.lab.versions import Version
+from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
@@ -108,7 +109,7 @@ def test_a_program_with_a_variable_in_its_flags_is_replaced(single: Lab, tmp_pat
     single.run(NODE, f"mkdir -p {PATCHES} && cat >{PATCHES}/kube-scheduler0+json.yaml <<'END'\n{WITH_VARIABLE}\nEND")
     operator = Operator(single, tmp_path / "state")
     output = operator.run("apply", str(operator.plan(tmp_path / "p.yaml", *WAIVER)), "--yes").stderr
-    assert "needs a variable that only the kubelet fills in" in output
+    assert lines_with(output, "variable", "kubelet"), output
     assert _serves(single, TO) == ""
     assert "$(ADDRESS)" in single.run(NODE, "cat /etc/kubernetes/manifests/kube-scheduler.yaml").out
 

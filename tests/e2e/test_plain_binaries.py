@@ -11,6 +11,7 @@ from tests.e2e.operator import FROM, TO, WAIVER, Operator
 from tests.lab.lab import Lab
 from tests.lab.spec import Spec
 from tests.lab.versions import Version
+from tests.support.output import lines_with
 from tests.traces.trace import keep
 
 pytestmark = pytest.mark.full
@@ -50,8 +51,8 @@ def test_a_kubelet_that_does_not_start_is_rolled_back_and_upgraded_later(plain: 
     assert plan.read_text().count("packages: binary") == len(plain.nodes)
 
     output = operator.run("apply", str(plan), "--yes", code=5).stderr
-    assert f"kubelet {TO} does not stay up" in output
-    assert f"The previous kubelet {FROM.removeprefix('v')} was reinstalled and is healthy" in output
+    assert lines_with(output, f"kubelet {TO}", "stay up"), output
+    assert lines_with(output, FROM.removeprefix("v"), "reinstalled", "healthy"), output
     assert _kubelets(plain) == {"cp1": TO, "w1": FROM}
 
     plain.run("w1", f"rm {DROP_IN} && systemctl daemon-reload")

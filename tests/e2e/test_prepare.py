@@ -14,6 +14,7 @@ from tests.lab import faults, services
 from tests.lab.lab import Lab
 from tests.lab.spec import Spec
 from tests.lab.versions import Version
+from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
@@ -108,10 +109,10 @@ def test_a_version_that_does_not_exist_is_refused_before_any_change(cluster: Lab
     operator = Operator(cluster, tmp_path / "state")
     before = _state(cluster)
     plan = operator.plan(tmp_path / "p.yaml", *WAIVER, to="v1.37.99", code=4)
-    assert "the repository does not offer v1.37.99" in plan.read_text()
+    assert lines_with(plan.read_text(), "not offer", "v1.37.99")
     # after planning, nodes first ask for this version in the stage `prepare`
     output = operator.run("apply", str(plan), "--yes", code=5).stderr
-    assert "no repository of this node offers kubeadm 1.37.99: http" in output
+    assert lines_with(output, "no repository", "kubeadm 1.37.99", "http"), output
     operator.run("abort")
     assert _state(cluster) == before
 

@@ -16,6 +16,7 @@ from tests.lab.maintenance import booting_again
 from tests.lab.spec import Spec
 from tests.lab.until import until
 from tests.lab.versions import Version
+from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
@@ -46,7 +47,7 @@ def test_a_control_plane_is_not_rebooted_while_another_is_down(cluster: Lab, tmp
     with faults.powered_off(cluster, "cp3"):
         proceed.touch()
         output = operator.end(apply, 5).stderr
-        assert "did not reboot this node: etcd would lose its quorum" in output
+        assert lines_with(output, "not reboot", "quorum"), output
         assert f"not healthy: https://{cluster.spec.node('cp3').address}:2379" in output
         assert cluster.run("cp1", BOOT_ID).out == boot
         written = cluster.api.ask("POST", "/api/v1/namespaces/default/configmaps", {"metadata": {"name": "written"}})

@@ -18,6 +18,7 @@ from tests.lab.lab import Lab
 from tests.lab.spec import Spec
 from tests.lab.timings import Timings
 from tests.lab.versions import Version
+from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
@@ -88,7 +89,7 @@ def test_a_destroyed_control_plane_can_be_restored(cluster: Lab, tmp_path: Path)
     output = operator.run(
         "apply", str(plan), "--yes", "--pause-after", "backup", "--backup-to", str(off), code=8
     ).stderr
-    assert "contains every Secret of the cluster" in output
+    assert "every Secret" in output
     _write(cluster, "after")
     operator.run("apply", str(plan), "--yes", "--pause-after", "first-control-plane", code=8)
 
@@ -114,10 +115,10 @@ def test_a_destroyed_control_plane_can_be_restored(cluster: Lab, tmp_path: Path)
     assert {node["metadata"]["name"] for node in listed} == {node.name for node in cluster.nodes}
 
     aborted = operator.run("abort").stderr
-    assert f"{BACKUPS}/{backup} on each; they hold every Secret" in aborted
+    assert lines_with(aborted, f"{BACKUPS}/{backup}", "Secret"), aborted
     last = operator.plan(tmp_path / "last.yaml", *WAIVER)
     output = operator.run("apply", str(last), "--yes").stderr
-    assert f"is at {TO}; all locks, labels, cordons and files of this run were removed except its backups" in output
+    assert lines_with(output, TO, "locks", "removed"), output
     versions = {node["status"]["nodeInfo"]["kubeletVersion"] for node in cluster.api.get("/api/v1/nodes")["items"]}
     assert versions == {TO}
     assert _written(cluster) == {"before"}

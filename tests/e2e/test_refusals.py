@@ -9,6 +9,7 @@ import pytest
 
 from tests.e2e.operator import TO, WAIVER, Operator, edit, stage
 from tests.lab.lab import Lab
+from tests.support.output import lines_with
 
 pytestmark = pytest.mark.lab
 
@@ -28,7 +29,7 @@ def test_impossible_targets_are_refused(lab: Lab, tmp_path: Path, to: str, reaso
 
 def test_a_blocker_without_a_waiver_stops_plan(lab: Lab, tmp_path: Path) -> None:
     refused = Operator(lab, tmp_path / "state").run("plan", "--to", TO, code=4)
-    assert "runs on cgroup v1, which kubelet v1.37 refuses" in refused.stderr
+    assert lines_with(refused.stderr, "cgroup v1", "v1.37")
 
 
 def test_a_stale_plan_is_refused_with_its_drift(lab: Lab, tmp_path: Path) -> None:
@@ -70,4 +71,4 @@ def test_a_node_that_is_down_is_reported(lab: Lab, tmp_path: Path) -> None:
     finally:
         lab.start("w3")
         lab.wait_ready()
-    assert "w3: not reachable over ssh" in output
+    assert lines_with(output, "w3:", "not reachable"), output

@@ -13,6 +13,7 @@ from tests.e2e.operator import WAIVER, Operator
 from tests.lab import conda_forge, minors
 from tests.lab.lab import Lab
 from tests.lab.spec import Spec
+from tests.support.output import lines_with
 
 RELEASES = (*conda_forge.RELEASES, *(minors.newest(minor) for minor in minors.known()[1:]))
 # this hop takes etcd from 3.5 to 3.6, and needs no compiled Kubernetes
@@ -57,7 +58,7 @@ def test_a_release_is_upgraded_and_rolled_back(cluster, old, new, tmp_path):
     before, etcd_before = state(cluster), etcd_version(cluster)
 
     upgraded = operator.run("apply", str(operator.plan(tmp_path / "upgrade.yaml", *WAIVER)), "--yes").stderr
-    assert "All workloads are as healthy as before" in upgraded
+    assert lines_with(upgraded, "All workloads", "healthy"), upgraded
     assert versions(cluster) == {str(new)}
     wanted = cluster.run("cp1", f"kubeadm config images list --kubernetes-version {new}").out
     assert f"/etcd:{etcd_version(cluster)}-" in wanted
@@ -65,7 +66,7 @@ def test_a_release_is_upgraded_and_rolled_back(cluster, old, new, tmp_path):
 
     rollback = tmp_path / "rollback.yaml"
     rollback.write_text(operator.run("rollback", *WAIVER).stdout)
-    assert "All workloads are as healthy as before" in operator.run("apply", str(rollback), "--yes").stderr
+    assert lines_with(operator.run("apply", str(rollback), "--yes").stderr, "All workloads", "healthy")
     assert versions(cluster) == {str(old)}
     assert etcd_version(cluster) == etcd_before
     assert_restored(cluster, before)

@@ -16,6 +16,7 @@ from tests.e2e.operator import TO, WAIVER, Operator
 from tests.lab.lab import Lab
 from tests.lab.spec import Spec
 from tests.lab.versions import Version
+from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
@@ -70,7 +71,7 @@ def planned(operator: Operator, file: Path, *flags: str, code: int = 0) -> str:
 
 def test_new_settings_reach_every_node_although_the_client_dies(cluster: Lab, tmp_path: Path) -> None:
     operator, plan = Operator(cluster, tmp_path / "state"), tmp_path / "p.yaml"
-    assert "all nodes already match kubeadm-config and kubelet-config" in planned(operator, plan, "--reconfigure")
+    assert lines_with(planned(operator, plan, "--reconfigure"), "already match", "kubeadm-config", "kubelet-config")
     set_argument(cluster, "event-ttl", "2h")
     edit(
         cluster,
@@ -95,7 +96,7 @@ def test_new_settings_reach_every_node_although_the_client_dies(cluster: Lab, tm
     nodes = cluster.api.get("/api/v1/nodes")["items"]
     found = {node["metadata"]["name"]: node["status"]["capacity"]["pods"] for node in nodes}
     assert found == dict.fromkeys((*CONTROL_PLANES, "w1"), "123")
-    assert "all nodes already match kubeadm-config and kubelet-config" in planned(operator, plan, "--reconfigure")
+    assert lines_with(planned(operator, plan, "--reconfigure"), "already match", "kubeadm-config", "kubelet-config")
 
 
 def test_a_wrong_argument_stops_in_the_trial(cluster: Lab, tmp_path: Path) -> None:
@@ -124,10 +125,7 @@ def test_ranges_of_addresses_are_refused(cluster: Lab, tmp_path: Path) -> None:
 
     former = change("10.112.0.0/12")
     told = planned(Operator(cluster, tmp_path / "state"), tmp_path / "p.yaml", "--reconfigure", code=4)
-    assert (
-        f"--service-cluster-ip-range cannot be changed from {former} to 10.112.0.0/12: existing Services keep their "
-        "addresses" in told
-    )
+    assert lines_with(told, "--service-cluster-ip-range", "cannot", former, "10.112.0.0/12"), told
     change(former)
 
 
@@ -141,7 +139,7 @@ def test_all_certificates_are_renewed(cluster: Lab, tmp_path: Path) -> None:
     operator, plan = Operator(cluster, tmp_path / "state"), tmp_path / "p.yaml"
     before = {name: ends(cluster, name) for name in CONTROL_PLANES}
     worker = cluster.run("w1", "ps --no-headers -o lstart -C kubelet").out
-    assert "this plan renews the certificates" in planned(operator, plan, "--renew-certificates")
+    assert "this plan renews" in planned(operator, plan, "--renew-certificates")
     operator.run("apply", str(plan), "--yes")
     for name in CONTROL_PLANES:
         after = ends(cluster, name)

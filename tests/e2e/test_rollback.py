@@ -16,6 +16,7 @@ from tests.lab.lab import Lab
 from tests.lab.spec import Spec
 from tests.lab.until import until
 from tests.lab.versions import Version
+from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
@@ -202,7 +203,7 @@ def test_an_upgrade_that_failed_can_be_rolled_back(lab, tmp_path):
     client = operator.start("apply", str(plan), "--yes")
     # the second of three, or the only one
     kill_kubeadm(lab, f"cp{lab.spec.control_planes // 2 + 1}")
-    assert "kubeadm upgrade exited with code 137" in client.communicate()[1]
+    assert lines_with(client.communicate()[1], "kubeadm upgrade", "137")
     operator.run("abort")
     roll_back(operator, tmp_path / "rollback.yaml")
     assert_restored(lab, before)

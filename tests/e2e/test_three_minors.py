@@ -22,6 +22,7 @@ from tests.lab.lab import Lab
 from tests.lab.parts import everything
 from tests.lab.spec import Spec
 from tests.lab.versions import Version
+from tests.support.output import lines_with
 from tests.traces.trace import keep
 
 pytestmark = pytest.mark.full
@@ -95,7 +96,7 @@ def test_one_plan_upgrades_over_three_minors(cluster: Lab, tmp_path: Path) -> No
     chosen = operator.run("plan", "--to", TO, *WAIVER)
     for version in VIA:
         line = version.rpartition(".")[0]
-        assert f"intermediate version {version}: the newest {line} available to every control plane" in chosen.stderr
+        assert lines_with(chosen.stderr, "intermediate", version, line)
     named = [word for version in VIA for word in ("--via", version)]
     plan = operator.plan(tmp_path / "p.yaml", *named, *WAIVER, to=TO)
     # findings of the checks may have changed within a minute

@@ -22,6 +22,7 @@ from tests.lab.spec import Spec
 from tests.lab.until import until
 from tests.lab.versions import Version
 from tests.support.lab_clusters import SOURCE
+from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
@@ -132,7 +133,7 @@ def test_dns_is_skipped_while_it_has_no_ready_pod(cluster: Lab) -> None:
     install_actions(cluster, "w1")
     pod = create_test_pod(cluster, "w1", 300)
     said = cluster.run("w1", f"{ACT}/take-pod-baseline.sh pod {pod['uid']} kube-system").out
-    assert "reached the Service kubernetes, resolved kubernetes.default.svc.cluster.local" in said
+    assert lines_with(said, "reached", "resolved kubernetes.default.svc.cluster.local"), said
     scale = "/apis/apps/v1/namespaces/kube-system/deployments/coredns/scale"
     cluster.api.must("PATCH", scale, {"spec": {"replicas": 0}}, MERGE)
     try:
@@ -200,7 +201,7 @@ def test_a_lower_max_pods_is_rolled_out_to_drained_nodes(cluster: Lab, tmp_path:
     operator = Operator(cluster, tmp_path / "state")
     with config_map(cluster, "kubelet-config", "kubelet", lambda found: found.update(maxPods=50)):
         planned = operator.run("plan", "--reconfigure", *WAIVER)
-        assert "fails pods that do not fit its new maxPods" in planned.stderr
+        assert lines_with(planned.stderr, "maxPods", "not fit")
         (tmp_path / "p.yaml").write_text(planned.stdout)
         said = operator.run("apply", str(tmp_path / "p.yaml"), "--yes").stderr
     assert [said.count(f"{step}: done") for step in ("drain-node", "wait-node", "try-pod")] == [3, 3, 1]

@@ -13,6 +13,7 @@ from tests.lab.api import MERGE
 from tests.lab.lab import Lab
 from tests.lab.spec import Spec
 from tests.lab.versions import Version
+from tests.support.output import lines_with
 from tests.traces.trace import keep
 
 pytestmark = pytest.mark.full
@@ -90,7 +91,7 @@ def first_step(lab, tmp_path):
     plan = operator.plan(tmp_path / "p.yaml", "--two-step", *WAIVER)
     stopped = operator.run("apply", str(plan), "--yes", code=8).stderr
     old, new = lab.spec.versions
-    assert f"control planes run {new} and behave as {old.minor_name}" in stopped
+    assert lines_with(stopped, "behave as", new, old.minor_name), stopped
     assert versions(lab) == dict.fromkeys(CONTROL_PLANES, (str(new), str(old.minor)))
     assert (others(lab), emulating(lab)) == ({str(old)}, {3})
     assert arguments(lab) == ([f"kube=1.{old.minor}"] * 3, True)

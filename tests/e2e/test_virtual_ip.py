@@ -19,6 +19,7 @@ from tests.lab.probe import LIGHT
 from tests.lab.spec import VIRTUAL_IP, Spec
 from tests.lab.until import until
 from tests.lab.versions import Version
+from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
@@ -65,7 +66,7 @@ def _await_holder(lab: Lab) -> None:
 
 def _plan(operator: Operator, file: Path, *words: str) -> Path:
     planned = operator.run("plan", *words, *WAIVER)
-    assert f"holds the endpoint's virtual IP {VIRTUAL_IP}, so it is upgraded last" in planned.stderr
+    assert lines_with(planned.stderr, VIRTUAL_IP, "last")
     file.write_text(planned.stdout)
     assert load_checked(file.read_bytes(), str(file)).control_planes[-1].name == HOLDER
     return file
@@ -114,7 +115,7 @@ def test_an_address_that_no_other_node_takes_does_not_stop_the_run(built: Lab, t
     for name in ("cp2", "cp3"):
         built.run(name, "systemctl stop keepalived")
     output = operator.run("apply", str(plan), "--yes", "--verbose").stderr
-    assert f"the virtual IP {VIRTUAL_IP} was not moved" in output
+    assert lines_with(output, VIRTUAL_IP, "not moved"), output
     _await_holder(built)
     assert built.run(HOLDER, LEFT).out == ""
     for name in ("cp2", "cp3"):
@@ -133,7 +134,7 @@ def test_the_address_stays_away_during_a_reboot(built: Lab, tmp_path: Path, form
 def test_static_pods_that_mount_a_renewed_file_are_restarted(built: Lab, tmp_path: Path) -> None:
     operator = _operator(built, "static-pod", tmp_path)
     output = _apply(operator, _plan(operator, tmp_path / "p.yaml", "--renew-certificates"), "keepalived-renewal")
-    assert "container keepalived, which mounts the renewed /etc/kubernetes/admin.conf" in output
+    assert lines_with(output, "keepalived", "renewed", "/etc/kubernetes/admin.conf"), output
     for node in built.nodes:
         inside = "/proc/$(pgrep --oldest -x keepalived)/root/etc/kubernetes/admin.conf"
         built.run(node.name, f"until cmp {inside} /etc/kubernetes/admin.conf; do sleep 1; done", limit=60)

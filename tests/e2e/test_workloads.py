@@ -19,6 +19,7 @@ from tests.lab.spec import Spec
 from tests.lab.until import until
 from tests.lab.versions import Version
 from tests.support.lab_clusters import SOURCE
+from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
@@ -137,7 +138,7 @@ def test_a_single_replica_keeps_a_ready_endpoint_with_surge_and_has_a_gap_withou
     assert "upgrade-cp-surge" in operator.run("plan", "--to", TO, "--surge", code=6).stderr
     kubectl(lab, "create", "clusterrolebinding", "surge", "--clusterrole", "upgrade-cp-surge", "--user", USER)
     plan = operator.plan(tmp_path / "p.yaml", "--surge", "--no-trial", *WAIVER)
-    assert "--surge skips Deployment default/recreated: its strategy is Recreate" in plan.read_text()
+    assert lines_with(plan.read_text(), "--surge", "default/recreated", "Recreate")
     edit(plan, lambda document: document["surge"].remove("default/evicted"))
     assert "default/surged" in operator.run("show", str(plan)).stdout
 

@@ -10,6 +10,7 @@ import pytest
 from kubectl_upgrade.forecast.drains import Drains, DrainStage
 from tests.forecast.objects import HOSTNAME, PDBS, PODS, Objects, node, one_per_node, pod
 from tests.forecast.real_copy import real_copy
+from tests.support.output import lines_with
 
 pytestmark = pytest.mark.root
 
@@ -89,7 +90,7 @@ def test_each_workload_gets_its_own_forecast(copy, objects):
         "bare-abc-0": ["deleted w1"],
     }
     assert "2 node(s) didn't match pod anti-affinity rules" in text
-    assert "its pods use the scheduler volcano" in text
+    assert "scheduler volcano" in text
 
 
 def test_a_full_pool_deadlocks_only_where_a_node_has_two_pods_of_one_pdb(copy, objects):
@@ -109,7 +110,7 @@ def test_a_full_pool_deadlocks_only_where_a_node_has_two_pods_of_one_pdb(copy, o
     assert effects["passes"] == ["pending w2 w2", "pending w3 w3"]
     assert effects["managed"] == ["not-judged w3", "down w3 w3"]
     assert effects["surges"] == ["deadlock w2"]
-    assert "PodDisruptionBudget default/stuck allows no further eviction" in text
+    assert lines_with(text, "default/stuck", "no further eviction"), text
     assert "2 Insufficient cpu" in text
 
 

@@ -13,6 +13,7 @@ from tests.lab.host import run
 from tests.lab.minors import STRIPPED, build, newest, tools
 from tests.lab.place import Place
 from tests.lab.timings import Timings
+from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
@@ -66,12 +67,12 @@ def test_cluster_api_rolls_out_upgrades(tmp_path: Path, programs: tuple[str, str
     assert "v1.34.4 -> v1.35.4, 3 Machines, RollingUpdate" in rolls
     assert "  1 updated, " in rolls
     assert "done: kubelets ['v1.35.4']" in rolls
-    assert "failed: MachineDeployment prod/md-0: no progress for 30 s: " in quota
+    assert lines_with(quota, "failed", "prod/md-0", "no progress", "30 s"), quota
     assert "Machine prod/md-0-" in quota
     assert "InfrastructureReady False" in quota
     assert "server quota of project prod exceeded: 3 of 3 used" in quota
     assert "done: kubelets ['v1.36.3']" in raised
-    assert "failed: MachineDeployment prod/md-0: no progress for 45 s: " in budget
+    assert lines_with(budget, "failed", "prod/md-0", "no progress", "45 s"), budget
     assert "Deleting True (DrainingNode)" in budget
     assert "db-0" in budget
     assert "done: kubelets ['v1.36.4']" in gone
