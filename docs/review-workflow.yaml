@@ -1,4 +1,5 @@
-# Validates each plan in a pull request, and posts its review as a comment. It needs no access to any cluster.
+# Posts the review of the plans in a pull request as a comment, and fails if a plan has a warning. It needs no access to
+# any cluster. Keep the plans in directories that contain no other YAML or JSON files, named CONTEXT.upgrade.yaml.
 # Copy this file to .github/workflows. Replace GIT_URL with the URL of your clone of kubectl upgrade-cp, and COMMIT with a
 # commit that you have reviewed. A pull request from a fork is validated, but gets no comment.
 name: upgrade plans
@@ -16,19 +17,33 @@ jobs:
     - uses: actions/checkout@v4
       with: {fetch-depth: 0}
     - run: pipx install git+GIT_URL@COMMIT
-    - name: Validate and review
+    - name: Review
+      # GitHub accepts 65,536 characters in a comment: 55,000 for the reviews, and 10,000 for the changes.
       run: |
         set -o pipefail
-        git diff --name-only --diff-filter=d -z "$BASE"... -- '*.upgrade.yaml' > plans
-        xargs -0 --no-run-if-empty kubectl-upgrade_cp validate < plans
+        git diff --name-only --diff-filter=d -z "$BASE"... -- '*.upgrade.yaml' > "$RUNNER_TEMP/plans"
+        mapfile -d '' directories < <(xargs -0 --no-run-if-empty dirname -z -- < "$RUNNER_TEMP/plans" | sort -zu)
+        for directory in "${directories[@]}"; do
+          kubectl-upgrade_cp show -o markdown --max-bytes $((55000 / ${#directories[@]} - 1)) -- "$directory"
+          echo
+        done > "$RUNNER_TEMP/review.md"
         while IFS= read -r -d '' plan; do
-          kubectl-upgrade_cp show -o markdown "$plan"
-          if git show "$BASE:$plan" > reviewed.yaml 2> /dev/null; then
-            printf '\nChanges since the last review:\n\n'
-            # indented, so that no text from the plan can escape the code block
-            { kubectl-upgrade_cp diff reviewed.yaml "$plan" || [ $? -eq 1 ]; } | sed 's/^/    /'
+          if git show "$BASE:$plan" > "$RUNNER_TEMP/reviewed.yaml" 2> /dev/null; then
+            printf '%s:\n' "$plan"
+            kubectl-upgrade_cp diff -- "$RUNNER_TEMP/reviewed.yaml" "$plan" || [ $? -eq 1 ]
           fi
-        done < plans > review.md
+        done < "$RUNNER_TEMP/plans" > "$RUNNER_TEMP/changes"
+        if [ -s "$RUNNER_TEMP/changes" ]; then
+          printf 'Changes since the last review:\n\n'
+          # indented, so that no text from a plan can escape the code block
+          LC_ALL=C awk '(size += length($0) + 5) > 10000 { print "    ... (shortened)"; exit } { print "    " $0 }' \
+            "$RUNNER_TEMP/changes"
+        fi >> "$RUNNER_TEMP/review.md"
     - name: Comment
       if: github.event.pull_request.head.repo.full_name == github.repository
-      run: test ! -s review.md || gh pr comment "$NUMBER" --body-file review.md --edit-last --create-if-none
+      run: |
+        test ! -s "$RUNNER_TEMP/review.md" ||
+          gh pr comment "$NUMBER" --body-file "$RUNNER_TEMP/review.md" --edit-last --create-if-none
+    - name: Validate
+      # To accept a warning, add a flag such as --allow waiver/cgroup-v1.
+      run: xargs -0 --no-run-if-empty kubectl-upgrade_cp validate --strict -- < "$RUNNER_TEMP/plans"

@@ -224,6 +224,20 @@ pools:
   - {name: w6, uid: 4def99a9-bf95-42ca-8ad4-aec64298c1b1, address: 192.0.2.106}
   - {name: w7, uid: c94651d1-db5c-4f90-a251-ea612f245d98, address: 192.0.2.107}
   - {name: w8, uid: 4d5b9691-5fc7-4cb3-a087-0af7531e0c83, address: 192.0.2.108}
+# Checksums of single nodes, fields and findings, and the number of targets of each step.
+# preflight/package-holds=89c7e625 preflight/etcd-minimum=c7f7eeb2 clusterConfiguration/controlPlaneEndpoint=1f032d80
+# clusterConfiguration/imageRepository=3f9e9c5c clusterConfiguration/etcd=de983b70
+# clusterConfiguration/etcdImageTag=30a0924a controlPlanes/cp1=3c442abf controlPlanes/cp2=16e0c8fa
+# controlPlanes/cp3=adf58bcd pools/w1=392faee3 pools/w2=4af8d7bc pools/w3=adfa72d9 pools/w4=fe357831 pools/w5=a31d3973
+# pools/w6=5a6b2828 pools/w7=086511fa pools/w8=ec79aae8 targets/fetch_packages=11 targets/try_kubelet=11
+# targets/pull_images=11 targets/take_pod_baseline=11 targets/pull_etcd=3 targets/backup_etcd=3 targets/window=12
+# targets/try_control_plane=3 targets/forecast_drains=1 targets/mark_node=11 targets/replace_etcd=3
+# targets/wait_control_plane=3 targets/wait_etcd=3 targets/unmark_node=11 targets/install_kubeadm=11
+# targets/kubeadm_preflight=1 targets/drain_node=11 targets/replace_control_plane=3 targets/wait_node=11
+# targets/uncordon_node=11 targets/kubeadm_apply=1 targets/kubeadm_node=2 targets/wait_add_ons=1
+# targets/wait_kubelet_config_access=1 targets/prepare_kubelet=8 targets/replace_kubelet=8 targets/try_pod=8
+# targets/install_kubelet=8 targets/canary=1 targets/drainLimitSeconds=8 targets/pause=1 targets/soakSeconds=1
+# all=21c300ae
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
 # pools=e53b4322 preflight=9a279a6e v1.37.3/prepare=1d83d346 v1.37.3/prepare-etcd=074aa39a v1.37.3/backup=339bf74f

@@ -126,6 +126,13 @@ pools:
   nodes:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
+# Checksums of single nodes, fields and findings, and the number of targets of each step.
+# preflight/reconfiguration=d57a5c9a clusterConfiguration/controlPlaneEndpoint=1f032d80
+# clusterConfiguration/imageRepository=3f9e9c5c clusterConfiguration/etcd=de983b70
+# clusterConfiguration/etcdImageTag=30a0924a controlPlanes/cp1=423f192a controlPlanes/cp2=af23efea
+# controlPlanes/cp3=6a4d6461 pools/w1=392faee3 pools/w2=4af8d7bc targets/try_kubelet=5 targets/take_pod_baseline=5
+# targets/backup_etcd=3 targets/try_control_plane=3 targets/mark_node=5 targets/reconfigure_node=5 targets/wait_node=5
+# targets/wait_control_plane=3 targets/wait_etcd=3 targets/unmark_node=5 targets/try_pod=2 all=1af0b207
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # cluster=02262c9c clusterConfiguration=9cf5ef50 controlPlanes=d7c4a1c8 madeBy=5a4747fc pools=e8241fa5
 # preflight=d57a5c9a reviewedConfiguration=97eb0f7b v1.36.3/prepare=aeee5967 v1.36.3/backup=16ff9e66

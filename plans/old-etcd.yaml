@@ -176,6 +176,18 @@ pools:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
+# Checksums of single nodes, fields and findings, and the number of targets of each step.
+# preflight/package-holds=89c7e625 preflight/etcd-minimum=98da5aed clusterConfiguration/controlPlaneEndpoint=1f032d80
+# clusterConfiguration/imageRepository=3f9e9c5c clusterConfiguration/etcd=de983b70
+# clusterConfiguration/etcdImageTag=30a0924a controlPlanes/cp1=b0591cf7 controlPlanes/cp2=6343033e
+# controlPlanes/cp3=8ef40e62 pools/w1=86496007 pools/w2=37c65cd4 pools/w3=50993e32 targets/fetch_packages=6
+# targets/try_kubelet=6 targets/pull_images=6 targets/take_pod_baseline=6 targets/pull_etcd=3 targets/backup_etcd=3
+# targets/try_control_plane=3 targets/forecast_drains=1 targets/mark_node=6 targets/replace_etcd=3
+# targets/wait_control_plane=3 targets/wait_etcd=3 targets/unmark_node=6 targets/install_kubeadm=6
+# targets/kubeadm_preflight=1 targets/drain_node=6 targets/replace_control_plane=3 targets/wait_node=6
+# targets/uncordon_node=6 targets/kubeadm_apply=1 targets/kubeadm_node=2 targets/wait_add_ons=1
+# targets/wait_kubelet_config_access=1 targets/prepare_kubelet=3 targets/replace_kubelet=3 targets/try_pod=3
+# targets/install_kubelet=3 all=4b345071
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=f482bd00 clusterConfiguration=9cf5ef50 controlPlanes=399ecd8d madeBy=5a4747fc
 # pools=4369aa2a preflight=d6b71310 v1.34.4/prepare=31db90ad v1.34.4/prepare-etcd=514facf3 v1.34.4/backup=572561a2

@@ -117,6 +117,14 @@ pools:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
+# Checksums of single nodes, fields and findings, and the number of targets of each step.
+# preflight/os-updates=07c9c86f clusterConfiguration/controlPlaneEndpoint=1f032d80
+# clusterConfiguration/imageRepository=3f9e9c5c clusterConfiguration/etcd=de983b70
+# clusterConfiguration/etcdImageTag=30a0924a controlPlanes/cp1=3c442abf controlPlanes/cp2=16e0c8fa
+# controlPlanes/cp3=adf58bcd pools/w1=392faee3 pools/w2=4af8d7bc pools/w3=adfa72d9 targets/fetch_updates=6
+# targets/take_pod_baseline=6 targets/backup_etcd=3 targets/mark_node=6 targets/drain_node=6 targets/install_updates=6
+# targets/reboot_node=6 targets/wait_machine=6 targets/wait_control_plane=3 targets/wait_etcd=3 targets/uncordon_node=6
+# targets/unmark_node=6 targets/try_pod=3 all=9f3d6a4a
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=02262c9c clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
 # pools=62f0a99a preflight=07c9c86f v1.36.3/prepare-updates=e5d4c0a2 v1.36.3/backup=16ff9e66

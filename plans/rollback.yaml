@@ -176,6 +176,17 @@ pools:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
+# Checksums of single nodes, fields and findings, and the number of targets of each step.
+# preflight/package-holds=89c7e625 clusterConfiguration/controlPlaneEndpoint=1f032d80
+# clusterConfiguration/imageRepository=3f9e9c5c clusterConfiguration/etcd=de983b70
+# clusterConfiguration/etcdImageTag=30a0924a controlPlanes/cp1=877ee8cf controlPlanes/cp2=962530d9
+# controlPlanes/cp3=be1717aa pools/w1=4e407796 pools/w2=15108c32 pools/w3=951ce985 targets/fetch_packages=6
+# targets/pull_images=6 targets/take_pod_baseline=6 targets/pull_etcd=3 targets/backup_etcd=3
+# targets/try_control_plane=3 targets/mark_node=6 targets/restore_objects=1 targets/unmark_node=6 targets/wait_add_ons=1
+# targets/install_kubeadm=6 targets/prepare_kubelet=3 targets/drain_node=6 targets/replace_kubelet=3 targets/wait_node=6
+# targets/try_pod=3 targets/uncordon_node=6 targets/install_kubelet=3 targets/allow_etcd_downgrade=1
+# targets/restore_control_plane=3 targets/wait_control_plane=3 targets/wait_etcd=3 targets/wait_kubelet_config_access=1
+# all=15adaa9d
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=e61e7641 clusterConfiguration=9cf5ef50 controlPlanes=f8052ca9 madeBy=5a4747fc
 # pools=e2bbee70 preflight=89c7e625 replacedObjects=36f8a750 v1.36.3/prepare=44cddf7d v1.36.3/prepare-etcd=074aa39a

@@ -105,6 +105,16 @@ pools:
   packages: apt
   nodes:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
+# Checksums of single nodes, fields and findings, and the number of targets of each step.
+# preflight/package-holds=89c7e625 preflight/quorum=78e7fe48 preflight/upgrade-notes=b3028c9d
+# clusterConfiguration/controlPlaneEndpoint=1f032d80 clusterConfiguration/imageRepository=3f9e9c5c
+# clusterConfiguration/etcd=de983b70 clusterConfiguration/etcdImageTag=30a0924a controlPlanes/cp1=3c442abf
+# pools/w1=392faee3 targets/fetch_packages=2 targets/try_kubelet=2 targets/pull_images=2 targets/take_pod_baseline=2
+# targets/backup_etcd=1 targets/try_control_plane=1 targets/mark_node=2 targets/install_kubeadm=2
+# targets/kubeadm_preflight=1 targets/replace_control_plane=1 targets/wait_node=2 targets/wait_control_plane=1
+# targets/wait_etcd=1 targets/kubeadm_apply=1 targets/unmark_node=2 targets/wait_add_ons=1
+# targets/wait_kubelet_config_access=1 targets/prepare_kubelet=1 targets/replace_kubelet=1 targets/try_pod=1
+# targets/install_kubelet=1 all=b0b991a5
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=7a54376f clusterConfiguration=9cf5ef50 controlPlanes=0037d15a madeBy=5a4747fc
 # pools=2c56401e preflight=c3c77f9c v1.36.8/prepare=8a971954 v1.36.8/backup=7308a5c1 v1.36.8/trial=060fc8e8

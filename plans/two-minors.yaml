@@ -249,6 +249,17 @@ pools:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
+# Checksums of single nodes, fields and findings, and the number of targets of each step.
+# preflight/package-holds=89c7e625 preflight/etcd-minimum=65d9e1ae clusterConfiguration/controlPlaneEndpoint=1f032d80
+# clusterConfiguration/imageRepository=3f9e9c5c clusterConfiguration/etcd=de983b70
+# clusterConfiguration/etcdImageTag=30a0924a controlPlanes/cp1=d895c5ff controlPlanes/cp2=385a1444
+# controlPlanes/cp3=f56baf0c pools/w1=c80c86a2 pools/w2=1302cf97 pools/w3=3b9e1b32 targets/take_pod_baseline=6
+# targets/fetch_packages=9 targets/try_kubelet=9 targets/pull_images=9 targets/backup_etcd=6 targets/try_control_plane=6
+# targets/forecast_drains=2 targets/mark_node=9 targets/install_kubeadm=9 targets/kubeadm_preflight=2
+# targets/drain_node=9 targets/replace_control_plane=6 targets/wait_node=9 targets/wait_control_plane=6
+# targets/wait_etcd=6 targets/uncordon_node=9 targets/kubeadm_apply=2 targets/unmark_node=9 targets/kubeadm_node=4
+# targets/wait_add_ons=2 targets/wait_kubelet_config_access=2 targets/pull_etcd=3 targets/replace_etcd=3
+# targets/prepare_kubelet=3 targets/replace_kubelet=3 targets/try_pod=3 targets/install_kubelet=3 all=ebe04320
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=975eec22 clusterConfiguration=9cf5ef50 controlPlanes=e7937699 madeBy=5a4747fc
 # pools=fe2c6676 preflight=0ac73226 v1.36.8/pod-baseline=9bfb46e6 v1.36.8/prepare=a5274b3e v1.36.8/backup=b5654271

@@ -202,6 +202,19 @@ pools:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
+# Checksums of single nodes, fields and findings, and the number of targets of each step.
+# preflight/package-holds=89c7e625 preflight/etcd-minimum=c7f7eeb2 clusterConfiguration/controlPlaneEndpoint=1f032d80
+# clusterConfiguration/imageRepository=3f9e9c5c clusterConfiguration/etcd=de983b70
+# clusterConfiguration/etcdImageTag=30a0924a controlPlanes/cp1=3c442abf controlPlanes/cp2=16e0c8fa
+# controlPlanes/cp3=adf58bcd pools/w1=392faee3 pools/w2=4af8d7bc pools/w3=adfa72d9 targets/fetch_packages=6
+# targets/try_kubelet=6 targets/pull_images=6 targets/take_pod_baseline=6 targets/pull_etcd=3 targets/backup_etcd=3
+# targets/try_control_plane=3 targets/forecast_drains=1 targets/mark_node=6 targets/replace_etcd=3
+# targets/wait_control_plane=3 targets/wait_etcd=3 targets/unmark_node=6 targets/emulate_version=1
+# targets/install_kubeadm=6 targets/kubeadm_preflight=1 targets/replace_static_pods=3 targets/kubeadm_apply=1
+# targets/kubeadm_node=2 targets/pause=2 targets/end_emulation=1 targets/drain_node=6 targets/replace_control_plane=3
+# targets/wait_node=6 targets/uncordon_node=6 targets/upgrade_add_ons=1 targets/wait_add_ons=1
+# targets/wait_kubelet_config_access=1 targets/prepare_kubelet=3 targets/replace_kubelet=3 targets/try_pod=3
+# targets/install_kubelet=3 all=604fd5f3
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
 # pools=62f0a99a preflight=9a279a6e v1.37.3/prepare=1d83d346 v1.37.3/prepare-etcd=074aa39a v1.37.3/backup=f2dc35f0

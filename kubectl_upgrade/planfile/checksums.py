@@ -1,7 +1,7 @@
 """Checksums of a plan's parts, stored as comments at the end of the file. They show which parts were edited.
 
-They reveal edits that no comparison with a default plan can find, such as a deleted finding. They are not a signature:
-whoever edits a plan can also edit them.
+They reveal edits that no comparison with a default plan can find, such as a deleted finding, node or hook. They are not
+a signature: whoever edits a plan can also edit them.
 """
 
 from __future__ import annotations
@@ -9,46 +9,155 @@ from __future__ import annotations
 import hashlib
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from textwrap import wrap
+from typing import Any, Literal, NamedTuple, TypeAlias
 
 from kubectl_upgrade.documents.codec import encode
-from kubectl_upgrade.model.text import encoding_of
-from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.model.text import encoding_of, some_of
+from kubectl_upgrade.planfile.plan import Plan, PoolTargets, Stage
+from kubectl_upgrade.planfile.targets import stages_of
 
-_HEADING = "# Checksums of this plan as it was generated. `show` uses them to list the parts that were edited."
-_CHECKSUM = re.compile(r"(?<= )([\w./-]{1,150})=([0-9a-f]{8})\b", re.ASCII)
+How: TypeAlias = Literal["added", "removed", "changed", "reordered"]
+
+_PARTS = "# Checksums of this plan as it was generated. `show` uses them to list the parts that were edited."
+# Older files lack this block. It comes first, because older versions take all that follows _PARTS for parts.
+_DETAILS = "# Checksums of single nodes, fields and findings, and the number of targets of each step."
+_WORD = re.compile(r"(?<= )([\w./-]{1,300})=([0-9a-f]{1,8})\b", re.ASCII)
 _CONSTANT = {"apiVersion", "kind"}
+# steps are spelled with underscores there, so that searching or editing the file by a step's name does not hit them
+_COUNT = "targets"
+# the checksum of the other details: a command such as `sed /w3/d` deletes some of them, too
+_ALL = "all"
+# more workers get no checksums of their own, which would make the file a third larger
+_MOST_WORKERS = 1000
+
+
+class EditedEntry(NamedTuple):
+    """A node, field or finding within an edited part."""
+
+    name: str
+    how: How
+    now: Any
+    """its current value; None if it was removed"""
+
+
+class Edit(NamedTuple):
+    """A top-level field or a stage that differs from its checksum."""
+
+    part: str
+    how: How
+    entries: tuple[EditedEntry, ...] | None = None
+    """None if the file has no checksums for the entries of this part"""
+
+    def __str__(self) -> str:
+        entries = some_of([f"{entry.name} {entry.how}" for entry in self.entries or ()])
+        return f"{self.part} {self.how}" + (f" ({entries})" if entries else "")
 
 
 def checksum_comments(plan: Plan) -> Iterator[str]:
     """The last lines of a plan file."""
-    yield _HEADING
-    words = " ".join(f"{part}={checksum}" for part, checksum in _checksums(plan).items())
-    yield from (f"# {line}" for line in wrap(words, 118, break_long_words=False, break_on_hyphens=False))
+    fields = encode(plan)
+    details = {
+        f"{part}/{name}": _checksum(value) for part in fields for name, value in _entries(part, fields).items()
+    } | {f"{_COUNT}/{name.replace('-', '_')}": str(count) for name, count in target_counts(plan).items()}
+    details[_ALL] = _checksum(details)
+    for heading, values in (_DETAILS, details), (_PARTS, _parts(fields)):
+        yield heading
+        words = " ".join(f"{name}={value}" for name, value in values.items())
+        yield from (f"# {line}" for line in wrap(words, 118, break_long_words=False, break_on_hyphens=False))
 
 
-def edited_parts(plan: Plan, file: bytes) -> list[str] | None:
-    """The parts that differ from the checksums in the plan's file: `v1.37.3/backup removed`. None if it has none."""
-    _, found, comments = file.decode(encoding_of(file)).rpartition(_HEADING)
-    if not found:
+def edited_parts(plan: Plan, file: bytes) -> list[Edit] | None:
+    """The parts that differ from the checksums in the plan's file. None if it has none."""
+    details, was = _stored(file)
+    if was is None:
         return None
-    was, now = dict(_CHECKSUM.findall(comments)), _checksums(plan)
-    edits = [
-        f"{part} {'added' if part not in was else 'removed' if part not in now else 'changed'}"
-        for part in {**was, **now}
-        if was.get(part) != now.get(part)
-    ]
+    fields = encode(plan)
+    now = _parts(fields)
+    edits = [Edit(part, how, _edited_entries(part, fields, details)) for part, how in _differences(was, now)]
     if [part for part in was if part in now] != [part for part in now if part in was]:
-        edits.append("stages reordered")
+        edits.append(Edit("stages", "reordered"))
     return edits
 
 
-def _checksums(plan: Plan) -> dict[str, str]:
-    """One for each top-level field, and one for each stage."""
-    fields = encode(plan)
-    stages = {f"{hop['to']}/{stage['stage']}": stage for hop in fields.pop("hops") for stage in hop["stages"]}
-    parts = {key: fields[key] for key in sorted(fields.keys() - _CONSTANT)} | stages
-    return {
-        key: hashlib.sha256(json.dumps(part, sort_keys=True).encode()).hexdigest()[:8] for key, part in parts.items()
+def generated_target_counts(file: bytes) -> dict[str, int]:
+    """`target_counts` of the plan as it was generated. Empty if the file does not record them."""
+    counts = _under(_COUNT, _stored(file)[0])
+    return {name.replace("_", "-"): int(count) for name, count in counts.items() if count.isdigit()}
+
+
+def target_counts(plan: Plan) -> dict[str, int]:
+    """For each step, and each option that slows a stage down, to how many targets it applies. Each hop counts."""
+    found: dict[str, set[tuple[str, str]]] = {}
+    for hop, stage, targets in stages_of(plan):
+        in_hop = {(str(hop.to), target.name) for target in targets}
+        for name in (*(planned.step.NAME for planned in stage.steps), *_brakes(stage)):
+            found.setdefault(name, set()).update(in_hop)
+    return {name: len(targets) for name, targets in found.items()}
+
+
+def _brakes(stage: Stage) -> Iterator[str]:
+    options = {
+        "canary": isinstance(stage.targets, PoolTargets) and stage.targets.count,
+        "window": stage.window,
+        "drainLimitSeconds": stage.drain_limit_seconds,
+        "pause": stage.after and stage.after.pause,
+        "soakSeconds": stage.after and stage.after.soak_seconds,
     }
+    return (name for name, value in options.items() if value)
+
+
+def _stored(file: bytes) -> tuple[dict[str, str], dict[str, str] | None]:
+    """The details and the checksums of the parts, as the file has them. Damaged details are dropped."""
+    before, found, parts = file.decode(encoding_of(file)).rpartition(_PARTS)
+    if not found:
+        return {}, None
+    details = dict(_WORD.findall(before.partition(_DETAILS)[2]))
+    intact = details.pop(_ALL, "") == _checksum(details)
+    return details if intact else {}, dict(_WORD.findall(parts))
+
+
+def _under(part: str, details: Mapping[str, str]) -> dict[str, str]:
+    return {name.removeprefix(f"{part}/"): value for name, value in details.items() if name.startswith(f"{part}/")}
+
+
+def _differences(was: Mapping[str, str], now: Mapping[str, str]) -> Iterator[tuple[str, How]]:
+    for name in {**was, **now}:
+        if was.get(name) != now.get(name):
+            yield name, "added" if name not in was else "removed" if name not in now else "changed"
+
+
+def _edited_entries(part: str, fields: Mapping[str, Any], details: Mapping[str, str]) -> tuple[EditedEntry, ...] | None:
+    was, values = _under(part, details), _entries(part, fields)
+    if not was:
+        return None
+    now = {name: _checksum(value) for name, value in values.items()}
+    return tuple(EditedEntry(name, how, values.get(name)) for name, how in _differences(was, now))
+
+
+def _entries(part: str, fields: Mapping[str, Any]) -> dict[str, Any]:
+    """The nodes, fields or findings of a part, by name. A worker includes the properties of its pool."""
+    value = fields.get(part, ())
+    entries: dict[str, Any] = {}
+    if part == "clusterConfiguration":
+        entries = dict(value)
+    elif part == "controlPlanes":
+        entries = {node["name"]: node for node in value}
+    elif part == "pools" and sum(len(pool["nodes"]) for pool in value) <= _MOST_WORKERS:
+        entries = {node["name"]: {**pool, "nodes": None, **node} for pool in value for node in pool["nodes"]}
+    elif part == "preflight":
+        for finding in value:
+            entries.setdefault(finding["check"], []).append(finding)
+    return entries
+
+
+def _parts(fields: Mapping[str, Any]) -> dict[str, str]:
+    """One checksum for each top-level field, and one for each stage."""
+    stages = {f"{hop['to']}/{stage['stage']}": stage for hop in fields["hops"] for stage in hop["stages"]}
+    parts = {key: fields[key] for key in sorted(fields.keys() - _CONSTANT - {"hops"})} | stages
+    return {key: _checksum(part) for key, part in parts.items()}
+
+
+def _checksum(value: object) -> str:
+    return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:8]

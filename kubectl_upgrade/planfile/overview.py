@@ -4,18 +4,21 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
+from datetime import date
 
 from kubectl_upgrade.model.endpoint import host_and_port
 from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.text import duration, several, some_of
 from kubectl_upgrade.planfile.plan import Hop, Plan
-from kubectl_upgrade.planfile.targets import stages_of, targets_of_hop
+from kubectl_upgrade.planfile.targets import left_behind, node_targets, stages_of, targets_of_hop
 from kubectl_upgrade.rules import images_with
+from kubectl_upgrade.steps.base import Step
+from kubectl_upgrade.steps.binaries import TryControlPlane
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.etcd import BackupEtcd
 from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
-from kubectl_upgrade.steps.renewal import ReconfigureNode
+from kubectl_upgrade.steps.renewal import ReconfigureNode, RenewCertificates
 
 
 def title(plan: Plan) -> str:
@@ -25,10 +28,10 @@ def title(plan: Plan) -> str:
     return f"{plan.purpose.capitalize()} of {plan.cluster.name}: {versions}"
 
 
-def overview(plan: Plan) -> dict[str, str]:
-    """Label → text. Rows that do not apply to this plan are left out."""
+def overview(plan: Plan, today: date = date.min) -> dict[str, str]:
+    """Label → text. Rows that do not apply to this plan are left out. `today` marks expired waivers."""
     if not plan.hops:
-        return {"Nodes": node_counts(plan), "Steps": "none", "Waivers": _waivers(plan)}
+        return {"Nodes": node_counts(plan), "Steps": "none", "Waivers": _waivers(plan, today)}
     rows = {
         "Nodes": _nodes(plan),
         "etcd": _etcd(plan),
@@ -37,7 +40,7 @@ def overview(plan: Plan) -> dict[str, str]:
         "Drains": _drains(plan),
         "Surge": _surge(plan),
         "Rollback": _rollback(plan),
-        "Waivers": _waivers(plan),
+        "Waivers": _waivers(plan, today),
     }
     return {label: text for label, text in rows.items() if text}
 
@@ -73,7 +76,20 @@ def _nodes(plan: Plan) -> str:
         for _, stage, targets in stages_of(plan)
         if stage.works_on_pool and targets
     ]
-    return node_counts(plan) + (f"; at most {several(max(at_once), 'worker')} at a time" if at_once else "")
+    parts = [node_counts(plan)]
+    parts += [f"at most {several(max(at_once), 'worker')} at a time"] if at_once else []
+    parts += [f"{len(behind)} not reaching {plan.cluster.to}"] if (behind := left_behind(plan)) else []
+    return "; ".join(parts)
+
+
+def _nodes_with(plan: Plan, *kinds: type[Step]) -> set[str]:
+    return {target.name for _, stage, targets in stages_of(plan) if stage.steps_of(*kinds) for target in targets}
+
+
+def _coverage(plan: Plan, *kinds: type[Step], nodes: int) -> str:
+    """A remark if these steps run on fewer than this many nodes."""
+    count = len(_nodes_with(plan, *kinds))
+    return f" (only on {count} of {nodes} nodes)" if count < nodes else ""
 
 
 def _etcd(plan: Plan) -> str:
@@ -94,14 +110,18 @@ def _etcd(plan: Plan) -> str:
 
 
 def _maintenance(plan: Plan) -> Iterator[str]:
+    nodes = len(node_targets(plan))
     for take in dict.fromkeys(step.take for step in plan.steps_of(InstallUpdates)):
-        yield f"installs {take} operating system updates, which cannot be undone"
+        where = _coverage(plan, InstallUpdates, nodes=nodes)
+        yield f"installs {take} operating system updates{where}, which cannot be undone"
     for when in dict.fromkeys(step.when for step in plan.steps_of(RebootNode)):
-        yield "reboots the nodes that need it" if when == "needed" else "reboots every node"
+        where = _coverage(plan, RebootNode, nodes=nodes)
+        yield f"reboots the nodes that need it{where}" if when == "needed" else f"reboots{where or ' every node'}"
     if plan.steps_of(ReconfigureNode):
-        yield "rolls out the current kubeadm-config and kubelet-config"
+        yield f"rolls out the current kubeadm-config and kubelet-config{_coverage(plan, ReconfigureNode, nodes=nodes)}"
     if plan.renews_certificates:
-        yield "renews the certificates that kubeadm manages"
+        where = _coverage(plan, RenewCertificates, ReconfigureNode, nodes=len(plan.control_planes))
+        yield f"renews the certificates that kubeadm manages{where}"
 
 
 def _api(plan: Plan) -> str:
@@ -130,7 +150,7 @@ def _drains(plan: Plan) -> str:
     drains = plan.steps_of(DrainNode)
     if not drains:
         return "none"
-    drained = {target.name for _, stage, targets in stages_of(plan) if stage.steps_of(DrainNode) for target in targets}
+    drained = _nodes_with(plan, DrainNode)
     timeouts = " or ".join(map(duration, sorted({drain.timeout_seconds for drain in drains})))
     skips = ", then a worker is skipped" if any(drain.on_timeout == "skip-node" for drain in drains) else ""
     deletes_data = any(drain.empty_dir == "delete" for drain in drains)
@@ -154,7 +174,7 @@ def _surge(plan: Plan) -> str:
 def _rollback(plan: Plan) -> str:
     if plan.is_rollback:
         backups = list(dict.fromkeys(node.backup for node in plan.control_planes))
-        return f"restores the backup {some_of(backups)}; data written since the upgrade is kept"
+        return f"restores the backup {some_of(backups)}; {_data_after_rollback(plan)}"
     if plan.is_maintenance:
         return "not applicable: the Kubernetes version does not change"
     last = plan.hops[-1]
@@ -166,9 +186,18 @@ def _rollback(plan: Plan) -> str:
     return f"possible to {last.from_}{only}, from backups on the control planes"
 
 
-def _waivers(plan: Plan) -> str:
+def _data_after_rollback(plan: Plan) -> str:
+    """Only the trial finds objects that the older API server cannot read."""
+    trials = plan.steps_of(TryControlPlane)
+    if not trials:
+        return "data written since the upgrade may be lost, because no trial checks it"
+    lost = dict.fromkeys(kind for trial in trials for kind in trial.may_lose)
+    return "data written since the upgrade is kept" + (f", except {', '.join(lost)}" if lost else "")
+
+
+def _waivers(plan: Plan, today: date) -> str:
     waivers = (
-        f"{waiver.check} until {waiver.until} ({waiver.reason})"
+        f"{waiver.check} {'expired on' if waiver.is_expired(today) else 'until'} {waiver.until} ({waiver.reason})"
         + (f", kubeadm may ignore {', '.join(waiver.kubeadm_errors)}" if waiver.kubeadm_errors else "")
         for waiver in plan.waivers
     )

@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import json
 from dataclasses import dataclass, field
+from datetime import date
 from itertools import takewhile
 from typing import Annotated, Any, Literal, TypeAlias, TypeVar
 
@@ -184,6 +185,10 @@ class Waiver:
     reason: Text
     until: Date
     """last day on which the waiver is valid"""
+
+    def is_expired(self, today: date) -> bool:
+        """Has its last day passed?"""
+        return self.until < today.isoformat()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

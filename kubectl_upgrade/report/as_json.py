@@ -44,7 +44,7 @@ def review_data(plan: Plan, review: Review, stages: Iterable[StageReview]) -> Js
         "to": str(plan.cluster.to),
         "digest": review.digest,
         "title": review.title,
-        "warnings": list(review.warnings),
+        "warnings": [*map(str, review.warnings)],
         "summary": {label.lower(): text for label, text in review.summary.items()},
         "departures": [{**one._asdict(), "stages": list(one.stages)} for one in review.departures],
         "findings": [{**finding._asdict(), "nodes": nodes} for finding, nodes in review.findings],

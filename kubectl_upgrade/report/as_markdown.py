@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import accumulate
 from shlex import quote
 
 from kubectl_upgrade.model.text import duration, escape_for_terminal, some_of
@@ -27,6 +28,7 @@ from kubectl_upgrade.report.stage_details import StageReview
 _SPECIAL = re.compile(r"[\\`*_{}\[\]<>#|~&!$]")
 # a word joiner after it keeps `@name` and `org/repo#1` from being a mention
 _MENTIONS = re.compile(r"([@#])(?=\w)")
+_SHORTENED = "**This review was shortened.** `kubectl upgrade-cp show` prints all of it."
 
 
 def plain(text: str) -> str:
@@ -92,26 +94,50 @@ def _lines(report: RunReport) -> Iterator[str]:
     yield from table(("node", "result", "time"), rows)
 
 
-def review_markdown(review: Review, stages: Iterable[StageReview], file: str) -> str:
+def review_markdown(review: Review, stages: Iterable[StageReview], file: str, max_bytes: int | None = None) -> str:
     """The review of a plan as a pull request comment. The steps are collapsed."""
-    return "\n".join([*review_lines(review, stages), apply_hint("this plan", file, review.digest)]) + "\n"
+    last = apply_hint("this plan", file, review.digest, refused=review.refused)
+    return fitted(list(screen_blocks(review)), [*step_blocks(stages)], last, max_bytes)
 
 
-def review_lines(review: Review, stages: Iterable[StageReview]) -> list[str]:
-    """The first screen and the collapsed steps of one plan."""
-    return [*_first_screen(review), *(line for stage in stages for line in _collapsed(stage))]
+def fitted(blocks: Sequence[str], details: Sequence[str], last: str, max_bytes: int | None) -> str:
+    """Join the parts of a review. If that is too long, leave out the details, and then blocks from the end.
+
+    Each block must be complete by itself, so that what follows it cannot end up in a code block or a closed `details`.
+    """
+    whole = "\n".join([*blocks, *details, last]) + "\n"
+    if max_bytes is None or len(whole.encode()) <= max_bytes:
+        return whole
+    end = f"\n{_SHORTENED}\n\n{last}\n"
+    end = end if len(end.encode()) <= max_bytes // 2 else f"\n{_SHORTENED}\n"
+    sizes = accumulate(len(text.encode()) + 1 for text in blocks)
+    kept = (text for text, size in zip(blocks, sizes, strict=True) if size + len(end.encode()) <= max_bytes)
+    return "".join(f"{text}\n" for text in kept) + end
 
 
-def apply_hint(what: str, path: str, digest: str) -> str:
+def apply_hint(what: str, path: str, digest: str, *, refused: bool) -> str:
     """The command that applies what was reviewed. The path is untrusted: the plan's author may have chosen it."""
+    if refused:
+        return "**Not ready to run:** see the warnings for what `apply` refuses."
     word = quote(escape_for_terminal(path.replace("`", "").replace("\n", " ")))
     return f"To run exactly {what}: `kubectl upgrade-cp apply {word} --digest {digest}`"
 
 
-def _first_screen(review: Review) -> Iterator[str]:
+def warning_blocks(warnings: Sequence[str]) -> Iterator[str]:
+    """An alert with these warnings; nothing if there are none."""
+    if warnings:
+        yield from ("> [!WARNING]", *(f"> - {plain(warning)}" for warning in warnings), "")
+
+
+def collapsed(summary: str, lines: Iterable[str]) -> str:
+    """A block that shows only its summary until it is opened. Both arguments are Markdown."""
+    return "\n".join([f"<details><summary>{summary}</summary>\n", *lines, "</details>\n"])
+
+
+def screen_blocks(review: Review) -> Iterator[str]:
+    """The first screen of one plan."""
     yield f"### {plain(review.title)}\n"
-    if review.warnings:
-        yield "\n".join(["> [!WARNING]", *(f"> - {plain(warning)}" for warning in review.warnings)]) + "\n"
+    yield from warning_blocks([*map(str, review.warnings)])
     yield from table(("Summary", ""), review.summary.items())
     yield f"\n**{DEPARTURES}:**{'' if review.departures else ' none'}\n"
     if review.departures:
@@ -127,16 +153,15 @@ def _first_screen(review: Review) -> Iterator[str]:
         yield ""
 
 
-def _collapsed(stage: StageReview) -> Iterator[str]:
-    first, *more = stage.about or ("as above",)
-    yield f"<details><summary><b>{stage.name}</b>: {plain(first)}</summary>\n"
-    yield from (f"{plain(line)}\n" for line in more)
-    for steps, names in stage.parts:
-        yield f"**{plain(some_of(names, 20))}**\n"
-        rows = ((step.step, step.title, step.arguments) for step in steps)
-        yield from table(("step", "what it does", "arguments"), rows)
-        yield ""
-    yield "</details>\n"
+def step_blocks(stages: Iterable[StageReview]) -> Iterator[str]:
+    """The steps of each stage, collapsed."""
+    for stage in stages:
+        first, *more = stage.about or ("as above",)
+        lines = [f"{plain(line)}\n" for line in more]
+        for steps, names in stage.parts:
+            rows = ((step.step, step.title, step.arguments) for step in steps)
+            lines += [f"**{plain(some_of(names, 20))}**\n", *table(("step", "what it does", "arguments"), rows), ""]
+        yield collapsed(f"<b>{stage.name}</b>: {plain(first)}", lines)
 
 
 def _stages(report: RunReport) -> Iterator[tuple[str, ...]]:

@@ -97,7 +97,8 @@ def without_names(plan: Plan, file: bytes) -> Json:
     for finding in data.get("preflight", ()):
         finding |= {key: _replaced(finding[key], names) for key in ("node", "message", "fix", "diff") if key in finding}
     _blank_machines(data)
-    return {**data, "edits": edited_parts(plan, file)}
+    edits = edited_parts(plan, file)
+    return {**data, "edits": None if edits is None else [*map(str, edits)]}
 
 
 def _placeholders(plan: Plan) -> Iterator[tuple[str, str]]:

@@ -4,27 +4,29 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from typing import NamedTuple
 
 from kubectl_upgrade.model.text import duration, several, some_of
-from kubectl_upgrade.planfile.checksums import edited_parts
-from kubectl_upgrade.planfile.overview import node_counts, overview, title, without_backup
-from kubectl_upgrade.planfile.plan import DRAIN, Plan, PoolTargets, digest
-from kubectl_upgrade.planfile.targets import left_behind, stages_of
+from kubectl_upgrade.planfile.checksums import Edit, edited_parts
+from kubectl_upgrade.planfile.overview import node_counts, overview, title
+from kubectl_upgrade.planfile.plan import Plan, PreflightEntry, digest
+from kubectl_upgrade.planfile.targets import stages_of
 from kubectl_upgrade.report.departures import Departure, departures
+from kubectl_upgrade.report.plan_warnings import warnings_of
+from kubectl_upgrade.report.plan_warnings.base import PlanWarning
+from kubectl_upgrade.report.plan_warnings.outdated_findings import missing_step
 from kubectl_upgrade.report.progress import DurationEstimate
-from kubectl_upgrade.steps.binaries import TryControlPlane
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from kubectl_upgrade.steps.kubeadm import KeepSettings
 
 DEPARTURES = "Differences from the default plan"
 FINDINGS = "Findings of the checks"
 # result of a check → its name in the summary, the worst first
 _RESULTS = {
     "blocker": "blocker",
-    "warn": "warning",
+    "warn": "WARN finding",
     "unknown": "unknown result",
     "waived": "waived finding",
     "info": "note",
@@ -46,28 +48,33 @@ class Review:
     """What a reviewer has to know before approving a plan, most important first."""
 
     title: str
-    warnings: tuple[str, ...]
+    warnings: tuple[PlanWarning, ...]
     summary: dict[str, str]
     """label → text"""
     departures: tuple[Departure, ...]
     findings: list[tuple[FindingText, list[str]]]
     digest: str
 
+    @property
+    def refused(self) -> bool:
+        """Does the file alone show that `apply` refuses the plan?"""
+        return any(warning.refused for warning in self.warnings)
+
 
 def review(plan: Plan, file: bytes = b"") -> Review:
     """Review a valid plan. `file`: the bytes that it was read from."""
-    found = findings(plan)
-    rows = overview(plan)
+    found, edited, today = findings(plan), edited_parts(plan, file), datetime.now(UTC).date()
+    rows = overview(plan, today)
     summary = {
         "Nodes": rows.pop("Nodes"),
         **({"Duration": estimate(plan)} if plan.hops else {}),
         **rows,
-        "Checks": _check_counts(found),
-        "Edited": _edits(edited_parts(plan, file)),
+        "Checks": _check_counts(found, edited or []),
+        "Edited": _edits(edited),
     }
     return Review(
         title=title(plan),
-        warnings=(*blocked(plan), *risks(plan)),
+        warnings=warnings_of(plan, file, today),
         summary=summary,
         departures=departures(plan),
         findings=found,
@@ -75,49 +82,18 @@ def review(plan: Plan, file: bytes = b"") -> Review:
     )
 
 
-def blocked(plan: Plan) -> Iterator[str]:
-    """Blockers that the plan records and does not waive. Their messages are among the findings."""
-    waived = {waiver.check for waiver in plan.waivers}
-    checks = dict.fromkeys(one.check for one in plan.preflight if one.result == "blocker" and one.check not in waived)
-    return (f"The check {check} blocks this plan: apply rejects it until the problem is fixed." for check in checks)
-
-
-def risks(plan: Plan) -> Iterator[str]:
-    """What the plan destroys, interrupts or leaves unfinished."""
-    for hop in without_backup(plan):
-        yield f"The upgrade to {hop.to} cannot be rolled back: it does not back up every control plane first."
-    if behind := left_behind(plan):
-        yield f"These nodes do not reach {plan.cluster.to}: {some_of(behind, 10)}."
-    if any(drain.unmanaged_pods == "delete" for drain in plan.steps_of(DrainNode)):
-        yield "Drains delete pods that have no controller. Nothing recreates them."
-    if any(waiver.check == DRAIN for waiver in plan.waivers):
-        yield "Kubelets may change their minor version on nodes that were not drained."
-    yield from dict.fromkeys(_whole_pools(plan))
-    if kinds := dict.fromkeys(kind for step in plan.steps_of(TryControlPlane) for kind in step.may_lose):
-        yield f"Objects of these kinds may be lost: {', '.join(kinds)}."
-    if settings := dict.fromkeys(name for step in plan.steps_of(KeepSettings) for name in step.lost):
-        yield f"kubeadm removes or overwrites these settings: {', '.join(settings)}."
-
-
-def _whole_pools(plan: Plan) -> Iterator[str]:
-    sizes = {pool.name: len(pool.nodes) for pool in plan.pools}
-    for _, stage, targets in stages_of(plan):
-        if stage.works_on_pool and isinstance(stage.targets, PoolTargets):
-            size = sizes[stage.targets.pool]
-            if 1 < size <= min(len(targets), stage.most_unavailable(size)):
-                yield f"All {size} nodes of the pool {stage.targets.pool} may be unavailable at the same time."
-
-
-def _check_counts(found: list[tuple[FindingText, list[str]]]) -> str:
+def _check_counts(found: list[tuple[FindingText, list[str]]], edited: list[Edit]) -> str:
     counts = Counter(finding.result for finding, _ in found)
-    counted = [several(counts[result], name) for result, name in _RESULTS.items() if counts[result]]
-    return f"{', '.join(counted) or 'all passed'}; apply runs all checks again"
+    counted = ", ".join(several(counts[result], name) for result, name in _RESULTS.items() if counts[result])
+    if any(edit.part == "preflight" for edit in edited):
+        counted = f"unknown, because the findings were edited ({counted or 'none'} left)"
+    return f"{counted or 'all passed'}; apply runs all checks again"
 
 
-def _edits(parts: list[str] | None) -> str:
+def _edits(parts: list[Edit] | None) -> str:
     if parts is None:
         return "unknown: the file has no checksums"
-    return f"yes: {some_of(parts, 20)}" if parts else "no, according to the checksums in the file"
+    return f"yes: {some_of([*map(str, parts)], 20)}" if parts else "no, according to the checksums in the file"
 
 
 def with_their_nodes(found: Iterable[tuple[FindingText, str | None]]) -> list[tuple[FindingText, list[str]]]:
@@ -146,9 +122,13 @@ def _of_any(text: str, node: str) -> str:
 def findings(plan: Plan) -> list[tuple[FindingText, list[str]]]:
     """The findings in the plan's `preflight`, the worst first, without passed checks."""
     entries = (entry for result in _RESULTS for entry in plan.preflight if entry.result == result)
-    return with_their_nodes(
-        (FindingText(entry.result, entry.check, entry.message, entry.fix, entry.diff), entry.node) for entry in entries
-    )
+    return with_their_nodes((_finding_text(plan, entry), entry.node) for entry in entries)
+
+
+def _finding_text(plan: Plan, entry: PreflightEntry) -> FindingText:
+    step = missing_step(plan, entry)
+    fix = f"outdated: this finding relies on the step {step}, which the plan does not have" if step else entry.fix
+    return FindingText(entry.result, entry.check, entry.message, fix, entry.diff)
 
 
 def estimate(plan: Plan) -> str:

@@ -174,6 +174,15 @@ def test_the_suggested_command_quotes_the_file_name(
     assert capsys.readouterr().err.endswith(f"\n      apply again: kubectl upgrade-cp apply '{file}'\n")
 
 
+def test_apply_is_suggested_only_for_a_plan_without_blockers(unhealthy, tmp_path, capsys):
+    for output in (tmp_path / "p.yaml", None):
+        with pytest.raises(PreflightError):
+            run_command(plan, unhealthy, workers=WorkerFlags(), output=output)
+        assert "upgrade-cp apply" not in capsys.readouterr().err
+    run_command(plan, sample(1, 1), workers=WorkerFlags(), output=tmp_path / "p.yaml")
+    assert "upgrade-cp apply" in capsys.readouterr().err
+
+
 def test_applying_again_is_suggested_only_where_it_helps() -> None:
     assert StepError("a drain hangs", fix="make room").resumable
     assert not StepError("the Node was replaced", fix="make a new plan", resumable=False).resumable

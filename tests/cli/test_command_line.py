@@ -298,7 +298,7 @@ def test_kubelets_that_no_stage_upgrades_are_reported(rehearsed: tuple[Path, str
     text = rehearsed[0].read_text()
     partial = tmp_path / "partial.yaml"
     partial.write_text(text[: text.index("  # Pool workers")] + text[text.index("clusterConfiguration:") :])
-    message = "These nodes do not reach v1.37.3: w1, w2, w3"
+    message = "w1, w2, w3. [nodes-left-behind]"
     assert message in _run("validate", str(partial)).stdout
     assert message in _run("show", str(partial)).stdout
     assert "does not upgrade: w1, w2, w3" in _run("rehearse", "--pace", "0", str(partial)).stdout

@@ -16,6 +16,7 @@ from kubectl_upgrade.cli.commands.plan import write_plan
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.read import load_checked
+from kubectl_upgrade.planfile.write import write
 
 PLAN = Path(__file__).parents[2] / "plans" / "three-control-planes.yaml"
 REHEARSAL = "REHEARSAL: nothing was changed"
@@ -88,7 +89,8 @@ def test_a_plan_replaces_the_file_and_follows_a_link(tmp_path, capsys):
     file.chmod(0o640)
     link.symlink_to(file)
     plan = load_checked(PLAN.read_bytes(), "p")
-    text = write_plan(plan, link)
+    write_plan(plan, link)
+    text = write(plan)
     assert file.read_text() == text
     assert link.is_symlink()
     assert file.stat().st_mode & 0o777 == 0o640
@@ -103,7 +105,7 @@ def test_a_blocked_plan_is_valid_with_a_warning(tmp_path):
     found = "- {check: cgroup-v1, result: blocker, node: cp1, message: the node is on cgroup v1}"
     file.write_text(PLAN.read_text().replace("preflight:\n", f"preflight:\n{found}\n", 1))
     out, _ = _run("validate", str(file))
-    assert "warning: The check cgroup-v1 blocks this plan: apply rejects it until the problem is fixed." in out
+    assert "[blocker/cgroup-v1]" in out
     assert "warning" not in _run("validate", str(PLAN))[0]
 
 

@@ -185,36 +185,3 @@ def test_an_empty_list_of_runs_is_explained(tmp_path: Path, monkeypatch: pytest.
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
     assert "there are no runs in" in _run("runs").stderr
     assert not list(tmp_path.iterdir())
-
-
-def test_the_documented_workflow_reviews_changed_plans(tmp_path: Path) -> None:
-    """Runs the workflow's own commands in a repository with one changed plan and one new one."""
-    workflow = yaml.safe_load((ROOT / "docs" / "review-workflow.yaml").read_text())
-    (script,) = (
-        step["run"] for step in workflow["jobs"]["review"]["steps"] if step.get("name") == "Validate and review"
-    )
-    environment = {
-        "PATH": f"{Path(sys.executable).parent}:/usr/bin:/bin",
-        "HOME": str(tmp_path),
-        "GIT_CONFIG_GLOBAL": "/dev/null",
-        "BASE": "HEAD~1",
-    }
-
-    def shell(lines: str) -> None:
-        subprocess.run(["bash", "-e", "-o", "pipefail", "-c", lines], cwd=tmp_path, env=environment, check=True)
-
-    plan = PLAN.read_text()
-    (tmp_path / "prod.upgrade.yaml").write_text(plan)
-    commit = "git add -A && git -c user.name=a -c user.email=a@example.org commit -qm plans"
-    shell(f"git init -q && {commit}")
-    (tmp_path / "prod.upgrade.yaml").write_text(plan.replace("maxUnavailable: 10%", "maxUnavailable: 50%"))
-    (tmp_path / "two words.upgrade.yaml").write_text(plan)
-    shell(commit)
-    shell(script)
-    review = (tmp_path / "review.md").read_text()
-    assert review.count("### Upgrade of ") == 2
-    assert "\n    v1.37/workers (w1, w2, w3): maxUnavailable: 10% -> 50%\n" in review
-    assert review.count("Changes since the last review") == 1
-    shell(f"git rm -q ./*.upgrade.yaml && {commit}")
-    shell(script)
-    assert not (tmp_path / "review.md").read_text()

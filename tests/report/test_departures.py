@@ -91,7 +91,7 @@ def test_every_released_plan_can_be_reviewed():
     assert files
     for file in files:
         data = file.read_bytes()
-        assert review(load_checked(data, file.name), data).summary["Edited"].startswith("unknown")
+        assert review(load_checked(data, file.name), data).summary["Edited"].startswith(("unknown", "no,"))
 
 
 def test_the_api_row_names_a_single_point_of_failure():

@@ -100,7 +100,7 @@ def test_every_format_shows_the_odd_plan_and_the_same_digest(plans):
         first, second = text.split("Group 2: 1 cluster")
         assert "3 plans in 2 groups" in first
         assert "site2-cp1" in first
-        assert "Drains delete pods that have no controller" not in first
+        assert first.count("Drains delete pods that have no controller") == 1
         assert "Drains delete pods that have no controller" in second
         assert data["digest"] in text
     assert run_program("validate", plans).stdout.endswith(f"digest {data['digest']}\n")

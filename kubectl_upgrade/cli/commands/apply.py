@@ -237,7 +237,8 @@ def _held_by(found: FoundRun) -> str:
 
 
 async def _confirmed(plan: Plan, context: str) -> bool:
-    from kubectl_upgrade.report.review import risks, size
+    from kubectl_upgrade.report.plan_warnings.risks import risks
+    from kubectl_upgrade.report.review import size
 
     name = f"{plan.cluster.name} (context {context})" if context else plan.cluster.name
     way = " to ".join(map(str, plan.version_path))

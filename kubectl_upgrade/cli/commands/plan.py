@@ -208,39 +208,40 @@ def plan(
     made = plan_upgrade(checked)
     if reconfigure and not made.hops and not blockers(checked.check_results):
         notify("all nodes already match kubeadm-config and kubelet-config")
-    text = write_plan(made, output)
+    stops = write_plan(made, output, blockers=len(blockers(checked.check_results)))
     print_hooks(made, checked.options.hooks)
-    stops = [str(check_result) for check_result in blockers(checked.check_results)] or _refusals(made, text)
     if stops:
         raise PreflightError(
-            f"{several(len(stops), 'blocker')} (see above); the plan was written, but `apply` will refuse it",
+            f"{several(stops, 'blocker')} (see above); the plan was written, but `apply` will refuse it",
             fix="fix the cause, or use --waive CHECK=REASON@until=DATE where that is allowed, then plan again; "
             "`kubectl upgrade-cp explain CHECK` has the details",
         )
 
 
-def _refusals(made: Plan, text: str) -> list[str]:
-    """Why `apply` would refuse this plan. Also prints it."""
+def _is_refused(made: Plan, text: str) -> bool:
+    """Would `apply` refuse this plan as unsafe? Also prints why."""
     from kubectl_upgrade.planfile.read import load_checked
 
     if not made.hops:
-        return []
+        return False
     try:
         load_checked(text.encode(), "the plan")
     except PlanError as error:
         notify(f"BLOCKS  {error.message}")
-        return [error.message]
-    return []
+        return True
+    return False
 
 
-def write_plan(made: Plan, file: Path | None = None, command: str = "plan") -> str:
-    """Write the plan to the file or to stdout, print the next commands to stderr, and return the plan's text.
+def write_plan(made: Plan, file: Path | None = None, command: str = "plan", *, blockers: int = 0) -> int:
+    """Write the plan to the file or to stdout, and print the next commands to stderr.
 
-    `command`: the one that made the plan.
+    `command`: the one that made the plan. `blockers`: how many the checks found. Returns that number, or 1 if they
+    found none but the plan is unsafe. `apply` is suggested only if the result is 0.
     """
     from kubectl_upgrade.planfile.write import write
 
     text = write(made)
+    blockers = blockers or int(_is_refused(made, text))
     if file is None:
         sys.stdout.write(text)
         sys.stdout.flush()
@@ -249,19 +250,21 @@ def write_plan(made: Plan, file: Path | None = None, command: str = "plan") -> s
     print_plan(made)
     if file is not None:
         notify(f"review it: kubectl upgrade-cp show {quote(str(file))}")
-        notify(f"run it:    kubectl upgrade-cp apply {quote(str(file))}")
+        if not blockers:
+            notify(f"run it:    kubectl upgrade-cp apply {quote(str(file))}")
     elif sys.stdout.isatty():
         notify(f"to keep the plan, write it to a file: kubectl upgrade-cp {command} ... -o p.yaml")
-    else:
+    elif not blockers:
         notify("review the file, then: kubectl upgrade-cp apply FILE")
-    return text
+    return blockers
 
 
 def print_plan(made: Plan) -> None:
     """Print the plan's cluster, versions and digest, and how long it may take."""
     from kubectl_upgrade.planfile.overview import overview
     from kubectl_upgrade.planfile.plan import digest
-    from kubectl_upgrade.report.review import risks, size
+    from kubectl_upgrade.report.plan_warnings.risks import risks
+    from kubectl_upgrade.report.review import size
 
     if any(entry.result == "blocker" for entry in made.preflight) and not made.hops:
         notify("the plan has no steps, because a check blocks (above)")

@@ -97,9 +97,8 @@ def rollback(
 
     print_check_results(found.check_results)
     notify(found.undoes())
-    write_plan(found.plan, output, "rollback")
+    stops = write_plan(found.plan, output, "rollback", blockers=len(blockers(found.check_results)))
     print_hooks(found.plan, {})
-    stops = len(blockers(found.check_results))
     if stops:
         raise PreflightError(
             f"the rollback has {several(stops, 'blocker')} (see above); the plan was written for review only",

@@ -48,6 +48,15 @@ def show(
         bool,
         typer.Option("--text", help="Also print the scripts that run on the nodes, their arguments, and your hooks."),
     ] = False,
+    max_bytes: Annotated[
+        int | None,
+        typer.Option(
+            "--max-bytes",
+            min=100,
+            metavar="N",
+            help="With -o markdown: shorten the review to N bytes, to fit into a comment. Warnings are kept longest.",
+        ),
+    ] = None,
     hooks: HooksFlag = None,
 ) -> None:
     """Print a plan for review. Does not contact the cluster.
@@ -55,7 +64,8 @@ def show(
     The first screen has the warnings, a summary, and every difference from the plan that `plan` writes by default. The
     steps of each node follow.
 
-    For a directory, plans that differ only in names are reviewed as one group, and one digest covers all plans.
+    For a directory, the first screen has each warning once, with its clusters. Plans that differ only in names are then
+    reviewed as one group, and one digest covers all plans.
     """
     from kubectl_upgrade.planfile.read import load_checked
     from kubectl_upgrade.planfile.targets import node_targets
@@ -64,10 +74,12 @@ def show(
     from kubectl_upgrade.report.review import review
     from kubectl_upgrade.report.stage_details import stages
 
+    if max_bytes is not None and (output is not Output.MARKDOWN or text):
+        raise UsageError("--max-bytes shortens only Markdown without scripts", fix="use -o markdown, without --text")
     if is_wave(file):
         if node:
             raise UsageError("--node cannot be used with a directory", fix="name the plan file of that node's cluster")
-        _show_wave(file, output, hooks, text=text)
+        _show_wave(file, output, hooks, max_bytes, text=text)
         return
     data = plan_bytes(file)
     plan = load_checked(data, name_of(file))
@@ -75,7 +87,7 @@ def show(
         raise UsageError(f"--node: the plan has no node {node}", fix="`show` without --node lists all nodes")
     screen, details = review(plan, data), list(stages(plan, node))
     if output is Output.MARKDOWN:
-        typer.echo(review_markdown(screen, details, file.name), nl=False)
+        typer.echo(review_markdown(screen, details, file.name, max_bytes), nl=False)
     elif output is not Output.TEXT:
         typer.echo(as_text(review_data(plan, screen, details), output.value), nl=False)
     else:
@@ -85,12 +97,12 @@ def show(
         _bundle(details)
 
 
-def _show_wave(directory: Path, output: Output, hooks: Path | None, *, text: bool) -> None:
+def _show_wave(directory: Path, output: Output, hooks: Path | None, max_bytes: int | None, *, text: bool) -> None:
     from kubectl_upgrade.cli.waves import show as waves
 
     wave, reviews = waves.review_wave(directory)
     if output is Output.MARKDOWN:
-        typer.echo("\n".join(waves.wave_markdown(wave, reviews)))
+        typer.echo(waves.wave_markdown(wave, reviews, max_bytes), nl=False)
     elif output is not Output.TEXT:
         typer.echo(as_text(waves.wave_review_data(wave, reviews), output.value), nl=False)
     else:
@@ -128,7 +140,7 @@ def first_screen(screen: Review, stream: TextIO) -> Iterator[str]:
     yield f"digest {screen.digest}"
     yield ""
     for warning in screen.warnings:
-        yield from wrapped("WARNING: ", warning, stream)
+        yield from wrapped("WARNING: ", str(warning), stream)
     yield from [""] if screen.warnings else []
     width = max(map(len, screen.summary))
     for label, text in screen.summary.items():

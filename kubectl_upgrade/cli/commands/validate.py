@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -9,13 +10,15 @@ import typer
 
 from kubectl_upgrade.cli.plan_file import is_wave, name_of, plan_bytes
 from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, write_data
-from kubectl_upgrade.model.errors import PlanError
-from kubectl_upgrade.model.text import escape_for_terminal, several
+from kubectl_upgrade.model.errors import PlanError, UsageError
+from kubectl_upgrade.model.text import escape_for_terminal, several, some_of
 
 if TYPE_CHECKING:
     from kubectl_upgrade.cli.waves.directory import Member
     from kubectl_upgrade.planfile.plan import Plan
     from kubectl_upgrade.world import Json
+
+_PLAN_AGAIN = "fix the cause and plan again, or waive the check with `plan --waive`"
 
 
 def validate(
@@ -23,17 +26,31 @@ def validate(
         list[Path], typer.Argument(metavar="PLAN", help="Plan files, directories of plans, or - for stdin.")
     ],
     *,
+    strict: Annotated[
+        bool,
+        typer.Option("--strict", help="Also exit 3 for any warning, such as a blocker, a waiver or a removed backup."),
+    ] = False,
+    allow: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--allow",
+            metavar="WARNING",
+            help="With --strict: accept this warning, such as waiver/cgroup-v1; repeatable.",
+        ),
+    ] = None,
     output: OutputFlag = Output.TEXT,
 ) -> None:
-    """Check that plan files are valid and safe, and print their digests. Does not contact the cluster.
+    """Check that plan files are valid and safe, and print their digests and warnings. Does not contact the cluster.
 
     For a directory, also check the file names and that no cluster has two plans, and print one digest for all plans.
+    Use --strict in CI: without it, a valid plan passes even if `apply` would refuse it.
     """
+    allowed = _allowed(allow or [], strict=strict)
     errors: list[PlanError] = []
     results: list[Json] = []
     for file in files:
         try:
-            result, lines = _directory(file) if is_wave(file) else _file(file)
+            result, lines = _directory(file, allowed) if is_wave(file) else _file(file, allowed)
         except PlanError as error:  # continue with the other files
             errors.append(error)
             results.append({"file": name_of(file), "valid": False, "message": error.message})
@@ -43,20 +60,52 @@ def validate(
             typer.echo(escape_for_terminal("\n".join(lines)))
     if output is not Output.TEXT:
         write_data(results, output)
+    errors += _strict_errors(results) if strict else []
     if errors:
         raise PlanError("\n".join(error.message for error in errors), fix=errors[0].fix)
 
 
-def _file(file: Path) -> tuple[Json, list[str]]:
+def _allowed(names: list[str], *, strict: bool) -> frozenset[str]:
+    """The values of --allow. Raises UsageError for one that could have no effect."""
+    from kubectl_upgrade.report.plan_warnings.base import KINDS, REFUSED
+
+    if names and not strict:
+        raise UsageError("--allow has no effect without --strict", fix="add --strict")
+    for name in names:
+        kind = name.partition("/")[0]
+        if kind in REFUSED:
+            raise UsageError(f"--allow {name}: `apply` refuses such a plan", fix=_PLAN_AGAIN)
+        if kind not in KINDS:
+            known = ", ".join(one for one in KINDS if one not in REFUSED)
+            raise UsageError(f"--allow {name}: there is no such warning", fix=f"use one of: {known}")
+    return frozenset(names)
+
+
+def _strict_errors(results: list[Json]) -> list[PlanError]:
+    """One error for all warnings that are not allowed, or none."""
+    plans = (plan for result in results for plan in result.get("plans", [result]))
+    found = [(plan["file"], one) for plan in plans for one in plan.get("warnings", ()) if not one["allowed"]]
+    if not found:
+        return []
+    files = list(dict.fromkeys(file for file, _ in found))
+    message = f"--strict found {several(len(found), 'warning')} in {some_of(files)}"
+    if any(warning["refused"] for _, warning in found):
+        return [PlanError(message, fix=_PLAN_AGAIN)]
+    flags = " ".join(dict.fromkeys(f"--allow {warning['name']}" for _, warning in found))
+    return [PlanError(message, fix=f"change the plan, or accept the risk with {flags}")]
+
+
+def _file(file: Path, allowed: frozenset[str]) -> tuple[Json, list[str]]:
     """The result as data and as lines of text."""
     from kubectl_upgrade.planfile import schema
 
-    plan = schema.validate(plan_bytes(file), name_of(file))
-    result = _result(name_of(file), plan)
+    data = plan_bytes(file)
+    plan = schema.validate(data, name_of(file))
+    result = _result(name_of(file), plan, data, allowed)
     return result, [f"{name_of(file)}: valid, {_versions(plan)}", f"digest {result['digest']}", *result["notes"]]
 
 
-def _directory(directory: Path) -> tuple[Json, list[str]]:
+def _directory(directory: Path, allowed: frozenset[str]) -> tuple[Json, list[str]]:
     """Like `_file`. The text has only the directory's digest, which is the one that `apply DIR` takes."""
     from kubectl_upgrade.cli.waves.directory import read_wave
     from kubectl_upgrade.planfile import schema
@@ -64,8 +113,8 @@ def _directory(directory: Path) -> tuple[Json, list[str]]:
     plans: list[Json] = []
     lines: list[str] = []
 
-    def add(member: Member, plan: Plan, _: bytes) -> None:
-        plans.append({"context": member.context, **_result(str(member.file), plan)})
+    def add(member: Member, plan: Plan, data: bytes) -> None:
+        plans.append({"context": member.context, **_result(str(member.file), plan, data, allowed)})
         lines.extend(f"{member.context}: {line}" for line in (f"valid, {_versions(plan)}", *plans[-1]["notes"]))
 
     wave = read_wave(directory, add, schema.validate)
@@ -73,13 +122,23 @@ def _directory(directory: Path) -> tuple[Json, list[str]]:
     return result, [*lines, f"{directory}: {several(len(plans), 'valid plan')}", f"digest {wave.digest}"]
 
 
-def _result(name: str, plan: Plan) -> Json:
+def _result(name: str, plan: Plan, data: bytes, allowed: frozenset[str]) -> Json:
     from kubectl_upgrade.planfile.plan import digest
-    from kubectl_upgrade.report.review import blocked, risks
+    from kubectl_upgrade.report.plan_warnings import warnings_of
 
-    notes = [f"warning: {warning}" for warning in (*blocked(plan), *risks(plan))]
-    versions = {"from": str(plan.cluster.from_), "to": str(plan.cluster.to)}
-    return {"file": name, "valid": True, **versions, "digest": digest(plan), "notes": notes}
+    warnings = warnings_of(plan, data, datetime.now(UTC).date())
+    return {
+        "file": name,
+        "valid": True,
+        "from": str(plan.cluster.from_),
+        "to": str(plan.cluster.to),
+        "digest": digest(plan),
+        "notes": [f"{'allowed' if one.is_allowed(allowed) else 'warning'}: {one}" for one in warnings],
+        "warnings": [
+            {"name": one.name, "message": str(one), "refused": one.refused, "allowed": one.is_allowed(allowed)}
+            for one in warnings
+        ],
+    }
 
 
 def _versions(plan: Plan) -> str:

@@ -33,7 +33,7 @@ from kubectl_upgrade.engine.campaigns.wave_queue import WaveQueue, needs_apply, 
 from kubectl_upgrade.model.errors import PlanError, StepError, StoppedError, TerminatedError, UpgradeError, UsageError
 from kubectl_upgrade.model.text import redacted, several, some_of
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.report.review import risks
+from kubectl_upgrade.report.plan_warnings.risks import risks
 
 _USED_BY_CHILDREN = (
     "cli.terminal.progress",

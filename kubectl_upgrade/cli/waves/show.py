@@ -1,4 +1,4 @@
-"""`show DIR`: one review for each group of plans that differ only in names."""
+"""`show DIR`: one screen for all plans, then one review for each group of plans that differ only in names."""
 
 from __future__ import annotations
 
@@ -13,7 +13,17 @@ from kubectl_upgrade.cli.waves.counter import Counter
 from kubectl_upgrade.cli.waves.directory import Wave, read_wave
 from kubectl_upgrade.model.text import escape_for_terminal, several, some_of
 from kubectl_upgrade.report.as_json import review_data
-from kubectl_upgrade.report.as_markdown import apply_hint, plain, review_lines, table
+from kubectl_upgrade.report.as_markdown import (
+    apply_hint,
+    collapsed,
+    fitted,
+    plain,
+    screen_blocks,
+    step_blocks,
+    table,
+    warning_blocks,
+)
+from kubectl_upgrade.report.fleet_overview import Shared, shared_findings, shared_warnings
 from kubectl_upgrade.report.groups import IGNORED, Group, Groups
 from kubectl_upgrade.report.review import Review, review
 from kubectl_upgrade.report.stage_details import StageReview, stages
@@ -22,7 +32,8 @@ if TYPE_CHECKING:
     from kubectl_upgrade.world import Json
 
 _ABOUT = f"The plans of a group are the same except for {IGNORED}."
-_GROUP_COLUMNS = ("group", "clusters", "plan", "nodes", "warnings", "differs from group 1 in")
+_GROUP_COLUMNS = ("group", "clusters", "contexts", "plan", "nodes", "differs from group 1 in")
+_FINDINGS = "Checks that warn or could not be completed"
 _MEMBER_COLUMNS = ("context", "cluster name", "endpoint", "nodes")
 
 
@@ -33,6 +44,10 @@ class GroupReview(NamedTuple):
     group: Group
     screen: Review
     details: list[StageReview]
+
+    @property
+    def contexts(self) -> list[str]:
+        return [member.context for member in self.group.members]
 
     @property
     def heading(self) -> str:
@@ -51,7 +66,7 @@ class GroupReview(NamedTuple):
         group, plan = self.group, self.group.plan
         way = f"{plan.purpose} {' -> '.join(map(str, plan.version_path))}"
         nodes, differs = self.screen.summary["Nodes"].partition(";")[0], ", ".join(group.differs_in) or "-"
-        return str(self.number), str(len(group.members)), way, nodes, str(len(self.screen.warnings)), differs
+        return str(self.number), str(len(group.members)), some_of(self.contexts, 3), way, nodes, differs
 
 
 def review_wave(directory: Path) -> tuple[Wave, list[GroupReview]]:
@@ -71,10 +86,26 @@ def _title(wave: Wave, reviews: Sequence[GroupReview]) -> str:
     return f"{several(len(wave.members), 'plan')} in {several(len(reviews), 'group')}"
 
 
+def _shared(reviews: Sequence[GroupReview]) -> tuple[list[Shared], list[Shared]]:
+    """The warnings and the findings of all groups."""
+    groups = [(one.screen, one.contexts) for one in reviews]
+    return shared_warnings(groups), shared_findings(groups)
+
+
 def overview_text(wave: Wave, reviews: Sequence[GroupReview]) -> Iterator[str]:
-    """The digest, and one row for each group."""
+    """The first screen: the digest, each warning once, and one row for each group."""
+    plans, (warnings, findings) = len(wave.members), _shared(reviews)
     yield escape_for_terminal(f"{quote(str(wave.directory))}: {_title(wave, reviews)}")
     yield f"digest {wave.digest}\n"
+    for warning in warnings:
+        yield from wrapped("WARNING: ", f"{warning.text}. [{warning.name}]", sys.stdout)
+        yield from wrapped("      in ", warning.where(plans), sys.stdout)
+    yield "" if warnings else "No plan has a warning.\n"
+    if findings:
+        yield f"{_FINDINGS}:"
+        for finding in findings:
+            yield from wrapped("  ", f"{finding.name} ({finding.text}) in {finding.where(plans)}", sys.stdout)
+        yield ""
     yield from table_lines([[name.upper() for name in _GROUP_COLUMNS], *(one.row for one in reviews)])
     yield ""
     yield from wrapped("", _ABOUT, sys.stdout)
@@ -87,18 +118,30 @@ def members_text(one: GroupReview) -> Iterator[str]:
     yield f"\n{one.example}\n"
 
 
-def wave_markdown(wave: Wave, reviews: Sequence[GroupReview]) -> Iterator[str]:
-    """The review as a pull request comment."""
-    yield f"## {_title(wave, reviews)}\n"
+def wave_markdown(wave: Wave, reviews: Sequence[GroupReview], max_bytes: int | None = None) -> str:
+    """The review as a pull request comment. The steps come last, because they are the first to be left out."""
+    blocks, steps = list(_overview_blocks(wave, reviews)), []
+    for one in reviews:
+        members = collapsed(plain(some_of(one.contexts)), [*table(_MEMBER_COLUMNS, one.member_rows), ""])
+        heading = [f"## {one.heading}\n", members, f"{plain(one.example)}\n"]
+        blocks.append("\n".join([*heading, *screen_blocks(one.screen)]))
+        steps += [f"## Steps of group {one.number}\n", *step_blocks(one.details)]
+    refused = any(one.screen.refused for one in reviews)
+    last = apply_hint("these plans", str(wave.directory), wave.digest, refused=refused)
+    return fitted(blocks, steps, last, max_bytes)
+
+
+def _overview_blocks(wave: Wave, reviews: Sequence[GroupReview]) -> Iterator[str]:
+    plans, (warnings, findings) = len(wave.members), _shared(reviews)
+    yield f"## {plain(str(wave.directory))}: {_title(wave, reviews)}\n"
+    yield from warning_blocks([f"{one.text}. [{one.name}] In {one.where(plans)}." for one in warnings])
+    yield from () if warnings else ["No plan has a warning.\n"]
+    if findings:
+        yield f"**{_FINDINGS}:**\n"
+        yield from (f"- {plain(f'{one.name} ({one.text}) in {one.where(plans)}')}" for one in findings)
+        yield ""
     yield from table(_GROUP_COLUMNS, (one.row for one in reviews))
     yield f"\n{_ABOUT}\n"
-    for one in reviews:
-        yield f"## {one.heading}\n"
-        yield f"<details><summary>{plain(some_of([member.context for member in one.group.members]))}</summary>\n"
-        yield from table(_MEMBER_COLUMNS, one.member_rows)
-        yield f"\n</details>\n\n{plain(one.example)}\n"
-        yield from review_lines(one.screen, one.details)
-    yield apply_hint("these plans", str(wave.directory), wave.digest)
 
 
 def wave_review_data(wave: Wave, reviews: Sequence[GroupReview]) -> Json:
@@ -111,4 +154,5 @@ def wave_review_data(wave: Wave, reviews: Sequence[GroupReview]) -> Json:
         }
         for one in reviews
     ]
-    return {"digest": wave.digest, "plans": len(wave.members), "groups": groups}
+    warnings = [{"name": one.name, "message": one.text, "contexts": one.contexts} for one in _shared(reviews)[0]]
+    return {"digest": wave.digest, "plans": len(wave.members), "warnings": warnings, "groups": groups}

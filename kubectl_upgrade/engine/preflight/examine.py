@@ -250,9 +250,9 @@ def _require_plan_without_blockers(plan: Plan, waived: Collection[str]) -> None:
 
 
 def _require_valid_waivers(world: World, plan: Plan) -> None:
-    today = world.clock.now().date().isoformat()
+    today = world.clock.now().date()
     for waiver in plan.waivers:
-        if waiver.until < today:
+        if waiver.is_expired(today):
             raise PlanError(
                 f"the waiver for {waiver.check} expired on {waiver.until} ({waiver.reason})",
                 fix="fix the cause, or create a new plan with a new waiver",

@@ -1,0 +1,51 @@
+"""The first screen of a directory's review: each warning and finding once, with the clusters that have it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
+
+from kubectl_upgrade.model.text import natural, several, some_of
+from kubectl_upgrade.report.plan_warnings.base import KINDS
+from kubectl_upgrade.report.review import Review
+
+_NAMED = 100
+# blockers and waived findings have their own warnings, and notes can wait for the review of their group
+_RESULTS = ("warn", "unknown")
+
+
+class Shared(NamedTuple):
+    """A warning or a finding, and the contexts of the plans that have it."""
+
+    name: str
+    text: str
+    contexts: list[str]
+
+    def where(self, plans: int) -> str:
+        """`eu-1, eu-2`, or `all 12 clusters`."""
+        everywhere = len(self.contexts) == plans > 1
+        return f"all {several(plans, 'cluster')}" if everywhere else some_of(self.contexts, _NAMED)
+
+
+def shared_warnings(groups: Iterable[tuple[Review, Sequence[str]]]) -> list[Shared]:
+    """The warnings of all groups, the most serious first. Each group comes with its contexts."""
+    found: dict[tuple[int, str, str], set[str]] = {}
+    for review, contexts in groups:
+        for warning in review.warnings:
+            found.setdefault((KINDS.index(warning.kind), warning.name, warning.text), set()).update(contexts)
+    return _in_order(found)
+
+
+def shared_findings(groups: Iterable[tuple[Review, Sequence[str]]]) -> list[Shared]:
+    """The checks that warn or could not be completed. `text` is their result."""
+    found: dict[tuple[int, str, str], set[str]] = {}
+    for review, contexts in groups:
+        for finding, _ in review.findings:
+            if finding.result in _RESULTS:
+                key = (_RESULTS.index(finding.result), finding.check, finding.result)
+                found.setdefault(key, set()).update(contexts)
+    return _in_order(found)
+
+
+def _in_order(found: dict[tuple[int, str, str], set[str]]) -> list[Shared]:
+    return [Shared(key[1], key[2], sorted(found[key], key=natural)) for key in sorted(found)]

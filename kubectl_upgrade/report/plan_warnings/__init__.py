@@ -1,0 +1,34 @@
+"""The warnings of a plan's review, for which `validate --strict` fails. They depend only on the file and the date."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import date
+
+from kubectl_upgrade.planfile.checksums import edited_parts
+from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.report.plan_warnings.base import PlanWarning
+from kubectl_upgrade.report.plan_warnings.edits import edits
+from kubectl_upgrade.report.plan_warnings.outdated_findings import outdated_findings
+from kubectl_upgrade.report.plan_warnings.refusals import refusals
+from kubectl_upgrade.report.plan_warnings.risks import risks, waivers
+from kubectl_upgrade.report.plan_warnings.safeguards import missing_safeguards
+
+
+def warnings_of(plan: Plan, file: bytes, today: date) -> tuple[PlanWarning, ...]:
+    """All warnings of a valid plan, the most serious first. `file`: the bytes that it was read from."""
+    found: dict[tuple[str, str], PlanWarning] = {}
+    for warning in _all(plan, file, today):
+        found.setdefault((warning.name, warning.text), warning)
+    return tuple(found.values())
+
+
+def _all(plan: Plan, file: bytes, today: date) -> Iterator[PlanWarning]:
+    parts = edited_parts(plan, file)
+    yield from refusals(plan, today, waivers_edited=parts is None or any(edit.part == "waivers" for edit in parts))
+    yield from risks(plan)
+    yield from outdated_findings(plan)
+    missing = list(missing_safeguards(plan))
+    yield from missing
+    yield from edits(plan, file, parts, reported={warning.subject for warning in missing})
+    yield from waivers(plan, today)

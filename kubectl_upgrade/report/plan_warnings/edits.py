@@ -1,0 +1,80 @@
+"""Edits that only the checksums in a plan's file reveal: to the facts that it pins, and to what `plan` added for this
+cluster or because of a flag.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+
+from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.planfile.checksums import Edit, EditedEntry, generated_target_counts, target_counts
+from kubectl_upgrade.planfile.overview import without_backup
+from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.planfile.targets import left_behind, stages_of
+from kubectl_upgrade.report.changes import in_words
+from kubectl_upgrade.report.plan_warnings.base import PlanWarning
+from kubectl_upgrade.report.plan_warnings.safeguards import removed_step
+from kubectl_upgrade.steps import STEPS
+from kubectl_upgrade.steps.etcd import BackupEtcd
+from kubectl_upgrade.steps.flags import ReplaceFlags
+from kubectl_upgrade.steps.kubeadm import KeepSettings
+
+# top-level fields that are choices, not facts of the cluster
+_CHOICES = {"madeBy", "waivers", "availability", "stages"}
+_OF_NODES = {"pools", "controlPlanes"}
+
+
+def edits(plan: Plan, file: bytes, parts: list[Edit] | None, reported: Collection[str]) -> Iterator[PlanWarning]:
+    """`parts`: the file's `edited_parts`. `reported`: the steps that other warnings name already."""
+    if parts is None:
+        text = "The file has no checksums, so deleted nodes, findings and hooks go unnoticed"
+        yield PlanWarning("no-checksums", text)
+        return
+    gone = [entry.name for edit in parts if edit.part in _OF_NODES for entry in _entries(edit, removed=True)]
+    if gone:
+        yield PlanWarning("nodes-removed", "Nodes were removed from the plan, and stay as they are", some_of(gone, 10))
+    # the arguments of these steps are facts, too
+    of_facts = {f"{hop.to}/{one.stage}" for hop, one, _ in stages_of(plan) if one.steps_of(KeepSettings, ReplaceFlags)}
+    for edit in parts:
+        if edit.part in of_facts or not ("/" in edit.part or edit.part in _CHOICES):
+            yield from _edited_facts(edit)
+    if not any("/" in edit.part for edit in parts):
+        return
+    if counts := generated_target_counts(file):
+        backup = [BackupEtcd.NAME] if without_backup(plan) else []
+        yield from _removed(plan, counts, {*reported, *backup}, skipped=len(gone) + len(left_behind(plan)))
+    else:
+        text = "Stages were edited, and the file lacks the checksums that would reveal deleted hooks and windows"
+        yield PlanWarning("no-checksums", text)
+
+
+def _entries(edit: Edit, *, removed: bool) -> list[EditedEntry]:
+    return [entry for entry in edit.entries or () if (entry.how == "removed") == removed]
+
+
+def _edited_facts(edit: Edit) -> Iterator[PlanWarning]:
+    """Nodes that are only reordered, or distributed over other pools, get no warning."""
+    entries = _entries(edit, removed=False) if edit.part in _OF_NODES else edit.entries or ()
+    if entries or edit.entries is None:
+        field = edit.part.rpartition("/")[2]
+        text = f"What `plan` found in the cluster was edited in {field}"
+        yield PlanWarning("edited", text, some_of([*map(_described, entries)]), field)
+
+
+def _described(entry: EditedEntry) -> str:
+    if entry.now is None or isinstance(entry.now, list):
+        return f"{entry.name} {entry.how}"
+    now = f"address {entry.now['address']}" if isinstance(entry.now, dict) else in_words(entry.now)
+    return f"{entry.name} {entry.how} (now {now})"
+
+
+def _removed(plan: Plan, counts: dict[str, int], reported: Collection[str], *, skipped: int) -> Iterator[PlanWarning]:
+    """Steps and options that apply to fewer targets than before. `skipped`: nodes whose absence has its own warning."""
+    now = target_counts(plan)
+    for name, before in counts.items():
+        if name not in reported and now.get(name, 0) < before - skipped * len(plan.hops):
+            detail = f"it had {before} targets, and has {now[name]}" if name in now else ""
+            if name in STEPS:
+                yield removed_step(plan, name, detail)
+            else:
+                yield PlanWarning("removed", f"The plan omits the {name} that it was generated with", detail, name)
