@@ -45,7 +45,9 @@ _MERGE_PATCH = "application/merge-patch+json"
 _RETRIES_WHEN_BUSY = 10
 _LONGEST_RETRY_AFTER = 10  # seconds; when the server asks for a longer pause, report its answer
 # https://kubernetes.io/docs/reference/using-api/api-concepts/#dry-run
-_DRY_RUN = {"dryRun": "All"}
+# The default would be the User-Agent. Flux reverts the fields of all managers whose names start with `kubectl`.
+_WRITE = {"fieldManager": "upgrade-cp"}
+_DRY_RUN = {"dryRun": "All", **_WRITE}
 
 
 class KubernetesCluster(Cluster):
@@ -127,10 +129,10 @@ class KubernetesCluster(Cluster):
         return await self._request("PATCH", path, _DRY_RUN, body=body, content_type=_MERGE_PATCH)
 
     async def create(self, path: str, body: Json) -> Json:
-        return await self._request("POST", path, body=body)
+        return await self._request("POST", path, _WRITE, body=body)
 
     async def patch(self, path: str, body: Json) -> Json:
-        return await self._request("PATCH", path, body=body, content_type=_MERGE_PATCH)
+        return await self._request("PATCH", path, _WRITE, body=body, content_type=_MERGE_PATCH)
 
     async def delete(self, path: str, *, uid: str, version: str = "") -> None:
         preconditions = {"uid": uid} | ({"resourceVersion": version} if version else {})

@@ -138,6 +138,7 @@ def test_a_kubelet_is_nudged_while_a_static_pod_waits(node: Machine) -> None:
     assert node.act("kubeadm-node", "none", "none", "nudge-kubelet=yes").code == 0
     patches = node.must("cat /patched").splitlines()
     assert len(patches) == 3
+    assert all("--user-agent upgrade-cp" in line for line in patches), "it becomes the field manager"
     assert '"upgrade-cp/nudged":null' in patches[2], "the annotation is removed at the end"
     assert all(
         line.endswith(" https://lb.example.com:6443/api/v1/namespaces/kube-system/pods/kube-apiserver-cp1/status")

@@ -166,14 +166,25 @@ def test_a_forbidden_list_is_reported(api: Api, options: KubernetesOptions) -> N
     assert (error.value.status, error.value.starting) == (403, False)
 
 
+def test_writes_have_a_field_manager_that_flux_does_not_revert(api, options):
+    api.answers = [(200, {})]
+    with asking(options) as ask:
+        ask(lambda cluster: cluster.create("/api/v1/nodes", {"kind": "Node"}))
+        ask(lambda cluster: cluster.patch(NODE, {"spec": {}}))
+    assert [request.path.partition("?")[2] for request in api.requests] == ["fieldManager=upgrade-cp"] * 2
+
+
 def test_a_dry_run_always_has_the_dry_run_parameter(api: Api, options: KubernetesOptions) -> None:
     api.answers = [(200, {})]
     with asking(options) as ask:
         ask(lambda cluster: cluster.dry_run_create("/api/v1/namespaces/kube-system/pods", {"kind": "Pod"}))
         ask(lambda cluster: cluster.dry_run_patch(NODE, {"spec": {}}))
     create, patch = api.requests
-    assert (create.method, create.path) == ("POST", "/api/v1/namespaces/kube-system/pods?dryRun=All")
-    assert (patch.method, patch.path) == ("PATCH", f"{NODE}?dryRun=All")
+    assert (create.method, create.path) == (
+        "POST",
+        "/api/v1/namespaces/kube-system/pods?dryRun=All&fieldManager=upgrade-cp",
+    )
+    assert (patch.method, patch.path) == ("PATCH", f"{NODE}?dryRun=All&fieldManager=upgrade-cp")
     assert patch.header("Content-Type") == ["application/merge-patch+json"]
     assert (create.body, patch.body) == ({"kind": "Pod"}, {"spec": {}})
 

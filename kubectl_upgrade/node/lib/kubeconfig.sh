@@ -51,7 +51,7 @@ curl_as() {
 call_api() {
     local kubeconfig="/etc/kubernetes/$1"
     shift
-    # the API server would indent its JSON for curl's own user agent
+    # The user agent becomes the field manager of a write. For curl's own, the API server would also indent its JSON.
     answer=$(curl_as "$kubeconfig" --user-agent upgrade-cp --connect-timeout 3 --max-time 8 --write-out '\n%{http_code}' "$@")
     code=$(printf '%s\n' "$answer" | tail -n 1)
     answer=$(printf '%s\n' "$answer" | sed '$d')
