@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.text import several, some_of
+from kubectl_upgrade.model.text import natural, several, some_of
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules.add_ons import AddOn, recognise
@@ -21,8 +21,8 @@ def add_ons(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
     An upgrade does not change the network plugin, storage drivers, operators or the container runtime. Before a minor
     upgrade, this check compares the images of DaemonSets and Deployments with a table of what their projects document.
-    It only warns, because an untested combination often works. A release that is not in the table is not judged. Each
-    CRI-O minor is released for the same Kubernetes minor
+    It only warns, because an untested combination often works. A release that is not in the table is not judged,
+    unless even a newer one does not list the target. Each CRI-O minor is released for the same Kubernetes minor
     (https://github.com/cri-o/cri-o#compatibility-matrix-cri-o--kubernetes).
     """
     if not context.same_version:
@@ -41,7 +41,11 @@ def add_ons(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 def _judge(add_on: AddOn, line: str, workloads: Sequence[str], context: CheckContext) -> Iterator[Finding]:
     what = f"{add_on.name} {line}".rstrip() + f" ({some_of(workloads)})"
-    release = next((release for release in add_on.releases if release.line == line), None)
+    # a release that the table lacks supports no newer Kubernetes than the next one does
+    later = (one for one in add_on.releases if line and natural(one.line) >= natural(line))
+    release = next(later, None)
+    if release and release.line != line and context.target.minor <= _minor(release.up_to):
+        release = None
     if add_on.retired:
         message = f"{what} was retired in {add_on.retired.since}: no release will support newer Kubernetes versions"
         yield Finding(Level.WARN, message, fix=f"migrate to a replacement; {add_on.retired.source}")
@@ -49,9 +53,12 @@ def _judge(add_on: AddOn, line: str, workloads: Sequence[str], context: CheckCon
         why = "this release is not in the table" if line else "its image tag names no version"
         yield Finding(Level.INFO, f"{what} is not judged for {context.target.line}: {why}", fix=_BY_HAND)
     elif context.target.minor > _minor(release.up_to):
-        message = f"{what} lists Kubernetes up to v{release.up_to} as tested or supported, not {context.target.line}"
+        which = "" if release.line == line else f" is older than {release.line}, which"
+        message = (
+            f"{what}{which} lists Kubernetes up to v{release.up_to} as tested or supported, not {context.target.line}"
+        )
         newer = [one for one in add_on.releases if _minor(one.up_to) >= context.target.minor]
-        oldest = min(newer, key=lambda one: Version.parse(f"{one.line}.0"), default=None)
+        oldest = min(newer, key=lambda one: natural(one.line), default=None)
         to = f"{oldest.line} or later" if oldest else f"a release that supports {context.target.line}"
         when = ", between two hops if necessary (hook before-hop)" if context.intermediate_versions else " first"
         yield Finding(Level.WARN, message, fix=f"upgrade it to {to}{when}; {release.source}")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering, finding_on
 from kubectl_upgrade.model.endpoint import EndpointSeen
@@ -24,7 +24,9 @@ def virtual_ip(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     """
     if len(facts.control_planes) == 1:
         return
-    for name, seen in holders(facts).items():
+    found = holders(facts)
+    yield from _several_holders(found)
+    for name, seen in found.items() if len(found) == 1 else ():
         holds = f"holds the endpoint's virtual IP {seen.virtual_ip}, so it is upgraded last"
         if seen.virtual_ip_managers:
             message = f"{holds}. The address moves to another control plane first ({seen.virtual_ip_managers})"
@@ -52,4 +54,17 @@ def virtual_ip(facts: Facts, _: CheckContext) -> Iterator[Finding]:
             "the API fail while an API server restarts",
             "use kube-vip v1.2.0 or later, and set its control_plane_health_check_address to the /livez URL of the "
             "node's own API server and control_plane_health_check_ca_path to the cluster's CA",
+        )
+
+
+def _several_holders(found: Mapping[str, EndpointSeen]) -> Iterator[Finding]:
+    """An address can stay on a node whose kube-vip has stopped (https://github.com/kube-vip/kube-vip/issues/824)."""
+    if len(found) > 1:
+        address = next(iter(found.values())).virtual_ip
+        yield finding_on(
+            list(found),
+            Level.WARN,
+            f"each of them has the endpoint's virtual IP {address}, so requests may reach a stopped API server",
+            "with ARP or VRRP, only the leader of kube-vip or keepalived may have it: remove it from the other nodes "
+            "with `ip address del`. With BGP or direct routing, this is expected",
         )

@@ -106,3 +106,17 @@ def test_a_cri_o_that_falls_behind_is_a_warning(runtime, target, behind):
     warnings = findings_of(facts, "add-ons", target)
     assert [(one.node, f" is {behind} behind " in one.message) for one in warnings] == [("w1", True)] * bool(behind)
     assert findings_of(facts, "add-ons", "v1.34.4", same_version=True) == []
+
+
+@pytest.mark.parametrize(
+    ("image", "target", "level"),
+    [
+        ("calico/node:v3.22.1", "v1.35.4", "warn"),
+        ("cilium/cilium:v1.16.5", "v1.35.4", "warn"),
+        ("cert-manager-controller:v1.17.2", "v1.35.4", "warn"),
+        ("calico/node:v3.22.1", "v1.33.9", "info"),
+        ("calico/node:v20260101.123456", "v1.35.4", "info"),
+    ],
+)
+def test_a_release_that_the_table_lacks_supports_no_more_than_the_next_one(image, target, level):
+    assert [one.level.value for one in findings_of(running(image), "add-ons", target)] == [level]

@@ -36,3 +36,9 @@ def test_bgp_without_a_health_check_is_a_warning():
     (finding,) = findings_of(with_host(sample_facts(), "cp2", endpoint=seen), "virtual-ip")
     assert (finding.level.value, finding.node) == ("warn", "cp2")
     assert "control_plane_health_check_address" in finding.fix
+
+
+def test_two_holders_are_one_warning():
+    (finding,) = findings_of(_held(_held(sample_facts(), "cp1", "vip.yaml"), "cp2", "vip.yaml"), "virtual-ip")
+    assert finding.level.value == "warn"
+    assert finding.message.startswith("cp1, cp2: ")

@@ -1,5 +1,5 @@
 # Each row comes from the add-on's own project. `upTo` is the newest Kubernetes minor that `source` lists for that release.
-# Leave out a release rather than guess: it is then reported as not judged.
+# Leave out a release rather than guess: it is then compared with the next newer one, or reported as not judged.
 addOns:
 - name: Calico
   images: [calico/node]
