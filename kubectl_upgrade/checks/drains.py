@@ -77,6 +77,8 @@ def disruption_budgets(facts: Facts, context: CheckContext) -> Iterator[Finding]
 
     A PodDisruptionBudget that a controller owns is that controller's signal. A database operator protects its primary
     in this way, and switches over when the node is cordoned, so this only warns unless there is a single instance.
+    A PDB over the pods of a custom resource is such a signal even without an owner: Longhorn deletes the PDB of an
+    instance manager when its volumes have left the cordoned node.
     """
     order = {node.name: place for place, node in enumerate(context.drained(facts.nodes))}
     if not order:
@@ -123,12 +125,23 @@ def _held(
         key = pod.namespace, pod.budgets[0]
         if len(pod.budgets) == 1 and budgets[key].holds(pod):
             held.setdefault(key, []).append(pod)
+    signals: dict[str, list[MovingPod]] = {}
     for key, pods in held.items():
         budget = budgets[key]
         if budget.owner and budget.needs_all and not budget.trouble:
             yield _managed(budget, pods, alone=budget.expected <= 1 and replicas[key[0], pods[0].owner] == 1)
+        elif not budget.trouble and budget.never and all(budget.over(pod).owner for pod in pods):
+            signals.setdefault(pods[0].kind, []).extend(pods)
         else:
             yield _finding(budget, pods)
+    # one finding for each operator, which may have a PDB for each node
+    for kind, pods in signals.items():
+        yield Finding(
+            Level.WARN,
+            f"PodDisruptionBudgets allow no eviction of the pods of {kind} until its operator reacts to the cordon: "
+            + _stopped(pods),
+            fix="check that the operator is running; if you have created such a PDB yourself, let it allow an eviction",
+        )
 
 
 def _managed(budget: Pdb, pods: Sequence[MovingPod], *, alone: bool) -> Finding:

@@ -123,10 +123,13 @@ class Workloads:
     async def evict(self, moves: Sequence[Move], *, force: bool = False) -> bool:
         """Evict those of the pods that may be evicted now, and replace them. Returns whether there were any.
 
-        `force`: do not wait for other replicas, or for a PodDisruptionBudget that an operator manages.
+        `force`: do not wait for other replicas, for a surge pod, or for a PodDisruptionBudget that an operator manages.
         """
         chosen = []
         for move in moves:
+            if force and move.surge and move in self.pending and self._falls_back(move):
+                self.pending.remove(move)
+                move.surge, move.unschedulable = False, ""
             if move.gone or move in self.pending or not (move.surge or self._may_evict(move, force=force)):
                 continue
             chosen.append(move)
@@ -173,16 +176,16 @@ class Workloads:
         named = owner or {"kind": "Pod", "name": metadata["name"]}
         workload = instance.workload if instance else Workload(named["kind"], f"{namespace}/{named['name']}")
         ready = is_ready(pod) or self._replacements.get(metadata["uid"], False)
-        labels = metadata.get("labels") or {}
         # as in steps/draining/surge.py, other pods of a listed Deployment are evicted
         is_only_replica = ready and workload.kind == DEPLOYMENT and self._healthy(workload) == 1
+        facts = moving_pod(pod, matchers := self.matchers.get(namespace, ()))
         return Move(
             pod=pod,
-            facts=moving_pod(pod, self.matchers.get(namespace, ())),
+            facts=facts,
             workload=workload,
             serves=ready and instance is not None,
             ready=ready,
-            pdbs=tuple(matcher.budget for matcher in self.matchers.get(namespace, ()) if matcher.selects(labels)),
+            pdbs=tuple(matcher.budget.over(facts) for matcher in matchers if matcher.budget.name in facts.budgets),
             surge=is_only_replica and workload.name in self.surge,
         )
 
@@ -191,6 +194,10 @@ class Workloads:
         if not move.ready or move.surge:
             return []
         return [pdb for pdb in move.pdbs if self._missing[pdb] >= allowed_evictions(pdb)]
+
+    def _falls_back(self, move: Move) -> bool:
+        """Whether the drain can evict a pod whose surge pod has no node."""
+        return self.step.failed_surge == "evict" and not any(pdb.never for pdb in move.pdbs)
 
     def _unfinished_work(self, move: Move) -> holds.Hold | None:
         jobs, name = self.census.controllers.jobs, move.workload.name

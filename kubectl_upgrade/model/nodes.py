@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TypeAlias
 
 from kubectl_upgrade.model.text import natural
@@ -157,6 +157,13 @@ class Pdb:
 
     def __str__(self) -> str:
         return f"{self.namespace}/{self.name}"
+
+    def over(self, pod: MovingPod) -> Pdb:
+        """The PDB as it applies to one of its pods. If it requires every pod of a custom resource, it is the signal of
+        that resource's operator even without an ownerReference, as Longhorn's are.
+        """
+        is_signal = not self.owner and self.needs_all and "." in pod.kind
+        return replace(self, owner=f"{pod.kind.partition('.')[0]} {pod.owner}") if is_signal else self
 
     @property
     def never(self) -> bool:

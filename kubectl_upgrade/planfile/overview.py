@@ -168,7 +168,7 @@ def _surge(plan: Plan) -> str:
     if not plan.surge:
         return ""
     deployments = several(len(plan.surge), "Deployment")
-    return f"no downtime for {deployments} with one replica, whose new pod starts first: {some_of(plan.surge, 10)}"
+    return f"{deployments} with one replica kept available, by starting the new pod first: {some_of(plan.surge, 10)}"
 
 
 def _rollback(plan: Plan) -> str:

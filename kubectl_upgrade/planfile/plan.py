@@ -73,7 +73,7 @@ class Plan:
     """the findings of the checks; every check that is not listed has passed"""
     availability: Availability | None = None
     surge: tuple[DeploymentName, ...] = ()
-    """Deployments with one replica that drains restart, so that a replacement is available before the pod stops"""
+    """Deployments with one replica that stay available: a drain starts the new pod before the old one stops"""
     hops: Annotated[tuple[Hop, ...], Size(0, 20)]
     cluster_configuration: ClusterConfiguration
     """in a rollback plan with `replacedObjects`: the configuration that restore-objects restores"""

@@ -87,6 +87,8 @@ class BaseOrder:
     """node → its settings that kubeadm would overwrite"""
     nodes: int
     """number of nodes in the cluster; kube-proxy rolls out one node at a time, so this determines its timeout"""
+    surge: bool = False
+    """drains replace the only pod of some Deployments with a rolling restart"""
     drains_all: bool = False
     """drain every node of the hop, even if its kubelet keeps its minor version"""
     shrinking: frozenset[str] = frozenset()
@@ -197,5 +199,6 @@ class BaseOrder:
             unmanaged_pods=self.unmanaged_pods,
             unfinished_work="wait",
             keep_majority=True,
+            failed_surge="evict" if self.surge else "stop",
         )
         return (drain, *steps, UncordonNode())

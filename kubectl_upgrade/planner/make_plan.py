@@ -252,6 +252,7 @@ def order_of(
         drain_seconds=options.drain_seconds,
         pool_options=options.pool_options,
         unmanaged_pods="delete" if "unmanaged-pods" in options.waived else "stop",
+        surge=bool(options.surged),
         one_restart=options.one_restart and not one_restart_obstacle(facts, max(way)),
         kubelet_via_endpoint=options.kubelet_via_endpoint and may_use_endpoint(facts),
         trial=options.trial,

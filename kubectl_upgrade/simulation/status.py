@@ -109,6 +109,7 @@ def _deployment(cluster: ModelCluster, obj: Json) -> Json:
         "replicas": len(pods),
         "updatedReplicas": sum(objects.revision(pod) == template for pod in pods),
         "readyReplicas": available,
+        "conditions": copied(obj["status"].get("conditions", [])),
         "availableReplicas": available,
     }
 

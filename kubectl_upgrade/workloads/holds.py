@@ -58,8 +58,11 @@ def _no_retry(pod: MovingPod, jobs: Jobs) -> Hold | None:
 
 
 def _do_not_evict(pod: MovingPod, _: Jobs) -> Hold | None:
-    """A pod that never finishes may have the annotation forever, so it only delays a drain."""
-    return Hold(f"it has the annotation {pod.do_not_evict}", firm=pod.finishes) if pod.do_not_evict else None
+    """A pod that never finishes may have the annotation forever, so it only delays a drain. So does a pod with a
+    PodDisruptionBudget, which has the last word: a virtual machine may be migrated when its eviction is requested.
+    """
+    firm = pod.finishes and not pod.budgets
+    return Hold(f"it has the annotation {pod.do_not_evict}", firm=firm) if pod.do_not_evict else None
 
 
 _WORK_RULES: tuple[Callable[[MovingPod, Jobs], Hold | None], ...] = (_no_controller, _no_retry, _do_not_evict)

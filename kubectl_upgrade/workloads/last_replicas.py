@@ -86,6 +86,8 @@ class LastReplicas:
     """the run's health baseline, from its first change on"""
     never_finishing: set[str] = field(default_factory=set)
     """long-running workloads whose do-not-evict annotation has already outlasted a drain's timeout"""
+    failed_surges: set[str] = field(default_factory=set)
+    """Deployments whose second pod has not become Ready within a drain's timeout"""
     _counts: dict[Workload, _Count] = field(default_factory=dict)
     _claimed: set[str] = field(default_factory=set)
     """uids of pods that drains may evict"""
@@ -121,6 +123,10 @@ class LastReplicas:
         """The latest Warning of a pod that this drain waits for. Listing Events is expensive, so never poll this."""
         drain = self._drains[node]
         return await self.health.last_warning(drain.awaited) if drain.held and drain.awaited else ""
+
+    async def may_get_node(self, node: str, pending: Replica) -> bool:
+        """Whether an unschedulable pod may get a node while `node` stays cordoned."""
+        return await self._autoscaler_may_help(self._drains[node], pending) or await self._follows_other_drain(node)
 
     def give_up(self, node: str) -> None:
         """Let the pods that a drain has not evicted count as replicas again."""
@@ -193,7 +199,7 @@ class LastReplicas:
         ):
             drain.unschedulable_since.pop(workload, None)
             return hold
-        if not overdue and await self._may_get_node(drain, unready[0]):
+        if not overdue and await self._autoscaler_may_help(drain, unready[0]):
             return hold._replace(firm=False)
         loss = "has no majority" if others else "is down"
         self.health.notify(f"{workload} {loss} until {pod.node} is uncordoned: no other node can take its pods")
@@ -214,7 +220,7 @@ class LastReplicas:
             f"`--ignore-workload {workload.name}`",
         )
 
-    async def _may_get_node(self, drain: _Drain, pending: Replica) -> bool:
+    async def _autoscaler_may_help(self, drain: _Drain, pending: Replica) -> bool:
         """Whether an autoscaler is adding a node for an unschedulable pod, or may still decide to."""
         workload, now = pending.workload, self.health.world.clock.monotonic()
         if now - drain.unschedulable_since.setdefault(workload, now) < _AUTOSCALER_SECONDS:
@@ -243,9 +249,13 @@ class LastReplicas:
         drain = self._drains[pod.node]
         if not drain.resumed and len(drain.found[pod.workload]) <= spare:
             return False
+        return not await self._follows_other_drain(pod.node)
+
+    async def _follows_other_drain(self, name: str) -> bool:
+        """Whether a node that the run has drained before this one is still cordoned."""
         order = list(self._drains)
-        later = order[order.index(pod.node) :]
-        return not any(
+        later = order[order.index(name) :]
+        return any(
             node.cordoned
             and node.annotations.get(CORDON_ANNOTATION) == self.health.short_run_id
             and node.name not in later

@@ -19,6 +19,12 @@ _SHAREABLE_VOLUMES = frozenset(
 _DEFAULT_SHARE = "25%"
 
 
+def has_stalled(deployment: Json) -> bool:
+    """Whether its rollout has failed. Another restart would start the same failing pod."""
+    conditions = deployment.get("status", {}).get("conditions") or ()
+    return any((one["type"], one["status"]) == ("Progressing", "False") for one in conditions)
+
+
 def collection(api: str, resource: str, namespace: str = "") -> str:
     """The path of a resource in one namespace, or in all."""
     return f"{api}/namespaces/{namespace}/{resource}" if namespace else f"{api}/{resource}"
@@ -47,6 +53,8 @@ class Constraints:
 
     def obstacle(self, deployment: Json) -> str:
         """Why a rolling restart would not keep this Deployment available, or is not ours to start. Empty if none."""
+        if has_stalled(deployment):
+            return "its last rollout has exceeded its progress deadline"
         reasons = (*_in_strategy(deployment["spec"]), *self._in_owners(deployment), *self._in_pod(deployment))
         return next(iter(reasons), "")
 

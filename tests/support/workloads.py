@@ -98,7 +98,7 @@ def with_drains(plan, **changes):
 
 def as_released(plan):
     """The plan with the drains that earlier releases planned."""
-    return with_drains(plan, unfinished_work="evict", keep_majority=False)
+    return with_drains(plan, unfinished_work="evict", keep_majority=False, failed_surge="stop")
 
 
 def findings_in(plan, check):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import field
+from dataclasses import field, replace
 from functools import partial
 from typing import Literal
 
@@ -71,15 +71,19 @@ class DrainNode(Step):
     """
     keep_majority: bool = False
     """keep a majority of each StatefulSet Ready if it has no PodDisruptionBudget"""
+    failed_surge: Literal["stop", "evict"] = "stop"
+    """what to do if a rolling restart does not replace the only pod of a Deployment in `surge`. `evict`: cancel the
+    restart and evict the pod, unless the new pod's containers could not even be started
+    """
 
     async def run(self, context: StepContext) -> None:
-        name, evictions = context.node.name, Evictions(context, self._refuse)
+        name, evictions = context.node.name, Evictions(context, self._refuse, falls_back=self.failed_surge == "evict")
         try:
             pdbs = await self._look_ahead(context)
             resumed = (await read_node(context))["metadata"].get("annotations", {}).get(CORDON_ANNOTATION)
             await cordon(context)
             if self.unfinished_work != "evict":
-                await UnfinishedWork(context, evictions.remaining, self._may_lose).wait(self.timeout_seconds)
+                await UnfinishedWork(context, pdbs, evictions.remaining, self._may_lose).wait(self.timeout_seconds)
             await evictions.begin(resumed=resumed == context.short_run_id, majority=partial(self._is_member, pdbs))
             await evictions.finish(self.timeout_seconds)
         except EvictionRefusedError as error:
@@ -197,7 +201,7 @@ def guarded(pods: Sequence[Json], matchers: Sequence[PdbMatcher]) -> dict[PdbMat
         moving = moving_pod(pod, near)
         for matcher in near:
             if matcher.budget.name in moving.budgets:
-                found.setdefault(matcher, []).append(moving)
+                found.setdefault(replace(matcher, budget=matcher.budget.over(moving)), []).append(moving)
     return found
 
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
-from kubectl_upgrade.facts.pods import PdbMatcher, is_ready, must_move, read_pdbs
+from kubectl_upgrade.facts.pods import PdbMatcher, is_ready, moving_pod, must_move, read_pdbs
 from kubectl_upgrade.model.errors import ApiError, NotFoundError, StepError
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
@@ -41,6 +41,8 @@ class Evictions:
     context: StepContext
     refuse: Callable[[Sequence[Json]], None]
     """raises EvictionRefusedError for pods that the plan forbids to evict"""
+    falls_back: bool = False
+    """evict the only pod of a Deployment if its rolling restart fails"""
     _refusals: Refusals = field(init=False)
     _surge: Surge = field(init=False)
     _next: dict[str, float] = field(default_factory=dict)
@@ -58,7 +60,7 @@ class Evictions:
 
     def __post_init__(self) -> None:
         self._refusals = Refusals(self.context)
-        self._surge = Surge(self.context)
+        self._surge = Surge(self.context, falls_back=self.falls_back)
 
     async def remaining(self) -> list[Json]:
         """The pods that still have to leave. The first call records them, because a replacement that tolerates the
@@ -105,7 +107,7 @@ class Evictions:
             return None
         staying = [pod for pod in pods if not pod["metadata"].get("deletionTimestamp")]
         self.refuse(staying)
-        holds = await self._surge.held(staying)
+        holds = await self._surge.held(staying, self._overdue)
         others = [pod for pod in staying if pod["metadata"]["uid"] not in holds]
         holds |= await self.context.replicas.held(self.context.node.name, others, self._overdue)
         self._holds = holds
@@ -237,7 +239,7 @@ class Refusals:
             )
         if not holding:
             return error.message
-        budget = holding[0].budget
+        budget = holding[0].budget.over(moving_pod(pod, ()))
         if budget.allowed > 0:  # it has changed since the refusal, or was not its cause
             return f"{error.message} (PDB {budget} allows an eviction now; trying again)"
         not_ready = await self._not_ready(namespace, holding[0])

@@ -6,11 +6,11 @@ node whose work does not finish in time is uncordoned with all its pods.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.facts.controllers import read_jobs
-from kubectl_upgrade.facts.pods import moving_pod
+from kubectl_upgrade.facts.pods import PdbMatcher, moving_pod
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.nodes import MovingPod
 from kubectl_upgrade.model.text import duration, some_of
@@ -33,6 +33,8 @@ class UnfinishedWork:
     """The first part of one drain."""
 
     context: StepContext
+    pdbs: Mapping[str, Sequence[PdbMatcher]]
+    """by namespace"""
     pods: Callable[[], Awaitable[Sequence[Json]]]
     """lists the pods that the drain still has to evict"""
     may_lose: Callable[[MovingPod], bool]
@@ -56,7 +58,7 @@ class UnfinishedWork:
     async def _unfinished(self) -> str | None:
         held = {}
         for raw in await self.pods():
-            pod = moving_pod(raw, ())
+            pod = moving_pod(raw, self.pdbs.get(raw["metadata"]["namespace"], ()))
             if raw["metadata"].get("deletionTimestamp") or not (hold := unfinished_work(pod, await self._job(pod))):
                 continue
             if self.context.replicas.is_ignored(pod.workload_name):
