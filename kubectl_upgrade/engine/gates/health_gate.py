@@ -66,7 +66,10 @@ async def ensure_baseline(run: Run) -> Baseline:
             run.state(HealthGate).baseline_is_fresh = True
         run.note(f"health baseline: {several(_count(baseline.served), 'workload')} with Ready pods")
     for name in sorted(run.ignored_workloads - {workload.name for workload in baseline.served}):
-        run.note(f"--ignore-workload {name}: the health baseline has no workload of this name")
+        run.note(
+            f"--ignore-workload {name}: the health baseline has no workload of this name, "
+            "so it only applies to a Job or pod that a drain would wait for"
+        )
     run.replicas.baseline = replace(baseline, ignored=baseline.ignored | run.ignored_workloads)
     await baseline_store.save(run, run.replicas.baseline)
     return run.replicas.baseline
