@@ -113,7 +113,7 @@ def _span(report: RunReport) -> str:
 def _trouble(report: RunReport) -> Element | None:
     """What needs attention: failed and skipped targets, skipped trials, and how to continue."""
     found = needing_attention(report)
-    items = [*map(_problem, found), *(tag("li", str(skipped)) for skipped in report.untested)]
+    items = [*map(_problem, found), *(tag("li", str(skipped)) for skipped in report.skipped)]
     parts = [tag("ul", *items)] if items else []
     if has_not_ended(report):
         parts.append(tag("p", tag("code", "kubectl upgrade-cp status"), _NOT_ENDED))

@@ -69,7 +69,7 @@ def _lines(report: RunReport) -> Iterator[str]:
     yield f"- API: {api_availability(report)}"
     for target in needing_attention(report):
         yield f"- **{plain(target.name)} {target.result}**: {plain(target.why)}"
-    yield from (f"- **Warning**: {plain(str(skipped))}" for skipped in report.untested)
+    yield from (f"- **Warning**: {plain(str(skipped))}" for skipped in report.skipped)
     yield ""
     yield "## Applies"
     for apply in report.applies:

@@ -136,8 +136,8 @@ class RunReport:
     etcd: list[tuple[datetime, int]] = field(default_factory=list)
     """time → number of healthy members from then on. A member counts as down while its control plane is upgraded."""
 
-    untested: list[SkippedTrial] = field(default_factory=list)
-    """trials and forecasts that were skipped"""
+    skipped: list[SkippedTrial] = field(default_factory=list)
+    """trials, forecasts and parts of the pod test that were skipped"""
     backups: list[str] = field(default_factory=list)
     """lines that say where the backups are"""
     neighbours: UnmanagedAddOns | None = None
@@ -165,7 +165,7 @@ def run_report_of(run: str, entries: Sequence[Json]) -> RunReport | None:
     report.stages = list(_stages(plan, report, entries))
     past = JournalState.of(entries)
     report.backups, report.neighbours = list(kept_backups(plan, past, run)), past.neighbours
-    report.untested = skipped_trials(past.not_tried)
+    report.skipped = skipped_trials(past.not_tried)
     if plan.cluster_configuration.etcd == "stacked":
         report.etcd = list(_etcd(plan, report))
     return report

@@ -1,4 +1,4 @@
-"""The trials and forecasts that a run had to skip, for its summary and its report."""
+"""The trials, forecasts and parts of the pod test that a run had to skip, for its summary and its report."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from kubectl_upgrade.model.text import redacted, some_of, visible
+from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.steps.forecast import ForecastDrains
 
 
@@ -19,16 +20,16 @@ class SkippedTrial:
     reason: str
 
     def __str__(self) -> str:
-        return visible(f"{self.step} for {self.version} was skipped on {some_of(self.nodes)}: {self.reason}")
+        return visible(f"{self.step} for {self.version} skipped a test on {some_of(self.nodes)}: {self.reason}")
 
 
 def skipped_trials(reasons: Mapping[str, Sequence[str]]) -> list[SkippedTrial]:
     """Group the reasons that a journal has for each step ID."""
     alike: dict[tuple[str, str, str], list[str]] = {}
     for step_id, found in reasons.items():
-        version, _, node, step = step_id.split("/", 3)
         for reason in found:
-            alike.setdefault((version, step, redacted(reason)), []).append(node)
+            one = StepId.parse(step_id)
+            alike.setdefault((one.hop, one.step, redacted(reason)), []).append(one.target)
     return [
         SkippedTrial(version=version, step=step, nodes=tuple(dict.fromkeys(nodes)), reason=reason)
         for (version, step, reason), nodes in alike.items()

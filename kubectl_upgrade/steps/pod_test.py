@@ -45,3 +45,4 @@ class TryPod(Step):
     async def run(self, context: StepContext) -> None:
         for part in Tag.NOT_TRIED.texts((await context.act()).splitlines()):
             context.notify(f"{self.NAME} skipped {part}")
+            context.record(Tag.NOT_TRIED.line(part))

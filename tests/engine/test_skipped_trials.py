@@ -45,7 +45,7 @@ async def test_the_summary_and_the_report_name_them_after_a_resume(short_of_memo
     assert REASON in markdown_of(report)
     assert REASON in html_of(report)
     first = {"version": "v1.35.4", "step": "try-control-plane", "nodes": ["cp1", "cp3"], "reason": REASON}
-    assert json.loads(json_of(report))["untested"][0] == first
+    assert json.loads(json_of(report))["skipped"][0] == first
     assert node_rows(report) == []
 
 

@@ -13,6 +13,7 @@ from kubectl_upgrade.engine.run_state.run import Limits, Stop
 from kubectl_upgrade.model.errors import StepError, StoppedError
 from kubectl_upgrade.model.names import TEST_POD_LABEL, TEST_POD_NAMESPACE
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions
+from kubectl_upgrade.report.skipped_trials import skipped_trials
 from kubectl_upgrade.simulation.admission import Webhook
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.pinned_pods import schedule_pinned
@@ -113,7 +114,8 @@ async def test_a_worker_that_skipped_the_test_is_not_drained_again_when_the_run_
 
 async def test_what_did_not_work_before_is_left_out_and_named(operator: Operator) -> None:
     break_workers(operator, "service", "timed out")
-    await operator.apply(await operator.plan())
+    history = await operator.apply(await operator.plan())
+    assert [one.nodes for one in skipped_trials(history.not_tried) if one.step == "try-pod"] == [("w1",)]
     assert notes(operator) == ["w1: try-pod skipped reaching a Service, which did not work in the baseline: timed out"]
 
 

@@ -69,7 +69,7 @@ def written(run: str, entries: Sequence[Json], form: Form, *, rehearsal: bool = 
         )
     run_report.rehearsal = rehearsal
     if rehearsal:
-        run_report.untested = in_rehearsal(run_report.untested)
+        run_report.skipped = in_rehearsal(run_report.skipped)
     if form is Form.YAML:
         return as_text(json.loads(json_of(run_report)), "yaml")
     return {Form.MARKDOWN: markdown_of, Form.HTML: html_of, Form.JSON: json_of}[form](run_report)
