@@ -70,12 +70,13 @@ def test_the_examples_in_the_help_are_accepted() -> None:
 
 
 def test_help_names_every_flag_in_80_columns() -> None:
+    options = CliRunner().invoke(app, ["options"]).stdout
     for name in COMMANDS:
         out = CliRunner().invoke(app, [name, "--help"], env={"COLUMNS": "80"}).stdout
         assert max(map(len, out.splitlines())) <= 80
         assert not re.search(r"<(str|path|list\[)", out)  # Python's names of types
         for parameter in command(name).params:
-            page = CliRunner().invoke(app, ["options"]).stdout if parameter.hidden else out
+            page = options if parameter.hidden else out
             for flag in (flag for flag in parameter.opts if flag.startswith("--")):
                 assert re.search(f"{flag}[ ,\n]", page), f"{name} --help does not name {flag}"
 

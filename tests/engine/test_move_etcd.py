@@ -226,8 +226,8 @@ def _moments() -> list[tuple[str, str]]:
     ]
 
 
-@pytest.mark.parametrize("state", ["kept", "elsewhere"])
-@pytest.mark.parametrize("event", ["step-begins", "step-done"])
+@pytest.mark.parametrize("state", [pytest.param("kept", marks=pytest.mark.slow), "elsewhere"])
+@pytest.mark.parametrize("event", [pytest.param("step-begins", marks=pytest.mark.slow), "step-done"])
 @pytest.mark.parametrize(("way", "moment"), _moments())
 async def test_a_client_killed_at_any_of_these_steps_can_go_on(way: str, moment: str, event: str, state: str) -> None:
     model = _model()

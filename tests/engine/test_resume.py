@@ -65,7 +65,7 @@ async def _fault_points() -> int:
     return operator.model.faults.points - before
 
 
-@pytest.mark.parametrize("share", [i / 24 for i in range(24)])
+@pytest.mark.parametrize("share", [pytest.param(i / 24, marks=[pytest.mark.slow] if i % 4 else []) for i in range(24)])
 async def test_killed_anywhere_it_ends_where_an_undisturbed_run_ends(share: float) -> None:
     operator = Operator(sample(workers=1))
     nth = max(1, int(await _fault_points() * share))

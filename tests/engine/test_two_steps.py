@@ -150,8 +150,8 @@ REWRITTEN = [
 MOMENTS = [*((TWO_STEPS, moment) for moment in REPLACED), *((BY_KUBEADM, moment) for moment in REWRITTEN)]
 
 
-@pytest.mark.parametrize("state", ["kept", "elsewhere"])
-@pytest.mark.parametrize("event", ["step-begins", "step-done"])
+@pytest.mark.parametrize("state", [pytest.param("kept", marks=pytest.mark.slow), "elsewhere"])
+@pytest.mark.parametrize("event", [pytest.param("step-begins", marks=pytest.mark.slow), "step-done"])
 @pytest.mark.parametrize(("options", "moment"), MOMENTS)
 async def test_a_client_killed_at_any_of_these_steps_can_go_on(options, moment, event, state):
     model = sample(3, 1, version=FROM, pods_per_worker=1)

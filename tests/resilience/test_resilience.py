@@ -27,11 +27,11 @@ COMMANDS: dict[str, Command] = {
 @pytest.mark.parametrize(
     ("name", "words"),
     [
-        ("crash matrix", "--every 150"),
-        ("chaos", "--seeds 12"),
-        ("races", "--seeds 2"),
-        ("journal", "--flips 200 --every 100 --cuts 100"),
-        ("lives", "--seeds 8"),
+        ("crash matrix", "--every 1000"),
+        ("chaos", "--seeds 3"),
+        ("races", "--seeds 1"),
+        ("journal", "--flips 50 --every 1000 --cuts 1000"),
+        ("lives", "--seeds 2"),
         pytest.param("crash matrix", "--every 10", marks=pytest.mark.slow),
         pytest.param("chaos", "--seeds 250", marks=pytest.mark.slow),
         pytest.param("races", "--seeds 30", marks=pytest.mark.slow),
