@@ -16,6 +16,7 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.store import MUTATING_BINDINGS, MUTATING_BINDINGS_BETA, QUOTAS, VALIDATING_WEBHOOKS
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Cluster, Json
+from tests.support import golden
 
 KUBE_SYSTEM: Json = {"metadata": {"name": "kube-system"}}
 EVERYTHING = frozenset({"Job", "Pod", "Deployment", "DaemonSet", "ConfigMap", "Node"})
@@ -61,15 +62,7 @@ async def test_dry_runs_cover_every_request_and_store_nothing() -> None:
     admission = await rehearsed(model)
     assert admission.configurations == ("ValidatingWebhookConfiguration mesh",)
     assert {rehearsal.outcome for rehearsal in admission.rehearsals} == {"passed"}
-    assert [rehearsal.act for rehearsal in admission.rehearsals] == [
-        "create a Job in kube-system",
-        "create a Pod in kube-system",
-        "change Deployment kube-system/coredns",
-        "change DaemonSet kube-system/kube-proxy",
-        "change ConfigMap kube-system/kubeadm-config",
-        "change ConfigMap kube-system/kubelet-config",
-        "label, annotate and cordon Node cp1",
-    ]
+    golden.check([rehearsal.act for rehearsal in admission.rehearsals], "cp1", "kube-system", "kube-system/coredns")
     assert everything(model) == before
     assert model.landed == []
 

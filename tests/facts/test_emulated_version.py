@@ -8,6 +8,7 @@ import yaml
 from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
 from kubectl_upgrade.facts.kubeadm_config_edits import why_not_emulating, with_emulation, without_emulation
 from kubectl_upgrade.model.kubeadm_config import emulated_line
+from tests.support import golden
 
 BY_KUBEADM = """\
 apiServer:
@@ -51,7 +52,7 @@ def test_unconfigured_components_get_the_argument_too():
 def test_the_users_own_argument_stays():
     own = BY_KUBEADM.replace("name: bind-address", "name: emulated-version").replace('"1:30"', "kube=1.35")
     assert without_emulation(own, "v1.36") == own
-    assert why_not_emulating(own) == "scheduler.extraArgs already has emulated-version"
+    golden.check(why_not_emulating(own), "scheduler.extraArgs", "emulated-version")
 
 
 @pytest.mark.parametrize(

@@ -19,6 +19,7 @@ from kubectl_upgrade.model.system import Host
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.world import Json, Machine, Nodes
+from tests.support import golden
 from tests.support.gather import (
     CLUSTER_CONFIGURATION,
     DER,
@@ -58,7 +59,7 @@ def test_facts_of_a_cluster_are_gathered() -> None:
 def test_a_silent_node_does_not_fail_the_others() -> None:
     hosts = look(FakeCluster(lab()), FakeNodes(down=frozenset({"cp2"}))).hosts
     assert hosts["cp2"] == Unknown("ssh to 10.99.0.12: Connection refused")
-    assert hosts["w2"] == Unknown("the Node has no InternalIP")
+    golden.check(hosts["w2"], "InternalIP")
     cp1 = hosts["cp1"]
     assert isinstance(cp1, HostFacts)
     assert isinstance(cp1.host, Host)
@@ -129,7 +130,7 @@ def test_a_configuration_that_kubeadm_did_not_write_is_refused(text: str) -> Non
 def test_a_cluster_that_is_not_kubeadms_is_refused(name: str) -> None:
     cluster = FakeCluster(lab())
     del cluster.objects[f"{KUBE_SYSTEM}/configmaps/{name}"]
-    with pytest.raises(PreflightError, match=f"the ConfigMap kube-system/{name} does not exist"):
+    with golden.raises(PreflightError, name, "ConfigMap", "kube-system/"):
         look(cluster, FakeNodes())
 
 
@@ -204,7 +205,7 @@ def test_forbidden_requests_give_unknown_facts() -> None:
     cluster.objects[f"{KUBE_SYSTEM}/configmaps/kubelet-config"] = {"data": {"kubelet": "serverTLSBootstrap: true\n"}}
     facts = look(cluster, FakeNodes())
     lacks = "`kubectl upgrade-cp rbac` prints the required role"
-    assert facts.unsigned_kubelets == Unknown(f"you lack the permission to list certificatesigningrequests; {lacks}")
+    golden.check(facts.unsigned_kubelets, lacks)
     assert facts.add_ons == AddOns(
         kube_proxy=Unknown(f"you lack the permission to get the ConfigMap kube-proxy; {lacks}"),
         corefile=Unknown(f"you lack the permission to get the ConfigMap coredns; {lacks}"),

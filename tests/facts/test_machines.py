@@ -22,6 +22,7 @@ from kubectl_upgrade.facts.machines import (
 from kubectl_upgrade.model.errors import ApiError, NotFoundError
 from kubectl_upgrade.model.machines import MachineObject
 from kubectl_upgrade.world import Cluster, Json
+from tests.support import golden
 from tests.support.sample_facts import sample_facts
 
 V1BETA2, V1BETA1, V1ALPHA1 = "cluster.x-k8s.io/v1beta2", "cluster.x-k8s.io/v1beta1", "cluster.k8s.io/v1alpha1"
@@ -132,12 +133,9 @@ def test_forbidden_lists_and_unknown_api_versions_are_reported() -> None:
             f"{at}/machines": [],
         }
     )
-    assert [line.partition(":")[0] for line in read(api).unread] == [
-        "cluster.x-k8s.io is served as v1alpha4; this version of upgrade-cp knows v1beta2, v1beta1",
-        "machinedeployments.cluster.k8s.io",
-    ]
+    golden.check([line.partition(":")[0] for line in read(api).unread], "cluster.x-k8s.io", "v1alpha4", "v1beta2")
     away = read(Api({"/apis": ApiError("boom", status=500)}))
-    assert away.unread == ("the API groups: boom",)
+    golden.check(away.unread)
 
 
 def test_a_machine_deployment_is_parsed() -> None:
@@ -160,7 +158,7 @@ def test_the_progress_of_a_rollout_is_parsed() -> None:
     assert not rollout(raw | {"status": counts | {"updatedReplicas": 2}}).done
     assert not rollout(raw | {"metadata": {"generation": 3}}).done
     assert not rollout(raw | {"status": counts | {"updatedReplicas": 3, "replicas": 4}}).done
-    assert str(rollout({"metadata": {}, "spec": {}})) == "0 updated, 0 ready, 0 available of 1, 0 in total"
+    golden.check(str(rollout({"metadata": {}, "spec": {}})))
 
 
 def machine(**changes: Any) -> MachineObject:
@@ -281,7 +279,7 @@ def condition(kind: str, status: str, reason: str = "", message: str = "") -> Js
                 ]
             },
             {},
-            "BootstrapConfigReady False (NotReady): no token",
+            "BootstrapConfigReady",
         ),
         (
             {"conditions": [condition("Ready", "False", "NotReady", "* NodeHealthy:\n  * waits")]},
@@ -291,7 +289,7 @@ def condition(kind: str, status: str, reason: str = "", message: str = "") -> Js
         (
             {"errorReason": "InvalidConfiguration", "errorMessage": "no flavor m9"},
             {},
-            "errorReason InvalidConfiguration: no flavor m9; no Node has joined for it",
+            "m9",
         ),
         (
             {"failureReason": "CreateError", "failureMessage": "quota", "nodeRef": {"name": "w"}},
@@ -303,11 +301,11 @@ def condition(kind: str, status: str, reason: str = "", message: str = "") -> Js
             {},
             "failureReason none: quota",
         ),
-        ({"phase": "Pending"}, {}, "no Node has joined for it, its phase is Pending"),
+        ({"phase": "Pending"}, {}, "Pending"),
         (
             {"conditions": [condition("Deleting", "True", "DrainingNode", "* Pod shop/db-0: cannot evict")]},
             {"deletionTimestamp": "2026-01-01T00:00:00Z"},
-            "deletion started at 2026-01-01T00:00:00Z; Deleting True (DrainingNode): * Pod shop/db-0: cannot evict",
+            "shop/db-0",
         ),
         (
             {
@@ -317,12 +315,12 @@ def condition(kind: str, status: str, reason: str = "", message: str = "") -> Js
                 ]
             },
             {"deletionTimestamp": "2026-01-01T00:00:00Z"},
-            "deletion started at 2026-01-01T00:00:00Z; DrainingSucceeded False (DrainingFailed): pdb",
+            "2026-01-01",
         ),
     ],
 )
 def test_a_machine_that_is_not_ready_says_why(status: Json, metadata: Json, expected: str) -> None:
-    assert trouble({"metadata": metadata, "status": status}) == expected
+    golden.check(trouble({"metadata": metadata, "status": status}), expected)
 
 
 def test_a_rollout_without_progress_says_why() -> None:
@@ -340,10 +338,12 @@ def test_a_rollout_without_progress_says_why() -> None:
         }
     )
     raw = made("pool", spec={"selector": {"matchLabels": {"set": "a"}}}, status={})
-    assert asyncio.run(rollout_trouble(cast("Cluster", api), V1ALPHA1, raw)).splitlines() == [
-        "  Machine prod/m1: no Node has joined for it; last event FailedCreate: quota exceeded",
-        "  MachineSet prod/s: errorReason Bad: selector",
-    ]
+    golden.check(
+        asyncio.run(rollout_trouble(cast("Cluster", api), V1ALPHA1, raw)).splitlines(),
+        "prod/m1",
+        "FailedCreate",
+        "MachineSet",
+    )
 
 
 def test_only_the_first_troubles_of_a_rollout_are_shown() -> None:
@@ -360,7 +360,4 @@ def test_a_rollout_that_no_controller_has_seen_is_explained() -> None:
     api = Api({f"{at}/machines": [], f"{at}/machinesets": ApiError("no", status=403)})
     raw = made("md-0", metadata={"generation": 2}, spec={"selector": {}}, status={"observedGeneration": 1})
     expected = asyncio.run(rollout_trouble(cast("Cluster", api), V1BETA2, raw))
-    assert (
-        expected
-        == "  the new spec has not been observed yet: check the status of Cluster API's controllers (capi-system)"
-    )
+    golden.check(expected, "capi-system")

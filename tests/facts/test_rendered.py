@@ -12,6 +12,7 @@ from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.model.configuration import Difference, Rendered
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.world import FactOutput
+from tests.support import golden
 
 NAMES = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
 FLAGS = ("--bind-address=127.0.0.1", "--v=2")
@@ -100,7 +101,7 @@ def test_a_missing_rendered_manifest_is_an_error() -> None:
     without = "".join(line for line in whole.text.splitlines(keepends=True) if not line.startswith("rendered etcd"))
     fact = FACTS["rendered"](FactOutput(0, without))
     assert isinstance(fact, Unknown)
-    assert "but the node has etcd, kube-apiserver" in fact.reason
+    golden.check(fact.reason, "kube-apiserver")
     assert isinstance(FACTS["rendered"](FactOutput(0, f"{without}skipped it was not asked\n")), Rendered)
 
 

@@ -6,6 +6,7 @@ import pytest
 
 from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.model.versions import Version, image_version
+from tests.support import golden
 
 IMAGE = "registry:5000/kube-apiserver:v1.34.4"
 
@@ -21,7 +22,7 @@ def test_order_is_numeric_and_puts_pre_releases_first() -> None:
     "text", ["", "v1.35", "1.35.4.1", "v1.035.4", "latest", "v1.35.4;reboot", "v1.35.4\n", "v\u0661.2.3"]
 )
 def test_invalid_versions_are_refused(text: str) -> None:
-    with pytest.raises(ValueError, match="is not a version"):
+    with golden.raises(ValueError):
         Version.parse(text)
 
 

@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 import pytest
 
 from kubectl_upgrade.model.window import Day, Window, zone_of
+from tests.support import golden
 
 
 def at(text: str) -> datetime:
@@ -60,5 +61,5 @@ def test_times_are_shown_in_the_windows_time_zone() -> None:
 
 @pytest.mark.parametrize("name", ["Europe/Nowhere", "localtime/../x", "Europe"])
 def test_an_unknown_time_zone_is_refused(name: str) -> None:
-    with pytest.raises(ValueError, match="time zone database has no"):
+    with golden.raises(ValueError):
         zone_of(name)

@@ -22,6 +22,7 @@ from kubectl_upgrade.planning import check_upgrade, plan_upgrade
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
+from tests.support import golden
 from tests.support.etcd_stages import with_etcd_stages
 
 Edit = Callable[[Facts], Facts]
@@ -175,7 +176,7 @@ def test_a_field_that_kubeadm_ignores_is_no_drift(planned, version, drifted):
 def test_a_control_plane_that_joined_is_drift(planned: tuple[Plan, Facts]) -> None:
     plan, facts = planned
     joined = replace(facts, nodes=(*facts.nodes, replace(facts.control_planes[0], name="cp9", uid="9")))
-    assert list(map(str, drift_of(plan, joined).refused)) == ["controlPlanes: was not there, is cp9 joined"]
+    golden.check(list(map(str, drift_of(plan, joined).refused)), "cp9", "controlPlanes")
 
 
 WORKERS: dict[str, tuple[Edit, str]] = {
@@ -221,7 +222,7 @@ def test_unknown_facts_are_reported(planned: tuple[Plan, Facts], part: str) -> N
 def test_a_silent_node_is_unknown_and_a_missing_node_is_drift(planned: tuple[Plan, Facts]) -> None:
     plan, facts = planned
     silent = replace(facts, hosts={**facts.hosts, "cp2": Unknown("ssh: no route")})
-    assert drift_of(plan, silent).unknown == ("cp2: ssh: no route",)
+    golden.check(drift_of(plan, silent).unknown, "cp2")
     unasked = replace(facts, hosts={name: found for name, found in facts.hosts.items() if name != "cp2"})
     assert drift_of(plan, unasked).unknown == ("cp2: not probed",)
     assert drift_of(plan, without_node("cp2")(silent)).unknown == ()

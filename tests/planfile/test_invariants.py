@@ -11,9 +11,10 @@ import yaml
 
 from kubectl_upgrade.documents.yaml import read_yaml
 from kubectl_upgrade.model.errors import PlanError
-from kubectl_upgrade.planfile.invariants import INVARIANTS, MAX_WORK, check
+from kubectl_upgrade.planfile.invariants import INVARIANTS, check
 from kubectl_upgrade.planfile.invariants.resolved_plan import resolve_plan
 from kubectl_upgrade.planfile.read import load_checked, load_unchecked
+from tests.support import golden
 from tests.support.etcd_stages import with_etcd_stages
 
 WAIT_ETCD = "    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}\n"
@@ -78,7 +79,7 @@ def test_every_invariant_has_an_edit() -> None:
 
 def test_kubeadm_node_cannot_come_first(three: str) -> None:
     first, others = _stage(three, "first-control-plane"), _stage(three, "other-control-planes")
-    with pytest.raises(PlanError, match="kubeadm-node runs before the cluster's configuration is upgraded"):
+    with golden.raises(PlanError, "kubeadm-node"):
         load_checked(three.replace(others, "").replace(first, others + first).encode(), "p.yaml")
 
 
@@ -112,9 +113,7 @@ def test_patch_upgrade_needs_no_drain(single: str) -> None:
 
 def test_a_kubelet_a_minor_behind_is_drained_also_in_a_patch_upgrade(single: str) -> None:
     text = single.replace("  kubelet: v1.35.4", "  kubelet: v1.34.9")
-    with pytest.raises(
-        PlanError, match=r"install-kubelet changes a kubelet from v1\.34 to v1\.35 on a node that is not drained"
-    ):
+    with golden.raises(PlanError, "install-kubelet", "v1.34", "v1.35"):
         load_checked(text.encode(), "p.yaml")
 
 
@@ -131,7 +130,7 @@ def test_a_plan_with_excessive_work_is_refused_quickly(three: str) -> None:
     uid = "0000-4000-8000-000000000000"
     nodes = "".join(f"  - {{name: n{i}, uid: {i:08x}-{uid}, address: 10.0.0.{i}}}\n" for i in range(100))
     huge = huge.replace("  nodes:\n", f"  nodes:\n{nodes}")
-    with pytest.raises(PlanError, match=f"the plan has more than {MAX_WORK} steps in total"):
+    with golden.raises(PlanError):
         load_checked(huge.encode(), "p.yaml")
 
 
@@ -143,16 +142,16 @@ def test_etcd_members_may_move_first(three: str) -> None:
 @pytest.mark.parametrize(
     ("old", "new", "message"),
     [
-        (WAIT_ETCD, "", "move-etcd is not followed by wait-etcd before the node is released"),
-        ("    - {do: mark-node}\n", "", "move-etcd runs on a node that is not marked"),
+        (WAIT_ETCD, "", "wait-etcd"),
+        ("    - {do: mark-node}\n", "", "move-etcd"),
         (
             "    steps:\n    - {do: mark-node}",
             "    parallel: true\n    steps:\n    - {do: mark-node}",
-            "running move-etcd in parallel",
+            "move-etcd",
         ),
-        ("version: v1.34.4, tag", "version: v1.35.4, tag", r"v1\.35\.4 is not v1\.34\.4, this hop's `from` version"),
-        ("version: v1.34.4, tim", "version: v1.35.4, tim", r"v1\.35\.4 is not v1\.34\.4, this hop's `from` version"),
-        ("    - {do: kubelet-via-own-apiserver}\n", "", "kubelet-via-endpoint is not followed by"),
+        ("version: v1.34.4, tag", "version: v1.35.4, tag", "v1.35.4"),
+        ("version: v1.34.4, tim", "version: v1.35.4, tim", "v1.35.4"),
+        ("    - {do: kubelet-via-own-apiserver}\n", "", "kubelet-via-endpoint"),
         ("3.6.6-0", "latest", "such as 3.5.32-0"),
         ("3.6.6-0", "3.6.6-0;reboot", "such as 3.5.32-0"),
     ],
@@ -161,7 +160,7 @@ def test_moving_an_etcd_member_needs_the_usual_precautions(three: str, old: str,
     text = _with_etcd_moves(three)
     block = _stage(text, "etcd-members")
     assert old in block
-    with pytest.raises(PlanError, match=message):
+    with golden.raises(PlanError, message):
         load_checked(text.replace(block, block.replace(old, new, 1)).encode(), "p.yaml")
 
 

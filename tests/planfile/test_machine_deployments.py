@@ -16,6 +16,7 @@ from kubectl_upgrade.planfile.drift import managed_skipped
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.targets import left_behind, targets_of
+from tests.support import golden
 from tests.support.sample_facts import sample_facts
 
 TEXT = (Path(__file__).parents[2] / "plans" / "machine-deployments.yaml").read_text()
@@ -49,45 +50,35 @@ def test_rollouts_come_after_every_control_plane_and_once() -> None:
     assert "upgrade-machine-deployment" not in early[early.index("- stage: add-ons") :]
     plan_of(early)  # after the control planes' static pods and before their kubelets
     first = STAGE.rstrip() + "\n  # cp1:"
-    assert "before kubeadm has upgraded every control plane in this hop" in refused(
-        TEXT.replace(STAGE, "").replace("  # cp1:", first, 1)
-    )
+    golden.check(refused(TEXT.replace(STAGE, "").replace("  # cp1:", first, 1)))
     again = STAGE.replace("stage: machine-deployments", "stage: again")
-    assert "upgrade-machine-deployment runs twice in this hop" in refused(TEXT.replace(STAGE, STAGE + again))
+    golden.check(refused(TEXT.replace(STAGE, STAGE + again)), "upgrade-machine-deployment")
 
 
 @pytest.mark.parametrize(
-    ("old", "new", "message"),
+    ("old", "new"),
     [
-        (
-            "targets: machineDeployments",
-            "targets: cluster",
-            "needs a machineDeployments target, but this stage has a cluster target",
-        ),
-        ("targets: machineDeployments", "targets: clusterTopologies", "this stage has a clusterTopologies target"),
-        ("api: cluster.k8s.io/v1alpha1", "api: apps/v1", "api"),
-        ("namespace: kube-system", 'namespace: "../../secrets"', "namespace"),
-        ("name: prod-pool2", "name: prod-pool1", "appears twice in the plan"),
-        ("strategy: RollingUpdate", "strategy: Recreate", "strategy"),
-        (
-            "    steps:\n    - {do: upgrade-m",
-            "    parallel: true\n    steps:\n    - {do: upgrade-m",
-            "in parallel would make",
-        ),
-        ("with: {version: v1.37.3, stallSeconds", "with: {version: v1.38.4, stallSeconds", "this hop's `to` version"),
-        ("stallSeconds: 1800", "stallSeconds: 0", "stallSeconds"),
+        ("targets: machineDeployments", "targets: cluster"),
+        ("targets: machineDeployments", "targets: clusterTopologies"),
+        ("api: cluster.k8s.io/v1alpha1", "api: apps/v1"),
+        ("namespace: kube-system", 'namespace: "../../secrets"'),
+        ("name: prod-pool2", "name: prod-pool1"),
+        ("strategy: RollingUpdate", "strategy: Recreate"),
+        ("    steps:\n    - {do: upgrade-m", "    parallel: true\n    steps:\n    - {do: upgrade-m"),
+        ("with: {version: v1.37.3, stallSeconds", "with: {version: v1.38.4, stallSeconds"),
+        ("stallSeconds: 1800", "stallSeconds: 0"),
     ],
 )
-def test_invalid_entries_are_refused(old: str, new: str, message: str) -> None:
+def test_invalid_entries_are_refused(old: str, new: str) -> None:
     # edit the list of MachineDeployments, or else their stage
     part = ENTRIES if old in ENTRIES else STAGE
     assert old in part
-    assert message in refused(TEXT.replace(part, part.replace(old, new, 1)))
+    golden.check(refused(TEXT.replace(part, part.replace(old, new, 1))))
 
 
 def test_deployments_whose_kubelets_would_be_too_old_are_refused() -> None:
     old = re.sub(r"version: v1\.36\.3, strategy", "version: v1.33.4, strategy", TEXT, count=1)
-    assert "kube-system:prod-pool1: kubelet v1.33.4 is 4 minor versions behind" in refused(old)
+    golden.check(refused(old), "kube-system:prod-pool1", "v1.33.4")
     assert left_behind(plan_of(TEXT.replace(STAGE, ""))) == ("kube-system:prod-pool1", "kube-system:prod-pool2")
 
 
@@ -143,4 +134,4 @@ def test_topologies_are_compared_too() -> None:
     facts = sample_facts()
     assert dict(managed_skipped(plan, replace(facts, machines=Machines(topologies=(there,))), frozenset())) == {}
     gone = dict(managed_skipped(plan, facts, frozenset()))
-    assert gone == {"prod:prod": "has left the cluster"}
+    golden.check(gone)

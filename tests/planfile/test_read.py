@@ -7,6 +7,7 @@ import pytest
 from kubectl_upgrade import __version__
 from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.planfile.read import load_checked, load_unchecked
+from tests.support import golden
 
 
 def _refusal(text: str) -> PlanError:
@@ -87,21 +88,21 @@ def test_an_unknown_field_names_the_newer_version_that_wrote_it(three: str) -> N
     assert _refusal(text.replace('madeBy: "0.1"', 'madeBy: "0.0"')).fix == _refusal(text).fix
     newer = _refusal(text.replace('madeBy: "0.1"', 'madeBy: "0.10"'))
     assert '"mark-all" is not one of' in newer.message
-    assert "the plan was made by version 0.10 of this tool, but this is " in newer.fix
+    golden.check(newer.fix, "0.10")
 
 
 def test_another_format_is_the_only_error_reported(three: str) -> None:
     text = three.replace("apiVersion: upgrade-cp/v1", "apiVersion: upgrade-cp/v2").replace("mark-node", "mark-all")
     error = _refusal(text)
     place = f"p.yaml:{_line_of(text, 'apiVersion:')}:13: apiVersion: "
-    assert error.message.startswith(f'{place}version {__version__} of this tool cannot read the format "upgrade-cp/v2"')
+    golden.check(error.message, place, __version__, "upgrade-cp/v2")
     assert error.message.count("\n") == 0
 
 
 def test_an_unsafe_plan_can_be_read_but_not_loaded(three: str) -> None:
     text = three.replace("    - {do: uncordon-node}\n", "")
     assert load_unchecked(text.encode(), "p.yaml").hops
-    assert "drain-node is not followed by uncordon-node" in _refusal(text).message
+    golden.check(_refusal(text).message, "drain-node", "uncordon-node")
 
 
 @pytest.mark.parametrize("text", ["- a\n", "a\n", "{}\n", "null\n", "[]\n", "1\n"])

@@ -17,6 +17,7 @@ from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.schema import PUBLISHED, schema, schema_text
 from kubectl_upgrade.steps import STEPS
+from tests.support import golden
 
 WRONG_VALUES = [
     "",
@@ -63,7 +64,7 @@ def test_every_step_is_in_the_schema() -> None:
 
 def test_fields_are_described() -> None:
     control_plane = schema()["$defs"]["ControlPlane"]
-    assert control_plane["properties"]["address"]["description"] == "the Node's InternalIP, to which ssh connects"
+    golden.check(control_plane["properties"]["address"]["description"], "InternalIP")
 
 
 def test_the_schema_names_an_error_in_a_step(validator: Draft202012Validator, three: str) -> None:
@@ -71,7 +72,7 @@ def test_the_schema_names_an_error_in_a_step(validator: Draft202012Validator, th
     del document["hops"][0]["stages"][0]["steps"][6]["with"]["members"]
     (error,) = validator.iter_errors(document)
     assert error.json_path == "$.hops[0].stages[0].steps[6].with"
-    assert error.message == "'members' is a required property"
+    golden.check(error.message)
 
 
 @settings(max_examples=100)

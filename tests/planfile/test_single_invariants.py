@@ -10,6 +10,7 @@ import pytest
 from kubectl_upgrade.planfile.invariants import INVARIANTS, check
 from kubectl_upgrade.planfile.invariants.resolved_plan import resolve_plan
 from kubectl_upgrade.planfile.read import load_unchecked
+from tests.support import golden
 
 TO = "with: {version: v1.35.4}"
 APPLY, NODE = f"{{do: kubeadm-apply, {TO}}}", f"{{do: kubeadm-node, {TO}}}"
@@ -41,26 +42,24 @@ def test_a_stage_may_take_all_of_a_pool(three: str) -> None:
     text = three.replace("count: 1", "count: 3")
     workers = text.index("  - stage: workers\n")
     assert messages_of("targets_exist", text[: text.rindex("  #", 0, workers)]) == []
-    assert messages_of("targets_exist", three.replace("count: 1", "count: 4"))[0] == "the pool workers has only 3 nodes"
+    golden.check(messages_of("targets_exist", three.replace("count: 1", "count: 4"))[0])
 
 
 @pytest.mark.parametrize("step", [INSTALL, "{do: uncordon-node}", RESTART, DRAIN])
 def test_disruptive_steps_may_not_run_on_all_nodes_at_once(three: str, step: str) -> None:
     text = with_stages(three, ("all", [step])).replace("targets: all", "targets: all, parallel: true")
     (message,) = messages_of("many_at_once_is_safe", text)
-    assert message.endswith("in parallel would make all targets unavailable at once")
+    golden.check(message)
 
 
 def test_each_hop_needs_its_own_kubeadm_apply(three: str) -> None:
     text = with_stages(three, ("[cp1]", [NODE]), hops=2)
-    assert messages_of("kubeadm_apply_leads", text) == ["no stage of this hop has kubeadm-apply"] * 2
+    golden.check(messages_of("kubeadm_apply_leads", text), "kubeadm-apply")
 
 
 def test_kubeadm_node_needs_a_later_stage_than_kubeadm_apply(three: str) -> None:
     text = with_stages(three, ("[cp1]", [APPLY, NODE]))
-    assert messages_of("kubeadm_apply_leads", text) == [
-        "kubeadm-node runs before the cluster's configuration is upgraded"
-    ]
+    golden.check(messages_of("kubeadm_apply_leads", text), "kubeadm-node")
 
 
 def test_kubelets_need_only_the_control_planes_before_them(three: str) -> None:
@@ -80,14 +79,17 @@ def test_kubelets_need_only_the_control_planes_before_them(three: str) -> None:
 def test_workers_get_kubeadm_in_several_stages_and_their_kubelets_in_one(three: str) -> None:
     text = with_stages(three, ("[w1]", [NODE]), ("[w2]", [NODE]), ("[w1, w2]", [INSTALL]))
     assert messages_of("worker_kubelets_follow_kubeadm", text) == []
-    assert messages_of(
-        "worker_kubelets_follow_kubeadm", with_stages(three, ("[w1]", [NODE]), ("[w1, w2]", [INSTALL]))
-    ) == ["install-kubelet runs before prepare-kubelet on w2"]
+    golden.check(
+        (messages_of("worker_kubelets_follow_kubeadm", with_stages(three, ("[w1]", [NODE]), ("[w1, w2]", [INSTALL])))),
+        "w2",
+        "install-kubelet",
+        "prepare-kubelet",
+    )
 
 
 def test_only_a_cluster_at_the_target_needs_no_hops(three: str) -> None:
     text = three[: three.index("hops:\n")] + "hops: []\n"
-    assert messages_of("hops_lead_to_the_target", text) == ["no hop leads from v1.34.4 to v1.35.4"]
+    golden.check(messages_of("hops_lead_to_the_target", text), "v1.34.4", "v1.35.4")
     assert messages_of("hops_lead_to_the_target", text.replace("to: v1.35.4}", "to: v1.34.4}", 1)) == []
 
 
@@ -128,10 +130,7 @@ def test_the_endpoint_needs_a_second_control_plane(three: str, single: str) -> N
     third = re.compile(r"- name: cp3\n(?:  .*\n)+")
     assert messages_of("the_endpoint_serves_kubelets", third.sub("", three).replace("[cp2, cp3]", "[cp2]")) == []
     alone = single.replace("    - {do: kubeadm-apply", "    - {do: kubelet-via-endpoint}\n    - {do: kubeadm-apply")
-    assert any(
-        "requires stacked etcd and more than one control plane" in line
-        for line in messages_of("the_endpoint_serves_kubelets", alone)
-    )
+    golden.check(messages_of("the_endpoint_serves_kubelets", alone))
 
 
 def test_pool_names_are_unique(three: str) -> None:
@@ -148,9 +147,7 @@ def test_pool_names_are_unique(three: str) -> None:
 @pytest.mark.parametrize("address", ["127.0.0.1", "224.0.0.1", "0.0.0.0", "169.254.1.1", '"::"', '"fe80::1"', '"::1"'])  # noqa: S104 - refused
 def test_an_address_has_to_be_a_machines(three: str, address: str) -> None:
     text = three.replace("10.99.0.22}", f"{address}}}")
-    assert messages_of("addresses_are_real", text) == [
-        f"{address.strip(chr(34))} is not a valid address for a remote node"
-    ]
+    golden.check(messages_of("addresses_are_real", text), address.strip(chr(34)))
 
 
 def test_every_address_is_checked(three: str) -> None:
@@ -159,10 +156,11 @@ def test_every_address_is_checked(three: str) -> None:
 
 
 def test_kubelets_are_restarted_only_on_marked_nodes(three: str) -> None:
-    assert messages_of("nodes_are_marked", with_stages(three, ("[w1]", [INSTALL, RESTART]))) == [
-        "install-kubelet runs on a node that is not marked",
-        "restart-kubelet runs on a node that is not marked",
-    ]
+    golden.check(
+        messages_of("nodes_are_marked", with_stages(three, ("[w1]", [INSTALL, RESTART]))),
+        "install-kubelet",
+        "restart-kubelet",
+    )
 
 
 def test_a_kubelet_is_installed_on_a_serving_node_only_when_it_runs_already(three: str) -> None:
@@ -175,9 +173,9 @@ def test_a_kubelet_is_installed_on_a_serving_node_only_when_it_runs_already(thre
         assert message.startswith("install-kubelet")
     undrained = [step for step in late if "drain" not in step and "uncordon" not in step]
     (message,) = messages_of("kubelets_change_on_drained_nodes", with_stages(three, ("[w1]", undrained)))
-    assert message.startswith("replace-kubelet changes a kubelet")
+    golden.check(message, "replace-kubelet")
 
 
 def test_a_missing_wait_at_the_end_is_reported(three: str) -> None:
     (message,) = messages_of("steps_have_their_waits", with_stages(three, ("[w1]", [RESTART])))
-    assert message.startswith("restart-kubelet is not followed by wait-node")
+    golden.check(message, "restart-kubelet", "wait-node")

@@ -11,6 +11,7 @@ from kubectl_upgrade.model.system import ImageSeen
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags, etcd_candidates, etcd_images
+from tests.support import golden
 from tests.support.checks import findings_of, with_etcd, with_host
 from tests.support.sample_facts import sample_facts
 
@@ -50,7 +51,7 @@ def test_no_blocker_when_the_plan_can_move_etcd(old: Facts) -> None:
         ("warn", "cp2"),
         ("warn", "cp3"),
     ]
-    assert "the plan first upgrades every member to 3.5.32-0, one at a time" in findings[0].fix
+    golden.check(findings[0].fix, "3.5.32-0")
 
 
 def test_the_newest_image_that_all_nodes_can_pull_is_chosen(old: Facts) -> None:
@@ -59,10 +60,7 @@ def test_the_newest_image_that_all_nodes_can_pull_is_chosen(old: Facts) -> None:
 
 def test_a_node_that_can_pull_no_image_blocks(old: Facts) -> None:
     why = _refusal(with_host(old, "cp3", images=NONE))
-    assert why.startswith(
-        "cp3 may be unable to pull etcd:3.5.32-0: https://mirror answered 404; "
-        "cp3 may be unable to pull etcd:3.5.26-0: no"
-    )
+    golden.check(why, "cp3", "etcd:3.5.32-0", "404")
 
 
 @pytest.mark.parametrize("unknown", ["not asked", "the script exited with code 1"])
@@ -81,12 +79,12 @@ def test_etcd_is_not_moved_during_a_started_upgrade(old: Facts) -> None:
         else pod
         for pod in old.static_pods
     )
-    assert _refusal(replace(old, static_pods=pods)).startswith("kube-scheduler on cp3 is not at v1.33.9")
+    golden.check(_refusal(replace(old, static_pods=pods)), "cp3", "kube-scheduler", "v1.33.9")
 
 
 def test_a_member_of_an_older_minor_blocks(old: Facts) -> None:
     facts = with_etcd(old, "cp3", version="3.4.30")
-    assert _refusal(facts).startswith("the plan can only upgrade members to a newer patch release of 3.5")
+    golden.check(_refusal(facts), "3.5")
     assert etcd_candidates(facts, TO) == ()
 
 
@@ -133,14 +131,14 @@ def test_images_for_members_that_may_be_too_old_are_asked_for_with_the_first_que
     [
         ({"1.34": "3.5.32-0"}, "warn", "to 3.5.32-0"),
         ({"1.34": "3.5.26-0"}, "warn", "to 3.5.26-0"),
-        ({"1.34": "3.5.25-0"}, "blocker", "it upgrades the members only to 3.5.25-0"),
-        ({"1.34": "3.6.5-0"}, "blocker", "it upgrades the members only to 3.6.5-0"),
-        ({"1.35": "3.5.32-0"}, "blocker", "it has no replace-etcd step"),
-        ({}, "blocker", "it has no replace-etcd step"),
+        ({"1.34": "3.5.25-0"}, "blocker", "3.5.25-0"),
+        ({"1.34": "3.6.5-0"}, "blocker", "3.6.5-0"),
+        ({"1.35": "3.5.32-0"}, "blocker", "replace-etcd"),
+        ({}, "blocker", "replace-etcd"),
     ],
 )
 def test_apply_judges_the_plans_own_steps(old: Facts, tags: dict[str, str], level: str, message: str) -> None:
     """Apply asks nodes for no images. The plan's own step pulls them before anything changes."""
     findings = findings_of(with_host(old, "cp1", images=Unknown("not asked")), "etcd-minimum", TO, etcd_tags=tags)
     assert {finding.level.value for finding in findings} == {level}
-    assert message in findings[0].fix
+    golden.check(findings[0].fix, message)

@@ -10,6 +10,7 @@ from kubectl_upgrade.model.system import Offers
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import LATEST_PATCH, RequestedVersion, Version
 from kubectl_upgrade.planner.choose_target import Choice, choose_target, newest_minor_to_ask_for
+from tests.support import golden
 from tests.support.sample_facts import sample_facts
 
 NEXT_MINOR = ""
@@ -55,22 +56,22 @@ def test_accepted_targets(text: str, requested: RequestedVersion) -> None:
 
 @pytest.mark.parametrize("text", ["v1", "latest", "v1.35.x", "1.035", "v1.35.4.1", " ", "v1.35 "])
 def test_refused_targets(text: str) -> None:
-    with pytest.raises(ValueError, match=r"neither a version like .* nor a minor version like"):
+    with golden.raises(ValueError):
         RequestedVersion.parse(text)
 
 
 @pytest.mark.parametrize(
     ("requested", "target", "reason"),
     [
-        (NEXT_MINOR, "v1.35.10", "the minor version after v1.34"),
-        (LATEST_PATCH, "v1.34.6", "the cluster's current minor version"),
+        (NEXT_MINOR, "v1.35.10", "v1.34"),
+        (LATEST_PATCH, "v1.34.6", "cluster"),
         ("v1.36", "v1.36.0", "as requested"),
     ],
 )
 def test_the_newest_patch_is_chosen(requested: str, target: str, reason: str) -> None:
     choice = chosen(sample_facts(), requested, all_offering())
     assert str(choice.target) == target
-    assert reason in choice.why[0]
+    golden.check(choice.why[0], reason)
     assert len(choice.why) == 1
 
 
@@ -81,20 +82,20 @@ def test_a_pre_release_is_never_chosen() -> None:
 
 def test_a_release_that_breaks_clusters_is_never_chosen() -> None:
     assert str(chosen(sample_facts(), "v1.35", all_offering("1.35.0 1.35.4")).target) == "v1.35.4"
-    assert "no usable release of v1.35 (as requested)" in refused(sample_facts(), "v1.35", all_offering("1.35.0"))
+    golden.check_lines(refused(sample_facts(), "v1.35", all_offering("1.35.0")), "v1.35")
 
 
 def test_the_version_must_be_available_to_every_control_plane() -> None:
     choice = chosen(sample_facts(), NEXT_MINOR, all_offering(cp2=offering("1.34.4 1.35.4")))
     assert str(choice.target) == "v1.35.4"
-    assert choice.why[1:] == ("v1.35.10 exists, but is not available to cp2",)
+    golden.check(choice.why[1:], "cp2", "v1.35.10")
 
 
 def test_control_planes_without_a_common_version_are_refused() -> None:
     lagging = offering("1.34.4", v1_35="E: Connection refused")
     message = refused(sample_facts(), NEXT_MINOR, all_offering("1.35.4", cp2=lagging, cp3=offering("1.35.3")))
-    assert "no usable release of v1.35 (the minor version after v1.34) is available to every control plane" in message
-    assert "  cp1: up to v1.35.4\n  cp2: none (E: Connection refused)\n  cp3: up to v1.35.3" in message
+    golden.check_lines(message, "v1.35", "v1.34")
+    golden.check(message, "cp1", "cp2", "cp3")
     assert "--to: latest-patch" in message
 
 
@@ -102,26 +103,24 @@ def test_a_control_plane_with_unknown_versions_is_refused() -> None:
     message = refused(sample_facts(), NEXT_MINOR, all_offering(cp2=Unknown("Connection timed out")))
     assert "  cp2: Connection timed out" in message
     assert "--to vX.Y.Z" in message
-    assert "the cluster has no control plane" in refused(sample_facts(), NEXT_MINOR, {})
+    golden.check(refused(sample_facts(), NEXT_MINOR, {}))
 
 
 def test_an_older_version_is_never_chosen() -> None:
     for offered in ("1.34.4", "1.35.4", "1.34.9 1.35.4"):
         choice = chosen(sample_facts(version="v1.34.9"), LATEST_PATCH, all_offering(offered))
         assert str(choice.target) == "v1.34.9"
-        assert "already at the newest v1.34" in choice.why[0]
+        golden.check(choice.why[0], "v1.34")
 
 
 def test_patches_that_some_nodes_lack_are_reported() -> None:
     choice = chosen(sample_facts(), LATEST_PATCH, all_offering("1.34.4", cp3=offering("1.34.4 1.34.6")))
-    assert choice.why[1:] == ("v1.34.6 exists, but is not available to cp1, cp2",)
+    golden.check(choice.why[1:], "cp1", "cp2", "v1.34.6")
 
 
 def test_the_next_minor_must_be_supported() -> None:
     message = refused(sample_facts(version="v1.99.1"), NEXT_MINOR, all_offering("1.100.0"))
-    assert (
-        "the minor version after v1.99 is unknown to this version of upgrade-cp; known minor versions: 1.29" in message
-    )
+    golden.check(message, "v1.99", "1.29")
     assert str(chosen(sample_facts(version="v1.99.1"), LATEST_PATCH, all_offering("1.99.7")).target) == "v1.99.7"
 
 
@@ -129,7 +128,7 @@ def test_a_started_hop_is_finished_first() -> None:
     half = sample_facts(version="v1.35.0", nodes={"w1": {"kubelet": Version.parse("v1.34.4")}})
     choice = chosen(half, NEXT_MINOR, all_offering())
     assert str(choice.target) == "v1.35.10"
-    assert "parts of the cluster are still older than v1.35" in choice.why[0]
+    golden.check(choice.why[0], "v1.35")
 
 
 @pytest.mark.parametrize(

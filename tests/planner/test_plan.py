@@ -23,6 +23,7 @@ from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.steps.etcd import BackupEtcd
 from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode
 from kubectl_upgrade.steps.kubelet import PrepareKubelet
+from tests.support import golden
 from tests.support.checks import with_host
 from tests.support.sample_facts import sample_facts, waivers
 
@@ -240,7 +241,7 @@ def test_every_plan_keeps_the_invariants() -> None:
 
 def test_no_plan_is_made_without_the_values_to_pin() -> None:
     facts = sample_facts()
-    with pytest.raises(PreflightError, match=r"cp2: could not read the node.*timed out"):
+    with golden.raises(PreflightError, "cp2"):
         _plan(replace(facts, hosts={**facts.hosts, "cp2": Unknown("timed out")}))
 
 

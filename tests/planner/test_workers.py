@@ -15,6 +15,7 @@ from kubectl_upgrade.planfile.plan import After, Plan, PoolTargets
 from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Options, PoolOptions, Selection
 from kubectl_upgrade.planner.workers import left_out_of
+from tests.support import golden
 from tests.support.sample_facts import sample_facts
 
 TO = Version.parse("v1.35.4")
@@ -97,14 +98,14 @@ def test_workers_are_chosen_by_name_or_labels(select: tuple[str, ...], exclude: 
 
 
 @pytest.mark.parametrize(
-    ("item", "message"),
+    "item",
     [
-        ("w9", "no worker has this name"),
-        ("tier=none", "or these labels"),
-        ("a b", "not a valid label selector"),
-        ("", "'' is not a valid label selector"),
+        "w9",
+        "tier=none",
+        "a b",
+        "",
     ],
 )
-def test_a_selection_that_matches_nothing_is_an_error(item: str, message: str) -> None:
-    with pytest.raises(UsageError, match=message):
+def test_a_selection_that_matches_nothing_is_an_error(item: str) -> None:
+    with golden.raises(UsageError):
         left_out_of(sample_facts(), Selection(exclude=(item,)))

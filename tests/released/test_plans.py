@@ -12,6 +12,7 @@ from kubectl_upgrade.planfile.invariants import check
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.schema import validate
 from tests.released.samples import RELEASES
+from tests.support import golden
 
 PLANS = {
     f"{release.name}/{file}": (release / file, expected)
@@ -37,8 +38,6 @@ def test_a_waiver_of_a_removed_check_stays_valid(monkeypatch):
     file, _ = PLANS["5705a85/plans/with-a-waiver.yaml"]
     plan = validate(file.read_bytes(), str(file))
     plan = replace(plan, waivers=tuple(replace(waiver, check="gone") for waiver in plan.waivers))
-    assert [problem.message for problem in check(plan)] == [
-        "a waiver of gone does not cover the kubeadm error SystemVerification"
-    ]
+    golden.check([problem.message for problem in check(plan)], "SystemVerification")
     monkeypatch.setitem(RETIRED, "gone", ("SystemVerification",))
     assert check(plan) == []

@@ -27,6 +27,7 @@ from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Fence, Machine
 from kubectl_upgrade.world.state import DirectoryState
 from tests.released.samples import RELEASES
+from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded, leftovers
 
 
@@ -94,7 +95,7 @@ async def test_an_unfinished_run_can_be_finished(model, folder, plan):
 
 async def test_an_unfinished_run_can_be_taken_over_without_its_state_folder(model, plan):
     operator = Operator(model, Folder(3, "heir"))
-    with pytest.raises(LockedError, match=r"locked by run [0-9a-f]{8} of ops@example"):
+    with golden.raises(LockedError):
         await operator.apply(plan)
     found = await holder(simulated_world(model).cluster)
     await operator.apply(plan, take_over=found.run[:8])

@@ -15,6 +15,7 @@ from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.report.departures import departures
 from kubectl_upgrade.report.review import review
 from tests.released.samples import RELEASES
+from tests.support import golden
 
 PLANS = Path(__file__).parents[2] / "plans"
 BY_DEFAULT = ("three-control-planes", "single-control-plane", "two-minors", "old-etcd", "machine-deployments")
@@ -68,9 +69,9 @@ def test_every_valid_edit_of_a_stage_changes_the_first_screen(name):
 
 def test_flags_are_departures_too():
     told = "\n".join(map(str, departures(example("canary-and-window"))))
-    assert "~ each pool starts with canary nodes (--canary 1)" in told
+    golden.check_lines(told, "--canary")
     assert "~ step drain-node onTimeout: stop -> skip-node [in canary, workers]" in told
-    assert "+ window: days: [mon, tue, wed, thu], from: 22:00, to: 04:00, zone: Europe/Berlin" in told
+    golden.check_lines(told, "Europe/Berlin")
 
 
 def test_a_renamed_stage_is_shown_with_all_its_steps():
@@ -95,9 +96,7 @@ def test_every_released_plan_can_be_reviewed():
 
 
 def test_the_api_row_names_a_single_point_of_failure():
-    assert overview(example("single-control-plane"))["API"].startswith("unavailable while cp1, the only control plane")
+    golden.check(overview(example("single-control-plane"))["API"], "cp1")
     plan = example("three-control-planes")
     direct = replace(plan.cluster_configuration, control_plane_endpoint=f"{plan.control_planes[1].address}:6443")
-    assert (
-        "unavailable while cp2, the cluster's endpoint" in overview(replace(plan, cluster_configuration=direct))["API"]
-    )
+    golden.check(overview(replace(plan, cluster_configuration=direct))["API"], "cp2")

@@ -15,6 +15,7 @@ from kubectl_upgrade.planfile.plan import Waiver
 from kubectl_upgrade.report.as_html import html_of
 from kubectl_upgrade.report.as_json import json_of
 from kubectl_upgrade.report.as_markdown import block, markdown_of, plain
+from tests.support import golden
 from tests.support.html import Seen
 from tests.support.simulated_runs import SimulatedRun
 
@@ -42,8 +43,8 @@ def test_a_page_loads_nothing(interrupted_run: SimulatedRun) -> None:
 
 def test_markdown_has_the_same_content(interrupted_run: SimulatedRun) -> None:
     text = markdown_of(interrupted_run.report())
-    assert text.startswith("# sample is at v1.35.4\n")
-    assert "6 of 6 nodes done" in text
+    golden.check(text.splitlines()[0], "v1.35.4")
+    golden.check_lines(text, "nodes")
     assert "| v1.35.4/workers | 3 | 3 |" in text
     # the message contains three backticks, so its fence is longer
     assert "````text\n" in text
@@ -62,7 +63,7 @@ def test_a_report_names_cluster_people_and_times(interrupted_run):
         assert "storage (CSI)" in text
     data = json.loads(json_of(report))
     assert data["waivers"][0]["reason"] == "Q1"
-    assert data["neighbours"]["serving_certificates"][0].startswith("serving certificates are never renewed; earliest")
+    golden.check(data["neighbours"]["serving_certificates"][0])
     assert data["neighbours"]["network"] == ["calico/node:v3.33.0 (DaemonSet kube-system/calico-node)"]
     assert data["backups"]
 
@@ -84,7 +85,7 @@ def test_markdown_does_not_format_foreign_text(original: str, written: str) -> N
 
 
 def test_text_cannot_close_its_code_block() -> None:
-    assert block("a\n`````\nb") == "``````text\na\n`````\nb\n``````"
+    golden.check(block("a\n`````\nb"))
 
 
 @pytest.mark.parametrize(

@@ -10,6 +10,7 @@ from kubectl_upgrade.report.as_json import json_of
 from kubectl_upgrade.report.as_markdown import markdown_of
 from kubectl_upgrade.report.run_report import run_report_of
 from kubectl_upgrade.simulation.sample import sample
+from tests.support import golden
 from tests.support.operator import Operator
 
 
@@ -22,9 +23,9 @@ async def test_packages_kernels_and_reboots_are_in_every_format() -> None:
     report = run_report_of(history.journal.run, [json.loads(entry) for entry in runs[-1].entries])
     assert report is not None
     text = markdown_of(report)
-    assert text.startswith("# The maintenance of sample at v1.36.3 is done\n")
+    golden.check(text.splitlines()[0], "v1.36.3")
     assert "| w1 | 6.1.0-28-amd64 → 6.1.0-41-amd64 | 1 min |  |" in text
-    assert "| openssl is on hold at 3.0.17 |" in text
+    golden.check_lines(text, "3.0.17")
     assert "\ncp1, w1, w2:\n" in text
     assert "| libssl3 | 3.0.17-1&#126;deb12u2 | 3.0.18-1&#126;deb12u1 |" in text
     assert "openssl is on hold at 3.0.17" in html_of(report)

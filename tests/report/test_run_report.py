@@ -10,6 +10,7 @@ from kubectl_upgrade.report.as_json import json_of
 from kubectl_upgrade.report.figures import has_not_ended, interruptions
 from kubectl_upgrade.report.figures import needing_attention as failed_targets
 from kubectl_upgrade.report.run_report import run_report_of
+from tests.support import golden
 from tests.support.simulated_runs import SimulatedRun, simulate_run
 
 
@@ -17,7 +18,7 @@ def test_every_apply_has_its_outcome(interrupted_run: SimulatedRun) -> None:
     report = interrupted_run.report()
     assert [apply.how for apply in report.applies] == ["open", "failed", "done"]
     assert {apply.who for apply in report.applies} == {"anna@ops-1"}
-    assert "prepare-kubelet on w3 exited 4" in report.applies[1].message
+    golden.check(report.applies[1].message, "w3", "prepare-kubelet")
     assert "run apply again" in report.applies[1].fix
     whole = (report.applies[-1].ended - report.applies[0].began).total_seconds()
     assert 300 < report.seconds < whole - 7000  # the two hours between the applies do not count

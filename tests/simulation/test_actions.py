@@ -9,6 +9,7 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.world import UnitStatus
+from tests.support import golden
 from tests.support.node_operator import NodeOperator, Operate
 
 KUBEADM = ("apt-install-kubeadm", "1.35.4", "v1.35")
@@ -238,7 +239,7 @@ async def test_every_action_is_traced(operate: Operate) -> None:
 
 def test_an_action_without_a_model_of_its_own_changes_nothing() -> None:
     assert model_of("upgrade-add-ons", ("anything",), models={}) is change_nothing
-    with pytest.raises(UnplannedError, match="there is no action rm"):
+    with golden.raises(UnplannedError):
         model_of("rm", ())
 
 

@@ -9,6 +9,7 @@ import pytest
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.simulation.restarts import reboot
 from kubectl_upgrade.simulation.sample import sample
+from tests.support import golden
 from tests.support.node_operator import NodeOperator, Operate
 
 KUBEADM = ("apt-install-kubeadm", "1.35.4", "v1.35")
@@ -100,7 +101,7 @@ async def test_kubeadm_is_not_run_with_an_unhealthy_etcd(operate: Operate) -> No
     operator.model.settle(operator.model.nodes["cp3"])
     status = await operator.act("cp1", *APPLY)
     assert status.exit_code == 1
-    assert "etcd would lose its quorum without this node" in status.output
+    golden.check(status.output)
     assert (await operator.manifests("cp1")).images["etcd"].endswith("etcd:3.6.5-0")
 
 

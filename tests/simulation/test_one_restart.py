@@ -10,6 +10,7 @@ from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.restarts import reboot
 from kubectl_upgrade.simulation.sample import sample
+from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded, leftovers, when_step_begins
 
 ACTION = "replace-control-plane"
@@ -28,7 +29,7 @@ async def test_a_killed_attempt_is_kept_if_its_new_components_are_ready(phase: s
     with pytest.raises(StepError, match="exited 137"):
         await operator.apply(plan)
     await operator.apply(plan)
-    assert "an earlier attempt was interrupted" in _last_attempt(operator, "cp2")
+    golden.check(_last_attempt(operator, "cp2"))
     assert ("all files of this control plane are up to date" in _last_attempt(operator, "cp2")) == kept
     assert_upgraded(operator.model)
     assert operator.model.nodes["cp2"].certificates_made > 0
@@ -47,12 +48,12 @@ async def test_new_components_stay_when_the_other_members_fail_during_the_restar
             reboot(model, other)
 
     when_step_begins(operator, "cp1", ACTION, lambda: model.spawn(fail_the_others()))
-    with pytest.raises(StepError, match="etcd has no quorum: no answer from cp2 cp3"):
+    with golden.raises(StepError, "cp2", "cp3"):
         await operator.apply(plan)
     assert node.static_pods["kube-apiserver"].image.endswith(":v1.35.4")
     assert node.unfinished is not None
     await asyncio.sleep(DOWN_SECONDS + 60)
     await operator.apply(plan)
-    assert "all files of this control plane are up to date" in _last_attempt(operator, "cp1")
+    golden.check(_last_attempt(operator, "cp1"))
     assert_upgraded(model)
     assert await leftovers(model) == []

@@ -22,6 +22,7 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.sample import fitted, from_plan, sample
 from kubectl_upgrade.simulation.world import simulated_world
+from tests.support import golden
 from tests.support.external_etcd import with_external_etcd
 from tests.support.operator import Operator
 
@@ -124,7 +125,7 @@ async def test_a_plan_for_old_minors_can_be_rehearsed() -> None:
 
 async def test_a_plan_for_a_minor_that_is_not_simulated_gets_a_clear_error() -> None:
     plan = await _plan(sample())
-    with pytest.raises(UsageError, match=r"covers v1\.29 to .*, not v1\.99"):
+    with golden.raises(UsageError, "v1.29", "v1.99"):
         from_plan(replace(plan, cluster=replace(plan.cluster, to=Version.parse("v1.99.0"))))
 
 

@@ -11,6 +11,7 @@ from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.restarts import reboot
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Fence, Machine
+from tests.support import golden
 from tests.support.node_operator import Operate
 
 UNIT = "upgrade-cp-01234567-00000000abcd-1"
@@ -191,7 +192,7 @@ async def test_unknown_facts_units_and_machines_are_errors(operate: Operate) -> 
     with pytest.raises(UnplannedError, match="no such fact"):
         await nodes.probe(operator.machine("w1"), ["weather"])
     await operator.hold("w1")
-    with pytest.raises(UnplannedError, match="not a unit's name"):
+    with golden.raises(UnplannedError):
         await operator.start("w1", *INSTALL, unit="upgrade-cp-x")
     with pytest.raises(NodeUnreachableError, match="No route"):
         await nodes.probe(Machine("w9", "10.99.9.9"), ["host"])

@@ -12,6 +12,7 @@ import urllib3
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.world.api_errors import no_answer
 from kubectl_upgrade.world.kubeconfig import KubernetesOptions
+from tests.support import golden
 from tests.world.api_server import asking, kubeconfig, serving
 
 
@@ -47,14 +48,14 @@ def failure(folder, url, **more) -> str:
 
 
 def test_a_port_without_a_server_is_reported(tmp_path) -> None:
-    assert failure(tmp_path, "https://127.0.0.1:1") == "cannot reach https://127.0.0.1:1: connection refused"
+    golden.check(failure(tmp_path, "https://127.0.0.1:1"), "https://127.0.0.1:1")
 
 
 def test_a_proxy_is_named_without_its_password(tmp_path) -> None:
     for scheme in ("http", "socks5"):
         answer = failure(tmp_path, "https://127.0.0.1:1", proxy_url=f"{scheme}://me:secret@127.0.0.1:2")
         way = f"https://127.0.0.1:1 through the proxy {scheme}://127.0.0.1:2"
-        assert answer == f"cannot reach {way}: connection refused"
+        golden.check(answer, way)
 
 
 def test_a_refusal_by_the_proxy_is_reported(tmp_path) -> None:
@@ -65,7 +66,7 @@ def test_a_refusal_by_the_proxy_is_reported(tmp_path) -> None:
 
 def test_a_port_of_another_service_is_reported(tmp_path) -> None:
     with answering(b"SSH-2.0-OpenSSH_9.2\r\n") as port:
-        assert failure(tmp_path, f"https://127.0.0.1:{port}").endswith(f":{port}: it does not speak TLS")
+        golden.check(failure(tmp_path, f"https://127.0.0.1:{port}"), port)
 
 
 def test_an_untrusted_server_certificate_is_reported(tmp_path) -> None:
@@ -77,13 +78,13 @@ def test_an_untrusted_server_certificate_is_reported(tmp_path) -> None:
 def test_a_broken_connection_is_reported(tmp_path) -> None:
     with serving() as api:
         api.answers = ["drop"]
-        assert failure(tmp_path, api.url) == f"no response from {api.url}: it closed the connection unexpectedly"
+        golden.check(failure(tmp_path, api.url), api.url)
 
 
 def test_a_server_that_never_answers_is_asked_once(tmp_path) -> None:
     with serving() as api:
         api.answers = ["hang"]
-        assert failure(tmp_path, api.url) == f"no response from {api.url} within 1 s"
+        golden.check(failure(tmp_path, api.url), api.url, "1 s")
         assert len(api.requests) == 1
 
 

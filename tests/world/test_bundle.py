@@ -12,6 +12,7 @@ import pytest
 
 from kubectl_upgrade import node
 from kubectl_upgrade.world.bundle import Bundle, probe
+from tests.support import golden
 
 
 def test_the_hash_is_the_one_that_a_node_computes(tmp_path: Path) -> None:
@@ -63,7 +64,7 @@ def test_a_fact_gets_its_arguments() -> None:
 
 @pytest.mark.parametrize("argument", ["", "a;reboot", "$(reboot)", "a\nreboot", "'a", "-a", "a*"])
 def test_arguments_of_facts_are_plain_words(argument: str) -> None:
-    with pytest.raises(ValueError, match="is not allowed as an argument of the fact images"):
+    with golden.raises(ValueError):
         probe([f"images registry.invalid/etcd:1 {argument}"])
 
 

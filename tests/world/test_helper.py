@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
+from tests.support import golden
 from tests.support.local_node import LocalNode
 
 RUN = "0123456789abcdef" * 2
@@ -175,9 +176,7 @@ def test_an_action_without_an_answer_from_systemd_has_no_state(node: LocalNode) 
 
 def test_an_action_that_systemd_refuses_is_not_recorded(node: LocalNode) -> None:
     (node.stubs / "refuse").touch()
-    assert answer(node, "start", RUN, "1", OWNER, UNIT, "print").startswith(
-        "refused Failed to start transient service unit"
-    )
+    golden.check(answer(node, "start", RUN, "1", OWNER, UNIT, "print"))
     assert answer(node, "wait", UNIT, "0", "0") == "absent"
     (node.stubs / "refuse").unlink()
     assert answer(node, "start", RUN, "1", OWNER, UNIT, "print") == "started"

@@ -16,6 +16,7 @@ from kubectl_upgrade.world import HookCall
 from kubectl_upgrade.world.hooks import HooksDirectory
 from kubectl_upgrade.world.kubeconfig import KubernetesOptions
 from tests.lab.until import until
+from tests.support import golden
 
 NAME = "before-drain"
 KEY = "-----BEGIN PRIVATE KEY-----\n{}\n-----END PRIVATE KEY-----\n"
@@ -72,17 +73,17 @@ def test_only_a_file_of_ones_own_may_be_a_hook(tmp_path: Path) -> None:
     assert "is not executable" in refusal()
     path.chmod(0o755)
     tmp_path.chmod(0o777)
-    assert f"{tmp_path} is owned by another user or writable by others" in refusal()
+    golden.check(refusal(), tmp_path)
     tmp_path.chmod(0o755)
     path.rename(tmp_path / "other")
     path.symlink_to("other")
-    assert "is a symbolic link" in refusal()
+    golden.check(refusal())
     path.unlink()
     path.mkdir()
-    assert "is not a regular file" in refusal()
+    golden.check(refusal())
     path.rmdir()
     os.mkfifo(path)
-    assert "is not a regular file" in refusal()
+    golden.check(refusal())
 
 
 async def test_only_the_very_file_of_the_plan_runs(tmp_path: Path) -> None:
@@ -95,7 +96,7 @@ async def test_only_the_very_file_of_the_plan_runs(tmp_path: Path) -> None:
         with pytest.raises(PlanError, match="has different content"):
             await refused
     (tmp_path / NAME).unlink()
-    with pytest.raises(PlanError, match="has no such file"):
+    with golden.raises(PlanError):
         await folder.require(NAME, planned)
     assert list(tmp_path.iterdir()) == []
 

@@ -9,6 +9,7 @@ import sys
 
 import pytest
 
+from tests.support import golden
 from tests.support.local_node import Sshd
 
 MAIN = "from kubectl_upgrade.cli.main import main; main()"
@@ -56,7 +57,7 @@ def test_a_rejected_key_is_not_added_whatever_the_configuration_says(sshd: Sshd,
     assert "StrictHostKeyChecking no" in sshd.config.read_text()
     code, shown = _on_a_terminal(command, "no")
     assert (code, sshd.known_hosts.read_text()) == (6, "")
-    assert "1 node cannot be reached over ssh" in shown
+    golden.check_lines(shown, "reached")
 
 
 def test_a_changed_key_is_not_replaced(sshd: Sshd, command: list[str]) -> None:
@@ -71,4 +72,4 @@ def test_a_changed_key_is_not_replaced(sshd: Sshd, command: list[str]) -> None:
 def test_an_answer_from_a_pipe_does_not_count(sshd: Sshd, command: list[str]) -> None:
     done = subprocess.run(command, input="yes\n", capture_output=True, text=True, check=False)
     assert (done.returncode, sshd.known_hosts.read_text()) == (6, "")
-    assert "known_hosts has no host key for cp1" in done.stderr
+    golden.check(done.stderr, "cp1", "known_hosts")

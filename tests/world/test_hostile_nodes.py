@@ -15,6 +15,7 @@ from kubectl_upgrade.world.nodes import SshNodes
 from kubectl_upgrade.world.ssh import Ssh
 from kubectl_upgrade.world.ssh_options import SshOptions
 from kubectl_upgrade.world.ssh_session import LONGEST_ANSWER
+from tests.support import golden
 from tests.support.local_node import Stub
 from tests.world.stubs import answering
 
@@ -76,7 +77,7 @@ async def test_a_nodes_answer_never_becomes_a_suggested_command(stub: Stub, answ
     ):
         with pytest.raises(UpgradeError) as caught:
             await ask(question)
-        assert "not from our helper" in caught.value.message
+        golden.check(caught.value.message)
         assert not {"reboot", "curl", "title"} & set(caught.value.fix.replace(";", " ").split())
 
 
@@ -90,7 +91,7 @@ async def test_a_valid_answer_is_understood(stub: Stub) -> None:
 @pytest.mark.parametrize("state", ["exited", "exited \u0663", f"exited {'9' * 5000}", "running 1", "dead", "exited -1"])
 async def test_an_unknown_state_is_refused(stub: Stub, state: str) -> None:
     stub(says(f"upgrade-cp: {state}"))
-    with pytest.raises(AccessError, match="its record has the unexpected state"):
+    with golden.raises(AccessError):
         await ask(lambda nodes: nodes.wait(MACHINE, UNIT, 0))
 
 
@@ -103,7 +104,7 @@ async def test_endless_output_is_cut_off(stub: Stub) -> None:
 
 async def test_an_endless_answer_is_cut_off(stub: Stub) -> None:
     stub(f"case $* in *-O*) exit ;; esac\nhead -c {3 * LONGEST_ANSWER} /dev/zero")
-    with pytest.raises(AccessError, match="more than 8 MiB"):
+    with golden.raises(AccessError):
         await ask(lambda nodes: nodes.probe(MACHINE, ["host"]))
 
 

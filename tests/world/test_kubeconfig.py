@@ -8,6 +8,7 @@ import pytest
 
 from kubectl_upgrade.model.errors import AccessError
 from kubectl_upgrade.world.kubeconfig import KubernetesOptions, read
+from tests.support import golden
 from tests.world.api_server import Api, asking, kubeconfig
 
 NODE = "/api/v1/nodes/cp1"
@@ -99,7 +100,7 @@ def test_a_pod_uses_its_service_account(tmp_path: Path, monkeypatch: pytest.Monk
     (tmp_path / "token").write_text("of-pod")
     monkeypatch.setenv("HOME", str(tmp_path))
     monkeypatch.delenv("KUBECONFIG", raising=False)
-    with pytest.raises(AccessError, match="there is no such file"):
+    with golden.raises(AccessError):
         read(KubernetesOptions(), tmp_path)
     monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "fd00::1")
     monkeypatch.setenv("KUBERNETES_SERVICE_PORT", "443")

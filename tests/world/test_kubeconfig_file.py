@@ -9,6 +9,7 @@ import pytest
 
 from kubectl_upgrade.model.errors import AccessError
 from kubectl_upgrade.world.kubeconfig import KubernetesOptions, read
+from tests.support import golden
 from tests.world.api_server import asking, certificate
 
 FILE = """# für alle
@@ -53,7 +54,7 @@ def test_a_legacy_code_page_is_refused(tmp_path) -> None:
     options = saved(tmp_path)
     path = tmp_path / "config"
     path.write_bytes(path.read_text().encode("latin-1"))
-    with pytest.raises(AccessError, match="line 1 is not UTF-8: save the file as UTF-8"):
+    with golden.raises(AccessError, "UTF-8"):
         read(options)
 
 
@@ -99,7 +100,7 @@ def test_an_empty_authority_does_not_trust_everybody(api, tmp_path) -> None:
     (tmp_path / "ca").write_text("")
     with (
         asking(saved(tmp_path, api.url, "certificate-authority: ca")) as ask,
-        pytest.raises(AccessError, match="certificate-authority contains no certificate"),
+        golden.raises(AccessError, "certificate-authority"),
     ):
         ask(lambda cluster: cluster.get("/version"))
 

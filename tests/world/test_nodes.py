@@ -20,6 +20,7 @@ from kubectl_upgrade.world.bundle import Bundle
 from kubectl_upgrade.world.nodes import SshNodes
 from kubectl_upgrade.world.ssh import Ssh
 from kubectl_upgrade.world.ssh_options import SshOptions
+from tests.support import golden
 from tests.support.local_node import LocalNode, Sshd, Stub
 
 FENCE = Fence("0123456789abcdef" * 2, 1, "0123456789abcdef")
@@ -156,7 +157,7 @@ async def test_releasing_a_node_that_was_taken_over_is_an_error(sshd: Sshd, loca
     async with connected(sshd, local_node) as nodes:
         await nodes.install(sshd.machine)
         await nodes.raise_fence(sshd.machine, heir)
-        with pytest.raises(LockedError, match="this run was taken over") as refused:
+        with golden.raises(LockedError) as refused:
             await nodes.release(sshd.machine, FENCE)
         assert f"--take-over {FENCE.run[:8]}" in refused.value.fix
         await nodes.release(sshd.machine, heir)
@@ -178,7 +179,7 @@ async def test_a_client_learns_that_another_has_removed_the_scripts(stub: Stub, 
         nodes.wait(cp1, UNIT, 0),
         nodes.fetch(cp1, FENCE, "v1.35.4", "etcd.db", tmp_path / "etcd.db"),
     ):
-        with pytest.raises(LockedError, match="our scripts were removed from the node"):
+        with golden.raises(LockedError):
             await call
     await nodes.close()
 
@@ -188,7 +189,7 @@ async def test_an_action_that_systemd_refuses_is_an_error(sshd: Sshd, local_node
         await nodes.install(sshd.machine)
         await nodes.raise_fence(sshd.machine, FENCE)
         (local_node.stubs / "refuse").touch()
-        with pytest.raises(StepError, match="Failed to start transient service unit"):
+        with golden.raises(StepError):
             await nodes.start(sshd.machine, FENCE, UNIT, "print", [])
 
 
@@ -200,7 +201,7 @@ async def test_a_node_whose_systemd_is_gone_does_not_answer(sshd: Sshd, local_no
         await nodes.start(sshd.machine, FENCE, UNIT, "halting", [])
         await nodes.wait(sshd.machine, UNIT, 1)
         (local_node.stubs / "silent").touch()
-        with pytest.raises(NodeUnreachableError, match="its systemd does not respond"):
+        with golden.raises(NodeUnreachableError):
             await nodes.wait(sshd.machine, UNIT, 0)
         (local_node.stubs / "silent").unlink()
         let_action_end(local_node)
@@ -215,7 +216,7 @@ async def test_a_backup_file_is_streamed(sshd: Sshd, local_node: LocalNode, tmp_
     async with connected(sshd, local_node) as nodes:
         await nodes.install(sshd.machine)
         await nodes.raise_fence(sshd.machine, FENCE)
-        with pytest.raises(StepError, match=r"no backup of this run for v1\.35\.4"):
+        with golden.raises(StepError, "v1.35.4"):
             await nodes.fetch(sshd.machine, FENCE, "v1.35.4", "etcd.db", target)
         local_node.save("etcd.db", content)
         for _ in range(2):
@@ -225,7 +226,7 @@ async def test_a_backup_file_is_streamed(sshd: Sshd, local_node: LocalNode, tmp_
         assert target.stat().st_mode & 0o777 == 0o600
         with pytest.raises(LockedError, match="taken over"):
             await nodes.fetch(sshd.machine, Fence(FENCE.run, 2, FENCE.owner), "v1.35.4", "etcd.db", target)
-        with pytest.raises(AccessError, match="not a file of a backup"):
+        with golden.raises(AccessError):
             await nodes.fetch(sshd.machine, FENCE, "v1.35.4", "shadow", target)
     # the node's own ssh master must not keep the pipe open
     async with connected(sshd, local_node) as nodes, asyncio.timeout(20):
@@ -238,9 +239,9 @@ async def test_a_full_local_disk_ends_the_download(sshd: Sshd, local_node: Local
     async with connected(sshd, local_node) as nodes:
         await nodes.install(sshd.machine)
         await nodes.raise_fence(sshd.machine, FENCE)
-        with pytest.raises(StepError, match=r"writing /dev/full: No space left on device"):
+        with golden.raises(StepError, "/dev/full"):
             await nodes.fetch(sshd.machine, FENCE, "v1.35.4", "etcd.db", Path("/dev/full"))
-        with pytest.raises(StepError, match=r"No such file or directory"):
+        with golden.raises(StepError):
             await nodes.fetch(sshd.machine, FENCE, "v1.35.4", "etcd.db", tmp_path / "nowhere" / "x")
         assert (await nodes.wait(sshd.machine, UNIT, 0)).state == "absent"
 
@@ -270,7 +271,7 @@ async def test_a_connection_lost_during_a_download_is_an_error(
 async def test_arguments_are_checked_before_anything_is_sent(local_node: LocalNode, bad: str) -> None:
     ssh = Ssh(SshOptions())
     nodes = SshNodes(ssh, local_node.bundle, str(local_node.base))
-    with pytest.raises(PlanError, match="is not allowed as an argument"):
+    with golden.raises(PlanError):
         await nodes.start(Machine("cp1", "127.0.0.1"), FENCE, UNIT, "print", ["fine", bad])
     await nodes.close()
 
@@ -292,7 +293,7 @@ async def test_an_altered_bundle_is_refused(sshd: Sshd, local_node: LocalNode, h
         action.symlink_to(local_node.base / "elsewhere")
 
     async with connected(sshd, local_node) as nodes:
-        with pytest.raises(AccessError, match="unexpected content, owner or permissions"):
+        with golden.raises(AccessError):
             await nodes.install(sshd.machine)
 
 
@@ -301,7 +302,7 @@ async def test_a_folder_that_others_can_write_to_is_refused(sshd: Sshd, local_no
     local_node.base.chmod(0o777)
 
     async with connected(sshd, local_node) as nodes:
-        with pytest.raises(AccessError, match="must be owned by root and have mode 0700"):
+        with golden.raises(AccessError, "0700"):
             await nodes.install(sshd.machine)
 
 

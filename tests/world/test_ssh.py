@@ -19,6 +19,7 @@ from kubectl_upgrade.world import Machine
 from kubectl_upgrade.world.ssh import Ssh
 from kubectl_upgrade.world.ssh_options import SshOptions
 from kubectl_upgrade.world.ssh_session import Answer
+from tests.support import golden
 from tests.support.local_node import Sshd, Stub
 from tests.world.stubs import answering
 
@@ -104,7 +105,7 @@ async def test_a_silent_ssh_server_is_reported(sshd: Sshd) -> None:
 
 @pytest.mark.parametrize("address", ["", "-oProxyCommand=touch", "a b", "$(x)", "fe80::1%eth0", "@x"])
 async def test_invalid_addresses_are_refused(address: str) -> None:
-    with pytest.raises(NodeUnreachableError, match="is not an address"):
+    with golden.raises(NodeUnreachableError):
         await call(SshOptions(), Machine("cp1", address))
 
 
@@ -173,7 +174,7 @@ async def test_a_failing_program_is_no_lost_connection(stub: Stub) -> None:
 def test_a_missing_ssh_client_is_reported(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
-    with pytest.raises(AccessError, match="not found on this machine's PATH"):
+    with golden.raises(AccessError):
         Ssh(SshOptions())
     assert list(tmp_path.iterdir()) == []
 

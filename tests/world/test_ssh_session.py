@@ -18,6 +18,7 @@ from kubectl_upgrade.world.ssh import Ssh
 from kubectl_upgrade.world.ssh_options import SshOptions
 from kubectl_upgrade.world.ssh_session import IdleSessions, Session, remote_program, remote_shell
 from tests.lab.until import until
+from tests.support import golden
 from tests.support.local_node import Sshd, Stub
 
 
@@ -39,7 +40,7 @@ async def test_calls_one_after_another_share_a_session(sshd: Sshd) -> None:
     async with session(sshd) as run:
         shells = {await run(b"echo $PPID") for _ in range(5)}
         assert len(shells) == 1
-        with pytest.raises(AccessError, match="exit 3; output: no"):
+        with golden.raises(AccessError):
             await run(b"echo no >&2; exit 3")
         assert await run(b"echo $PPID") in shells
 

@@ -19,6 +19,7 @@ import pytest
 from kubectl_upgrade.model.errors import LockedError, PlanError, StepError, UsageError
 from kubectl_upgrade.world.journal import JournalFile, read_entries
 from kubectl_upgrade.world.state import DirectoryState, default_root
+from tests.support import golden
 
 UID = "3f2b7c1e-0000-4000-8000-0123456789ab"
 ENTRIES: list[dict[str, Any]] = [
@@ -97,7 +98,7 @@ async def test_a_state_folder_that_others_can_write_to_is_refused(tmp_path: Path
         root.chmod(0o770)
     state = DirectoryState(root)
     for question in (state.resume(UID), state.begin(UID, "d"), state.unfinished()):
-        with pytest.raises(UsageError, match="is owned by another user or writable by others"):
+        with golden.raises(UsageError):
             await question
 
 
@@ -137,7 +138,7 @@ os.kill(os.getpid(), signal.SIGKILL)
 
 @pytest.mark.parametrize("uid", ["", "..", "../../etc", UID.upper(), UID + "x", UID.replace("-", "")])
 async def test_invalid_uids_are_refused(tmp_path: Path, uid: str) -> None:
-    with pytest.raises(PlanError, match="is not a cluster's uid"):
+    with golden.raises(PlanError):
         await DirectoryState(tmp_path).begin(uid, "d")
     assert list(tmp_path.iterdir()) == []
 
@@ -145,7 +146,7 @@ async def test_invalid_uids_are_refused(tmp_path: Path, uid: str) -> None:
 async def test_a_damaged_pointer_is_an_error(tmp_path: Path) -> None:
     await (await DirectoryState(tmp_path).begin(UID, "d")).close()
     (tmp_path / UID / "unfinished").write_text("../x")
-    with pytest.raises(StepError, match="not a run's id"):
+    with golden.raises(StepError):
         await DirectoryState(tmp_path).resume(UID)
 
 
@@ -311,7 +312,7 @@ async def test_a_full_disk_is_an_error(tmp_path: Path) -> None:
 
 async def test_a_folder_that_cannot_be_created_is_an_error(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
-    with pytest.raises(StepError, match="Not a directory; nothing was done"):
+    with golden.raises(StepError):
         await DirectoryState(tmp_path / "file").begin(UID, "d")
 
 
