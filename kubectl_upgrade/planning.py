@@ -65,7 +65,12 @@ async def check_upgrade(
     options = await _with_hooks(world, options or Options())
     if options.same_version:
         return await _check_maintenance(world, options, probe_workers)
-    facts = await _gather(world, requested, options, probe_workers)
+    facts = await gather_for_upgrade(world, requested, options, probe_workers)
+    return await check_gathered(world, facts, requested, options)
+
+
+async def check_gathered(world: World, facts: Facts, requested: RequestedVersion, options: Options) -> CheckedUpgrade:
+    """The second half of `check_upgrade`, for the facts from `gather_for_upgrade`."""
     choice = choose_target(facts, offers_of(facts), requested)
     intermediate_error = None
     try:
@@ -211,8 +216,13 @@ async def _with_hooks(world: World, options: Options) -> Options:
     return replace(options, hooks=await world.hooks.found([moment.NAME for moment in MOMENTS]))
 
 
-async def _gather(world: World, requested: RequestedVersion, options: Options, probe_workers: ProbeWorkers) -> Facts:
-    """Gather facts, including those that only this upgrade needs. Images are only checked for known versions."""
+async def gather_for_upgrade(
+    world: World, requested: RequestedVersion, options: Options, probe_workers: ProbeWorkers, also: tuple[str, ...] = ()
+) -> Facts:
+    """Gather facts, including those that only this upgrade needs. Images are only checked for known versions.
+
+    `also`: further facts to read on the nodes.
+    """
     config = await read_kubeadm_config(world.cluster)
     images: list[str] = []
     if requested.version is not None:
@@ -228,6 +238,7 @@ async def _gather(world: World, requested: RequestedVersion, options: Options, p
         *images_question(images),
         *configured_paths_question(config),
         *_maintenance_questions(options),
+        *also,
     )
     # without a target, pods are also read on nodes that the upgrade alone would not drain
     target = None if options.maintenance else requested.version

@@ -20,7 +20,7 @@ _PROGRAM_FLAGS = {"--version", "--help", "-h"}
 # Group → command → its line in `--help`. `plan` is the function `plan` in commands/plan.py.
 _GROUPS = {
     "Plan and review": {
-        "check": "Check whether the cluster can be upgraded.",
+        "check": "Check whether one or many clusters can be upgraded.",
         "plan": "Write an upgrade plan for the cluster.",
         "show": "Show a plan's summary, risks and steps.",
         "validate": "Validate a plan file and print its digest.",

@@ -113,12 +113,17 @@ class Fleet:
         model.traces_facts = False
         for budget in list(model.store.within(BUDGETS, "payments")):
             model.store.delete(Location(BUDGETS, "payments", budget["metadata"]["name"]), budget["metadata"]["uid"])
-        site = self.sites[context] = Site(kind, model, VirtualLoop(seed=seed))
+        site = self.add_cluster(context, model, kind)
         wanted = RequestedVersion.parse(to) if to else RequestedVersion()
         chosen = Options(availability_probe=False, **defaults | options)
         checked = site.loop.run_until_complete(check_upgrade(simulated_world(model), wanted, chosen))
         self.plan_of(context).write_text(write(plan_upgrade(checked)))
         return site
+
+    def add_cluster(self, context: str, model: ModelCluster, kind: str = "") -> Site:
+        """Add a cluster without a plan."""
+        self.sites[context] = Site(kind, model, VirtualLoop(seed=len(self.sites)))
+        return self.sites[context]
 
     @property
     def connected(self) -> bool:

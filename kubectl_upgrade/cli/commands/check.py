@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from enum import Enum
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -20,16 +20,15 @@ from kubectl_upgrade.cli.flags.planning import (
     requested_version,
     waivers_of,
 )
-from kubectl_upgrade.cli.terminal.findings import print_check_results
+from kubectl_upgrade.cli.terminal.findings import print_check_results, result_data
 from kubectl_upgrade.cli.terminal.output import as_text, notify
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.engine.run_state.api_reachable import require_api
-from kubectl_upgrade.model.errors import AccessError, PreflightError
+from kubectl_upgrade.model.errors import AccessError, PreflightError, UsageError
 from kubectl_upgrade.model.text import several, visible
 from kubectl_upgrade.planner.options import Options
 
 if TYPE_CHECKING:
-    from kubectl_upgrade.checks import CheckResult
     from kubectl_upgrade.model.versions import RequestedVersion
     from kubectl_upgrade.planning import CheckedUpgrade
     from kubectl_upgrade.world import World
@@ -50,6 +49,13 @@ def check(
     version: ToVersion = "",
     to: To = "",
     output: Annotated[Output, typer.Option("--output", "-o", help="Output format.")] = Output.TABLE,
+    contexts: Annotated[
+        list[str] | None,
+        typer.Option("--contexts", metavar="NAME,...", help="Check these contexts, and print one row for each."),
+    ] = None,
+    all_contexts: Annotated[
+        bool, typer.Option("--all-contexts", help="Check every context of the kubeconfig, and print one row for each.")
+    ] = False,
     waive: Waive = None,
     waive_until: WaiveUntil = "",
     force: Force = False,
@@ -59,9 +65,19 @@ def check(
 
     Exits 4 if a check finds a blocker, and 6 if there is no blocker but some checks could not be completed. Run
     `kubectl upgrade-cp explain CHECK` for details on a check.
+
+    For several contexts, print one table with each cluster's version, end of support, earliest certificate expiry,
+    container runtime, newest backup and blockers.
     """
     requested = requested_version(to, version)
     options = Options(waivers=waivers_of(waive, waive_until, force=force))
+    if contexts and all_contexts:
+        raise UsageError("--contexts and --all-contexts cannot be combined", fix="give only one of them")
+    if contexts or all_contexts:
+        from kubectl_upgrade.cli.waves.check import FleetCheck
+
+        FleetCheck(connection, requested, options, probe_workers.value).run(contexts or [], output.value)
+        return
     world = connection.world()
     checked = wait_for(world, checked_upgrade(world, requested, options, probe_workers))
     from kubectl_upgrade.checks import blockers
@@ -107,19 +123,6 @@ def printed(checked: CheckedUpgrade, output: Output) -> str:
         "cluster": visible(config.cluster_name),
         "from": str(config.kubernetes_version),
         "to": str(checked.target),
-        "checks": [_entry(check_result) for check_result in checked.check_results],
+        "checks": [result_data(check_result) for check_result in checked.check_results],
     }
     return as_text(report, output.value)
-
-
-def _entry(check_result: CheckResult) -> dict[str, Any]:
-    """One result; it always has every key. `node` is null if the finding is about the whole cluster."""
-    finding = check_result.finding
-    return {
-        "check": check_result.check,
-        "result": check_result.result,
-        "node": finding.node if finding else None,
-        "message": finding.message if finding else "",
-        "fix": finding.fix if finding else "",
-        "diff": list(finding.diff) if finding else [],
-    }

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Iterable, Iterator, Sequence
-from typing import TYPE_CHECKING, TextIO
+from typing import TYPE_CHECKING, Any, TextIO
 
 from kubectl_upgrade.cli.terminal.output import for_display, wrapped
 from kubectl_upgrade.model.text import several, some_of
@@ -40,6 +40,19 @@ def print_check_results(check_results: Sequence[CheckResult], stream: TextIO | N
     for line in finding_lines(grouped, several(passed, "check") if passed else "", stream, worst_last=stream.isatty()):
         print(line, file=stream)
     stream.flush()
+
+
+def result_data(check_result: CheckResult) -> dict[str, Any]:
+    """One result as data; it always has every key. `node` is null if the finding is about the whole cluster."""
+    finding = check_result.finding
+    return {
+        "check": check_result.check,
+        "result": check_result.result,
+        "node": finding.node if finding else None,
+        "message": finding.message if finding else "",
+        "fix": finding.fix if finding else "",
+        "diff": list(finding.diff) if finding else [],
+    }
 
 
 def finding_lines(

@@ -27,10 +27,16 @@ MaxFailures: TypeAlias = Annotated[
 _FOR_ONE_CLUSTER = ("context", "cluster", "server", "token")
 
 
-def require_no_single_cluster(connection: Connection, **flags: object) -> None:
-    """Raise UsageError for flags that make sense for one cluster only. `flags`: those of the command itself."""
+def require_no_single_cluster(connection: Connection, many: str = "", **flags: object) -> None:
+    """Raise UsageError for flags that make sense for one cluster only.
+
+    `many`: what selects the clusters, unless it is a directory. `flags`: those of the command itself.
+    """
     given = {name: getattr(connection, name) for name in _FOR_ONE_CLUSTER} | flags
-    if wrong := [name for name, value in given.items() if value]:
+    wrong = [name for name, value in given.items() if value]
+    if wrong and many:
+        raise UsageError(f"{many} cannot be combined with {_typed(wrong)}", fix="leave that out")
+    if wrong:
         raise UsageError(
             f"a directory cannot be combined with {_typed(wrong)}: each file name selects its own context",
             fix="leave that out, or name one plan file instead of the directory",

@@ -127,7 +127,8 @@ def _checked_states(wave: Wave, connection: Connection, campaign: Campaign | Non
     fix = "check that each plan is named after its cluster's context, and that `kubectl --context NAME` reaches it"
     invalid = (member for member in wave.members if states[member.context].state == "invalid")
     refuse([PlanError(f"{member.file}: {states[member.context].message}", fix) for member in invalid])
-    notify(f"{quote(str(wave.directory))}, {totals(states)}; digest {wave.digest}")
+    counted = totals(found.state for found in states.values())
+    notify(f"{quote(str(wave.directory))}, {counted}; digest {wave.digest}")
     return states
 
 

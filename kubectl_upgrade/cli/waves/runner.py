@@ -12,7 +12,7 @@ from functools import partial
 
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.waves.children import STOP_SIGNALS, Children, Exit, Line
-from kubectl_upgrade.cli.waves.counter import QUIET_SECONDS
+from kubectl_upgrade.cli.waves.counter import QUIET_SECONDS, REPEAT_SECONDS
 from kubectl_upgrade.cli.waves.directory import Member, Wave
 from kubectl_upgrade.engine.campaigns.cluster_state import ClusterState
 from kubectl_upgrade.engine.campaigns.wave_queue import WaveQueue
@@ -20,8 +20,6 @@ from kubectl_upgrade.model.text import several, some_of
 
 # how long a signal may go unnoticed
 _TICK_SECONDS = 0.1
-# while nothing changes, the running clusters are named again after this time
-_REPEAT_SECONDS = 30.0
 
 
 class Runner:
@@ -128,7 +126,7 @@ class Runner:
         if not self._running or now - self._printed_at < QUIET_SECONDS:
             return
         line = f"waiting for {some_of(list(self._running))}; {self._counts()}"
-        if line != self._summary[0] or now - self._summary[1] >= _REPEAT_SECONDS:
+        if line != self._summary[0] or now - self._summary[1] >= REPEAT_SECONDS:
             self._summary = (line, now)
             self._notify(line)
 

@@ -1,45 +1,60 @@
-"""Reads the state of every cluster of a wave."""
+"""Reads many clusters at once, in this process, and changes nothing."""
 
 from __future__ import annotations
 
 import asyncio
+import time
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
+from typing import TypeVar
 
 from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.cli.terminal.output import notify
-from kubectl_upgrade.cli.waves.counter import QUIET_SECONDS
+from kubectl_upgrade.cli.waves.counter import QUIET_SECONDS, REPEAT_SECONDS
 from kubectl_upgrade.cli.waves.directory import Member, Wave
 from kubectl_upgrade.engine.campaigns.cluster_state import ClusterState, cluster_state
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.world.kubeconfig import files_read_once
 
+T = TypeVar("T")
+
 _AT_ONCE = 32
 
 
 def survey(wave: Wave, connection: Connection, campaign: str = "") -> dict[str, ClusterState]:
-    """The state of each cluster, by context. Changes nothing. `campaign`: count only runs of this campaign as ours."""
+    """The state of each cluster of a wave, by context. `campaign`: count only runs of this campaign as ours."""
+    members = {member.context: member for member in wave.members}
+    return ask_each(list(members), lambda context: _state(members[context], connection, campaign), _AT_ONCE)
+
+
+def ask_each(contexts: Sequence[str], ask: Callable[[str], Awaitable[T]], at_once: int) -> dict[str, T]:
+    """Call `ask` for each context, and print the progress. The answers are in the order of the contexts."""
     with files_read_once():
-        return asyncio.run(_survey(wave, connection, campaign))
+        return asyncio.run(_ask_each(contexts, ask, at_once))
 
 
-async def _survey(wave: Wave, connection: Connection, campaign: str) -> dict[str, ClusterState]:
-    states: dict[str, ClusterState] = {}
+async def _ask_each(contexts: Sequence[str], ask: Callable[[str], Awaitable[T]], at_once: int) -> dict[str, T]:
+    answers: dict[str, T] = {}
     asking: dict[str, None] = {}
-    members = iter(wave.members)
+    queue = iter(contexts)
 
     async def ask_in_turn() -> None:
-        for member in members:
-            asking[member.context] = None
-            states[member.context] = await _state(member, connection, campaign)
-            del asking[member.context]
-            await asyncio.sleep(0)  # a state may need no request, and the progress must still be printed
+        for context in queue:
+            asking[context] = None
+            answers[context] = await ask(context)
+            del asking[context]
+            await asyncio.sleep(0)  # an answer may need no request, and the progress must still be printed
 
-    work = asyncio.gather(*(ask_in_turn() for _ in range(_AT_ONCE)))
+    work = asyncio.gather(*(ask_in_turn() for _ in range(at_once)))
+    last, printed_at = "", 0.0
     while not (await asyncio.wait([work], timeout=QUIET_SECONDS))[0]:
-        notify(f"reading clusters: {len(states)} of {len(wave.members)}; waiting for {some_of(list(asking), 3)}")
+        line = f"reading clusters: {len(answers)} of {len(contexts)}; waiting for {some_of(list(asking), 3)}"
+        if asking and (line != last or time.monotonic() - printed_at >= REPEAT_SECONDS):
+            notify(line)
+            last, printed_at = line, time.monotonic()
     await work
-    return {member.context: states[member.context] for member in wave.members}
+    return {context: answers[context] for context in contexts}
 
 
 async def _state(member: Member, connection: Connection, campaign: str) -> ClusterState:

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from kubectl_upgrade.cli.terminal.output import table_lines
-from kubectl_upgrade.model.text import escape_for_terminal, redacted
+from kubectl_upgrade.model.text import escape_for_terminal, redacted, several
 
 if TYPE_CHECKING:
     from kubectl_upgrade.cli.waves.directory import Wave
@@ -34,22 +34,32 @@ def wave_table(wave: Wave, states: Mapping[str, ClusterState], *, nodes: bool) -
             found.at or "-",
             _details(found),
         )
-        rows.append(tuple(" ".join(escape_for_terminal(redacted(cell)).split()) for cell in cells))
-    yield from table_lines(rows)
-    yield totals(states)
+        rows.append(cells)
+    yield from cluster_table(rows)
+    yield totals(found.state for found in states.values())
 
 
-def totals(states: Mapping[str, ClusterState]) -> str:
+def cluster_table(rows: Iterable[Sequence[str]]) -> list[str]:
+    """The lines of a table whose cells may quote clusters and kubeconfig files."""
+    return table_lines([[" ".join(escape_for_terminal(redacted(cell)).split()) for cell in row] for row in rows])
+
+
+def totals(states: Iterable[str]) -> str:
     """`40 clusters: 36 done, 3 paused, 1 failed`."""
-    counts = Counter(found.state for found in states.values())
-    clusters = f"{len(states)} cluster{'' if len(states) == 1 else 's'}"
-    return f"{clusters}: {', '.join(f'{count} {state}' for state, count in counts.most_common())}"
+    counts = Counter(states)
+    listed = ", ".join(f"{count} {state}" for state, count in counts.most_common())
+    return f"{several(counts.total(), 'cluster')}: {listed}"
+
+
+def first_line(message: str) -> str:
+    """The beginning of an error, for a cell."""
+    line = _LEAD_IN.sub("", redacted(message).partition("\n")[0])
+    return line if len(line) <= _LONGEST_DETAILS else f"{line[:_LONGEST_DETAILS]}..."
 
 
 def _details(found: ClusterState) -> str:
-    message = _LEAD_IN.sub("", found.message.partition("\n")[0])
     parts = [
-        message if len(message) <= _LONGEST_DETAILS else f"{message[:_LONGEST_DETAILS]}...",
+        first_line(found.message),
         f"the window opens {found.opens:%a %Y-%m-%d %H:%M %Z}" if found.opens else "",
         f"campaign {found.campaign}" if found.campaign else "",
         f"continue with --approve {found.approval}" if found.approval else "",
