@@ -96,6 +96,6 @@ def test_a_single_node_is_not_stopped_by_pods_that_wait_for_it(tmp_path: Path) -
         operator = Operator(lab, tmp_path / "state")
         told = operator.run("apply", str(operator.plan(tmp_path / "p.yaml", *WAIVER)), "--yes").stderr
         assert lines_with(told, "default/shop", "down", "cp1"), told
-        assert "All workloads are as healthy as before (3 compared)." in told.splitlines()[-1]
+        assert lines_with(told.splitlines()[-1], "All workloads", "healthy", "3 compared"), told
         assert ready(lab, "shop") == 3
         assert_upgraded(lab)

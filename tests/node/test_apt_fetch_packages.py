@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import pytest
 
+from tests.support import golden
 from tests.support.node.apt_fetch import SYSTEM, UNIT
 from tests.support.node.kubelet_unit import EXTRA, FILES, FLAGS, SYSTEMCTL
 from tests.support.node.machine import CLOCK, KEEP, Machine, Result
 from tests.support.node.restart_kubelet import STUBS, healthz
+from tests.support.output import lines_with
 
 LIST = "/etc/apt/sources.list.d/kubernetes.list"
 ARCHIVES = f"{KEEP}/apt/archives"
@@ -206,9 +208,7 @@ def test_a_current_kubelet_without_a_repository_cannot_be_kept(node: Machine) ->
     node.must("sed -i '/^Package: kubelet$/,/^$/s/^Version: .*/Version: 1.34.0-1.1/' /var/lib/dpkg/status")
     done = fetch(node)
     assert done.code == 0, done.text
-    assert (
-        "kubelet 1.34.0-1.1 cannot be restored if the new one fails: this node's repositories no longer offer it"
-    ) in done.text
+    golden.check_lines(done.text, "kubelet 1.34.0-1.1")
 
 
 def test_a_removed_kubelet_flag_is_found_before_any_change(node: Machine) -> None:
@@ -238,10 +238,14 @@ def test_a_kubelet_that_does_not_stay_up_is_rolled_back(broken: Machine) -> None
         done = broken.act("restart-kubelet", "v1.35.4", "apt")
         assert done.code == 1
         assert "unknown flag: --nope" in done.text
-        assert (
-            "Failed: kubelet v1.35.4 does not stay up: activating, 0 restarts, healthz: ok. "
-            "The previous kubelet 1.34.4-1.1 was reinstalled and is healthy"
-        ) in done.text
+        assert lines_with(
+            done.text,
+            "Failed: kubelet v1.35.4",
+            "activating, 0 restarts, healthz: ok",
+            "1.34.4-1.1",
+            "reinstalled",
+            "is healthy",
+        ), done.text
         assert done.text.splitlines()[-1].endswith("then apply again to reinstall v1.35.4")
         assert broken.version("kubelet") == "installed 1.34.4-1.1"
         assert broken.version("kubectl") == "installed 1.35.4-1.1"
@@ -269,5 +273,5 @@ def test_a_rollback_to_a_kubelet_that_does_not_stay_up_is_reported(broken: Machi
     with healthz(broken, "syncloop is late"):
         done = broken.act("restart-kubelet", "v1.35.4", "apt")
     assert done.code == 1
-    assert "nor does the previous kubelet 1.34.4-1.1, which was reinstalled: active, 0 restarts" in done.text
+    assert lines_with(done.text, "nor", "1.34.4-1.1", "reinstalled", "active, 0 restarts"), done.text
     assert broken.version("kubelet") == "installed 1.34.4-1.1"

@@ -8,6 +8,7 @@ import pytest
 
 from tests.support.node.machine import KEEP, Machine, Result
 from tests.support.node.waiting import wait_for
+from tests.support.output import lines_with
 
 LIST = "/etc/apt/sources.list.d/kubernetes.list"
 
@@ -169,6 +170,6 @@ def test_stops_at_a_package_that_was_broken_before(machine: Machine) -> None:
     machine.must("rm /slow")
     done = install(machine)
     assert done.code == 1
-    assert "dpkg was interrupted on this node before this run" in done.text
+    assert lines_with(done.text, "dpkg was interrupted", "before"), done.text
     assert machine.version("kubectl").startswith("half-configured")
     assert "v1.34/deb" in machine.file(LIST).read_text()

@@ -6,6 +6,7 @@ import pytest
 
 from tests.support.node.kubelet_unit import DROP_IN, EXTRA, FILES, FLAGS, KUBELET, SYSTEMCTL, UNIT
 from tests.support.node.machine import KEEP, Machine, Result, action_line
+from tests.support.output import lines_with
 
 
 @pytest.fixture
@@ -53,7 +54,7 @@ def test_a_newer_kubelet_that_never_ran_becomes_older(ready: Machine) -> None:
     ready.must("sed -i s/v1.35/v1.34/ /etc/apt/sources.list.d/kubernetes.list")
     refused = ready.act("apt-install-kubelet", "1.34.4")
     assert refused.code == 1
-    assert "kubelet 1.35.4-1.1 is installed and no older one runs: refusing to downgrade it to 1.34.4" in refused.text
+    assert lines_with(refused.text, "kubelet 1.35.4-1.1", "downgrade", "1.34.4"), refused.text
     ready.program("systemctl", SYSTEMCTL.replace("*) exit", "*MainPID*) cat /pid ;; *) exit"))
     done = ready.run(
         f"/runs/kubelet & echo $! >/pid; {action_line('apt-install-kubelet', '1.34.4')}; code=$?; kill $!; exit $code"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from kubectl_upgrade import node
+from tests.support import golden
 from tests.support.node.machine import KEEP, Machine
 
 SWITCH = (
@@ -108,10 +109,9 @@ def test_a_symbolic_link_stays_one(bare: Machine) -> None:
 
 def test_a_source_without_a_minor_in_its_address_stays_unchanged(bare: Machine) -> None:
     write(bare, {"all.list": "deb https://mirror.example.com/kubernetes all main\n"})
-    assert switch(bare) == (
-        0,
-        "no apt source of this node has a minor version in its URL: nothing to switch\nsource is \n",
-    )
+    code, text = switch(bare)
+    assert code == 0
+    golden.check(text)
 
 
 def test_sources_that_apt_cannot_read_are_an_error(bare: Machine) -> None:

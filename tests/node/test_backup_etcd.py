@@ -10,6 +10,7 @@ import pytest
 from tests.e2e import recovery
 from tests.lab.place import Place
 from tests.node.manifests import manifest
+from tests.support import golden
 from tests.support.node.etcd_backup import URL, etcd, node, running, says
 from tests.support.node.machine import KEEP, Machine
 
@@ -236,7 +237,7 @@ def test_a_snapshot_older_than_the_member_is_refused(etcd: Machine) -> None:
     says(etcd, revision=10)
     done = etcd.act("backup-etcd", "v1.35.4")
     assert done.code == 1
-    assert "the snapshot is empty or older than etcd's revision 10" in done.text
+    golden.check_lines(done.text, "revision 10")
 
 
 @pytest.mark.parametrize("version", ["1.35.4", "v1.35", "v1.35.4/..", "''", "'v1.35.4 x'"])

@@ -15,6 +15,7 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.choose_target import newest_patch
 from kubectl_upgrade.world.bundle import probe
 from tests.node.binaries import LOCATION, UNIT, install_binaries, publish, served, text
+from tests.support import golden
 from tests.support.node.machine import Machine
 
 # merging a sysext needs a root that is a mount and propagates mounts; only this machine sees them
@@ -46,7 +47,7 @@ def test_reasons_against_installing_binaries_are_reported(node: Machine) -> None
     found = node.fact("packages")
     assert isinstance(found, Packages)
     location, kubelet = found.trouble.split("; ")
-    assert location.startswith("/etc/upgrade-cp/binaries is missing, and is required with --ssh-bundle installed")
+    golden.check(location, "/etc/upgrade-cp/binaries", "--ssh-bundle installed")
     assert kubelet.startswith("/opt/bin/kubelet is a wrapper script, not the kubelet binary: ")
 
 

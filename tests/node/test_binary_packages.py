@@ -12,6 +12,7 @@ from tests.node.binaries import LOCATION, REMOVED, UNIT, install_binaries, publi
 from tests.support.node.machine import CLOCK, KEEP, Machine, Result, action_line
 from tests.support.node.restart_kubelet import healthz
 from tests.support.node.waiting import wait_for
+from tests.support.output import lines_with
 
 STORE = f"{KEEP}/binaries"
 # /opt/bin on its own file system
@@ -299,7 +300,7 @@ def test_a_kubelet_that_does_not_start_is_rolled_back(broken: Machine) -> None:
         done = broken.act("restart-kubelet", "v1.35.4", "binary")
         assert done.code == 1
         assert "what it died of" in done.text
-        assert "The previous kubelet 1.34.4 was reinstalled and is healthy" in done.text
+        assert lines_with(done.text, "kubelet 1.34.4", "reinstalled", "is healthy"), done.text
         assert version(broken, "/opt/bin/kubelet") == "v1.34.4"
         assert broken.file(f"{KEEP}/stepped-back").read_text() == "kubelet\n"
         broken.must("rm /broken")

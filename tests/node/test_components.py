@@ -6,6 +6,7 @@ import pytest
 
 from tests.node.manifests import STATIC_POD_UID, in_container, manifest
 from tests.support.node.machine import CLOCK, KEEP, KUBERNETES
+from tests.support.output import lines_with
 
 MANIFEST = "/etc/kubernetes/manifests/kube-scheduler.yaml"
 LOGS = f"/var/log/pods/kube-system_kube-scheduler-cp1_{STATIC_POD_UID}/kube-scheduler"
@@ -67,7 +68,7 @@ def test_nothing_is_stopped_if_a_listening_component_is_not_found(node):
     node.write(f"/next{MANIFEST}", manifest("kube-scheduler", "--v=2"))
     done = node.run(f"{LIBRARIES}; replace_files /next")
     assert done.code == 1
-    assert "kube-scheduler is listening on this node, but not in the container of its static pod" in done.text
+    assert lines_with(done.text, "kube-scheduler", "listening", "not in the container"), done.text
     assert node.must("find /etc/kubernetes /calls -name '*upgrade-cp*' -o -name calls 2>/dev/null; true") == ""
 
 

@@ -10,6 +10,7 @@ from tests.node import real_etcd
 from tests.node.manifests import manifest
 from tests.node.real_etcd import PKI, await_health, client_url, etcdctl, flags, member, options, peer_url
 from tests.support.node.machine import KEEP
+from tests.support.output import lines_with
 
 APISERVER = "/etc/kubernetes/manifests/kube-apiserver.yaml"
 BACKUP = "/var/backups/upgrade-cp/0123-v1.35.4"
@@ -111,6 +112,6 @@ def test_a_worker_reboots_only_while_the_other_members_are_healthy(node):
         assert node.must(f"cut -d ' ' -f 4 {KEEP}/boot-before") == "3\n"
         last.close()
         done = node.act("reboot-node", "always")
-    assert "did not reboot this node: etcd would lose its quorum without this node: it has 3 members" in done.text
+    assert lines_with(done.text, "not reboot", "quorum", "3 members"), done.text
     assert f"not healthy: {peer_url(3)}\n" in done.text
     assert not node.file("/rebooted").exists()

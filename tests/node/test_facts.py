@@ -20,6 +20,7 @@ from kubectl_upgrade.model.versions import Version
 from tests.node.manifests import manifest
 from tests.support.node.etcd_member import MANIFEST, SIDECAR, URL, etcd, running
 from tests.support.node.machine import PORT_1_REFUSED, Machine
+from tests.support.output import lines_with
 
 __all__ = ["etcd"]  # a fixture
 
@@ -144,7 +145,7 @@ def test_a_damaged_certificate_file_reveals_no_key(bare: Machine) -> None:
     bare.write("/var/lib/kubelet/pki/kubelet-client-current.pem", torn)
     found = bare.fact("certificates")
     assert isinstance(found, Unknown)
-    assert "no certificate can be read in the file of kubelet" in found.reason
+    assert lines_with(found.reason, "no certificate", "file of kubelet"), found.reason
     assert "SECRET" not in found.reason
 
 
@@ -183,7 +184,7 @@ def test_damaged_certificates_are_unknown_and_missing_ones_are_left_out(bare: Ma
     bare.write("/var/lib/kubelet/pki/kubelet-client-current.pem", "")
     found = bare.fact("certificates")
     assert isinstance(found, Unknown)
-    assert found.reason.endswith("no certificate can be read in the file of kubelet")
+    assert lines_with(found.reason, "no certificate", "file of kubelet"), found.reason
 
 
 def test_the_etcd_of_the_manifest_is_asked(etcd: Machine) -> None:

@@ -9,6 +9,7 @@ from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.model.configuration import ComponentFlags
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.world import FactOutput
+from tests.support import golden
 from tests.support.node.kubelet_unit import DROP_IN, EXTRA, FILES, FLAGS, SYSTEMCTL
 from tests.support.node.machine import Machine
 
@@ -199,4 +200,6 @@ def test_flags_that_name_an_empty_directory_are_marked(host: Machine) -> None:
 
 def test_flags_are_unknown_without_a_unit_for_the_kubelet(host: Machine) -> None:
     host.program("systemctl", "#!/bin/sh\n")
-    assert ask(host) == Unknown("systemd has no readable unit named kubelet on this node")
+    found = ask(host)
+    assert isinstance(found, Unknown)
+    golden.check(found.reason, "systemd", "kubelet")

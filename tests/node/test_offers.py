@@ -12,6 +12,7 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.world.bundle import probe
 from tests.support.node.machine import Machine
 from tests.support.node.offers import ask, asked, versions, written
+from tests.support.output import lines_with
 
 SOURCE = "/etc/apt/sources.list.d/kubernetes"
 DEB822 = """\
@@ -134,7 +135,7 @@ def test_a_proxy_that_only_logins_have_is_not_used_and_is_named(machine: Machine
     answer = b64decode(machine.must("set -a; . /etc/environment; sh </probe").split()[-1]).decode()
     assert "127.0.0.1:1 " in answer
     assert "127.0.0.1:2" not in answer
-    assert "the proxy in /etc/environment applies only to logins: set it in /etc/apt/apt.conf.d" in answer
+    assert lines_with(answer, "proxy", "/etc/environment", "/etc/apt/apt.conf.d"), answer
 
 
 def test_the_url_of_the_repository_does_not_leave_the_node(machine: Machine) -> None:

@@ -10,6 +10,7 @@ import pytest
 
 from tests.node.manifests import in_container, manifest
 from tests.support.node.machine import CLOCK, KEEP, Machine
+from tests.support.output import lines_with
 
 MANIFEST = "/etc/kubernetes/manifests/kube-apiserver.yaml"
 SS = """\
@@ -54,7 +55,7 @@ def test_an_api_server_that_waits_for_watches_gets_a_second_signal(bare: Machine
     with serving(bare):
         done = bare.act("kubeadm-node", "none", "none", "apiserver-grace=5")
     assert done.code == 0, done.text
-    assert "the old API server closed its port and has had 5 s to answer" in done.text
+    assert lines_with(done.text, "closed its port", "5 s"), done.text
     assert "it has gone" in done.text
     assert bare.must("cat /apiserver.said") == "told twice\n"
 

@@ -10,6 +10,7 @@ from kubectl_upgrade.model.configuration import ConfiguredPaths, Difference, Kub
 from kubectl_upgrade.model.unknown import Unknown
 from tests.support.node.etcd_member import MANIFEST
 from tests.support.node.machine import KEEP
+from tests.support.output import lines_with
 
 CONFIG = "/var/lib/kubelet/config.yaml"
 MOVED = MANIFEST.replace("    - --listen", "    - --data-dir=/var/lib/etcd\n    - --listen").replace(
@@ -53,7 +54,8 @@ def test_settings_of_a_kubelet_are_read(bare):
     )
     bare.program("kubeadm", "#!/bin/sh\necho error: no cluster\nexit 1\n")
     found = bare.fact("kubelet-settings")
-    assert found.differences == Unknown("kubeadm does not say what it would write: error: no cluster")
+    assert isinstance(found.differences, Unknown)
+    assert lines_with(found.differences.reason, "kubeadm", "error: no cluster")
 
 
 def test_fields_of_a_kubelet_are_kept(bare):

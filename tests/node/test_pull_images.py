@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from tests.support import golden
 from tests.support.node.machine import KEEP, Machine, Result
 
 KUBEADM = f"""\
@@ -85,7 +86,7 @@ def test_a_kubeadm_that_accepts_no_configuration_is_an_error(node: Machine) -> N
     node.write(f"{KEEP}/kubeadm", KUBEADM.replace("config print", "config show"))
     done = pull(node, "control-plane")
     assert done.code == 1
-    assert "Failed: kubeadm v1.35.4 does not report the API version of its configuration" in done.text
+    golden.check_lines(done.text, "Failed: kubeadm v1.35.4", "API version")
 
 
 @pytest.mark.parametrize(
@@ -155,7 +156,7 @@ def test_a_registry_that_does_not_answer_is_an_error(node: Machine, role: str) -
     node.must("touch /closed /no-credentials")
     done = pull(node, role)
     assert done.code == 1
-    assert done.text.splitlines()[-1].startswith("What to do: make sure that the registry has the image")
+    golden.check(done.text.splitlines()[-1], "What to do: ", "registry")
 
 
 def test_a_worker_that_cannot_be_asked_says_so(node: Machine) -> None:
@@ -165,7 +166,7 @@ def test_a_worker_that_cannot_be_asked_says_so(node: Machine) -> None:
     )
     done = pull(node, "worker")
     assert done.code == 0
-    assert f"as the kubelet does: the kubelet pulls {PROXY} {DNS} {PAUSE} when they are needed" in done.text
+    golden.check_lines(done.text, f"{PROXY} {DNS} {PAUSE}", "kubelet")
 
 
 def test_it_needs_the_new_kubeadm(node: Machine) -> None:

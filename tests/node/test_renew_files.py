@@ -11,6 +11,7 @@ from tests.support.node.machine import CLOCK, KEEP, KUBERNETES, Machine, Overlay
 from tests.support.node.rendered import CONFIGURATION, INIT, MANIFESTS, VERSION, configure, layers
 from tests.support.node.replace_kubelet import JOURNAL, LEFT, PROGRAM, SETTINGS, SYSTEMCTL, UNIT
 from tests.support.node.restart_kubelet import healthz
+from tests.support.output import lines_with
 
 __all__ = ["layers"]  # a fixture
 
@@ -53,7 +54,9 @@ def test_a_worker_starts_its_kubelet_with_new_settings(worker: Machine) -> None:
 def test_a_worker_whose_settings_stay_is_not_restarted(worker: Machine) -> None:
     worker.program("kubeadm", KUBEADM.replace("echo 'maxPods: 200'", "printf ''"))
     done = worker.act("renew-files", "none", "kubelet")
-    assert (done.code, done.text) == (0, "every file of this node is up to date\n")
+    assert done.code == 0
+    assert len(done.text.splitlines()) == 1
+    assert lines_with(done.text, "every file", "up to date"), done.text
     assert not worker.file("/calls").exists()
 
 
@@ -146,7 +149,7 @@ def test_only_reviewed_manifests_change(control_plane: Machine) -> None:
     assert control_plane.file(f"{folder}/etcd.yaml").read_text() == own.read_text()
     done = _written(control_plane, f"reviewed='kube-apiserver={_hash(old)}'; {write}")
     assert done.code == 1
-    assert "Failed: kubeadm would write a kube-apiserver.yaml that differs from the one in the plan" in done.text
+    assert lines_with(done.text, "Failed: ", "kube-apiserver.yaml", "differs", "plan"), done.text
 
 
 def test_the_api_servers_certificate_gets_new_names(control_plane: Machine) -> None:

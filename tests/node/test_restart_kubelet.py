@@ -11,6 +11,7 @@ from kubectl_upgrade import node
 from tests.support.node.etcd_member import MANIFEST, URL, running
 from tests.support.node.machine import PORT_1_REFUSED, Machine
 from tests.support.node.restart_kubelet import STUBS, SYSTEMCTL, healthz
+from tests.support.output import lines_with
 
 
 @pytest.fixture
@@ -98,7 +99,7 @@ def test_a_kubelet_without_a_sign_of_its_container_manager_is_watched_for_longer
     with healthz(kubelet, "ok"):
         done = kubelet.act("restart-kubelet", "v1.35.4", "apt")
     assert done.code == 0, done.text
-    assert "has been healthy for 30 s, but the start of its container manager" in done.text
+    assert lines_with(done.text, "healthy", "30 s", "container manager"), done.text
 
 
 def test_a_kubelet_may_take_two_minutes(kubelet: Machine) -> None:

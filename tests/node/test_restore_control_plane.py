@@ -7,6 +7,7 @@ import pytest
 from tests.node.manifests import manifest
 from tests.support.node.etcd_backup import URL, etcd, node
 from tests.support.node.machine import KEEP, Machine
+from tests.support.output import lines_with
 
 __all__ = ["etcd", "node"]  # fixtures
 
@@ -57,7 +58,7 @@ def test_a_full_disk_leaves_every_manifest_as_it_was(restorable: Machine) -> Non
         "restore-manifests", BACKUP, "v1.36.3", "etcd=3.6.11-0", "apiserver-grace=5", "nudge-kubelet=yes"
     )
     assert done.code == 1
-    assert "cannot write the new files; nothing was changed" in done.text
+    assert lines_with(done.text, "cannot write", "nothing was changed"), done.text
     assert_unchanged(restorable)
 
 

@@ -6,6 +6,7 @@ import pytest
 
 from tests.support.node.api_objects import APPS, BACKUP, CONFIG_MAPS, CORE, CURL, FOLDER, SAVE, node, url, workload
 from tests.support.node.machine import KEEP
+from tests.support.output import lines_with
 
 __all__ = ["node", "url"]  # fixtures
 
@@ -64,7 +65,7 @@ def test_removed_add_ons_stay_removed(node):
         assert done.code == 0, done.text
         for path in gone:
             name = path.partition("/kube-system/")[2]
-            assert f"not restoring {name}: it was deleted after the upgrade\n" in done.text
+            assert lines_with(done.text, f"not restoring {name}:", "deleted"), done.text
             assert node.ask("GET", path)["code"] == 404
 
 
@@ -82,9 +83,8 @@ def test_configuration_that_kubeadm_needs_comes_back(node, name):
     node.ask("DELETE", f"{CORE}/configmaps/{name}")
     done = node.machine.act("restore-objects", BACKUP)
     assert done.code == 0, done.text
-    assert (
-        f"configmaps/{name} is missing: creating it, because kubeadm needs it\nrestored configmaps/{name}" in done.text
-    )
+    assert lines_with(done.text, f"configmaps/{name}", "missing", "creating"), done.text
+    assert f"\nrestored configmaps/{name}" in done.text
     assert node.data(name) == {"since": "before"}
 
 

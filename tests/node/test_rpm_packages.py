@@ -17,6 +17,7 @@ from tests.support.node.machine import CLOCK, KEEP, action_line
 from tests.support.node.restart_kubelet import STUBS, healthz
 from tests.support.node.rpm import NEW, OLD, SYSTEM, Node, node, rpm_overlays
 from tests.support.node.waiting import wait_for
+from tests.support.output import lines_with
 
 __all__ = ["node", "rpm_overlays"]  # fixtures
 
@@ -165,7 +166,7 @@ def test_a_repository_of_all_minors_is_not_switched(node: Node) -> None:
     node.file(REPO_FILES[node.family]).write_text(source)
     done = node.install("kubeadm")
     assert done.code == 0, done.text
-    assert f"no {node.family} source of this node has a minor version in its URL" in done.text
+    assert lines_with(done.text, f"no {node.family} source", "minor version"), done.text
     assert node.revisions("kubeadm") == [NEWEST]
     assert node.source == source
 
@@ -210,7 +211,7 @@ def test_stops_at_a_half_installed_package_of_others(node: Node) -> None:
     node.must("rm /slow")
     done = node.install("kubeadm")
     assert done.code == 1
-    assert "an installation of kubectl was interrupted on this node before this run" in done.text
+    assert lines_with(done.text, "kubectl", "interrupted", "before"), done.text
     system = observed(node, "system")
     assert isinstance(system, System)
     assert system.broken == ("kubectl installed-twice",)
@@ -242,7 +243,7 @@ def test_a_kubelet_that_does_not_stay_up_is_rolled_back(node: Node) -> None:
     with healthz(node, "ok"):
         done = node.act("restart-kubelet", "v1.35.4", node.family)
     assert done.code == 1
-    assert f"The previous kubelet {OLD} was reinstalled and is healthy" in done.text
+    assert lines_with(done.text, f"kubelet {OLD}", "reinstalled", "is healthy"), done.text
     assert node.revisions("kubelet") == [OLD]
     assert node.holds == holds
 

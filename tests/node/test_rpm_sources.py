@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from tests.support import golden
 from tests.support.node.machine import KEEP, Machine
 
 SWITCH = (
@@ -90,7 +91,6 @@ def test_two_repositories_of_different_minors_are_refused(bare: Machine) -> None
 
 def test_a_source_for_all_minors_needs_no_switch(bare: Machine) -> None:
     write(bare, {"all": "[all]\nbaseurl=https://mirror.example.com/kubernetes/\n", "cri-o": CRI_O})
-    assert switch(bare) == (
-        0,
-        "no dnf source of this node has a minor version in its URL: nothing to switch\nsource is \n",
-    )
+    code, text = switch(bare)
+    assert code == 0
+    golden.check(text)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from tests.support import golden
 from tests.support.node.machine import KEEP
 
 END = f"""
@@ -72,4 +73,4 @@ def test_a_variable_that_only_the_kubelet_knows_is_no_wrong_setting(node):
     node.write("/trial/kube-apiserver/log", 'Error: invalid argument "$(POD_IP)" for "--bind-address" flag\n')
     done = node.run(f'not_tried() {{ echo "$1"; exit 0; }}; component=kube-apiserver; {END}')
     assert done.code == 0, done.text
-    assert "needs a variable that only the kubelet fills in" in done.text
+    golden.check_lines(done.text, "variable", "kubelet")

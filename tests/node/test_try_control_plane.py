@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from tests.support import golden
+
 
 def test_only_a_rollback_needs_its_trial(bare):
     """The node has no container runtime."""
@@ -23,4 +25,4 @@ def test_a_forecast_whose_copy_fails_does_not_stop_the_upgrade(bare):
     trial, forecast = (bare.act(action, "v1.37.3") for action in ("try-control-plane", "forecast-drains"))
     assert (trial.code, forecast.code) == (1, 0), forecast.text
     assert "Failed: " in forecast.text
-    assert forecast.text.endswith("Not tried: the copy of the cluster did not start\n")
+    golden.check(forecast.text.splitlines()[-1], "Not tried: ")

@@ -8,6 +8,7 @@ from __future__ import annotations
 import pytest
 
 from kubectl_upgrade.model.pod_test import PodBaseline, PodTest
+from tests.support import golden
 from tests.support.node.machine import CLOCK, KEEP, Machine, Result
 
 pytestmark = pytest.mark.root
@@ -123,12 +124,9 @@ def test_a_pod_that_does_not_start_fails_with_the_kubelets_reason(healthy: Machi
     healthy.must("touch /is/no-cni; kubelet-pass")
     failed = try_pod(healthy)
     assert failed.code == 1
-    assert failed.text.startswith(
-        "Failed: a test pod does not start, which worked on this node before the run: failed to setup network for "
-        'sandbox: failed to find plugin "bridge" in path [/opt/cni/bin]\n'
-    )
+    golden.check(failed.text.splitlines()[0], "Failed: ", 'plugin "bridge"')
     healthy.must(failed.text.rpartition("sudo ")[2])
-    assert try_pod(healthy) == Result(0, "Not tried: starting a pod: this node has no baseline\n")
+    golden.check(try_pod(healthy), "code: 0", "Not tried: ")
 
 
 @pytest.mark.parametrize(

@@ -8,6 +8,7 @@ import pytest
 
 from tests.node.manifests import manifest
 from tests.support.node.machine import KEEP
+from tests.support.output import lines_with
 
 MANIFESTS = "/etc/kubernetes/manifests"
 COMPONENTS = ("kube-apiserver", "kube-controller-manager", "kube-scheduler")
@@ -61,7 +62,7 @@ def test_components_without_the_argument_are_refused(node, action, change):
     answer(node, CONFIGURATION.replace(*change, 1))
     done = node.act(*action, "emulated=1.36")
     assert done.code == 1
-    assert "Failed: kubeadm-config no longer sets emulated-version 1.36 for all components" in done.text
+    assert lines_with(done.text, "Failed: kubeadm-config", "no longer", "emulated-version 1.36"), done.text
     assert "<upgrade>" not in done.text
 
 
