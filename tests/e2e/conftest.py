@@ -9,12 +9,9 @@ import pytest
 
 from tests.e2e.disturbed_upgrade import UpgradeRecord, upgrade
 from tests.e2e.figures import PRINTED
-from tests.e2e.operator import FROM, TO
 from tests.lab.lab import Lab
-from tests.lab.spec import Spec
-from tests.lab.versions import Version
 from tests.support.async_tests import run_async_test
-from tests.support.lab_clusters import SOURCE
+from tests.support.lab_clusters import typical_lab
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -31,13 +28,9 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
 
 @pytest.fixture(scope="session")
 def lab() -> Iterator[Lab]:
-    """A new cluster of 3 control planes and 3 workers at version FROM, which can install TO."""
-    versions = {"version": Version.parse(FROM), "also": (Version.parse(TO),)}
-    lab = Lab(Spec(control_planes=3, workers=3, source=SOURCE, **versions))
-    with lab.hold("the upgrade's tests"):
-        lab.up()
-        yield lab
-        lab.down()
+    """A new typical cluster of 3 control planes and 3 workers."""
+    with typical_lab(workers=3) as cluster:
+        yield cluster
 
 
 @pytest.fixture(scope="session")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import subprocess
 import sys
@@ -72,6 +73,10 @@ class Operator:
         target = to or str(max(self.lab.spec.versions))
         file.write_text(self.run("plan", "--to", target, *words, code=code).stdout)
         return file
+
+    def skipped(self) -> list[Any]:
+        """The trials, forecasts and tests that the last run had to skip."""
+        return json.loads(self.run("report", "-o", "json").stdout)["skipped"]
 
     def _flags(self, command: str) -> tuple[str, ...]:
         if command not in {"plan", "check", "prepare", "apply", "rollback", "abort", "status", "backups"}:

@@ -9,14 +9,14 @@ import pytest
 from bench.upgrade import workload
 from tests.e2e.cluster_state import assert_restored, state
 from tests.e2e.disturbed_upgrade import assert_clean
-from tests.e2e.operator import WAIVER, Operator
+from tests.e2e.operator import TO, WAIVER, Operator
 from tests.lab import conda_forge, minors
 from tests.lab.lab import Lab
 from tests.lab.spec import Spec
 from tests.support.output import lines_with
 
-RELEASES = (*conda_forge.RELEASES, *(minors.newest(minor) for minor in minors.known()[1:]))
-# this hop takes etcd from 3.5 to 3.6, and needs no compiled Kubernetes
+RELEASES = (*conda_forge.RELEASES, *(minors.newest(minor) for minor in minors.buildable()[1:]))
+# this hop takes etcd from 3.5 to 3.6, and needs no compiled Kubernetes; the older image has no etcdutl
 IN_CI = "v1.34"
 HOPS = [
     pytest.param(old, new, id=f"{old}-{new}", marks=pytest.mark.lab if new.minor_name == IN_CI else pytest.mark.full)
@@ -43,7 +43,7 @@ def etcd_version(lab):
 
 @pytest.fixture
 def cluster(old, new):
-    debian = 13 if new == RELEASES[-1] else 12  # other tests run the newest hop on Debian 12
+    debian = 13 if str(new) == TO else 12  # other tests run that hop on Debian 12
     lab = Lab(Spec(control_planes=1, workers=1, version=old, also=(new,), load_balancer=False, debian=debian))
     with lab.hold(f"the hop from {old} to {new}"):
         lab.up()
@@ -72,3 +72,22 @@ def test_a_release_is_upgraded_and_rolled_back(cluster, old, new, tmp_path):
     assert_restored(cluster, before)
     assert cluster.api.get(f"{MARKER}/since")["data"] == {"written": "after the upgrade"}
     assert_clean(cluster)
+
+
+@pytest.mark.full
+def test_one_plan_covers_all_downloaded_releases(tmp_path):
+    """Five hops. Until the last one, no image of etcd that kubeadm asks for has etcdutl."""
+    first, *later = conda_forge.RELEASES
+    lab = Lab(Spec(control_planes=1, workers=1, version=first, also=tuple(later), load_balancer=False))
+    with lab.hold(f"the hops from {first} to {later[-1]}"):
+        lab.up()
+        workload.deploy(lab, budget=False)
+        assert "etcdutl" not in lab.run("cp1", "ls /proc/$(pgrep -xo etcd)/root/usr/local/bin").out
+        operator = Operator(lab, tmp_path / "state")
+        operator.run("apply", str(operator.plan(tmp_path / "upgrade.yaml", *WAIVER)), "--yes")
+        assert versions(lab) == {str(later[-1])}
+        assert operator.skipped() == []
+        backups = lab.run("cp1", "ls /var/backups/upgrade-cp").out.split()
+        assert sorted(name.partition("-")[2] for name in backups) == [str(version) for version in later]
+        assert_clean(lab)
+        lab.down()

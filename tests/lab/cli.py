@@ -122,7 +122,8 @@ def _spec(args: argparse.Namespace) -> Spec:
     balanced = args.load_balancer and not args.virtual_ip
     packages = args.packages or LAYOUT_PACKAGES.get(args.layout, "apt")
     more = (args.hardened, packages, args.source, args.virtual_machines)
-    return Spec(*sizes, balanced, *more, virtual_ip=args.virtual_ip, layout=args.layout, debian=args.debian)
+    nodes = {"debian": args.debian, "like_ubuntu": args.like_ubuntu or args.layout == "typical"}
+    return Spec(*sizes, balanced, *more, virtual_ip=args.virtual_ip, layout=args.layout, **nodes)
 
 
 def _parser() -> argparse.ArgumentParser:
@@ -176,5 +177,7 @@ def _add_sizes(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--source", choices=minors.known(), default="", help=source)
     parser.add_argument("--packages", choices=FAMILIES, help="how nodes install Kubernetes; default: as in the layout")
     parser.add_argument("--debian", type=int, choices=rootfs.SUITES, default=12, help="the nodes' release of Debian")
+    ubuntu = "nodes have containerd 2, systemd-resolved and the systemd cgroup driver; implied by the layout typical"
+    parser.add_argument("--like-ubuntu", action="store_true", help=ubuntu)
     layout = "the installer whose clusters this one resembles"
     parser.add_argument("--layout", choices=LAYOUTS, default="kubeadm", help=layout)

@@ -78,7 +78,7 @@ def kubelet_config(spec: Spec) -> dict[str, object]:
     return {
         "apiVersion": "kubelet.config.k8s.io/v1beta1",
         "kind": "KubeletConfiguration",
-        "cgroupDriver": "cgroupfs",
+        "cgroupDriver": "systemd" if spec.like_ubuntu else "cgroupfs",
         "failSwapOn": False,
         "failCgroupV1": False,
         **(hardened.KUBELET if spec.hardened else {}),

@@ -6,7 +6,6 @@ import os
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, contextmanager
-from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TypeVar
@@ -29,7 +28,6 @@ from tests.lab import (
     registry,
     services,
     snapshots,
-    virtual_ip,
     virtual_machine,
 )
 from tests.lab.api import Api
@@ -52,6 +50,7 @@ from tests.lab.versions import Version
 READY_LIMIT = 180
 NODES = "/api/v1/nodes"
 SYSTEM_PODS = "/api/v1/namespaces/kube-system/pods"
+LASTING_PODS = "/api/v1/pods?fieldSelector=spec.restartPolicy%3DAlways"
 T = TypeVar("T")
 
 
@@ -118,10 +117,13 @@ class Lab:
             with self.timings.part("publish images and packages"):
                 for version in self.spec.versions:
                     self._offer(version, parts)
+                for image in parts.add_ons:
+                    registry.push(image)
             layout = LAYOUTS[self.spec.layout](self.place, self.spec, self.cache, parts.releases[self.spec.version])
             with self.timings.part("boot"):
                 self._each(lambda node: self._first_boot(node, parts, layout))
             cluster.make(layout, self.timings)
+            layout.install_pod_network()
             self.wait_ready()
             with self.timings.part(f"finish the layout {self.spec.layout}"):
                 layout.finish()
@@ -184,9 +186,10 @@ class Lab:
                 )
 
     def wait_settled(self) -> None:
-        """Wait until every pod in kube-system is Ready. After a boot that takes longer than the nodes."""
+        """Wait until every pod in kube-system, or of the layout typical, is Ready. That takes longer than the nodes."""
+        pods = LASTING_PODS if self.spec.layout == "typical" else SYSTEM_PODS
         with self.timings.part("all system pods Ready"):
-            until("every system pod Ready", self._limit, lambda: readiness.pods(self.api.get(SYSTEM_PODS)))
+            until("every system pod Ready", self._limit, lambda: readiness.pods(self.api.get(pods)), every=1)
 
     def probe(self, every: float = EVERY) -> Probe:
         """Measure the API's availability within this context, with a read and a write at intervals of `every` seconds.
@@ -225,8 +228,6 @@ class Lab:
 
     def _parts(self) -> Parts:
         parts = everything(self.cache, self.spec.versions, self.spec)
-        if self.spec.virtual_ip:
-            parts = replace(parts, rootfs=virtual_ip.with_keepalived(self.cache, parts.rootfs))
         if self.spec.virtual_machines:
             virtual_machine.rootfs(self.cache, parts.rootfs)
         return parts

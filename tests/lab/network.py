@@ -40,7 +40,8 @@ def plug(spec: Spec, node: Node) -> None:
     _ip(f"{cable}\nlink set {outer} master {BRIDGE} up")
     lines = ["link set lo up", f"addr add {node.address}/24 dev eth0", "link set eth0 up"]
     lines.append(f"route add default via {GATEWAY}")
-    lines += [f"route add {other.pods} via {other.address}" for other in spec.nodes if other != node]
+    if not spec.has_own_cni:
+        lines += [f"route add {other.pods} via {other.address}" for other in spec.nodes if other != node]
     _ip("\n".join(lines), "-n", name)
 
 

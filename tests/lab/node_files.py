@@ -5,7 +5,8 @@ import shutil
 import uuid
 from pathlib import Path
 
-from tests.lab import authority, hardened, keys, registry, virtual_ip, virtual_machine
+from tests.lab import authority, hardened, keys, like_ubuntu, registry, virtual_ip, virtual_machine
+from tests.lab.add_ons.images import REGISTRIES
 from tests.lab.layouts.base import Layout
 from tests.lab.place import Place
 from tests.lab.spec import GATEWAY, NAMED_ENDPOINT, Node, Role, Spec
@@ -74,15 +75,21 @@ def _harden(place: Place, spec: Spec, node: Node, root: Path) -> None:
 def _texts(spec: Spec, node: Node, pause: str) -> dict[str, str]:
     hosts = [f"{other.address} {other.name}" for other in spec.nodes]
     kind = {"container": json.dumps(not node.virtual), "machine": json.dumps(node.virtual)}
-    return {
+    texts = {
         "etc/hostname": f"{node.name}\n",
         "etc/hosts": "\n".join(["127.0.0.1 localhost", *hosts]) + "\n",
         "etc/machine-id": uuid.uuid4().hex + "\n",
+    }
+    for name in ("registry.k8s.io", *REGISTRIES):
+        texts[f"etc/containerd/certs.d/{name}/hosts.toml"] = MIRROR.format(registry.ADDRESS)
+    if not spec.has_own_cni:
+        texts["etc/cni/net.d/10-lab.conflist"] = json.dumps(_pod_network(node), indent=1)
+    if spec.like_ubuntu:
+        return texts | like_ubuntu.files(spec.socket, pause)
+    return texts | {
         # no name server runs there, so nodes never ask those of this machine
         "etc/resolv.conf": f"nameserver {GATEWAY}\n",
         "etc/containerd/config.toml": CONTAINERD.format(socket=spec.socket, pause=pause, **kind),
-        "etc/containerd/certs.d/registry.k8s.io/hosts.toml": MIRROR.format(registry.ADDRESS),
-        "etc/cni/net.d/10-lab.conflist": json.dumps(_pod_network(node), indent=1),
     }
 
 

@@ -4,7 +4,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.lab import minors, rootfs
+from tests.lab import like_ubuntu, minors, rootfs, virtual_ip
+from tests.lab.add_ons import images as add_on_images
 from tests.lab.cache import Cache
 from tests.lab.images import Image
 from tests.lab.minors import Release
@@ -22,6 +23,7 @@ class Parts:
     releases: dict[Version, Release]
     images: dict[Version, list[Image]]
     packages: dict[Version, Path]
+    add_ons: list[Image]
 
 
 def everything(cache: Cache, versions: Iterable[Version], spec: Spec) -> Parts:
@@ -29,8 +31,14 @@ def everything(cache: Cache, versions: Iterable[Version], spec: Spec) -> Parts:
     packages = FAMILIES[spec.packages]
     root = rootfs.build(cache, spec.debian)
     releases = {version: minors.build(cache, version, spec.source) for version in versions}
+    nodes = rootfs.extend(cache, root, packages.ROOT, packages.FINISH)
+    if spec.virtual_ip:
+        nodes = virtual_ip.with_keepalived(cache, nodes)
+    if spec.like_ubuntu:
+        nodes = like_ubuntu.root_file_system(cache, nodes)
     return Parts(
-        rootfs=rootfs.extend(cache, root, packages.ROOT, packages.FINISH),
+        rootfs=nodes,
+        add_ons=add_on_images.build(cache, root, nodes) if spec.layout == "typical" else [],
         releases=releases,
         images={version: images.build(cache, release, root) for version, release in releases.items()},
         packages={version: packages.build(cache, release, root) for version, release in releases.items()},

@@ -22,6 +22,7 @@ FIRST_VIRTUAL_MACHINE = 221
 MOST_CONTROL_PLANES = FIRST_WORKER - FIRST_CONTROL_PLANE
 MOST_WORKERS = FIRST_VIRTUAL_MACHINE - FIRST_WORKER
 MOST_VIRTUAL_MACHINES = 30
+FEWEST_TYPICAL_WORKERS = 2
 # layouts that exist with one package family only
 LAYOUT_PACKAGES = {"kubespray": "binary", "kubeone": "apt"}
 
@@ -81,6 +82,8 @@ class Spec:
     """the installer whose clusters this one resembles: a name in tests/lab/layouts"""
     debian: int = 12
     """the nodes' release of Debian"""
+    like_ubuntu: bool = False
+    """containerd 2, systemd-resolved and the systemd cgroup driver: tests/lab/like_ubuntu.py"""
 
     def __post_init__(self) -> None:
         """Reject invalid sizes and combinations."""
@@ -94,6 +97,8 @@ class Spec:
             raise ValueError("the endpoint is either the load balancer or a virtual IP")
         if self.hardened and not self.load_balancer:
             raise ValueError("a hardened cluster needs the load balancer: its endpoint is a name of it")
+        if self.layout == "typical" and not (self.like_ubuntu and self.workers >= FEWEST_TYPICAL_WORKERS):
+            raise ValueError(f"the layout typical needs nodes like Ubuntu's, and {FEWEST_TYPICAL_WORKERS} workers")
         if self.layout != "kubeadm" and (self.hardened or self.virtual_machines):
             raise ValueError(f"the layout {self.layout} can neither be hardened nor have virtual machines")
         if self.packages != LAYOUT_PACKAGES.get(self.layout, self.packages):
@@ -117,6 +122,11 @@ class Spec:
     @property
     def nodes(self) -> tuple[Node, ...]:
         return self.control_plane_nodes + self.worker_nodes
+
+    @property
+    def has_own_cni(self) -> bool:
+        """Whether the layout installs a CNI plugin. Otherwise nodes get the bridge plugin and static routes."""
+        return self.layout == "typical"
 
     @property
     def socket(self) -> str:

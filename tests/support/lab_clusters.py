@@ -26,3 +26,14 @@ def cluster(workers: int) -> Iterator[Lab]:
             yield lab
         finally:
             lab.down()
+
+
+@contextmanager
+def typical_lab(workers):
+    """A new cluster with the layout typical and 3 control planes, at version FROM, which can install TO."""
+    versions = {"version": Version.parse(FROM), "also": (Version.parse(TO),), "source": SOURCE}
+    lab = Lab(Spec(control_planes=3, workers=workers, layout="typical", like_ubuntu=True, **versions))
+    with lab.hold("the tests of a typical cluster"):
+        lab.up()
+        yield lab
+        lab.down()

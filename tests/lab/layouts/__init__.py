@@ -6,10 +6,12 @@ from tests.lab.layouts.base import Layout
 from tests.lab.layouts.kubeone import KubeOne
 from tests.lab.layouts.kubespray import Kubespray
 from tests.lab.layouts.no_kube_proxy import NoKubeProxy
+from tests.lab.layouts.typical import Typical
 
 LAYOUTS: Mapping[str, type[Layout]] = {
     "kubeadm": Layout,
     "kubespray": Kubespray,
     "kubeone": KubeOne,
     "no-kube-proxy": NoKubeProxy,
+    "typical": Typical,
 }

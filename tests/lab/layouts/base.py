@@ -48,8 +48,11 @@ class Layout:
         """Additional settings for `kubeadm init` or `kubeadm join` on a node."""
         return Overrides()
 
+    def install_pod_network(self) -> None:
+        """Install a CNI plugin after all nodes have joined, if `Spec.has_own_cni`."""
+
     def finish(self) -> None:
-        """Change nodes and API objects after all nodes have joined."""
+        """Change nodes and API objects after all nodes are Ready."""
 
     @property
     def _api(self) -> Api:

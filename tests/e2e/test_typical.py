@@ -1,0 +1,73 @@
+"""A typical production cluster is upgraded and rolled back on the first try, while its applications keep running."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.e2e import applications
+from tests.e2e.disturbed_upgrade import assert_clean, assert_upgraded
+from tests.e2e.figures import figure
+from tests.e2e.operator import FROM, WAIVER, Operator
+from tests.lab.add_ons import flux_source
+from tests.lab.until import until
+from tests.support.lab_clusters import typical_lab
+
+pytestmark = pytest.mark.full
+
+RESOLV_CONF = "/run/systemd/resolve/resolv.conf"
+
+
+@pytest.fixture(scope="module")
+def lab():
+    with typical_lab(workers=2) as cluster:
+        yield cluster
+
+
+def assert_served(name, requests):
+    for service, sent in requests.items():
+        figure(f"typical-{name}-{service}-failed", len(sent.failures), f"of {sent.sent}", "0 for several replicas")
+    assert requests["web"].sent > 100
+    assert requests["web"].failures == []
+
+
+def assert_add_ons_work(lab):
+    lab.wait_settled()
+    until("Flux", 120, lambda: flux_source.not_applied(lab.api), every=2)
+    assert lab.api.get("/apis/metrics.k8s.io/v1beta1/nodes")["items"]
+    for node in lab.nodes:
+        running = lab.api.get(f"/api/v1/nodes/{node.name}/proxy/configz")["kubeletconfig"]
+        assert (running["resolvConf"], running["cgroupDriver"]) == (RESOLV_CONF, "systemd"), node.name
+
+
+def test_the_upgrade_disturbs_no_application(lab, tmp_path):
+    operator = Operator(lab, tmp_path / "state")
+    with applications.long_job(lab):
+        plan = str(operator.plan(tmp_path / "upgrade.yaml", "--surge", *WAIVER))
+        prepared = operator.run("prepare", plan)
+        print(prepared.stdout)  # noqa: T201 - the forecast, beside the outcome
+        assert "default/files" in prepared.stdout + prepared.stderr
+        with (
+            applications.requests_to_services(lab) as requests,
+            applications.every_second(lambda: applications.ready_members(lab)) as members,
+        ):
+            operator.run("apply", plan, "--yes")
+    figure("typical-fewest-ready-members", min(members), "of 3", ">= 2")
+    assert_served("upgrade", requests)
+    assert_upgraded(lab)
+    assert operator.skipped() == []
+    assert applications.job_succeeded(lab)
+    assert min(members) >= 2
+    assert_add_ons_work(lab)
+
+
+def test_the_rollback_disturbs_no_application(lab, tmp_path):
+    operator = Operator(lab, tmp_path / "state")
+    plan = tmp_path / "rollback.yaml"
+    plan.write_text(operator.run("rollback", *WAIVER).stdout)
+    with applications.requests_to_services(lab) as requests:
+        operator.run("apply", str(plan), "--yes")
+    assert_served("rollback", requests)
+    assert {node["status"]["nodeInfo"]["kubeletVersion"] for node in lab.api.get("/api/v1/nodes")["items"]} == {FROM}
+    assert operator.skipped() == []
+    assert_clean(lab)
+    assert_add_ons_work(lab)

@@ -1,0 +1,51 @@
+"""The images of the add-ons and of the workloads. Where a project builds on Alpine, the files come from Debian."""
+
+from pathlib import Path
+
+from tests.lab import images, minors
+from tests.lab.cache import Cache
+from tests.lab.host import run
+from tests.lab.images import Content, Entry, Image, Link
+from tests.lab.recipes import distroless
+
+PROGRAMS = Path(__file__).parent / "programs"
+FLANNEL_CNI = Path(__file__).parent / "flannel-cni"
+FLANNEL = "github.com/flannel-io/flannel"
+METRICS_SERVER = "sigs.k8s.io/metrics-server"
+KUSTOMIZE_CONTROLLER = "github.com/fluxcd/kustomize-controller"
+# Nodes pull from the lab's registry in place of these.
+REGISTRIES = ("docker.io", "ghcr.io")
+TAG = "lab"
+
+
+def version(module: str) -> str:
+    """The pinned version of an add-on."""
+    return minors.source_version_in(PROGRAMS / "go.mod", module)
+
+
+def build(cache: Cache, debian: Path, ubuntu: Path) -> list[Image]:
+    """Build all images. `debian` and `ubuntu` are the nodes' root file systems; the second one has busybox."""
+    programs = minors.tools(cache, "add-ons", PROGRAMS, minors.STRIPPED)
+    plugin = minors.tools(cache, "flannel-cni", FLANNEL_CNI, minors.STRIPPED) / "flannel"
+    static, iptables = distroless.static(cache, debian), distroless.iptables(cache, debian, conntrack=False)
+    flannel = {"opt/bin/flanneld": programs / "flannel", "opt/bin/install-conf": programs / "install_conf"}
+    controller = "usr/local/bin/kustomize-controller"
+    contents = {
+        # the recipe is images/Dockerfile in flannel's module
+        ("flannel-io/flannel", version(FLANNEL)): Content("/opt/bin/flanneld", flannel, base=iptables),
+        ("flannel-io/flannel-cni-plugin", TAG): Content("", {"flannel": plugin, **_busybox(ubuntu)}),
+        # the recipes of the next two are the Dockerfiles in their modules
+        ("metrics-server/metrics-server", version(METRICS_SERVER)): Content(
+            "/metrics-server", {"metrics-server": programs / "metrics-server"}, {"User": "65534"}, static
+        ),
+        ("fluxcd/kustomize-controller", version(KUSTOMIZE_CONTROLLER)): Content(
+            f"/{controller}", {controller: programs / "kustomize-controller"}, {"User": "65534:65534"}, static
+        ),
+        ("library/busybox", TAG): Content("", {"tmp": images.Directory(0o1777), **_busybox(ubuntu)}, {"Cmd": ["sh"]}),
+    }
+    return [images.image(cache, name, tag, content) for (name, tag), content in contents.items()]
+
+
+def _busybox(root: Path) -> dict[str, Entry]:
+    binary = root / "bin/busybox"
+    return {**{f"bin/{name}": Link("busybox") for name in run([binary, "--list"]).out.split()}, "bin/busybox": binary}

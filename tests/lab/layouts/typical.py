@@ -1,0 +1,51 @@
+"""What most production clusters run, in place of the lab's own parts.
+
+- Nodes like Ubuntu's (like_ubuntu.py).
+- flannel with VXLAN as a DaemonSet, in place of the bridge plugin and static routes.
+- metrics-server, which registers an APIService, and a HorizontalPodAutoscaler that uses it.
+- Flux's kustomize-controller, which applies add_ons/workloads.yaml and reverts changes to it.
+"""
+
+import yaml
+
+from tests.lab.add_ons import flux_source, manifests
+from tests.lab.api import MERGE
+from tests.lab.host import run
+from tests.lab.layouts.base import LIMIT, SYSTEM, Layout
+from tests.lab.until import until
+
+AUTOSCALER = "/apis/autoscaling/v2/namespaces/default/horizontalpodautoscalers/queue"
+
+
+class Typical(Layout):
+    def install_pod_network(self) -> None:
+        self._apply(manifests.flannel(self.place.kubectl))
+
+    def finish(self) -> None:
+        self._remove_shared_resolv_conf()
+        self._apply(manifests.metrics_server(self.place.kubectl))
+        self._apply(manifests.flux(self.place.kubectl))
+        self._kubectl(
+            "wait", "--for=condition=Established", "crds", "--all", f"--timeout={LIMIT}s"
+        )
+        flux_source.publish(self.place, self._api)
+        until("Flux has applied the workloads", LIMIT, lambda: flux_source.not_applied(self._api), every=2)
+        until("the HorizontalPodAutoscaler has metrics", LIMIT, self._no_metrics, every=2)
+
+    def _remove_shared_resolv_conf(self) -> None:
+        """Since v1.37.1, `kubeadm init` sets resolvConf only in the files of nodes (kubernetes/kubernetes#141627)."""
+        path = f"{SYSTEM}/configmaps/kubelet-config"
+        config = yaml.safe_load(self._api.get(path)["data"]["kubelet"])
+        config.pop("resolvConf", None)
+        self._api.must("PATCH", path, {"data": {"kubelet": yaml.safe_dump(config)}}, MERGE)
+
+    def _no_metrics(self) -> str:
+        conditions = self._api.get(AUTOSCALER).get("status", {}).get("conditions", [])
+        active = any(one["type"] == "ScalingActive" and one["status"] == "True" for one in conditions)
+        return "" if active else f"its conditions are {conditions}"
+
+    def _apply(self, manifest: str) -> None:
+        self._kubectl("apply", "--server-side", "--filename=-", stdin=manifest)
+
+    def _kubectl(self, *words: str, stdin: str = "") -> None:
+        run([self.place.kubectl, "--kubeconfig", self.place.kubeconfig, *words], stdin=stdin, limit=LIMIT)
