@@ -1,5 +1,7 @@
 """The images of the add-ons and of the workloads. Where a project builds on Alpine, the files come from Debian."""
 
+import json
+import tempfile
 from pathlib import Path
 
 from tests.lab import images, minors
@@ -25,10 +27,14 @@ def version(module: str) -> str:
 
 def build(cache: Cache, debian: Path, ubuntu: Path) -> list[Image]:
     """Build all images. `debian` and `ubuntu` are the nodes' root file systems; the second one has busybox."""
-    programs = minors.tools(cache, "add-ons", PROGRAMS, minors.STRIPPED)
+    metrics_server = _compile(cache, "metrics-server", f"{METRICS_SERVER}/cmd/metrics-server")
+    kustomize_controller = _compile(cache, "kustomize-controller", KUSTOMIZE_CONTROLLER)
     plugin = minors.tools(cache, "flannel-cni", FLANNEL_CNI, minors.STRIPPED) / "flannel"
     static, iptables = distroless.static(cache, debian), distroless.iptables(cache, debian, conntrack=False)
-    flannel = {"opt/bin/flanneld": programs / "flannel", "opt/bin/install-conf": programs / "install_conf"}
+    flannel = {
+        "opt/bin/flanneld": _compile_flanneld(cache),
+        "opt/bin/install-conf": _compile(cache, "install_conf", f"{FLANNEL}/cmd/install_conf"),
+    }
     controller = "usr/local/bin/kustomize-controller"
     contents = {
         # the recipe is images/Dockerfile in flannel's module
@@ -36,14 +42,32 @@ def build(cache: Cache, debian: Path, ubuntu: Path) -> list[Image]:
         ("flannel-io/flannel-cni-plugin", TAG): Content("", {"flannel": plugin, **_busybox(ubuntu)}),
         # the recipes of the next two are the Dockerfiles in their modules
         ("metrics-server/metrics-server", version(METRICS_SERVER)): Content(
-            "/metrics-server", {"metrics-server": programs / "metrics-server"}, {"User": "65534"}, static
+            "/metrics-server", {"metrics-server": metrics_server}, {"User": "65534"}, static
         ),
         ("fluxcd/kustomize-controller", version(KUSTOMIZE_CONTROLLER)): Content(
-            f"/{controller}", {controller: programs / "kustomize-controller"}, {"User": "65534:65534"}, static
+            f"/{controller}", {controller: kustomize_controller}, {"User": "65534:65534"}, static
         ),
         ("library/busybox", TAG): Content("", {"tmp": images.Directory(0o1777), **_busybox(ubuntu)}, {"Cmd": ["sh"]}),
     }
     return [images.image(cache, name, tag, content) for (name, tag), content in contents.items()]
+
+
+def source(module: str, tag: str) -> Path:
+    """Download a module, and return its directory."""
+    return Path(json.loads(run(["go", "mod", "download", "-json", f"{module}@{tag}"], cwd=PROGRAMS).out)["Dir"])
+
+
+def _compile(cache: Cache, name: str, program: Path | str) -> Path:
+    return minors.tools(cache, name, PROGRAMS, minors.STRIPPED, program) / name
+
+
+def _compile_flanneld(cache: Cache) -> Path:
+    """Without the UDP backend. It needs cgo, with which Go would compile all libraries a second time."""
+    main = (source(FLANNEL, version(FLANNEL)) / "main.go").read_text()
+    with tempfile.TemporaryDirectory() as directory:
+        file = Path(directory, "flanneld.go")
+        file.write_text(main.replace(f'_ "{FLANNEL}/pkg/backend/udp"', ""))
+        return _compile(cache, "flanneld", file)
 
 
 def _busybox(root: Path) -> dict[str, Entry]:

@@ -6,7 +6,7 @@ import tempfile
 from collections.abc import Mapping
 from pathlib import Path
 
-from tests.lab.add_ons.images import FLANNEL, KUSTOMIZE_CONTROLLER, METRICS_SERVER, PROGRAMS, TAG, version
+from tests.lab.add_ons.images import FLANNEL, KUSTOMIZE_CONTROLLER, METRICS_SERVER, TAG, source, version
 from tests.lab.host import run
 from tests.lab.spec import POD_SUBNET
 
@@ -17,40 +17,36 @@ SOURCE_CONTROLLER = "github.com/fluxcd/source-controller"
 
 def flannel(kubectl: Path) -> str:
     """flannel with VXLAN, for the lab's pod network."""
-    source = _source(FLANNEL, version(FLANNEL)) / "Documentation/kube-flannel.yml"
+    upstream = source(FLANNEL, version(FLANNEL)) / "Documentation/kube-flannel.yml"
     plugin = {"name": "ghcr.io/flannel-io/flannel-cni-plugin", "newTag": TAG}
-    text = _kustomize(kubectl, {"flannel.yaml": source}, {"resources": ["flannel.yaml"], "images": [plugin]})
+    text = _kustomize(kubectl, {"flannel.yaml": upstream}, {"resources": ["flannel.yaml"], "images": [plugin]})
     # the lab's build of the CNI plugin is older than version 1.0.0 of the specification
     return text.replace("10.244.0.0/16", POD_SUBNET).replace('"cniVersion": "1.0.0"', '"cniVersion": "0.3.1"')
 
 
 def metrics_server(kubectl: Path) -> str:
     """metrics-server. It cannot verify the self-signed certificates that kubelets have in a kubeadm cluster."""
-    source = _source(METRICS_SERVER, version(METRICS_SERVER)) / "manifests"
+    upstream = source(METRICS_SERVER, version(METRICS_SERVER)) / "manifests"
     flag = {"op": "add", "path": "/spec/template/spec/containers/0/args/-", "value": "--kubelet-insecure-tls"}
     patch = {"target": {"kind": "Deployment"}, "patch": json.dumps([flag])}
-    return _kustomize(kubectl, {"manifests": source}, {"resources": ["manifests/overlays/release"], "patches": [patch]})
+    return _kustomize(kubectl, {"manifests": upstream}, {"resources": ["manifests/overlays/release"], "patches": [patch]})
 
 
 def flux(kubectl: Path) -> str:
     """kustomize-controller, and the kinds of sources that it reads."""
     tag = version(KUSTOMIZE_CONTROLLER)
-    config = _source(KUSTOMIZE_CONTROLLER, tag) / "config"
+    config = source(KUSTOMIZE_CONTROLLER, tag) / "config"
     sources = {
         "namespace.yaml": config / "default/namespace.yaml",
-        "source-crd": _source(SOURCE_CONTROLLER, tag) / "config/crd",
+        "source-crd": source(SOURCE_CONTROLLER, tag) / "config/crd",
         **{name: config / name for name in ("crd", "rbac", "manager")},
     }
     return _kustomize(kubectl, sources, {"namespace": FLUX_NAMESPACE, "resources": list(sources)})
 
 
-def _source(module: str, tag: str) -> Path:
-    return Path(json.loads(run(["go", "mod", "download", "-json", f"{module}@{tag}"], cwd=PROGRAMS).out)["Dir"])
-
-
 def _kustomize(kubectl: Path, sources: Mapping[str, Path], kustomization: Mapping[str, object]) -> str:
     with tempfile.TemporaryDirectory() as directory:
-        for name, source in sources.items():
-            (shutil.copytree if source.is_dir() else shutil.copy)(source, Path(directory, name))
+        for name, path in sources.items():
+            (shutil.copytree if path.is_dir() else shutil.copy)(path, Path(directory, name))
         Path(directory, "kustomization.yaml").write_text(json.dumps(kustomization))
         return run([kubectl, "kustomize", directory]).out
