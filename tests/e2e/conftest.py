@@ -10,6 +10,7 @@ import pytest
 from tests.e2e.disturbed_upgrade import UpgradeRecord, upgrade
 from tests.e2e.figures import PRINTED
 from tests.lab.lab import Lab
+from tests.lab.layouts import typical
 from tests.support.async_tests import run_async_test
 from tests.support.lab_clusters import typical_lab
 
@@ -28,12 +29,16 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
 
 @pytest.fixture(scope="session")
 def lab() -> Iterator[Lab]:
-    """A new typical cluster of 3 control planes and 3 workers."""
-    with typical_lab(workers=3) as cluster:
+    """A new typical cluster of 3 control planes and 3 workers. It gets its workloads just before the upgrade,
+    because their findings change from minute to minute, and the tests of `check` compare all findings.
+    """
+    with typical_lab(workers=3, workloads=False) as cluster:
         yield cluster
 
 
 @pytest.fixture(scope="session")
 def record(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> UpgradeRecord:
     """The upgrade, which runs once for all tests."""
+    typical.deploy_workloads(lab.place, lab.api)
+    lab.wait_settled()
     return upgrade(lab, tmp_path_factory.mktemp("upgrade"))

@@ -71,4 +71,5 @@ def test_a_node_that_is_down_is_reported(lab: Lab, tmp_path: Path) -> None:
     finally:
         lab.start("w3")
         lab.wait_ready()
+        lab.wait_settled()
     assert lines_with(output, "w3:", "not reachable"), output

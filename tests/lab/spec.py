@@ -84,6 +84,8 @@ class Spec:
     """the nodes' release of Debian"""
     like_ubuntu: bool = False
     """containerd 2, systemd-resolved and the systemd cgroup driver: tests/lab/like_ubuntu.py"""
+    workloads: bool = True
+    """the layout typical starts with its workloads; otherwise a test calls `typical.deploy_workloads` later"""
 
     def __post_init__(self) -> None:
         """Reject invalid sizes and combinations."""

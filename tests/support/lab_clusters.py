@@ -29,10 +29,10 @@ def cluster(workers: int) -> Iterator[Lab]:
 
 
 @contextmanager
-def typical_lab(workers):
+def typical_lab(**spec):
     """A new cluster with the layout typical and 3 control planes, at version FROM, which can install TO."""
     versions = {"version": Version.parse(FROM), "also": (Version.parse(TO),), "source": SOURCE}
-    lab = Lab(Spec(control_planes=3, workers=workers, layout="typical", like_ubuntu=True, **versions))
+    lab = Lab(Spec(control_planes=3, layout="typical", like_ubuntu=True, **versions, **spec))
     with lab.hold("the tests of a typical cluster"):
         lab.up()
         yield lab

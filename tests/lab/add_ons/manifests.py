@@ -29,7 +29,8 @@ def metrics_server(kubectl: Path) -> str:
     upstream = source(METRICS_SERVER, version(METRICS_SERVER)) / "manifests"
     flag = {"op": "add", "path": "/spec/template/spec/containers/0/args/-", "value": "--kubelet-insecure-tls"}
     patch = {"target": {"kind": "Deployment"}, "patch": json.dumps([flag])}
-    return _kustomize(kubectl, {"manifests": upstream}, {"resources": ["manifests/overlays/release"], "patches": [patch]})
+    kustomization = {"resources": ["manifests/overlays/release"], "patches": [patch]}
+    return _kustomize(kubectl, {"manifests": upstream}, kustomization)
 
 
 def flux(kubectl: Path) -> str:

@@ -9,9 +9,10 @@
 import yaml
 
 from tests.lab.add_ons import flux_source, manifests
-from tests.lab.api import MERGE
+from tests.lab.api import MERGE, Api
 from tests.lab.host import run
 from tests.lab.layouts.base import LIMIT, SYSTEM, Layout
+from tests.lab.place import Place
 from tests.lab.until import until
 
 AUTOSCALER = "/apis/autoscaling/v2/namespaces/default/horizontalpodautoscalers/queue"
@@ -25,12 +26,9 @@ class Typical(Layout):
         self._remove_shared_resolv_conf()
         self._apply(manifests.metrics_server(self.place.kubectl))
         self._apply(manifests.flux(self.place.kubectl))
-        self._kubectl(
-            "wait", "--for=condition=Established", "crds", "--all", f"--timeout={LIMIT}s"
-        )
-        flux_source.publish(self.place, self._api)
-        until("Flux has applied the workloads", LIMIT, lambda: flux_source.not_applied(self._api), every=2)
-        until("the HorizontalPodAutoscaler has metrics", LIMIT, self._no_metrics, every=2)
+        self._kubectl("wait", "--for=condition=Established", "crds", "--all", f"--timeout={LIMIT}s")
+        if self.spec.workloads:
+            deploy_workloads(self.place, self._api)
 
     def _remove_shared_resolv_conf(self) -> None:
         """Since v1.37.1, `kubeadm init` sets resolvConf only in the files of nodes (kubernetes/kubernetes#141627)."""
@@ -39,13 +37,21 @@ class Typical(Layout):
         config.pop("resolvConf", None)
         self._api.must("PATCH", path, {"data": {"kubelet": yaml.safe_dump(config)}}, MERGE)
 
-    def _no_metrics(self) -> str:
-        conditions = self._api.get(AUTOSCALER).get("status", {}).get("conditions", [])
-        active = any(one["type"] == "ScalingActive" and one["status"] == "True" for one in conditions)
-        return "" if active else f"its conditions are {conditions}"
-
     def _apply(self, manifest: str) -> None:
         self._kubectl("apply", "--server-side", "--filename=-", stdin=manifest)
 
     def _kubectl(self, *words: str, stdin: str = "") -> None:
         run([self.place.kubectl, "--kubeconfig", self.place.kubeconfig, *words], stdin=stdin, limit=LIMIT)
+
+
+def deploy_workloads(place: Place, api: Api) -> None:
+    """Let Flux create the workloads, and wait until the HorizontalPodAutoscaler works."""
+    flux_source.publish(place, api)
+    until("Flux has applied the workloads", LIMIT, lambda: flux_source.not_applied(api), every=2)
+    until("the HorizontalPodAutoscaler has metrics", LIMIT, lambda: _no_metrics(api), every=2)
+
+
+def _no_metrics(api: Api) -> str:
+    conditions = api.get(AUTOSCALER).get("status", {}).get("conditions", [])
+    active = any(one["type"] == "ScalingActive" and one["status"] == "True" for one in conditions)
+    return "" if active else f"its conditions are {conditions}"
