@@ -9,6 +9,7 @@ import os
 import re
 import sys
 from collections.abc import Callable, Iterator
+from contextlib import nullcontext, suppress
 from dataclasses import dataclass
 from difflib import get_close_matches
 from enum import Enum
@@ -142,7 +143,7 @@ SETTINGS = {
         "https://dl.k8s.io/release/v{version}/bin/linux/{arch}",
     ),
     "hooks": Setting(
-        "directory of your own scripts that run before and after each drain and hop",
+        "directory of your own scripts that run around each drain and hop, and when apply ends",
         _path,
         lambda: str(config_path().with_name("hooks")),
     ),
@@ -180,12 +181,18 @@ def config_path() -> Path:
 
 
 class Settings:
-    """Reads the settings file at `path`, if there is one. Raises UsageError for invalid settings."""
+    """Reads the settings file at `path`, if there is one. Raises UsageError for invalid settings.
 
-    def __init__(self, path: Path) -> None:
+    `lenient`: ignore an invalid file and print no warnings, because the command has already reported them.
+    """
+
+    def __init__(self, path: Path, *, lenient: bool = False) -> None:
         self._path = path
-        self._file = dict(_entries(path)) if path.exists() else {}
-        _warn_of_variables()
+        self._file: dict[str, str] = {}
+        with suppress(UsageError) if lenient else nullcontext():
+            self._file = dict(_entries(path)) if os.path.exists(path) else {}  # noqa: PTH110 - Path.exists can raise
+        if not lenient:
+            _warn_of_variables()
 
     def chosen(self, key: str, flag: str | None = None) -> Chosen:
         """The effective value of a setting. `flag` is its value on the command line, if any."""
@@ -211,12 +218,36 @@ def _warn_of_variables() -> None:
     known = [variable_of(key) for key in SETTINGS]
     for name in os.environ:
         if name.startswith("UPGRADE_CP_") and name not in {*known, *HOOK_VARIABLES}:
-            close = get_close_matches(name, known, n=1)
-            notify(f"warning: ${name} is not a setting" + (f"; did you mean ${close[0]}?" if close else ""))
+            close = _similar(name.removeprefix("UPGRADE_CP_"))
+            notify(f"warning: ${name} is not a setting" + (f"; did you mean ${variable_of(close)}?" if close else ""))
 
 
-def _entries(path: Path) -> Iterator[tuple[str, str]]:
-    """The settings in the file: keys of SETTINGS and their values as text."""
+def _similar(typed: str) -> str:
+    """The setting of which `typed` is probably a misspelling; empty if there is none. A common prefix is not enough."""
+
+    def letters(name: str) -> str:
+        return re.sub("[^a-z]", "", name.lower()).removeprefix("ssh")
+
+    keys = {letters(key): key for key in SETTINGS}
+    close = get_close_matches(letters(typed), keys, n=1, cutoff=0.75)
+    return keys[close[0]] if close else ""
+
+
+def _instead_of(key: str) -> str:
+    """What to do about a key that is not a setting."""
+    from kubectl_upgrade.cli.app import command
+
+    if close := _similar(key):
+        return f"did you mean {close}?"
+    if any(flag_of(key) in parameter.opts for parameter in command("plan").params):
+        return f"pass {flag_of(key)} to `plan` instead"
+    ssh = "; other options of ssh belong in ~/.ssh/config" if key.startswith("ssh.") else ""
+    return f"the settings are {', '.join(SETTINGS)}{ssh}"
+
+
+def _document(path: Path) -> dict[str, Any]:
+    """The content of the settings file."""
+    from kubectl_upgrade.documents.limits import read_limited
     from kubectl_upgrade.documents.yaml import DocumentError, read_yaml
     from kubectl_upgrade.world.ownership import is_ours
 
@@ -224,21 +255,26 @@ def _entries(path: Path) -> Iterator[tuple[str, str]]:
     if not is_ours(path.stat()):
         raise UsageError(f"{path}: other users can write to it", fix=f"check its owner, then run: chmod go-w {path}")
     try:
-        data = read_yaml(path.read_bytes() or b"{}", own=True).data
+        data = read_yaml(read_limited(path), own=True).data
     except DocumentError as error:
         line, column = error.position
         raise UsageError(f"{path}:{line}:{column}: {error.message}", fix=error.fix) from error
     except OSError as error:
         raise UsageError(f"{path} cannot be read: {error.strerror}") from error
-    if not isinstance(data, dict):
+    if not isinstance(data, dict | None):
         raise UsageError(f"{path} is not a YAML mapping", fix="for example: `ssh: {user: ops}`")
-    for outer, value in data.items():
+    return data or {}
+
+
+def _entries(path: Path) -> Iterator[tuple[str, str]]:
+    """The settings in the file: keys of SETTINGS and their values as text."""
+    for outer, value in _document(path).items():
+        if value is None and any(key.startswith(f"{outer}.") for key in SETTINGS):
+            continue  # all of its settings are commented out
         inner = {f"{outer}.{key}": text for key, text in value.items()} if isinstance(value, dict) else {outer: value}
         for key, text in inner.items():
             if key not in SETTINGS:
-                close = get_close_matches(key, SETTINGS, n=1)
-                fix = f"did you mean {close[0]}?" if close else f"the settings are {', '.join(SETTINGS)}"
-                raise UsageError(f"{path}: there is no setting {key!r}", fix=fix)
+                raise UsageError(f"{path}: there is no setting {key!r}", fix=_instead_of(key))
             if isinstance(text, dict | list | None):
                 raise UsageError(f"{path}: {key} has no value")
             yield key, str(text)

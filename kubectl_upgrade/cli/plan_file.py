@@ -47,11 +47,23 @@ def name_of(path: Path) -> str:
 
 
 def plan_bytes(path: Path) -> bytes:
-    """The file's content. Raises UsageError if it cannot be read, PlanError if it is empty."""
+    """The file's content. Raises UsageError if it cannot be read, PlanError if it is empty or too large."""
+    from kubectl_upgrade.documents.limits import TooLargeError, read_limited
+
     if path == STDIN and sys.stdin.isatty():
         notify("reading the plan from the terminal; end it with Ctrl-D")
     try:
-        data = sys.stdin.buffer.read() if path == STDIN else path.read_bytes()
+        data = read_limited(sys.stdin.buffer if path == STDIN else path)
+    except TooLargeError as error:
+        raise PlanError(
+            f"{name_of(path)} is not a plan: {error.strerror}",
+            fix="specify a file that was written by `kubectl upgrade-cp plan`",
+        ) from error
+    except IsADirectoryError as error:
+        raise UsageError(
+            f"{path} is a directory, but this command takes a single plan",
+            fix=f"specify one of its files, such as {path / 'CONTEXT.upgrade.yaml'}",
+        ) from error
     except OSError as error:
         raise UsageError(
             f"the plan {path} cannot be read: {error.strerror}",

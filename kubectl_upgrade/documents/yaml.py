@@ -10,6 +10,7 @@ from unicodedata import category
 
 import yaml
 
+from kubectl_upgrade.documents.limits import MAX_BYTES
 from kubectl_upgrade.documents.problem import Problem, Where, dotted, shown
 from kubectl_upgrade.model.text import UNSEEN, encoding_of
 
@@ -17,7 +18,6 @@ Plain: TypeAlias = "Scalar | list[Plain] | dict[str, Plain]"
 # line and column, both from 1
 Position: TypeAlias = "tuple[int, int]"
 
-MAX_BYTES = 4 * 2**20
 MAX_DEPTH = 16
 MAX_SCALAR = 8 * 2**10
 # enough for 20,000 workers
@@ -65,13 +65,14 @@ def read_yaml(data: bytes, *, anchors: bool = False, own: bool = False) -> Docum
 
     `anchors`: allow anchors and aliases for scalars. Plans do not, so that a reviewer sees each value where it is used.
     `own`: the user wrote this file and it is not reviewed, so its comments may contain any text, such as joined emoji.
+    It may also consist of comments only; its data is then None.
     """
     if len(data) > MAX_BYTES:
         raise DocumentError((1, 1), f"the file has {len(data)} bytes, but the limit is {MAX_BYTES}")
     text = _text(data, own=own)
     composer = _Composer(text, anchors)
     try:
-        return composer.document()
+        return composer.document(may_be_empty=own)
     except yaml.MarkedYAMLError as error:
         mark = error.problem_mark or error.context_mark
         position = (mark.line + 1, mark.column + 1) if mark else (1, 1)
@@ -133,10 +134,12 @@ class _Composer:
         """Return the next event. Its type is Any, because the type stubs of PyYAML lack anchors and tags."""
         return self.parser.get_event()
 
-    def document(self) -> Document:
+    def document(self, *, may_be_empty: bool) -> Document:
         self.next()
         start = self.next()
         if not isinstance(start, yaml.DocumentStartEvent):
+            if may_be_empty:
+                return Document(None, {})
             raise DocumentError((1, 1), "the file is empty")
         if start.tags or start.version not in {None, _VERSION}:
             raise DocumentError(_position(start), "directives other than %YAML 1.2 are not supported", "remove them")

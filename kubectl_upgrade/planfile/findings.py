@@ -8,8 +8,8 @@ from itertools import groupby
 from typing import Annotated, Any
 
 from kubectl_upgrade.documents.codec import decoder, encode
+from kubectl_upgrade.documents.limits import MAX_BYTES
 from kubectl_upgrade.documents.problem import Problem
-from kubectl_upgrade.documents.yaml import MAX_BYTES
 from kubectl_upgrade.model.types import NodeName, Size
 from kubectl_upgrade.planfile.plan import PreflightEntry
 

@@ -11,6 +11,7 @@ from threading import Lock
 from typing import Any
 from urllib.parse import quote
 
+from kubectl_upgrade.documents.limits import read_limited
 from kubectl_upgrade.model.errors import AccessError, ApiError
 from kubectl_upgrade.model.text import encoding_of
 from kubectl_upgrade.world.exec_plugin import ExecPlugin, PluginError
@@ -124,7 +125,7 @@ class Credentials:
         """Read the token file, which the kubelet of a pod replaces every hour; if it is gone, use the last token."""
         if path := self._user.get("tokenFile"):
             try:
-                data = Path(path).read_bytes()
+                data = read_limited(Path(path))
                 self._last_token = data.decode(encoding_of(data)).strip() or self._last_token
             except OSError:
                 if not self._last_token:
@@ -149,7 +150,7 @@ class Credentials:
         if data := self._user.get(f"{name}-data"):
             return b64decode(data)
         path = self._user.get(name)
-        return Path(path).read_bytes() if path else b""
+        return read_limited(Path(path)) if path else b""
 
     def _log_in(self, plugin: ExecPlugin) -> Credential:
         try:

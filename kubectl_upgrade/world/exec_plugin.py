@@ -16,6 +16,7 @@ from typing import Any
 
 import yaml
 
+from kubectl_upgrade.documents.limits import load_limited, read_limited
 from kubectl_upgrade.world.kubeconfig import Entry
 from kubectl_upgrade.world.pending import waiting
 
@@ -135,7 +136,7 @@ class ExecPlugin:
         known = {key: self._server[key] for key in _CLUSTER if self._server.get(key)}
         ca_file = self._server.get("certificate-authority")
         if ca_file and "certificate-authority-data" not in known:
-            known["certificate-authority-data"] = b64encode(Path(ca_file).read_bytes()).decode()
+            known["certificate-authority-data"] = b64encode(read_limited(Path(ca_file))).decode()
         for extension in self._server.get("extensions") or []:
             if extension.get("name") == f"{_GROUP}/exec":
                 known["config"] = extension.get("extension")
@@ -196,7 +197,7 @@ def _preferences(kuberc: str) -> dict[str, Any]:
     if not named and not path.exists():
         return {}
     try:
-        documents = list(yaml.load_all(path.read_bytes(), yaml.CSafeLoader))
+        documents = list(load_limited(read_limited(path), yaml.CSafeLoader))
     except (OSError, yaml.YAMLError) as error:
         raise ValueError(f"kuberc {path}: {' '.join(str(error).split())}") from error
     found = (document for document in documents if isinstance(document, dict) and document.get("kind") == "Preference")

@@ -16,6 +16,7 @@ from typing import Any, Literal, TypeAlias
 
 import yaml
 
+from kubectl_upgrade.documents.limits import MAX_KUBECONFIG_BYTES, load_limited, read_limited
 from kubectl_upgrade.model.errors import AccessError, UsageError
 from kubectl_upgrade.model.text import encoding_of, some_of
 
@@ -314,9 +315,9 @@ class KubeconfigFile:
 
 def read_file(path: Path) -> KubeconfigFile:
     """Read the first YAML document, in any encoding that YAML allows. ValueError says what is wrong."""
-    data = path.read_bytes()
+    data = read_limited(path, MAX_KUBECONFIG_BYTES)
     try:
-        content = next(yaml.load_all(data.decode(encoding_of(data)), _Loader), None) or {}
+        content = next(load_limited(data.decode(encoding_of(data)), _Loader), None) or {}
     except UnicodeDecodeError as error:
         line = data.count(b"\n", 0, error.start) + 1
         raise ValueError(f"line {line} is not UTF-8: save the file as UTF-8") from error

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
 
+from kubectl_upgrade.documents.limits import read_limited
 from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError, UsageError
 from kubectl_upgrade.world import Machine
 
@@ -130,7 +131,7 @@ def _included(config: Path) -> str:
     pattern.
     """
     try:
-        found, text = config.stat(), config.read_text(errors="surrogateescape")
+        found, text = config.stat(), os.fsdecode(read_limited(config))
     except OSError as error:
         raise AccessError(f"reading the ssh configuration {config}: {error.strerror}", "choose another file") from error
     plain = not set(str(config)) & set("*?[]\\\"'#%$ ")

@@ -19,6 +19,7 @@ from urllib.parse import unquote, urlsplit
 
 import urllib3
 
+from kubectl_upgrade.documents.limits import read_limited
 from kubectl_upgrade.model.text import encoding_of
 from kubectl_upgrade.world.kubeconfig import Kubeconfig, KubernetesOptions
 
@@ -88,7 +89,7 @@ def connect(kubeconfig: Kubeconfig, certificate: bytes, options: KubernetesOptio
 
 def _tls(kubeconfig: Kubeconfig, certificate: bytes) -> ssl.SSLContext:
     data, path = (kubeconfig.server.get(f"certificate-authority{suffix}") for suffix in ("-data", ""))
-    ca = b64decode(data) if data else Path(path).read_bytes() if path else None
+    ca = b64decode(data) if data else read_limited(Path(path)) if path else None
     # without a CA in the kubeconfig, trust the system's CAs
     context = ssl.create_default_context(cadata=None if ca is None else _certificates(ca))
     # accept what kubectl accepts: kubeadm's CAs lack extensions that newer versions of Python require

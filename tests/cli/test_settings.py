@@ -123,3 +123,24 @@ def test_config_shows_the_source_of_each_setting(tmp_path: Path, monkeypatch: py
 @pytest.mark.parametrize(("text", "value"), [("30", 30), ("0", 0), ("1m30s", 90), ("1.5h", 5400), ("200ms", 0.2)])
 def test_times_are_written_as_for_kubectl(text: str, value: float) -> None:
     assert seconds(text) == pytest.approx(value)
+
+
+@pytest.mark.parametrize("text", ["", "# nothing\n", "---\n", "ssh:\n  # user: ops\n"])
+def test_a_file_whose_settings_are_all_commented_out_is_valid(text, tmp_path):
+    assert Settings(_file(tmp_path, text)).chosen("ssh.user").value is None
+
+
+@pytest.mark.parametrize(
+    ("text", "hint"),
+    [
+        ("ssh: {usr: ops}", "ssh.user?"),
+        ("sshUser: ops", "ssh.user?"),
+        ("ssh: {port: 2222}", "~/.ssh/config"),
+        ("window: x", "--window"),
+        ("maxUnavailable: 2", "--max-unavailable"),
+    ],
+)
+def test_an_unknown_setting_says_where_it_belongs(text, hint, tmp_path):
+    with pytest.raises(UsageError) as refused:
+        Settings(_file(tmp_path, text))
+    assert hint in refused.value.fix

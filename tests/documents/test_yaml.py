@@ -7,8 +7,8 @@ import math
 import pytest
 import yaml
 
+from kubectl_upgrade.documents.limits import MAX_BYTES
 from kubectl_upgrade.documents.yaml import (
-    MAX_BYTES,
     MAX_DEPTH,
     MAX_SCALAR,
     MAX_VALUES,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import re
+import stat
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -13,7 +14,6 @@ from kubectl_upgrade.cli.connecting.kubectl_flags import CONTEXT_NAME, CONTEXT_N
 from kubectl_upgrade.cli.plan_file import plan_bytes
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.waves.counter import Counter
-from kubectl_upgrade.documents.yaml import MAX_BYTES
 from kubectl_upgrade.model.errors import PlanError, UsageError
 from kubectl_upgrade.model.text import natural, several, some_of
 from kubectl_upgrade.planfile.plan import Plan, digest
@@ -126,12 +126,11 @@ def _context(name: str, file: Path) -> str:
 def _content(file: Path) -> bytes:
     """The bytes of a regular file, or of one that a link leads to. Reading a FIFO or a device might never end."""
     try:
-        regular, size = file.is_file(), file.stat().st_size
+        regular = stat.S_ISREG(file.stat().st_mode)
     except OSError as error:
         raise PlanError(f"cannot read {file}: {error.strerror}", fix="restore or remove the file") from error
-    if not regular or size > MAX_BYTES:
-        what = f"is larger than {MAX_BYTES} bytes" if regular else "is not a regular file"
-        raise PlanError(f"{file} {what}", fix="remove it from the directory")
+    if not regular:
+        raise PlanError(f"{file} is not a regular file", fix="remove it from the directory")
     try:
         return plan_bytes(file.absolute())
     except UsageError as error:
