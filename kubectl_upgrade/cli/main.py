@@ -20,7 +20,7 @@ _FULL = {errno.ENOSPC, errno.EDQUOT}
 def main() -> None:
     """Run the command, then exit immediately without waiting for threads that still have pending requests."""
     try:
-        _main()
+        run_command()
     except SystemExit as end:
         if threading.active_count() > 1 and isinstance(end.code, int | None):
             with suppress(OSError, ValueError):  # for a closed output, the interpreter prints the error
@@ -30,7 +30,7 @@ def main() -> None:
         raise
 
 
-def _main() -> None:
+def run_command() -> None:
     """Run the command and exit with a code of model/errors.py. Tracebacks go to a file, never to the terminal."""
     # if the caller has closed a stream, use /dev/null, so that messages cannot end up in the data output
     for stream in ("stdout", "stderr"):

@@ -54,7 +54,9 @@ TEST_POD_NAMESPACES = (TEST_POD_NAMESPACE, "kube-system")
 HOOK_VARIABLES = tuple(
     f"UPGRADE_CP_{name}"
     for name in ("MOMENT", "NODE", "ADDRESS", "POOL", "RUN", "PLAN", "HOP_FROM", "HOP_TO", "CONTEXT")
-)
+) + tuple(f"UPGRADE_CP_{name}" for name in ("FILE", "RESULT", "EXIT_CODE", "SUMMARY"))
+# the only hook that is not a step of a plan
+AFTER_APPLY = "after-apply"
 
 # where kubeadm writes static pod manifests; kubelets may be configured to read another directory
 MANIFESTS_FOLDER = "/etc/kubernetes/manifests"

@@ -14,6 +14,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from kubectl_upgrade.model.errors import PlanError, StepError, UsageError
+from kubectl_upgrade.model.names import AFTER_APPLY
 from kubectl_upgrade.world import HookCall, Hooks
 from kubectl_upgrade.world.hook_process import run_process
 from kubectl_upgrade.world.kubeconfig import KubernetesOptions, for_kubectl
@@ -37,13 +38,13 @@ class HooksDirectory(Hooks):
     """A directory of hooks."""
 
     def __init__(self, directory: Path, kubernetes: KubernetesOptions | None = None, *, chosen: bool = False) -> None:
-        """`kubernetes` selects the cluster, so that `kubectl` in a hook targets the same one.
+        """`kubernetes` selects the cluster, so that `kubectl` in a hook targets the same one. None: no cluster.
 
         `chosen` means that the operator specified the directory, so it must contain hooks.
         """
         self.path = directory
         self._chosen = chosen
-        self._kubernetes = kubernetes or KubernetesOptions()
+        self._kubernetes = kubernetes
 
     def find(self, name: str) -> HookFile | None:
         """The hook with this name, or None if there is none. Raises UsageError if the file is not allowed to run."""
@@ -84,10 +85,12 @@ class HooksDirectory(Hooks):
     async def found(self, names: Sequence[str]) -> Mapping[str, str]:
         hooks = [(name, await asyncio.to_thread(self.find, name)) for name in names]
         found = {name: hook.sha256 for name, hook in hooks if hook is not None}
-        if self._chosen and not found:
+        after_apply = await asyncio.to_thread(self.find, AFTER_APPLY)
+        if self._chosen and not found and after_apply is None:
             raise UsageError(
                 f"the hooks directory {self.path} contains no hooks",
-                f"a hook is an executable file named {', '.join(names)}; use --no-hooks to plan without hooks",
+                f"a hook is an executable file named {', '.join((*names, AFTER_APPLY))}; "
+                "use --no-hooks to plan without hooks",
             )
         return found
 
@@ -104,6 +107,8 @@ class HooksDirectory(Hooks):
                 raise StepError(f"starting {hook.path}: {error.strerror}", "fix that, then run apply again") from error
 
     def _kubeconfig(self, directory: Path) -> dict[str, str]:
+        if self._kubernetes is None:
+            return {}
         first, others = for_kubectl(self._kubernetes)
         if not first["current-context"]:
             return {}  # in a pod, kubectl finds the API server the same way we do

@@ -10,7 +10,7 @@ from subprocess import CompletedProcess
 
 import pytest
 
-from kubectl_upgrade.cli.main import main
+from kubectl_upgrade.cli.main import run_command
 
 PROGRAM = Path(sys.executable).with_name("kubectl-upgrade_cp")
 
@@ -24,6 +24,6 @@ def run_program(*words: object, stdin: str = "") -> CompletedProcess[str]:
         patch.setattr(sys, "argv", argv)
         patch.setattr(sys, "stdin", input_stream)
         with pytest.raises(SystemExit) as ended:
-            main()
+            run_command()  # main() would end this whole process if it has other threads
     stdout, stderr = (stream.buffer.getvalue().decode() for stream in (out, err))
     return CompletedProcess(argv, ended.value.code or 0, stdout, stderr)

@@ -115,10 +115,10 @@ def test_a_refused_connection_is_reported_before_the_checks_are_loaded(tmp_path:
     script = """if True:
         import sys
         # main() skips `finally` while the request's thread has not ended yet
-        from kubectl_upgrade.cli.main import _main
+        from kubectl_upgrade.cli.main import run_command
         packages = {f"kubectl_upgrade.{package}" for package in ("checks", "steps", "rules")}
         try:
-            _main()
+            run_command()
         finally:
             print("loaded", *sorted({*sys.modules} & packages))
     """

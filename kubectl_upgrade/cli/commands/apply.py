@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from kubectl_upgrade.cli.after_apply import Outcome, reporting
 from kubectl_upgrade.cli.completion import runs, stages, workers
 from kubectl_upgrade.cli.connecting.connection import Connection, connected, who
 from kubectl_upgrade.cli.flags.apply import ApplyFlags, workload_names
@@ -118,32 +119,34 @@ def apply(
     """
     from kubectl_upgrade.engine.campaigns.campaign import Campaign
 
-    flags = ApplyFlags(
-        confirm=not yes,
-        pinned=pinned,
-        take_over=take_over,
-        campaign=Campaign.of(campaign_name, approve or ()),
-        pause_after=pause_after,
-        only=frozenset(only or ()),
-        ignored=workload_names(ignore_workload or ()),
-        backup_to=backup_to,
-        progress=progress,
-        verbose=verbose,
-    )
-    if is_wave(file):
-        require_no_single_cluster(connection, take_over=take_over, only=only)
-        _apply_directory(file, connection, flags, parallel or 1, max_failures or 0)
-    else:
-        require_no_wave(parallel=parallel, max_failures=max_failures)
-        _apply_file(file, connection, flags)
+    with reporting(file, connection) as outcome:
+        flags = ApplyFlags(
+            confirm=not yes,
+            pinned=pinned,
+            take_over=take_over,
+            campaign=Campaign.of(campaign_name, approve or ()),
+            pause_after=pause_after,
+            only=frozenset(only or ()),
+            ignored=workload_names(ignore_workload or ()),
+            backup_to=backup_to,
+            progress=progress,
+            verbose=verbose,
+        )
+        if is_wave(file):
+            require_no_single_cluster(connection, take_over=take_over, only=only)
+            _apply_directory(file, connection, flags, parallel or 1, max_failures or 0, outcome)
+        else:
+            require_no_wave(parallel=parallel, max_failures=max_failures)
+            _apply_file(file, connection, flags, outcome)
 
 
-def _apply_file(file: Path, connection: Connection, flags: ApplyFlags) -> None:
+def _apply_file(file: Path, connection: Connection, flags: ApplyFlags, outcome: Outcome) -> None:
     from kubectl_upgrade.cli.terminal.progress import JsonProgress
     from kubectl_upgrade.planfile.plan import digest
     from kubectl_upgrade.world import RealClock
 
     plan = load_plan(file)
+    outcome.digest = digest(plan)
     flags.check(plan)
     if flags.pinned and flags.pinned != digest(plan):
         with JsonProgress(RealClock()).begin_and_end(plan) if flags.progress is ProgressForm.JSON else nullcontext():
@@ -154,6 +157,7 @@ def _apply_file(file: Path, connection: Connection, flags: ApplyFlags) -> None:
         raise UsageError("there is no terminal to ask for confirmation", fix="add --yes")
     backups = flags.backup_directory()
     world = connection.world()
+    outcome.context = world.context
     if world.context:
         notify(f"using context {world.context}")
     try:
@@ -165,10 +169,11 @@ def _apply_file(file: Path, connection: Connection, flags: ApplyFlags) -> None:
             error.apply_again += f" --approve {error.approval}" if error.approval else ""
         raise
     print_summary(plan, history)
+    outcome.add_run(plan, history)
 
 
-def _apply_directory(
-    directory: Path, connection: Connection, flags: ApplyFlags, parallel: int, max_failures: int
+def _apply_directory(  # noqa: PLR0917 - the command's arguments
+    directory: Path, connection: Connection, flags: ApplyFlags, parallel: int, max_failures: int, outcome: Outcome
 ) -> None:
     from kubectl_upgrade.cli.waves.run import WaveOptions, apply_wave
 
@@ -183,6 +188,7 @@ def _apply_directory(
         pinned=flags.pinned,
         confirm=flags.confirm,
         campaign=flags.campaign,
+        ended=outcome.add_wave,
     )
     flags.backup_directory()
     apply_wave(directory, connection, options, apply_one, flags.check)

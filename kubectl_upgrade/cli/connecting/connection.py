@@ -34,7 +34,7 @@ _PROBE_SECONDS = 5.0
 _REQUESTS_LEVEL = 6
 
 
-_HOOKS = "Directory with your hooks, which run around each drain and hop.  [default: ~/.config/upgrade-cp/hooks]"
+_HOOKS = "Directory with your hooks, which run around drains, hops and apply.  [default: ~/.config/upgrade-cp/hooks]"
 HooksFlag: TypeAlias = Annotated[Path | None, typer.Option("--hooks", metavar="DIR", help=_HOOKS)]
 
 

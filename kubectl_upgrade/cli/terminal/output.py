@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from enum import Enum
 from shutil import get_terminal_size
@@ -44,12 +44,18 @@ def notify(line: str = "") -> None:
 
 
 def print_error(error: UpgradeError) -> None:
-    """Print an error and its fix. A stop that the user or the plan asked for is not called an error."""
-    notify(str(error) if isinstance(error, StoppedError) else f"error: {error}")
+    """Print an error and its fix."""
+    for line in error_lines(error):
+        notify(line)
+
+
+def error_lines(error: UpgradeError) -> Iterator[str]:
+    """An error and its fix. A stop that the user or the plan asked for is not called an error."""
+    yield str(error) if isinstance(error, StoppedError) else f"error: {error}"
     if error.fix:
-        notify(f"   -> {error.fix}")
+        yield f"   -> {error.fix}"
     if error.apply_again:
-        notify(f"      apply again: {error.apply_again}")
+        yield f"      apply again: {error.apply_again}"
 
 
 class Output(Enum):

@@ -61,6 +61,8 @@ class WaveOptions:
     """the value of --digest"""
     confirm: bool = False
     campaign: Campaign | None = None
+    ended: Callable[[Wave, Mapping[str, ClusterState], int], None] = lambda *_: None
+    """gets the final state of each cluster, and the number of clusters that had anything to do"""
 
 
 def apply_wave(
@@ -176,7 +178,9 @@ def _confirm(summary: _Summary, wanted: set[str], options: WaveOptions) -> None:
 def _run(wave: Wave, queue: WaveQueue, runner: Runner, options: WaveOptions, last_event: dict[str, object]) -> None:
     if options.progress is ProgressForm.JSON:
         _write_event("wave-begins", **wave_data(wave, queue.states))
+    queued = len(queue.queued)
     runner.run()
+    options.ended(wave, queue.states, queued)
     last_event |= wave_data(wave, queue.states)
     notify()
     for line in wave_table(wave, queue.states, nodes=False):
