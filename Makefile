@@ -20,7 +20,7 @@ dev:
 	@tools/venv.sh dev
 
 demo: product  ## Plan, review and apply an upgrade on a simulated cluster
-	@$(BIN)/kubectl-upgrade_cp rehearse
+	@$(BIN)/kubectl-upgrade_cp rehearse >/dev/null
 	@echo "To install the plugin for kubectl, run: pipx install .   (or add $(CURDIR)/$(BIN) to your PATH)"
 
 test: dev  ## Run the tests that need neither root nor a cluster (several minutes)

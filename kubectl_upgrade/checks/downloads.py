@@ -135,7 +135,8 @@ def images_offered(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         unknown = unknown_images(facts.kubeadm_config, version)
         if unknown:
             message = (
-                f"this version of upgrade-cp does not know which {' and '.join(unknown)} images kubeadm {version} uses"
+                f"not checked in the registry: {', '.join(unknown)}; this version of upgrade-cp does not know their "
+                f"tags in kubeadm {version}"
             )
             yield Finding(Level.INFO, message, fix=_PULL_FIX)
 

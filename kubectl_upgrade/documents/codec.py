@@ -76,6 +76,8 @@ def _text(pattern: Pattern, make: Callable[[str], Any]) -> Decoder:
     def decode(value: object, where: Where, problems: list[Problem]) -> Any:
         if isinstance(value, str) and matches(value) and (value.isascii() or not _UNSEEN.search(value)):
             return make(value)
+        if pattern.numbers and type(value) is int and pattern.numbers.low <= value <= pattern.numbers.high:
+            return make(str(value))
         quoted = isinstance(value, int | float) and not isinstance(value, bool) and matches(str(value))
         fix = f'write it in quotes: "{value}"' if quoted else ""
         problems.append(Problem(where, f"{shown(value)} is not {pattern.what or pattern.regex}", fix))
@@ -97,7 +99,8 @@ def _number(bounds: Range) -> Decoder:
     def decode(value: object, where: Where, problems: list[Problem]) -> Any:
         if isinstance(value, bool) or not isinstance(value, int) or not bounds.low <= value <= bounds.high:
             message = f"{shown(value)} is not a whole number from {bounds.low} to {bounds.high}"
-            problems.append(Problem(where, message))
+            quoted = isinstance(value, str) and value.isascii() and value.isdigit()
+            problems.append(Problem(where, message, "write it without quotes" if quoted else ""))
         return value
 
     return decode

@@ -89,7 +89,11 @@ class Definitions:
 
 def _pattern(pattern: Pattern) -> Schema:
     described = {"description": pattern.what} if pattern.what else {}
-    return {"type": "string", "pattern": f"^(?:{pattern.regex})$", **described}
+    text = {"type": "string", "pattern": f"^(?:{pattern.regex})$"}
+    if pattern.numbers is None:
+        return text | described
+    number = {"type": "integer", "minimum": pattern.numbers.low, "maximum": pattern.numbers.high}
+    return {"anyOf": [text, number], **described}
 
 
 def descriptions_of(cls: type) -> dict[str, str]:

@@ -18,7 +18,9 @@ Owner: TypeAlias = Annotated[
     Pattern(r"none|[A-Z][A-Za-z]{0,62}/[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?", "none, or kind and name: Cluster/prod"),
 ]
 # maxSurge and maxUnavailable of a rollout
-RolloutShare = Annotated[str, Pattern(r"[0-9]{1,5}%?", "a number or a percentage of Machines, such as 1 or 10%")]
+RolloutShare = Annotated[
+    str, Pattern(r"[0-9]{1,5}%?", "a number or a percentage of Machines, such as 1 or 10%", Range(0, 99999))
+]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -15,6 +15,8 @@ class Pattern:
     regex: str
     what: str = ""
     """description with an example for error messages: `a version such as v1.35.4`"""
+    numbers: Range | None = None
+    """the whole numbers that match, if they may also be written without quotes, as in Kubernetes' IntOrString"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,5 +112,10 @@ CertificateName = Annotated[
 ]
 # how many targets of a stage may be upgraded at once
 Share = Annotated[
-    str, Pattern(r"[1-9][0-9]{0,3}|[1-9][0-9]?%|100%", "a number of nodes or a percentage of the pool, such as 10%")
+    str,
+    Pattern(
+        r"[1-9][0-9]{0,3}|[1-9][0-9]?%|100%",
+        "a number of nodes or a percentage of the pool, such as 10%",
+        Range(1, 9999),
+    ),
 ]

@@ -55,6 +55,7 @@ KIND = "UpgradePlan"
 PARALLEL = 20
 # Not a check: a waiver with this name allows upgrading kubelets to a new minor version without draining their nodes.
 DRAIN = "drain"
+DRAIN_WAIVER = f"{{check: {DRAIN}, reason: REASON, until: YYYY-MM-DD}}"
 
 Kind = TypeVar("Kind", bound=Step)
 

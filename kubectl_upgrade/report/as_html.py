@@ -107,7 +107,9 @@ def _span(report: RunReport) -> str:
     if not report.applies:
         return ""
     whole = (report.applies[-1].ended - report.applies[0].began).total_seconds()
-    return f"over {duration(whole)}" if whole > report.seconds * 1.1 else f"until {clock(report.applies[-1].ended)}"
+    if whole > report.seconds * 1.1:
+        return f"plus {duration(whole - report.seconds)} between applies"
+    return f"until {clock(report.applies[-1].ended)}"
 
 
 def _trouble(report: RunReport) -> Element | None:

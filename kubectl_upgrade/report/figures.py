@@ -110,7 +110,7 @@ def availability_lines(found: dict[str, Availability]) -> Iterator[str]:
         twice = any(seen.twice for seen in found.values())
         if twice:
             yield "Some requests failed twice in a row, so clients that retry once saw errors."
-        else:
+        elif any(seen.failed for seen in found.values()):
             yield "No request failed twice in a row, so clients that retry once saw no errors."
 
 

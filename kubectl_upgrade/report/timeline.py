@@ -18,6 +18,7 @@ LEGEND = (
     ("kubeadm", "kubeadm"),
     ("rest", "packages and kubelet"),
     ("waits", "waits"),
+    ("well", "API available, etcd healthy"),
     ("failed", "failed or unavailable"),
     ("less", "etcd member down"),
 )

@@ -5,11 +5,11 @@ endOfLife: {date: "2026-06-28", source: "https://kubernetes.io/releases/1.33/"}
 
 images:
 - first: 1.33.0
-  last: 1.33.0
+  last: 1.33.5
   etcd: 3.5.21-0
   coredns: v1.12.0
   pause: "3.10"
-  source: https://github.com/kubernetes/kubernetes/blob/v1.33.0/cmd/kubeadm/app/constants/constants.go
+  source: https://github.com/kubernetes/kubernetes/blob/v1.33.5/cmd/kubeadm/app/constants/constants.go
 - first: 1.33.6
   last: 1.33.13
   etcd: 3.5.24-0

@@ -21,7 +21,7 @@ images:
   coredns: v1.12.1
   pause: 3.10.1
   source: https://github.com/kubernetes/kubernetes/blob/v1.34.1/cmd/kubeadm/app/constants/constants.go
-- first: 1.34.4
+- first: 1.34.2
   last: 1.34.9
   etcd: 3.6.5-0
   coredns: v1.12.1

@@ -20,6 +20,8 @@ class Wait:
     """when the response was due"""
     ends: float | None
     """when we give up; None: never"""
+    routine: bool = False
+    """the work often takes a few seconds on a healthy cluster, so `what` is progress, not a problem"""
 
 
 _waits: dict[Wait, None] = {}
@@ -32,13 +34,15 @@ def open_waits() -> list[Wait]:
 
 
 @contextmanager
-def waiting(what: str, limit_seconds: float | None, *, usual_seconds: float = 0) -> Iterator[None]:
+def waiting(
+    what: str, limit_seconds: float | None, *, usual_seconds: float = 0, routine: bool = False
+) -> Iterator[None]:
     """Register a wait for one answer, which normally takes `usual_seconds`. No limit: None or 0."""
     began, tries = time.monotonic(), _tries.get()
     ends = began + limit_seconds if limit_seconds else None
     if ends and tries and tries.ends:
         ends = max(ends, tries.ends)
-    with _listed(Wait(what, began, began + usual_seconds, ends)):
+    with _listed(Wait(what, began, began + usual_seconds, ends, routine)):
         yield
 
 

@@ -95,8 +95,8 @@ class Ssh:
         times out; the command on the node then keeps running. Raises AccessError if the shell's exit code is not 0.
         """
         text = " ".join(_word(word) for word in words)
-        what = f"waiting for {machine.name} ({machine.address}) over ssh"
-        with waiting(what, limit_seconds, usual_seconds=usual_seconds):
+        what = f"{doing} on {machine.name} ({machine.address})"
+        with waiting(what, limit_seconds, usual_seconds=usual_seconds, routine=True):
             answer = await self._in_thread(
                 machine, lambda destination: self._ask_session(machine, destination, text, program, limit_seconds)
             )

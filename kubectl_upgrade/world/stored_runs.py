@@ -47,6 +47,11 @@ class StoredRun:
         return str(self._last_entry("run-begins").get("subject", ""))
 
     @property
+    def plan_text(self) -> str:
+        """The text of that plan; empty when the run was interrupted before it began."""
+        return str(self._last_entry("run-begins").get("plan", ""))
+
+    @property
     def state(self) -> str:
         """`done`, `aborted`, `ended elsewhere`, `not begun` or `unfinished`."""
         if self.resumable:
@@ -98,7 +103,8 @@ def chosen_run(runs: Sequence[StoredRun], wanted: str) -> StoredRun:
     if not runs:
         raise UsageError(
             "this machine's state directory has no runs yet",
-            fix="`apply` starts one; a run that was started on another machine is only listed on that machine",
+            fix="`apply` starts one; a run that was started on another machine is only listed on that machine. "
+            "A rehearsal is not recorded: use `rehearse --report FILE`",
         )
     raise UsageError(f"no run on this machine has an id that starts with {wanted}", fix="`runs` lists them")
 

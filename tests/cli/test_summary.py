@@ -2,8 +2,15 @@
 
 from __future__ import annotations
 
-from kubectl_upgrade.cli.terminal.summary import time_lines
+from pathlib import Path
+
+import pytest
+
+from kubectl_upgrade.cli.plan_file import load_plan
+from kubectl_upgrade.cli.terminal.summary import result_lines, time_lines
+from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.report.figures import NodeTimes
+from tests.support import golden
 
 
 def test_a_narrow_terminal_shows_fewer_columns() -> None:
@@ -13,3 +20,18 @@ def test_a_narrow_terminal_shows_fewer_columns() -> None:
         assert max(map(len, time_lines(times, width))) <= width
     assert "total prepare" in "".join(time_lines(times, 60))
     assert "rest" in "".join(time_lines({"cp1": NodeTimes()}, 60))
+
+
+@pytest.mark.parametrize(
+    ("epochs", "shared"), [([1, 1], False), ([1, 2, 3], False), ([2], True), ([4, 5], True), ([1, 3], True)]
+)
+def test_the_time_of_one_client_is_not_given_as_that_of_the_run(epochs, shared):
+    """`epochs`: of each apply in this machine's journal."""
+    history, at = JournalState(), "2027-01-01T00:00:00+00:00"
+    for epoch in epochs:
+        history.take({"at": at, "event": "apply-begins", "subject": "ann"})
+        if epoch > history.epoch:
+            history.take({"at": at, "event": "takes-over", "subject": str(epoch)})
+    plan = load_plan(Path(__file__).parents[2] / "plans" / "single-control-plane.yaml")
+    assert history.shared == shared
+    golden.check(list(result_lines(plan, history)))

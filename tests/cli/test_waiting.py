@@ -11,6 +11,7 @@ import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from datetime import datetime
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -108,7 +109,16 @@ def test_a_node_that_never_answers_is_reported(tmp_path, capsys, stub) -> None:
     stub("case $* in *-O*) ;; *) exec sleep 60 ;; esac")
     machine = Machine("w1", "192.0.2.1")
     line = first_line(tmp_path, lambda world: world.nodes.call(machine, "looking", [], b"true", 60), capsys)
-    golden.check(line, "w1 (192.0.2.1)")
+    golden.check(re.sub(r" (\.\.\.|\(since.*)$", "", line), "looking", "w1 (192.0.2.1)")
+
+
+def test_routine_work_is_progress_at_first_and_gets_its_timeout_when_it_is_slow(tmp_path, capsys) -> None:
+    async def ask(_world: World, late: int) -> None:
+        with waiting("gathering facts on w1", 60, usual_seconds=-late, routine=True):
+            await asyncio.sleep(60)
+
+    assert not re.search(_TIME, first_line(tmp_path, partial(ask, late=2), capsys))
+    assert seconds_until_timeout(first_line(tmp_path, partial(ask, late=60), capsys)) == pytest.approx(60, abs=2)
 
 
 def test_of_several_waits_the_oldest_is_named_and_the_others_are_counted(tmp_path, capsys) -> None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from kubectl_upgrade.engine.run_state.events import Note
@@ -36,7 +38,9 @@ async def test_three_control_planes_have_no_outage(operator: Operator) -> None:
         assert seen.requests > 300
         assert (seen.failed, seen.twice) == (0, False)
         assert 1 <= seen.gap < 2
-    assert list(availability_lines(found))[-1].startswith("No request failed twice in a row")
+    assert len(list(availability_lines(found))) == len(found)
+    once = {kind: replace(seen, failed=1) for kind, seen in found.items()}
+    assert len(list(availability_lines(once))) == len(found) + 1
 
 
 @pytest.mark.parametrize(("one_restart", "least", "most"), [(True, 5, 30), (False, 50, 250)])

@@ -50,7 +50,7 @@ async def test_a_wait_for_a_rebooting_node_says_so() -> None:
 
     with pytest.raises(NodeUnreachableError, match=r"^no route to host$"):
         await retry_ssh(clock, ask, 2, expected="w1 is rebooting")
-    assert told == ["w1 is rebooting: no route to host"]
+    assert told == ["w1 is rebooting"]
 
 
 @pytest.mark.parametrize(("answers", "seconds"), [("+++", 1), ("-+++", 3), ("+-+++", 3.5), ("++-++-+++", 7)], ids=str)

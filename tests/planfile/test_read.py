@@ -47,7 +47,8 @@ def _line_of(text: str, part: str) -> int:
         ("targets: [cp2, cp3]", "targets: [cp2, cp2]", "targets: an item is listed twice (list each item once)"),
         ("targets: [cp2, cp3]", "targets: cp2", 'targets: "cp2" is not one of: all, cluster'),
         ("pause: true", "pause: yes", 'after.pause: "yes" is neither true nor false'),
-        ("maxUnavailable: 10%", "maxUnavailable: 5", "maxUnavailable: 5 is not a number of nodes or a percentage"),
+        ("maxUnavailable: 10%", "maxUnavailable: 0", "maxUnavailable: 0 is not a number of nodes or a percentage"),
+        ("maxUnavailable: 10%", 'maxFailures: "2"', "without quotes"),
         ("kind: UpgradePlan", "kind: Plan", 'kind: "Plan" is not one of: UpgradePlan'),
         ("apiVersion: upgrade-cp/v1\n", "", "plan: missing required field: apiVersion"),
         ("  to: v1.35.4", "  to: 1.35.4", 'hops[0].to: "1.35.4" is not a version such as v1.35.4'),
@@ -108,3 +109,9 @@ def test_an_unsafe_plan_can_be_read_but_not_loaded(three: str) -> None:
 @pytest.mark.parametrize("text", ["- a\n", "a\n", "{}\n", "null\n", "[]\n", "1\n"])
 def test_a_file_that_is_no_plan_is_refused(text: str) -> None:
     assert _refusal(text).message.startswith("p.yaml:1:1: plan: ")
+
+
+def test_a_number_of_nodes_needs_no_quotes(three):
+    bare, quoted = (three.replace("maxUnavailable: 10%", f"maxUnavailable: {text}") for text in ("6", '"6"'))
+    assert bare != three
+    assert load_unchecked(bare.encode(), "p.yaml") == load_unchecked(quoted.encode(), "p.yaml")

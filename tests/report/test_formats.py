@@ -7,6 +7,7 @@ import re
 from base64 import b64encode
 from dataclasses import replace
 from hashlib import sha256
+from importlib import resources
 
 import pytest
 
@@ -15,6 +16,7 @@ from kubectl_upgrade.planfile.plan import Waiver
 from kubectl_upgrade.report.as_html import html_of
 from kubectl_upgrade.report.as_json import json_of
 from kubectl_upgrade.report.as_markdown import block, markdown_of, plain
+from kubectl_upgrade.report.timeline import LEGEND
 from tests.support import golden
 from tests.support.html import Seen
 from tests.support.simulated_runs import SimulatedRun
@@ -94,3 +96,10 @@ def test_text_cannot_close_its_code_block() -> None:
 )
 def test_durations_are_readable(seconds: float, original: str) -> None:
     assert duration(seconds) == original
+
+
+def test_the_legend_explains_every_colour_of_the_timeline():
+    style = (resources.files("kubectl_upgrade.report") / "report.css").read_text()
+    filled = set(re.findall(r"^(?:rect)?\.(\w+) \{ fill:", style, re.MULTILINE))
+    assert filled == {kind for kind, _ in LEGEND}
+    assert filled <= set(re.findall(r"\.(\w+) \{[^}]*background:", style))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.rules import needed_images, unknown_images
+from kubectl_upgrade.rules import known_minors, needed_images, unknown_images
 from tests.support.sample_facts import sample_facts
 
 TO = Version.parse("v1.35.4")
@@ -48,3 +48,12 @@ def test_images_follow_the_clusters_configuration() -> None:
     bare = replace(mirror, dns_disabled=True, proxy_disabled=True)
     assert not [image for image in needed_images(bare, TO) if "dns" in image or "proxy" in image]
     assert unknown_images(bare, TO) == ()
+
+
+def test_the_images_of_every_patch_release_since_v1_33_are_known() -> None:
+    """Up to the newest one that the rules have. Older minors have only some of their patch releases."""
+    config = sample_facts().kubeadm_config
+    for minor in known_minors()[known_minors().index("1.33") :]:
+        unknown = [bool(unknown_images(config, Version.parse(f"v{minor}.{patch}"))) for patch in range(30)]
+        assert not unknown[0], minor
+        assert unknown == sorted(unknown), minor

@@ -38,6 +38,7 @@ def abort(
             help="Skip this node because it is no longer reachable over ssh. Can be repeated.",
         ),
     ] = None,
+    yes: Annotated[bool, typer.Option("--yes", "-y", help="Has no effect: abort never asks for confirmation.")] = False,
 ) -> None:
     """End a stopped run and remove what it left on the cluster: cordons, labels, fences and its lock.
 
@@ -47,6 +48,7 @@ def abort(
     from kubectl_upgrade.engine.cleanup.abort import abort as end
     from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 
+    del yes
     plan = load_plan(file) if file is not None else None
     world = connection.world()
     apply_options = ApplyOptions(who=who(), watch=PlainProgress(world.clock, verbose=False), stop=Stop())

@@ -40,6 +40,7 @@ def explain(
     Does not contact the cluster.
     """
     from kubectl_upgrade.checks import CHECKS
+    from kubectl_upgrade.planfile.plan import DRAIN
     from kubectl_upgrade.planner.stages import STAGES
     from kubectl_upgrade.steps import STEPS
 
@@ -55,6 +56,8 @@ def explain(
         lines = _step(name, STEPS[name])
     elif name in STAGES:
         lines = _stage(name, STAGES[name])
+    elif name == DRAIN and output is Output.TEXT:
+        lines = _drain_waiver()
     else:
         close = get_close_matches(name.lower().replace("_", "-"), known, n=3)
         meant = f"did you mean {' or '.join(close)}? " if close else ""
@@ -107,6 +110,15 @@ def _check(check: Check) -> Iterator[str]:
         )
     yield from _pair("stops", _when(check))
     yield from _pair("waive", _waive(check))
+
+
+def _drain_waiver() -> Iterator[str]:
+    from kubectl_upgrade.planfile.plan import DRAIN, DRAIN_WAIVER
+
+    why = """Kubernetes does not support upgrading a kubelet to another minor version while it runs your pods, so a plan
+    that does so is rejected. For what a drain does, see the step drain-node."""
+    yield from _head(DRAIN, "rule for plans", "A kubelet changes its minor version only on a drained node.", why)
+    yield from _pair("waive", f"add {DRAIN_WAIVER} to the waivers in the plan file")
 
 
 def _read(check: Check) -> str:

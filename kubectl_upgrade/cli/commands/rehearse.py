@@ -17,7 +17,7 @@ import typer
 
 from kubectl_upgrade.cli.plan_file import STDIN, load_plan
 from kubectl_upgrade.cli.terminal.output import ProgressFlag, ProgressForm, notify, print_error
-from kubectl_upgrade.model.errors import StepError, UpgradeError, UsageError, WindowClosedError
+from kubectl_upgrade.model.errors import PlanError, StepError, UpgradeError, UsageError, WindowClosedError
 
 if TYPE_CHECKING:
     from kubectl_upgrade.engine.run_state.events import Watch
@@ -150,7 +150,7 @@ def _write_report(model: ModelCluster, file: Path) -> None:
 async def _sample(model: ModelCluster, planned: list[Fault], show: Show) -> None:
     """Rehearse `plan`, `show` and `apply` on a sample cluster. Faults happen during `apply` only.
 
-    A terminal shows an outline instead of the plan's whole text.
+    The plan's whole text goes to stdout, unless that is a terminal.
     """
     from kubectl_upgrade.cli.commands.plan import print_plan
     from kubectl_upgrade.cli.commands.show import outline
@@ -167,10 +167,9 @@ async def _sample(model: ModelCluster, planned: list[Fault], show: Show) -> None
     print_check_results(checked.check_results)
     plan = plan_upgrade(checked)
     print_plan(plan)
-    if sys.stdout.isatty():
-        notify("$ kubectl upgrade-cp show p.yaml   # shortened")
-        print(outline(plan, write(plan).encode()), file=sys.stderr)
-    else:
+    notify("$ kubectl upgrade-cp show p.yaml   # shortened")
+    print(outline(plan, write(plan).encode()), file=sys.stderr)
+    if not sys.stdout.isatty():
         sys.stdout.write(write(plan))
         sys.stdout.flush()
     notify("$ kubectl upgrade-cp apply p.yaml")
@@ -187,6 +186,7 @@ async def _apply(model: ModelCluster, plan: Plan, planned: list[Fault], show: Sh
     from kubectl_upgrade.simulation.world import simulated_world
 
     faults = Faults(model, planned)
+    _print_windows(model, plan)
     last: UpgradeError | None = None
     for _ in range(_pauses(plan) + _MAX_FAILURES):
         world = simulated_world(model)
@@ -197,7 +197,10 @@ async def _apply(model: ModelCluster, plan: Plan, planned: list[Fault], show: Sh
         except ClientKilled:
             notify("the client was killed; rehearsing the next apply")
         except UpgradeError as error:
-            if last is not None and str(error) == str(last):
+            repeated = last is not None and str(error) == str(last)
+            if isinstance(error, PlanError) or (repeated and not planned):
+                raise  # another apply would end in the same way
+            if repeated:
                 notify("error: same as in the previous apply")
             else:
                 print_error(error)
@@ -211,6 +214,16 @@ async def _apply(model: ModelCluster, plan: Plan, planned: list[Fault], show: Sh
             print_rehearsal_result(plan, history)
             return
     raise last or StepError("the client was killed in every apply", fix="rehearse with fewer `times=`")
+
+
+def _print_windows(model: ModelCluster, plan: Plan) -> None:
+    """Name each maintenance window, because a rehearsal that fits into it would not show it otherwise."""
+    windows = dict.fromkeys(str(stage.window) for hop in plan.hops for stage in hop.stages if stage.window)
+    for window in windows:
+        notify(
+            f"maintenance window {window}: the simulated clock starts on {model.epoch:%a %Y-%m-%d %H:%M} UTC, and "
+            "skips ahead if a node has to wait for the window"
+        )
 
 
 def _pauses(plan: Plan) -> int:

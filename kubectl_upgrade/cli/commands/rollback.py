@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Collection
+from datetime import date
 from pathlib import Path
+from shlex import quote
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -19,7 +22,7 @@ from kubectl_upgrade.cli.terminal.findings import print_check_results
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.engine.run_state.api_reachable import require_api
-from kubectl_upgrade.model.errors import PreflightError, UsageError
+from kubectl_upgrade.model.errors import PreflightError, UpgradeError, UsageError
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.planner.options import Options
 
@@ -100,10 +103,28 @@ def rollback(
     stops = write_plan(found.plan, output, "rollback", blockers=len(blockers(found.check_results)))
     print_hooks(found.plan, {})
     if stops:
+        blocked = {result.check for result in blockers(found.check_results)}
+        flags = earlier_waivers(found.backup.name[:8], blocked, world.clock.now().date())
         raise PreflightError(
             f"the rollback has {several(stops, 'blocker')} (see above); the plan was written for review only",
-            fix="fix the problems, or use --waive where the check allows it, then run rollback again",
+            fix="fix the problems, or use --waive where the check allows it, then run rollback again"
+            + (f"\n      to repeat the waivers of the upgrade, add: {' '.join(flags)}" if flags else ""),
         )
+
+
+def earlier_waivers(short_run_id: str, checks: Collection[str], today: date) -> list[str]:
+    """`--waive` flags for those of the checks that a run has waived. Empty if this machine has no record of the run."""
+    from kubectl_upgrade.planfile.read import load_unchecked
+    from kubectl_upgrade.world.state import default_root
+    from kubectl_upgrade.world.stored_runs import chosen_run, stored_runs
+
+    try:
+        text = chosen_run(stored_runs(default_root()), short_run_id).plan_text
+        waivers = [waiver for waiver in load_unchecked(text.encode(), "plan").waivers if waiver.check in checks]
+    except UpgradeError:
+        return []
+    days = (waiver.until if waiver.until >= today.isoformat() else "YYYY-MM-DD" for waiver in waivers)
+    return [f"--waive {quote(f'{one.check}={one.reason}@until={day}')}" for one, day in zip(waivers, days, strict=True)]
 
 
 async def _planned(world: World, options: Options, short_run_id: str) -> PlannedRollback:

@@ -132,7 +132,13 @@ def waivers_of(words: list[str] | None, until: str, *, force: bool) -> tuple[Wai
 
 def _reason(word: str, name: str, reason: str) -> str:
     from kubectl_upgrade.checks import CHECKS
+    from kubectl_upgrade.planfile.plan import DRAIN, DRAIN_WAIVER
 
+    if name == DRAIN:
+        raise UsageError(
+            f"--waive {DRAIN} would have no effect, because `plan` always drains a node for a minor upgrade",
+            fix=f"remove the drain steps from the plan file, and add {DRAIN_WAIVER} to its waivers",
+        )
     check = CHECKS.get(name)
     if check is None or check.mandatory:
         names = [key for key, known in CHECKS.items() if known.waivable]

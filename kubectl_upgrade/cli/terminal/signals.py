@@ -92,13 +92,15 @@ async def _print_waits() -> None:
             notify(_line(late, now))
             said, at = first.what, now
         elif first.what == said and first.ends and now - at >= _AGAIN_SECONDS:
-            notify(f"still waiting; timeout in {duration(max(0.0, first.ends - now))}")
+            notify(f"{first.what} (for {duration(now - first.began)}; timeout in {duration(max(0, first.ends - now))})")
             at = now
 
 
 def _line(late: list[Wait], now: float) -> str:
     """A message about the oldest wait, with the number of the others."""
     first, others = late[0], len({wait.what for wait in late}) - 1
+    if first.routine and now - first.late < _NEWS_SECONDS:
+        return f"{first.what}{f' and {others} more' if others else ''} ..."
     also = f", and for {others} more" if others else ""
     ends = f", timeout at {_time_of_day(first.ends - now)}" if first.ends else ""
     return f"{first.what}{also} (since {_time_of_day(first.began - now)}{ends} UTC)"

@@ -79,7 +79,9 @@ def _outcome_lines(plan: Plan, history: History) -> Iterator[str]:
     finished = len(history.nodes_done(plan) & planned)
     nodes = (f"{finished} of " if finished < len(planned) else "") + several(len(planned), "node")
     rollouts = f" and {several(len(plan.managed), 'group')} of Machines" if plan.managed else ""
-    done = f"{verb} {nodes}{rollouts} in {duration(history.total_seconds)}."
+    took = duration(history.total_seconds)
+    took = f"; this client took the run over and worked for {took}" if history.shared else f" in {took}"
+    done = f"{verb} {nodes}{rollouts}{took}."
     if history.health is None:
         yield f"{done} The final health check of the workloads was done by another client."
     elif history.health["not_healthy"]:

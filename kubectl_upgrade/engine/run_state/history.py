@@ -67,6 +67,9 @@ class JournalState:
     """the text of that plan; `abort` needs it even if the file was deleted"""
     total_seconds: float = 0
     """of all applies, without the time between them"""
+    shared: bool = False
+    """other clients have done a part of the run, whose time this journal lacks"""
+    _applies: int = 0
     _last_at: datetime | None = None
     _in_steps: Counter[str] = field(default_factory=Counter)
     """unfinished target → seconds in its steps so far"""
@@ -123,7 +126,11 @@ class JournalState:
         match entry["event"]:
             case "run-begins":
                 self.digest, self.plan = entry["subject"], entry["plan"]
+            case "apply-begins":
+                self._applies += 1
             case "takes-over":
+                # each apply of a campaign raises the epoch by one, also on the same machine
+                self.shared |= self._applies <= 1 or int(entry["subject"]) > self.epoch + 1
                 self.epoch = max(self.epoch, int(entry["subject"]))
             case "run-ending":
                 self.ending = entry["subject"]

@@ -120,7 +120,7 @@ async def retry_ssh(
     """Retry an idempotent call to a node while ssh cannot connect, because the node may be booting.
 
     `lost` is called on the first failure. On timeout, raises the last error. `expected` is a known reason for the node
-    to be unreachable, which is printed before the error from ssh.
+    to be unreachable, which is shown instead of the error from ssh while waiting.
     """
     end = clock.monotonic() + limit_seconds
     with trying(limit_seconds) as tries:
@@ -132,7 +132,7 @@ async def retry_ssh(
                     raise
                 if not tries.what:
                     lost(error)
-                tries.what = f"{expected}: {error.message}" if expected else error.message
+                tries.what = expected or error.message
             await clock.sleep(2.0)
 
 

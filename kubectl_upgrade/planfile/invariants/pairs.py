@@ -13,7 +13,7 @@ from kubectl_upgrade.planfile.invariants.resolved_plan import (
     ResolvedPlan,
     ResolvedStage,
 )
-from kubectl_upgrade.planfile.plan import DRAIN
+from kubectl_upgrade.planfile.plan import DRAIN, DRAIN_WAIVER
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import InstallKubelet
 from kubectl_upgrade.steps.control_plane import ReplaceControlPlane, ReplaceStaticPods
@@ -96,7 +96,8 @@ def kubelets_change_on_drained_nodes(resolved: ResolvedPlan) -> Iterator[Problem
                     message = (
                         f"{step.NAME} changes a kubelet from {line} to {hop.hop.to.line} on a node that is not drained"
                     )
-                    yield Problem(stage.at(index), message, f"add drain-node before it, or waive `{DRAIN}`")
+                    fix = f"add drain-node before it, or add {DRAIN_WAIVER} to the plan's waivers"
+                    yield Problem(stage.at(index), message, fix)
 
 
 def _runs_already(stage: ResolvedStage, index: int) -> bool:
