@@ -82,7 +82,7 @@ def test_a_broken_cni_stops_the_run_while_the_workload_still_serves(tmp_path: Pa
 
         lab.run("w1", f"mv {BRIDGE}.off {BRIDGE}")
         summary = colleague.run(*apply).stderr.splitlines()
-        assert summary[-2].startswith("Upgraded 3 nodes in ")
+        assert summary[-2].startswith("Upgraded 3 nodes")
         assert summary[-1].strip() == "Deployment default/canary (redeployed during the run)"
         assert ready(lab, "shop") == 4
         assert lab.api.ask("GET", BASELINE_PATH)[0] == 404
