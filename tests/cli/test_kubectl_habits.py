@@ -17,6 +17,7 @@ from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
+from tests.support import golden
 
 PLAN = Path(__file__).parents[2] / "plans" / "three-control-planes.yaml"
 REHEARSAL = "REHEARSAL: nothing was changed"
@@ -56,24 +57,24 @@ def test_a_dash_is_stdin(command):
 @pytest.mark.parametrize(
     ("words", "message"),
     [
-        (("apply", "p.yaml", "--dry-run"), "`show PLAN` prints what would run on each node, `diff PLAN`"),
-        (("apply", "p.yaml", "--canary", "1"), "No such option: --canary. It is a flag of `plan` and `rollback`."),
-        (("apply", "-v", "p.yaml"), "--verbose shows the output of scripts on the nodes"),
-        (("plan", "v1.35", "--to", "v1.36"), "both v1.35 and --to v1.36 name a target version"),
-        (("plan", "p.yaml"), "neither a version like"),
-        (("plan", "-o", "yaml"), "-o names the plan's file -> use -o p.yaml, or -o ./yaml"),
-        (("plan", "-o", "/nowhere/p.yaml"), "this file cannot be written"),
+        (("apply", "p.yaml", "--dry-run"), "prints"),
+        (("apply", "p.yaml", "--canary", "1"), "--canary"),
+        (("apply", "-v", "p.yaml"), "--verbose"),
+        (("plan", "v1.35", "--to", "v1.36"), "--to"),
+        (("plan", "p.yaml"), "neither"),
+        (("plan", "-o", "yaml"), "-o"),
+        (("plan", "-o", "/nowhere/p.yaml"), "written"),
     ],
 )
 def test_a_wrong_flag_suggests_the_right_one(words, message):
     out, output = _run(*words, code=2)
-    assert message in output
+    golden.check(output, message)
     assert out == ""
 
 
 def test_a_version_needs_no_flag():
     _, output = _run("plan", "v1.35", "--kubeconfig", "/nowhere", code=6)
-    assert "there is no such file" in output
+    golden.check(output)
 
 
 def test_a_failed_plan_keeps_the_existing_file(tmp_path):
@@ -110,18 +111,18 @@ def test_a_blocked_plan_is_valid_with_a_warning(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("text", "message"),
+    "text",
     [
-        ("", "did `plan` fail? -> plan again with `kubectl upgrade-cp plan -o FILE`"),
-        ("apiVersion: v1\nkind: Config\nclusters: []\n", "is a kubeconfig, not a plan -> specify a file that"),
-        ("apiVersion: apps/v1\nkind: Deployment\n", 'is of kind "Deployment", not a plan'),
+        "",
+        "apiVersion: v1\nkind: Config\nclusters: []\n",
+        "apiVersion: apps/v1\nkind: Deployment\n",
     ],
 )
-def test_a_file_that_is_no_plan_is_recognised(text, message, tmp_path):
+def test_a_file_that_is_no_plan_is_recognised(text, tmp_path):
     file = tmp_path / "p.yaml"
     file.write_text(text)
     for command in ("show", "validate"):
-        assert message in _run(command, str(file), code=3)[1]
+        golden.check(_run(command, str(file), code=3)[1])
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
@@ -133,8 +134,8 @@ def test_a_plan_saved_on_windows_has_the_same_digest(encoding):
 def test_a_simulated_run_is_marked_as_one(tmp_path):
     page = tmp_path / "r.html"
     output = " ".join(_run("rehearse", "--pace", "0", str(PLAN), "--report", str(page))[0].split())
-    assert output.startswith("REHEARSAL on a simulated copy of the plan's cluster")
-    assert "invented workloads; `prepare` forecasts the effect on your real ones Only the nodes" in output[:200]
+    golden.check(output.splitlines()[0])
+    golden.check(output[:200])
     apply = f"kubectl upgrade-cp apply {PLAN} --digest {digest(load_checked(PLAN.read_bytes(), 'p'))}"
     assert output.endswith(f"{REHEARSAL}. Next: kubectl upgrade-cp prepare {PLAN} {apply}")
     assert re.findall(r"(\w+)(?: [0-9.]+){6}", output) == ["cluster", "cp1", "cp2", "cp3", "w1", "w2", "w3"]
@@ -199,7 +200,7 @@ def test_an_unknown_kubeconfig_name_lists_the_known_ones(kind, tmp_path):
     entries = {f"{one}s": [{"name": f"the-{one}", one: {}}] for one in ("context", "cluster", "user")}
     file.write_text(json.dumps(entries))
     _, output = _run("status", "--kubeconfig", str(file), f"--{kind}", "nope", code=6)
-    assert f"-> choose one of these with --{kind}: the-{kind}" in output
+    golden.check(output, kind)
 
 
 def test_a_label_selector_may_look_like_an_argument():

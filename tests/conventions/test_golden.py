@@ -102,6 +102,7 @@ def test_concurrent_updates_lose_nothing(tmp_path):
     ("text", "expected"),
     [
         ("run 0123abcd, sha256:" + "5e" * 32, "run <id>, sha256:<id>"),
+        ("shop/web-1b0bb9e04-b8213f, md-0", "shop/web-<id>-<id>, md-0"),
         ("2026-12-26T10:00:01Z", "<date>T<time>Z"),
         ("1.5 s, 2 min 3 s, 1h30m", "<duration>, <duration>, 1h30m"),
         ("127.0.0.1:40123 127.0.0.1:6443", "127.0.0.1:<port> 127.0.0.1:6443"),

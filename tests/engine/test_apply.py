@@ -13,6 +13,7 @@ from kubectl_upgrade.planfile.plan import PreflightEntry
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.sample import from_plan, sample
+from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded, leftovers
 from tests.support.sample_facts import waivers
 
@@ -143,7 +144,7 @@ async def test_a_plan_is_refused_that_only_planning_could_block(operator: Operat
     plan = await operator.plan()
     found = PreflightEntry(check="configured-paths", result="blocker", node="cp1", message="etcd's data is in /data")
     blocked = replace(plan, preflight=(found,))
-    with pytest.raises(PreflightError, match="configured-paths: cp1: etcd's data is in /data"):
+    with golden.raises(PreflightError, "cp1", "configured-paths", "/data"):
         await operator.apply(blocked)
     assert not operator.model.trace
     await operator.apply(replace(blocked, waivers=waivers("configured-paths")))

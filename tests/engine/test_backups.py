@@ -12,6 +12,7 @@ from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import PlanError, StepError, StoppedError, UsageError
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.world.backup_directory import BackupDirectory
+from tests.support import golden
 from tests.support.backups import NODES, apply_with_backups, assert_copied
 from tests.support.operator import Operator, changed_nodes
 
@@ -22,10 +23,7 @@ async def test_backups_stay_on_every_control_plane_and_are_reported(operator: Op
     name = f"{history.journal.run[:8]}-v1.35.4"
     assert {node.name for node in operator.model.nodes.values() if name in node.backups} == set(NODES)
     (line,) = kept_backups(plan, history, history.journal.run)
-    assert line == (
-        f"backups of etcd and /etc/kubernetes stay on cp1, cp2, cp3: /var/backups/upgrade-cp/{name} on each; "
-        "they hold every Secret of the cluster; `kubectl upgrade-cp backups` lists and deletes them"
-    )
+    golden.check(line, name, "cp1", "cp2")
     prepared = {"apt-fetch-packages", "pull-images", "take-pod-baseline", "try-control-plane", "try-kubelet"}
     prepared.add("forecast-drains")
     first = [record.action for record in operator.model.trace if record.action not in prepared][:4]
@@ -72,20 +70,18 @@ async def test_a_copy_with_a_wrong_checksum_is_refused(operator: Operator, tmp_p
         await operator.apply(plan)
     ((name, files),) = operator.model.nodes["cp2"].backups.items()
     files["etcd.db"] += b"more"
-    with pytest.raises(
-        StepError, match=r"cp2: the downloaded etcd\.db has sha256 \w{64}, but the node recorded \w{64}"
-    ):
+    with golden.raises(StepError, "cp2", "etcd.db", "sha256"):
         await apply_with_backups(operator, plan, tmp_path)
     assert not (tmp_path / f"sample-{name}" / "cp2" / "SHA256SUMS").exists()
     del files["etcd.db"]
-    with pytest.raises(StepError, match=r"cp2 has no backup for v1\.35\.4"):
+    with golden.raises(StepError, "cp2", "v1.35.4"):
         await apply_with_backups(operator, plan, tmp_path)
 
 
 def test_a_folder_that_cannot_be_written_is_refused_before_the_run(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
     for path in (tmp_path / "file", tmp_path / "file" / "below"):
-        with pytest.raises(UsageError, match="cannot write backups to"):
+        with golden.raises(UsageError):
             BackupDirectory.at(path)
 
 
@@ -115,7 +111,7 @@ async def test_drift_on_a_node_with_only_a_backup_is_refused(operator: Operator,
     assert fence is not None
     taken = fence.run if journal_lost else ""
     operator.model.nodes["cp2"].repository = "v1.35"
-    with pytest.raises(PlanError, match=r"controlPlanes\[cp2\]\.repository: was v1\.34, is v1\.35"):
+    with golden.raises(PlanError, "cp2", "controlPlanes", "v1.34"):
         await operator.apply(plan, taken)
     operator.model.nodes["cp2"].repository = "v1.34"
     operator.limits = Limits()

@@ -22,6 +22,7 @@ from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.resilience.world import cluster
+from tests.support import golden
 from tests.support.campaigns import KILLED, Scheduler, fails, scheduler
 from tests.support.operator import Operator, assert_upgraded, changed_nodes, leftovers
 
@@ -56,7 +57,7 @@ async def test_a_finished_reboot_is_not_repeated_even_after_another_campaign() -
     once = job.started("reboot-node")
     assert set(once) == {"cp1", "w1"}
     assert (await job.apply(), job.started("reboot-node")) == (0, once)
-    assert "already done in campaign jan" in str(job.error)
+    golden.check(str(job.error))
     assert (await job.apply(name="feb"), job.started("reboot-node")) == (0, once + once)
     assert (await job.apply(), job.started("reboot-node")) == (0, once + once)
     assert [(await job.standing(name)).campaign for name in ("jan", "")] == ["jan", "feb"]
@@ -174,10 +175,10 @@ async def test_a_refused_abort_leaves_the_run_to_its_campaign() -> None:
     job.model.faults.add(Fault(kind="client-kill", action="kubeadm-apply", phase="etcd"))
     assert await job.apply() == KILLED
     operator = Operator(job.model)
-    with pytest.raises(StepError, match="is still running on cp1") as refused:
+    with golden.raises(StepError, "cp1") as refused:
         await operator.abort(run=await operator.run_id(), plan=job.plan)
     assert await job.apply() == 0
-    assert "campaign jan can continue the run" in refused.value.fix
+    golden.check(refused.value.fix)
     assert_upgraded(job.model)
 
 
@@ -269,7 +270,7 @@ async def test_a_forged_or_damaged_result_changes_nothing() -> None:
     }
     await api.create(LOCK_COLLECTION, {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": metadata})
     assert await job.apply() == 3
-    assert "not at v1.35.4: cp1 (v1.34.4), w1 (v1.34.4)" in str(job.error)
+    golden.check(str(job.error), "cp1", "w1", "v1.35.4")
     await api.patch(RESULTS_PATH, {"metadata": {"annotations": {"upgrade-cp/results": "[1]"}}})
     assert (await job.apply(), job.model.trace) == (3, [])
 

@@ -21,6 +21,7 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.store import DEPLOYMENTS
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.resilience.world import state_of
+from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded, when_step_begins
 from tests.support.rollback import BY_KUBEADM, FROM, OPTIONS, TO, rollback_plan, upgraded
 
@@ -83,7 +84,7 @@ async def test_settings_that_were_restored_are_compared_from_then_on():
         await operator.apply(rollback)
     operator.model.configuration.repository = "mirror.example.org/k8s"
     operator.model.publish_configuration()
-    with pytest.raises(PlanError, match=r"imageRepository: was registry.k8s.io, is mirror.example.org/k8s"):
+    with golden.raises(PlanError, "imageRepository", "registry.k8s.io", "mirror.example.org/k8s"):
         await operator.apply(rollback)
 
 
@@ -132,7 +133,7 @@ async def test_no_control_plane_goes_back_while_a_newer_kubelet_lies_on_a_disk()
         operator.model.nodes["w1"].packages["kubelet"] = operator.model.nodes["cp1"].packages["kubelet"]
 
     when_step_begins(operator, "w2", "unmark-node", install)
-    with pytest.raises(StepError, match=rf"while kubelets are newer: w1 \({TO} is installed\)"):
+    with golden.raises(StepError, TO, "w1"):
         await operator.apply(rollback)
     actions = {record.action for record in operator.model.trace[begun:]}
     assert not actions & {"allow-etcd-downgrade", "restore-control-plane"}
@@ -183,7 +184,5 @@ async def test_coredns_keeps_its_resources():
     with pytest.raises(StoppedError):
         await operator.apply(await operator.plan(TO))
     assert container["resources"] == own
-    assert any(
-        line.startswith("the API settings that the plan preserves have their") for line in await operator.abort()
-    )
+    golden.check_lines(await operator.abort(), "preserves")
     assert container["resources"] == own

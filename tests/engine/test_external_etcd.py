@@ -16,6 +16,7 @@ from kubectl_upgrade.simulation.restarts import reboot
 from kubectl_upgrade.simulation.sample import from_plan, sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.resilience.world import state_of
+from tests.support import golden
 from tests.support.backups import apply_with_backups, assert_copied
 from tests.support.external_etcd import with_external_etcd
 from tests.support.operator import Operator, when_step_begins
@@ -64,7 +65,7 @@ async def test_there_is_no_rollback_to_a_stacked_etcd_that_was_moved_out():
     await operator.apply(await operator.plan(TO))
     (saved,) = operator.model.nodes["cp2"].saved_states.values()
     saved.manifests["etcd"] = ("registry.k8s.io/etcd:3.6.8-0", "", "")
-    with pytest.raises(PreflightError, match="etcd is external now, but was stacked when cp2 made the backup"):
+    with golden.raises(PreflightError, "cp2"):
         await rollback_plan(operator)
 
 
@@ -101,9 +102,7 @@ async def test_workers_with_members_are_rebooted_one_at_a_time():
     assert {node.boots for node in operator.model.nodes.values()} == {2}
     (hop,) = plan.hops
     together = replace(hop, stages=(*hop.stages[:-1], replace(hop.stages[-1], max_unavailable="2")))
-    with pytest.raises(
-        PlanError, match="reboot-node runs on several nodes of workers-2 at once, but these nodes run etcd members"
-    ):
+    with golden.raises(PlanError, "reboot-node", "workers-2"):
         checked(replace(plan, hops=(together,)))
 
 
@@ -117,7 +116,7 @@ async def test_a_worker_does_not_reboot_while_another_member_is_down():
         reboot(operator.model, other)
 
     when_step_begins(operator, "w1", "reboot-node", fail)
-    with pytest.raises(StepError, match="etcd would lose its quorum without this node"):
+    with golden.raises(StepError):
         await operator.apply(plan)
     assert operator.model.nodes["w1"].boots == 1
     await asyncio.sleep(1000)

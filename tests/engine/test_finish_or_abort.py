@@ -17,6 +17,7 @@ from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.restarts import leave
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
+from tests.support import golden
 from tests.support.drains import upgraded_workers
 from tests.support.operator import (
     Operator,
@@ -40,7 +41,7 @@ async def test_a_worker_that_leaves_in_the_middle_is_skipped(operator: Operator,
     when_step_begins(operator, "w2", step, lambda: leave(operator.model, operator.model.nodes["w2"]))
     await operator.apply(plan)
     assert await leftovers(operator.model) == []
-    assert "w2 has left the cluster: skipped" in [e.line for e in operator.events if isinstance(e, Note)]
+    golden.check_lines([e.line for e in operator.events if isinstance(e, Note)], "w2", "skipped")
     assert_upgraded(operator.model)
 
 
@@ -65,7 +66,7 @@ async def test_abort_cleans_up_and_a_new_plan_completes_the_upgrade(operator: Op
     await _stop_at(operator, await operator.plan(), "cp2", "kubeadm-node")
     notes = await operator.abort()
     assert await leftovers(operator.model) == []
-    assert "to finish the upgrade: kubectl upgrade-cp plan --to v1.35.4 -o upgrade.yaml" in notes
+    golden.check_lines(notes, "--to", "v1.35.4")
     again = await operator.plan()
     assert "blocker" not in {entry.result for entry in again.preflight}
     await operator.apply(again)
@@ -106,7 +107,7 @@ async def test_abort_refuses_while_an_action_runs(operator: Operator, action: st
     operator.model.faults.add(Fault(kind="client-kill", action=action, phase=phase))
     with pytest.raises(ClientKilled):
         await operator.apply(plan)
-    with pytest.raises(StepError, match=r"is still running on cp1; nothing was changed"):
+    with golden.raises(StepError, "cp1"):
         await operator.abort()
     await operator.apply(plan)
 
@@ -175,7 +176,7 @@ async def test_an_unexpected_error_in_one_step_stops_the_run(operator: Operator)
 
     plan = await operator.plan()
     when_step_begins(operator, "w1", "wait-node", burst)
-    with pytest.raises(OSError, match="too many open files"):
+    with golden.raises(OSError):
         await operator.apply(plan)
     assert changed_nodes(operator.model) == {"cp1", "cp2", "cp3", "w1", "w2"}, "w2 has prepared"
     assert upgraded_workers(operator) == {"w1"}
@@ -191,7 +192,7 @@ async def test_upgraded_nodes_that_become_not_ready_stop_the_rollout(operator: O
         node.heartbeat_lost = float("-inf")
 
     when_step_begins(operator, "w2", "drain-node", die)
-    with pytest.raises(StepError, match=r"healthy before starting w3.*not Ready after the upgrade: w1"):
+    with golden.raises(StepError, "w3", "w1"):
         await operator.apply(plan)
     assert changed_nodes(operator.model) == {"cp1", "cp2", "cp3", "w1", "w2", "w3"}, "w3 has prepared"
     assert upgraded_workers(operator) == {"w1", "w2"}
@@ -229,7 +230,7 @@ async def test_a_control_plane_that_does_not_answer_is_not_called_drift(operator
     plan = await operator.plan()
     await _stop_at(operator, plan, "cp2", "kubeadm-node")
     operator.model.nodes["cp3"].up = False
-    with pytest.raises(AccessError, match="cannot compare the cluster with the plan"):
+    with golden.raises(AccessError):
         await operator.apply(plan)
 
 

@@ -17,6 +17,7 @@ from kubectl_upgrade.planning import plan_rollback
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
+from tests.support import golden
 from tests.support.drains import WAIVED, add_budget, add_workload, delete_budget
 from tests.support.hooks import AFTER_DRAIN, AFTER_UNCORDON, BEFORE_DRAIN, BEFORE_UNCORDON, HOOKS, MOMENTS
 from tests.support.operator import Operator, assert_upgraded, leftovers, when_step_begins
@@ -69,7 +70,7 @@ async def test_a_plan_is_refused_where_its_hooks_are_not() -> None:
     plan = await planned(operator)
     for hooks in ({}, {**HOOKS, AFTER_UNCORDON: HOOKS[BEFORE_DRAIN]}):
         operator.hooks = hooks
-        with pytest.raises(PlanError, match="this machine has no such file"):
+        with golden.raises(PlanError):
             await operator.apply(plan)
     assert await leftovers(operator.model) == []
     assert operator.model.trace == []
@@ -93,7 +94,7 @@ async def test_whoever_takes_a_run_over_needs_its_hooks() -> None:
     await operator.plan_and_crash(Fault(kind="client-kill", node="w1", action="replace-kubelet", moment=""), plan)
     successor, run = operator.successor(), await operator.run_id()
     successor.hooks = {}
-    with pytest.raises(PlanError, match="this machine has no such file"):
+    with golden.raises(PlanError):
         await successor.apply(plan, run)
     successor.hooks = HOOKS
     await successor.apply(plan, run)
@@ -107,7 +108,7 @@ async def test_a_failing_hook_stops_the_run_before_the_next_node(name: str, *, c
     operator = with_hooks()
     plan = await planned(operator)
     operator.model.faults.add(Fault(kind="hook-fails", node="w1", action=name, exit_code=7, text="no change number"))
-    with pytest.raises(StepError, match=rf"(?s)w1/{name}: your hook {name} exited 7.*no change number") as failed:
+    with golden.raises(StepError, name, "w1/") as failed:
         await operator.apply(plan)
     assert f"v1.35.4_workers_w1_{name}.txt" in failed.value.fix
     assert ("w1: cordoned" in await leftovers(operator.model)) is cordoned
@@ -121,7 +122,7 @@ async def test_failing_hooks_count_against_max_failures() -> None:
     operator = with_hooks(workers=3)
     plan = await planned(operator, replace(OPTIONS, pool_options=PoolOptions(max_failures=1)))
     operator.model.faults.add(Fault(kind="hook-fails", node="w1", action=BEFORE_DRAIN))
-    with pytest.raises(StepError, match="1 of 3 targets of workers failed, 2 are done"):
+    with golden.raises(StepError):
         await operator.apply(plan)
 
 
@@ -142,7 +143,7 @@ async def test_a_node_that_cannot_be_drained_is_given_back_by_a_hook() -> None:
     add_budget(operator.model, "solo", 0)
     options = replace(OPTIONS, pool_options=PoolOptions(on_drain_timeout="skip-node"))
     plan = await planned(operator, replace(options, waivers=WAIVED))
-    with pytest.raises(StepError, match="1 workers were skipped"):
+    with golden.raises(StepError):
         await operator.apply(plan)
     assert calls(operator) == [BEFORE_DRAIN, AFTER_UNCORDON]
     assert calls(operator, "w2") == list(MOMENTS)
@@ -159,7 +160,7 @@ async def test_no_other_node_comes_next_when_that_hook_fails() -> None:
     options = replace(OPTIONS, pool_options=PoolOptions(on_drain_timeout="skip-node"), waivers=WAIVED)
     plan = await planned(operator, options)
     operator.model.faults.add(Fault(kind="hook-fails", node="w1", action=AFTER_UNCORDON))
-    with pytest.raises(StepError, match=r"(?s)drain of w1.*your hook after-uncordon exited 1"):
+    with golden.raises(StepError, "w1", "after-uncordon"):
         await operator.apply(plan)
     assert calls(operator, "w2") == []
 
@@ -184,7 +185,7 @@ async def test_an_abort_runs_the_hooks_of_what_it_undoes() -> None:
     assert calls(operator)[-2:] == [BEFORE_UNCORDON, AFTER_UNCORDON]
     assert calls(operator, "w2") == []
     assert "your hook before-uncordon exited 1" in told
-    assert "run this hook manually" in told
+    golden.check_lines(told, "manually")
     assert await leftovers(operator.model) == []
 
 
@@ -192,12 +193,12 @@ async def test_an_abort_brings_no_dead_node_back_to_service() -> None:
     operator = with_hooks()
     operator.model.faults.add(Fault(kind="node-stays-away", node="w1", action="reboot-node", seconds=7200))
     plan = await planned(operator, replace(OPTIONS, maintenance=Maintenance(reboot="always")))
-    with pytest.raises(StepError, match=r"w1 is still unreachable .* after its reboot"):
+    with golden.raises(StepError, "w1"):
         await operator.apply(plan)
     told = "\n".join(await operator.abort("w1"))
     assert calls(operator) == [BEFORE_DRAIN, AFTER_DRAIN]
     for name in (BEFORE_UNCORDON, AFTER_UNCORDON):
-        assert f"w1 is not Ready: run your hook {name} manually when it is back" in told
+        golden.check_lines(told, name, "w1")
 
 
 async def test_a_rollback_has_its_hooks() -> None:

@@ -8,6 +8,7 @@ from kubectl_upgrade.checks import blockers
 from kubectl_upgrade.planning import plan_rollback
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
+from tests.support import golden
 from tests.support.operator import Operator
 from tests.support.rollback import BY_KUBEADM, FROM, OPTIONS, TO
 
@@ -26,4 +27,4 @@ async def test_edits_are_kept_unless_the_target_refuses_them(options):
     assert await rollback_blockers() == ()
     manager.by_hand = ["--v=5"]
     (blocker,) = await rollback_blockers()
-    assert "since the upgrade: --v" in str(blocker)
+    golden.check(str(blocker), "--v")

@@ -25,6 +25,7 @@ from kubectl_upgrade.simulation.restarts import cut
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.store import locate
 from kubectl_upgrade.simulation.world import simulated_world
+from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded, leftovers
 
 
@@ -54,22 +55,18 @@ async def test_leftovers_on_an_unreachable_worker_block_new_runs_until_they_are_
     run = (await operator.run_id())[:8]
     w1.cut_until = float("inf")
     notes = await operator.abort("w1")
-    assert any(
-        f"w1 was left alone; this run's files remain in /var/lib/upgrade-cp there. If it comes back: kubectl "
-        f"upgrade-cp abort --run {run} PLAN" in note
-        for note in notes
-    )
+    golden.check_lines(notes, run, "--run", "w1")
     w1.cut_until = 0
     left = ["w1: fence", "w1: units", "w1: bundle"]
     assert await leftovers(model) == left
     plan, done = await operator.plan(), len(model.trace)
-    with pytest.raises(PreflightError, match=rf"w1: is fenced by run {run} .*`kubectl upgrade-cp abort --run {run} P"):
+    with golden.raises(PreflightError, run, "--run", "w1"):
         await operator.apply(plan)
     assert (await leftovers(model), len(model.trace)) == (left, done)
     shown = await status_of(simulated_world(model))
     assert (shown.run[:8], [node.name for node in shown.nodes if node.run]) == (run, ["w1"])
     assert f"kubectl upgrade-cp abort --run {run} PLAN" in shown.next
-    with pytest.raises(UsageError, match="there is no run 00000000"):
+    with golden.raises(UsageError, "00000000"):
         await operator.abort(run="0" * 8, plan=plan)
     await operator.abort(run=run, plan=plan)
     assert await leftovers(model) == []
@@ -138,7 +135,7 @@ async def test_an_abort_refuses_another_plan_than_the_runs(*, lost: bool) -> Non
         ((stored,),) = operator.model.folder.runs.values()
         stored.entries.clear()
     other = replace(plan, pools=(replace(plan.pools[0], nodes=plan.pools[0].nodes[1:]),))
-    with pytest.raises(PlanError, match="was started with a different plan"):
+    with golden.raises(PlanError):
         await operator.abort(plan=other)
     await operator.abort(plan=plan)
     assert await leftovers(operator.model) == []
@@ -208,7 +205,7 @@ async def test_an_aborted_run_is_not_started_again_because_a_workers_fence_is_le
     await operator.abort()
     await asyncio.sleep(1000)
     before = len(operator.model.landed)
-    with pytest.raises(PlanError, match=f"run {run[:8]} has already ended: its lock is gone") as ended:
+    with golden.raises(PlanError, run[:8]) as ended:
         await successor.apply(plan, take_over=run)
     assert f"abort --run {run[:8]} PLAN" in ended.value.fix
     assert operator.model.landed[before:] == []
@@ -229,5 +226,5 @@ async def test_an_abort_does_not_touch_a_machine_that_has_joined_another_cluster
     model.nodes["w1"].joined = ("w1", "sha256:" + "e" * 64)
     at = locate("/api/v1/nodes/w1")
     model.store.delete(at, model.store.get(at)["metadata"]["uid"])
-    assert any("w1 has left the cluster" in note for note in await operator.abort())
+    golden.check_lines(await operator.abort(), "w1")
     assert await holder(simulated_world(model).cluster) is None

@@ -15,6 +15,7 @@ from kubectl_upgrade.model.names import LOCK_COLLECTION, LOCK_PATH
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Cluster, Fence, Json
+from tests.support import golden
 
 T = TypeVar("T")
 RUN, OTHER = "0badcafe" * 4, "deadbeef" * 4
@@ -140,21 +141,21 @@ async def test_the_holder_may_take_the_lock_again(cluster: Cluster) -> None:
 
 
 @pytest.mark.parametrize(
-    ("second", "error", "message"),
+    ("second", "error"),
     [
-        (claim(OTHER), LockedError, "the cluster is locked by run 0badcafe of n@test"),
-        (claim(OTHER, epoch=9), LockedError, "the cluster is locked by run 0badcafe"),
-        (claim(nonce="m"), LockedError, "the cluster is locked by run 0badcafe"),
-        (claim(plan="sha256:" + "b" * 64), PlanError, "with a different plan"),
-        (claim(epoch=2, plan="sha256:" + "b" * 64), PlanError, "with a different plan"),
+        (claim(OTHER), LockedError),
+        (claim(OTHER, epoch=9), LockedError),
+        (claim(nonce="m"), LockedError),
+        (claim(plan="sha256:" + "b" * 64), PlanError),
+        (claim(epoch=2, plan="sha256:" + "b" * 64), PlanError),
     ],
     ids=["another run", "a later epoch", "another owner", "another plan", "another plan in a take-over"],
 )
 async def test_the_lock_of_another_run_is_never_overwritten(
-    cluster: Cluster, second: Claim, error: type[Exception], message: str
+    cluster: Cluster, second: Claim, error: type[Exception]
 ) -> None:
     first = await lock.take(cluster, claim(), create=True)
-    with pytest.raises(error, match=message) as refused:
+    with golden.raises(error) as refused:
         await lock.take(cluster, second, create=True)
     assert "0badcafe" in str(getattr(refused.value, "fix", "")) or error is PlanError
     assert await lock.holder(cluster) == first
@@ -164,7 +165,7 @@ async def test_a_later_epoch_of_the_run_takes_it_over(cluster: Cluster) -> None:
     await lock.take(cluster, claim(), create=True)
     await lock.note_step(cluster, claim().fence, "v1.35.4/workers/w1")
     taken = await lock.take(cluster, claim(epoch=2, nonce="m"), create=False)
-    with pytest.raises(LockedError, match="taken over by run 0badcafe of m@test"):
+    with golden.raises(LockedError, "0badcafe"):
         await lock.require(cluster, claim().fence)
     for late in (lock.note_step, lock.note_pause, lock.note_ending):
         with pytest.raises(LockedError, match="taken over"):
@@ -176,19 +177,19 @@ async def test_a_later_epoch_of_the_run_takes_it_over(cluster: Cluster) -> None:
     with pytest.raises(LockedError):
         await lock.take(cluster, claim(epoch=1, nonce="n"), create=False)
     assert (taken.who, taken.epoch, taken.step) == ("m@test", 2, "v1.35.4/workers/w1")
-    assert str(taken).endswith("at v1.35.4/workers/w1 (plan sha256:aaaaaaaaaaaa)")
+    golden.check(str(taken), "aaaaaaaaaaaa", "v1.35.4/workers/w1")
 
 
 async def test_a_lock_that_is_gone_is_not_created_again(cluster: Cluster) -> None:
-    with pytest.raises(LockedError, match="run 0badcafe was ended elsewhere") as ended:
+    with golden.raises(LockedError, "0badcafe") as ended:
         await lock.take(cluster, claim(), create=False)
-    assert ended.value.fix == "run apply again: it checks the cluster again"
+    golden.check(ended.value.fix)
     assert await lock.holder(cluster) is None
 
 
 async def test_a_change_by_others_is_read_before_the_next_try(cluster: Cluster) -> None:
     slower = ContestedApi(cluster, lambda inner: lock.take(inner, claim(), create=True))
-    with pytest.raises(LockedError, match="locked by run 0badcafe"):
+    with golden.raises(LockedError, "0badcafe"):
         await lock.take(slower, claim(OTHER), create=True)
     slower = ContestedApi(cluster, touch)
     assert (await lock.take(slower, claim(epoch=2, nonce="m"), create=False)).epoch == 2
@@ -234,7 +235,7 @@ async def test_only_the_holders_fence_matches(cluster: Cluster, fence: Fence) ->
 
 async def test_releasing_a_deleted_lock_is_no_error(cluster: Cluster) -> None:
     fence = claim().fence
-    with pytest.raises(LockedError, match="is gone: someone deleted Lease"):
+    with golden.raises(LockedError):
         await lock.require(cluster, fence)
     await lock.release(cluster, fence)
     await lock.take(cluster, claim(), create=True)
@@ -251,7 +252,7 @@ async def test_a_lease_that_somebody_has_replaced_is_not_deleted(cluster: Cluste
         await lock.take(cluster, claim(OTHER, nonce="m"), create=True)
 
     await lock.take(cluster, claim(), create=True)
-    with pytest.raises(LockedError, match="taken over by run deadbeef"):
+    with golden.raises(LockedError, "deadbeef"):
         await lock.release(ContestedApi(cluster, anew), claim().fence)
     found = await lock.holder(cluster)
     assert found is not None

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from dataclasses import replace
 from typing import Any
 
@@ -20,6 +19,7 @@ from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.world import simulated_world
+from tests.support import golden
 from tests.support.machine_deployments import START, TO, UID, capi, cluster, kubelets, objects, pool
 from tests.support.operator import Operator, when_noted
 from tests.support.sample_facts import waivers
@@ -49,7 +49,7 @@ async def test_machine_deployments_of_a_kubeone_cluster_are_upgraded() -> None:
     assert upgraded == ["kube-system:pool1", "kube-system:pool2"], "one after the other"
     notes = [e.line for e in operator.events if isinstance(e, Note)]
     assert "kube-system:pool1: v1.34.4 -> v1.35.4, 2 Machines, RollingUpdate" in notes
-    assert "kube-system:pool1: 1 updated, 2 ready, 2 available of 2" in notes
+    golden.check_lines(notes, "kube-system:pool1", "available")
 
 
 async def test_nodes_of_machines_are_never_asked_over_ssh() -> None:
@@ -70,12 +70,11 @@ async def test_a_machine_that_does_not_get_ready_is_named_and_the_run_can_go_on(
     model.machines.stuck = ""
     await operator.apply(plan)
     error = caught.value
-    assert "pool1: no progress for 1800 s: 1 updated, 2 ready, 2 available of 2, 3 in total" in error.message
-    assert "InfrastructureReady False (CreateFailed): quota exceeded: 20 of 20 servers" in error.message
+    golden.check(error.message, "1800 s", "pool1", "InfrastructureReady", "CreateFailed")
     assert "Machine kube-system/pool1-" in error.message
     assert "kubectl -n kube-system get machinedeployments.cluster.k8s.io" in error.fix
     notes = "\n".join(e.line for e in operator.events if isinstance(e, Note))
-    assert re.search(r"pool1: no progress for 30\d s:\n  Machine ", notes)
+    golden.check(notes, "pool1")
     assert set(kubelets(model).values()) == {TO}
 
 
@@ -87,8 +86,7 @@ async def test_an_old_machine_that_is_not_deleted_is_named() -> None:
     with pytest.raises(StepError) as caught:
         await operator.apply(plan)
     error = caught.value
-    assert "1 old Machine still being deleted" in error.message
-    assert "Deleting True (DrainingNode): pods shop/db-0: cannot evict, budget db allows none" in error.message
+    golden.check(error.message, "DrainingNode", "shop/db-0")
 
 
 async def test_new_machines_with_an_old_kubelet_are_reported() -> None:
@@ -98,7 +96,7 @@ async def test_new_machines_with_an_old_kubelet_are_reported() -> None:
     with pytest.raises(StepError) as caught:
         await operator.apply(await operator.plan(TO))
     error = caught.value
-    assert "their kubelets are not v1.35.4: md-0-" in error.message
+    golden.check(error.message, "v1.35.4", "md-0-")
     assert "infrastructureRef" in error.fix
 
 
@@ -157,8 +155,7 @@ async def test_an_abort_says_that_the_rollout_goes_on() -> None:
     (obj,) = objects(model)
     assert obj["spec"]["template"]["spec"]["versions"]["kubelet"] == "1.35.4"
     assert ROLLOUT_ANNOTATION not in obj["metadata"]["annotations"]
-    assert any("its controllers continue the rollout that this run started (from v1.34.4)" in line for line in notes)
-    assert not any("changes by kubeadm and packages" in line and "pool1" in line for line in notes)
+    golden.check_lines(notes, "v1.34.4")
 
 
 async def test_other_clusters_are_left_alone() -> None:
@@ -169,9 +166,7 @@ async def test_other_clusters_are_left_alone() -> None:
     await operator.apply(plan)
     assert plan.machine_deployments == ()
     notes = [entry.message for entry in plan.preflight if entry.check == "machine-deployments"]
-    assert notes == [
-        "MachineDeployment prod/other is not upgraded: no Machine of the Cluster other is a node of this cluster"
-    ]
+    golden.check(notes, "MachineDeployment", "prod/other")
     (obj,) = objects(model, "cluster.x-k8s.io/v1beta2")
     assert obj["spec"]["template"]["spec"]["version"] == "v1.34.4"
 
@@ -197,8 +192,7 @@ async def test_a_topology_that_does_not_roll_out_says_why() -> None:
     model.machines.topology_held = ""
     await operator.apply(plan)
     message = str(caught.value)
-    assert "no progress for 1800 s: waiting for its Cluster to set the version to v1.35.4" in message
-    assert "Cluster prod/prod: TopologyReconciled False (OnHold): Control plane is upgrading" in message
+    golden.check(message, "1800 s", "v1.35.4", "prod/prod", "TopologyReconciled", "OnHold")
     assert set(kubelets(model).values()) == {TO}
 
 
@@ -209,7 +203,7 @@ async def test_a_topology_that_somebody_sets_back_is_not_waited_for() -> None:
 
     topology = objects(model, TOPOLOGY.api, "clusters")[0]["spec"]["topology"]
     when_noted(operator, "waiting for its Cluster", lambda: topology.update(version="v1.34.4"))
-    with pytest.raises(StepError, match=r"Cluster prod/prod was changed to v1.34.4 during its rollout to v1.35.4"):
+    with golden.raises(StepError, "prod/prod", "v1.34.4", "v1.35.4"):
         await operator.apply(await operator.plan(TO))
 
 
@@ -220,7 +214,7 @@ async def test_paused_ones_block_before_anything_and_are_left_alone_when_waived(
     operator = Operator(model)
     waived = Options(waivers=waivers("machine-deployments"), availability_probe=False)
 
-    with pytest.raises(PreflightError, match=r"MachineDeployment kube-system/pool1 at v1.34.4 is paused by it"):
+    with golden.raises(PreflightError, "MachineDeployment", "kube-system/pool1", "v1.34.4"):
         await operator.apply(await operator.plan(TO))
     plan = await operator.plan(TO, waived)
     await operator.apply(plan)
@@ -235,7 +229,7 @@ async def test_one_deployment_can_be_upgraded_before_the_others() -> None:
     model = cluster(pool(replicas=1), pool("pool2", replicas=1))
     operator = Operator(model, limits=Limits(only=frozenset({"kube-system:pool2"})))
     plan = await operator.plan(TO)
-    with pytest.raises(StoppedError, match=r"1 are left: kube-system:pool1"):
+    with golden.raises(StoppedError, "kube-system:pool1"):
         await operator.apply(plan)
     versions = [obj["spec"]["template"]["spec"]["versions"]["kubelet"] for obj in objects(model)]
     assert versions == ["1.34.4", "1.35.4"]
@@ -249,7 +243,7 @@ async def test_pausing_a_deployment_during_its_rollout_stops_the_wait() -> None:
     operator = Operator(model)
 
     when_noted(operator, "1 updated", lambda: objects(model)[0]["spec"].update(paused=True))
-    with pytest.raises(StepError, match=r"kube-system/pool1 is paused, so its controllers would not roll out"):
+    with golden.raises(StepError, "kube-system/pool1"):
         await operator.apply(await operator.plan(TO))
 
 
@@ -288,7 +282,7 @@ async def test_a_deployment_that_somebody_sets_above_the_target_is_skipped() -> 
     newer = {"spec": {"template": {"spec": {"versions": {"kubelet": "1.36.3"}}}}}
     when_noted(operator, "1 updated", lambda: model.spawn(patch(newer)))
     plan = await operator.plan(TO)
-    with pytest.raises(StepError, match=r"pool1 was changed to 1.36.3 during its rollout"):
+    with golden.raises(StepError, "pool1", "1.36.3"):
         await operator.apply(plan)
     assert ROLLOUT_ANNOTATION in objects(model)[0]["metadata"]["annotations"]
     await operator.apply(plan)
@@ -296,4 +290,4 @@ async def test_a_deployment_that_somebody_sets_above_the_target_is_skipped() -> 
     versions = [obj["spec"]["template"]["spec"]["versions"]["kubelet"] for obj in objects(model)]
     assert versions == ["1.36.3", "1.35.4"]
     notes = [e.line for e in operator.events if isinstance(e, Note)]
-    assert "MachineDeployment kube-system/pool1: this run no longer tracks it; its rollout continues" in notes
+    golden.check_lines(notes, "MachineDeployment", "kube-system/pool1")

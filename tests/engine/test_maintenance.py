@@ -21,6 +21,7 @@ from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.restarts import leave
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
+from tests.support import golden
 from tests.support.hooks import HOOKS
 from tests.support.operator import Operator, assert_upgraded, leftovers, when_step_begins
 from tests.support.pools import with_pools
@@ -120,12 +121,12 @@ async def test_a_node_that_stays_away_stops_the_run_in_time() -> None:
     operator = Operator(sample(3, 3, AT))
     plan = await planned(operator, replace(NIGHT, pool_options=PoolOptions(max_failures=1), max_unavailable="2"))
     operator.model.faults.add(Fault(kind="node-stays-away", node="w1", action="reboot-node", seconds=7200))
-    with pytest.raises(StepError, match=r"(?s)w1 is still unreachable 900 s after its reboot.*No route to host"):
+    with golden.raises(StepError, "900 s", "w1"):
         await operator.apply(plan)
     assert boots(operator.model) == {"cp1": 1, "cp2": 1, "cp3": 1, "w1": 0, "w2": 1, "w3": 1}
     found = {node.name: node for node in (await status_of(simulated_world(operator.model))).nodes}
     assert (found["w1"].doing, found["w1"].said[:9]) == ("", "no answer")
-    with pytest.raises(StepError, match="w1 is unreachable: ssh to"):
+    with golden.raises(StepError, "w1"):
         await operator.apply(plan)
     await simulated_world(operator.model).clock.sleep(7200)
     await operator.apply(plan)
@@ -140,7 +141,7 @@ async def test_an_upgrade_goes_on_without_a_worker_that_is_lost() -> None:
     for _ in range(2):
         with pytest.raises(UpgradeError) as stopped:
             await operator.apply(plan)
-        assert "to continue without it, run `kubectl delete node w1`, then apply again" in stopped.value.fix
+        golden.check(stopped.value.fix, "w1")
     leave(operator.model, operator.model.nodes["w1"])
     await operator.apply(plan)
     assert_upgraded(operator.model, "v1.37.3")
@@ -151,9 +152,9 @@ async def test_no_further_control_plane_is_begun_when_one_stays_away() -> None:
     operator = Operator(sample(3, 1, AT))
     plan = await planned(operator)
     operator.model.faults.add(Fault(kind="node-stays-away", node="cp1", action="reboot-node", seconds=7200))
-    with pytest.raises(StepError, match="cp1 is still unreachable 900 s after its reboot") as stopped:
+    with golden.raises(StepError, "900 s", "cp1") as stopped:
         await operator.apply(plan)
-    assert "keep the other control planes up" in stopped.value.fix
+    golden.check(stopped.value.fix)
     assert set(boots(operator.model).values()) == {0}
     assert "cp2" not in drains(operator)
     with pytest.raises(AccessError, match="cp1: ssh to") as stopped:
@@ -168,7 +169,7 @@ async def test_a_machine_whose_clock_is_wrong_after_its_boot_gets_no_pods() -> N
     plan = await planned(operator)
     clock = operator.model.nodes["w1"].health
     when_step_begins(operator, "w1", "reboot-node", lambda: setattr(clock, "clock_ahead", -3600))
-    with pytest.raises(StepError, match="w1 to recover: its clock is off by 3600 s"):
+    with golden.raises(StepError, "3600 s", "w1"):
         await operator.apply(plan)
     assert "w1: cordoned" in await leftovers(operator.model)
     clock.clock_ahead = 0
@@ -179,7 +180,7 @@ async def test_a_machine_whose_clock_is_wrong_after_its_boot_gets_no_pods() -> N
 async def test_nodes_of_machines_are_left_to_their_images() -> None:
     operator = Operator(with_pools(sample(1, 1, AT)))
     checked = await check_upgrade(simulated_world(operator.model), RequestedVersion(), NIGHT)
-    assert "maintenance skips 6 workers managed by Machines" in checked.why[1]
+    golden.check(checked.why[1])
     plan = plan_upgrade(checked)
     assert plan.managed == ()
     await operator.apply(plan)
@@ -205,6 +206,6 @@ async def test_an_upgrade_is_finished_first() -> None:
     with pytest.raises(StepError):
         await operator.apply(plan)
     await operator.abort()
-    with pytest.raises(PreflightError, match=r"an earlier upgrade is incomplete: .*cp2 runs v1\.34\.4") as refused:
+    with golden.raises(PreflightError, "cp2", "v1.34.4") as refused:
         await planned(operator)
     assert "plan --to v1.35.4" in refused.value.fix

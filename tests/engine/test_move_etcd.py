@@ -29,6 +29,7 @@ from kubectl_upgrade.steps.control_plane import ReplaceEtcd
 from kubectl_upgrade.steps.etcd import PullEtcd
 from kubectl_upgrade.steps.released import MoveEtcd, PinEtcd
 from kubectl_upgrade.world import Json
+from tests.support import golden
 from tests.support.etcd_stages import with_move_etcd
 from tests.support.operator import Operator, when_stage_begins
 
@@ -156,8 +157,7 @@ async def test_an_image_that_one_node_cannot_pull_is_not_chosen() -> None:
     assert not [stage for stage in none.hops[0].stages if "etcd" in stage.stage]
     blocker = next(entry for entry in none.preflight if entry.check == "etcd-minimum")
     assert blocker.result == "blocker"
-    assert "The plan does not do this for you: cp2 may be unable to pull etcd:3.5.32-0: " in blocker.fix
-    assert "cp3 may be unable to pull etcd:3.5.26-0: https://registry.k8s.io answered 404" in blocker.fix
+    golden.check(blocker.fix, "cp2", "etcd:3.5.32-0", "cp3", "etcd:3.5.26-0", "https://registry.k8s.io")
 
 
 @pytest.mark.parametrize("one_restart", [True, False])
@@ -195,7 +195,7 @@ async def test_a_plan_without_these_steps_is_blocked() -> None:
     plan = await _planned(operator)
     (hop,) = plan.hops
     bare = tuple(stage for stage in hop.stages if "etcd" not in stage.stage)
-    with pytest.raises(PreflightError, match=r"etcd is at 3\.5\.24.* it has no replace-etcd step"):
+    with golden.raises(PreflightError, "3.5.24", "replace-etcd"):
         await operator.apply(replace(plan, hops=(replace(hop, stages=bare),)))
 
 
@@ -299,7 +299,7 @@ async def test_an_abort_restores_the_tag_and_leaves_members_as_they_are(stage: s
     assert (await _config_map(model))["data"]["ClusterConfiguration"] == text
     assert await _pin(model) == ("none", "")
     assert _etcd(model) == ["3.5.24-0" if stage == "pin-etcd" else "3.5.32-0"] * 3
-    assert any("etcd.local.imageTag is restored to none" in line for line in printed)
+    golden.check(printed, "etcd.local.imageTag")
 
 
 @EITHER_WAY
@@ -353,7 +353,7 @@ async def test_restoring_the_tag_before_all_members_have_moved_is_drift() -> Non
     with pytest.raises(StoppedError):
         await operator.apply(plan)
     await _set_tag(model, "none")
-    with pytest.raises(PlanError, match=r"clusterConfiguration\.etcdImageTag: was 3\.5\.32-0, is none"):
+    with golden.raises(PlanError, "clusterConfiguration.etcdImageTag", "3.5.32-0"):
         await operator.apply(plan)
     await _set_tag(model, "3.5.32-0")
     operator.limits = Limits(pause_after="etcd-members")
@@ -381,12 +381,10 @@ async def test_a_tag_left_by_another_run_stops_every_new_one() -> None:
     await _annotate(model, "0123abcd 3.5.32-0 none")
     plan = await _planned(operator)
     entry = next(entry for entry in plan.preflight if entry.check == "no-upgrade-in-process")
-    assert entry.message.startswith("etcd.local.imageTag in kubeadm-config is 3.5.32-0; run 0123abcd of upgrade-cp")
+    golden.check(entry.message, "0123abcd", "etcd.local.imageTag", "kubeadm-config")
     assert "abort --run 0123abcd PLAN" in entry.fix
-    assert (
-        "remove the tag (kubectl -n kube-system edit cm kubeadm-config), then run `kubectl -n kube-system" in entry.fix
-    )
-    with pytest.raises(PreflightError, match="run 0123abcd of upgrade-cp changed it from none to"):
+    golden.check(entry.fix, "-n", "kube-system", "kubeadm-config")
+    with golden.raises(PreflightError, "0123abcd"):
         await operator.apply(plan)
 
 
@@ -396,9 +394,7 @@ async def test_a_leftover_annotation_without_its_tag_blocks() -> None:
     await _annotate(model, "0123abcd 3.5.32-0 none")
     entry = next(e for e in (await _planned(operator)).preflight if e.check == "no-upgrade-in-process")
     assert entry.result == "blocker"
-    assert (
-        f"left of the run, run `kubectl -n kube-system annotate cm kubeadm-config {ETCD_TAG_ANNOTATION}-`" in entry.fix
-    )
+    golden.check(entry.fix, ETCD_TAG_ANNOTATION, "-n", "kube-system")
 
 
 async def test_an_annotation_that_appears_during_the_run_is_named() -> None:
@@ -413,7 +409,7 @@ async def test_an_annotation_that_appears_during_the_run_is_named() -> None:
 
     plan = await _planned(operator, BY_KUBEADM)
     when_stage_begins(operator, "pin-etcd", annotate)
-    with pytest.raises(StepError, match=f"none .* its annotation {ETCD_TAG_ANNOTATION} belongs to run 0123") as error:
+    with golden.raises(StepError, "0123") as error:
         await operator.apply(plan)
     assert f"`kubectl -n kube-system annotate cm kubeadm-config {ETCD_TAG_ANNOTATION}-`" in error.value.fix
 
@@ -431,7 +427,7 @@ async def test_an_abort_leaves_a_tag_of_unknown_origin_and_says_so() -> None:
     await _annotate(model, None)
     printed = await operator.abort()
     assert await _pin(model) == ("3.5.32-0", "")
-    assert any("etcd.local.imageTag is 3.5.32-0, as in this plan, but there is no record" in line for line in printed)
+    golden.check(printed, "etcd.local.imageTag", "3.5.32-0")
 
 
 async def test_an_abort_goes_by_the_tag_and_not_by_the_plan() -> None:
@@ -460,14 +456,14 @@ async def test_an_abort_leaves_a_tag_that_somebody_has_changed() -> None:
     await _set_tag(model, "3.5.31-0")
     printed = await operator.abort()
     assert await _pin(model) == ("3.5.31-0", "")
-    assert any("3.5.31-0 after this run set it; leaving it unchanged" in line for line in printed)
+    golden.check(printed, "3.5.31-0")
 
 
 @pytest.mark.parametrize(
     ("stage", "wrong", "message"),
     [
-        ("pin-etcd", "3.5.31-0", r"setting etcd\.local\.imageTag to 3\.5\.32-0: it is 3\.5\.31-0"),
-        ("unpin-etcd", "3.5.31-0", r"restoring etcd\.local\.imageTag to none: it is 3\.5\.31-0"),
+        ("pin-etcd", "3.5.31-0", "etcd.local.imageTag"),
+        ("unpin-etcd", "3.5.31-0", "etcd.local.imageTag"),
     ],
 )
 async def test_a_tag_that_changes_during_the_run_stops_it(stage: str, wrong: str, message: str) -> None:
@@ -475,7 +471,7 @@ async def test_a_tag_that_changes_during_the_run_stops_it(stage: str, wrong: str
     operator = Operator(model)
     plan = await _planned(operator, BY_KUBEADM)
     _edit_once(operator, stage, wrong)
-    with pytest.raises(StepError, match=message):
+    with golden.raises(StepError, message):
         await operator.apply(plan)
 
 

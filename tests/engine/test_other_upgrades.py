@@ -20,6 +20,7 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.kubeadm import KubeadmApply
+from tests.support import golden
 from tests.support.drains import notes, options, small, upgraded_workers
 from tests.support.operator import Operator, changed_nodes, leftovers, when_noted, when_step_begins, when_step_ends
 
@@ -38,7 +39,7 @@ def _cordoned(model: ModelCluster) -> list[str]:
 async def test_a_control_plane_that_kubeone_upgrades_is_not_touched() -> None:
     operator = Operator(sample(workers=1))
     when_step_ends(operator, "cp1", "unmark-node", lambda: _mark(operator.model, "cp2"))
-    with pytest.raises(StepError, match=r"before changing cp2.*cp2 is marked as being upgraded by KubeOne"):
+    with golden.raises(StepError, "cp2", "KubeOne"):
         await operator.apply(await operator.plan())
     assert changed_nodes(operator.model) == {"cp1"}
 
@@ -47,7 +48,7 @@ async def test_a_worker_that_kubeone_upgrades_is_not_touched() -> None:
     operator = Operator(sample(workers=2))
     when_step_ends(operator, "cp3", "uncordon-node", lambda: _mark(operator.model, "w1"))
     plan = await operator.plan()
-    with pytest.raises(StepError, match=r"w1 is marked as being upgraded by KubeOne"):
+    with golden.raises(StepError, "w1", "KubeOne"):
         await operator.apply(plan)
     with pytest.raises(PreflightError, match=r"no-upgrade-in-process: w1"):
         await operator.apply(plan)
@@ -65,7 +66,7 @@ async def test_failed_workers_that_stay_cordoned_count_as_unavailable() -> None:
     operator = Operator(sample(workers=6))
     operator.model.faults.add(*(Fault(kind="action-fails", node=n, action="replace-kubelet") for n in ("w1", "w2")))
     plan = _with_max_failures(await operator.plan(), 3)
-    with pytest.raises(StepError, match=r"or left cordoned by this run \(w1\)"):
+    with golden.raises(StepError, "w1"):
         await operator.apply(plan)
     assert _cordoned(operator.model) == ["w1"]
 
@@ -77,7 +78,7 @@ async def test_only_one_worker_is_away_although_the_chosen_one_is_another() -> N
     with pytest.raises(StepError, match="w1"):
         await operator.apply(plan)
     operator.limits = Limits(only=frozenset({"w2"}))
-    with pytest.raises(StepError, match=r"enough available nodes in pool workers.*\(w1\)"):
+    with golden.raises(StepError, "w1"):
         await operator.apply(plan)
     operator.limits = Limits()
     await operator.apply(plan)
@@ -118,7 +119,7 @@ async def test_without_an_api_a_control_plane_that_quorum_needs_is_not_touched(
     operator.model.settle(cp3)
     began = len(operator.model.trace)
     _cut_api(operator, 400)
-    with pytest.raises(StepError, match=r"before changing cp2.*cp3: etcd did not answer"):
+    with golden.raises(StepError, "cp2", "cp3"):
         await operator.apply(plan)
     assert len(operator.model.trace) == began
 
@@ -149,7 +150,7 @@ async def test_a_changed_plan_is_refused_while_the_api_is_away(change: str) -> N
     successor = operator.successor()
     other = _with_max_failures(plan, 5) if change == "failures" else _ignoring(plan)
     _cut_api(operator, 60)
-    with pytest.raises(PlanError, match=r"was started with a different plan") as stopped:
+    with golden.raises(PlanError) as stopped:
         await successor.apply(other, take_over=held.run)
     await asyncio.sleep(300)
     now = await holder(simulated_world(operator.model).cluster)
@@ -187,7 +188,7 @@ async def test_a_failed_wait_collects_logs() -> None:
     when_step_begins(operator, "cp1", "wait-control-plane", stop_pods)
     with pytest.raises(StepError) as stopped:
         await operator.apply(await operator.plan())
-    assert "diagnostics from cp1 (logs, containers, disk usage): " in str(stopped.value)
+    golden.check(str(stopped.value), "cp1")
 
 
 async def test_a_look_from_before_another_run_is_repeated() -> None:
@@ -202,7 +203,7 @@ async def test_a_look_from_before_another_run_is_repeated() -> None:
     await asyncio.sleep(10)
     await other.apply(plan)
     done = len(operator.model.trace)
-    with pytest.raises(PlanError, match=r"the cluster is already at v"):
+    with golden.raises(PlanError):
         await looking
     assert len(operator.model.trace) == done
 

@@ -17,6 +17,7 @@ from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.base import Permission
+from tests.support import golden
 from tests.support.operator import Operator, when_stage_begins
 
 ROOT = Path(__file__).parents[2]
@@ -52,7 +53,7 @@ async def test_a_missing_right_is_named_before_anything_changes(operator: Operat
 
     made = await operator.plan()
     model.denied.add(denied)
-    with pytest.raises(AccessError, match=f"lack the permission to {denied}.*nothing was changed") as caught:
+    with golden.raises(AccessError, denied) as caught:
         await operator.apply(made)
     assert "kubectl upgrade-cp rbac" in caught.value.fix
     assert model.landed == []
@@ -70,7 +71,7 @@ async def test_an_abort_without_the_right_to_uncordon_changes_nothing(operator: 
     before = list(model.landed)
     model.denied.update(("patch nodes", "create pods/eviction"))
     apply_options = ApplyOptions(who="ops@test", watch=lambda _: None, stop=Stop())
-    with pytest.raises(AccessError, match="lack the permission to patch nodes, which"):
+    with golden.raises(AccessError):
         await abort(simulated_world(model), apply_options)
     assert model.landed == before
     model.denied.remove("patch nodes")

@@ -16,6 +16,7 @@ from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps.draining.drain import MarkNode
 from tests.resilience.world import state_of
+from tests.support import golden
 from tests.support.operator import (
     Operator,
     assert_upgraded,
@@ -68,7 +69,7 @@ async def test_what_fails_in_prepare_has_changed_nothing(
 async def test_a_flag_that_is_known_to_be_removed_stops_before_anything_is_done(operator: Operator) -> None:
     plan = await operator.plan()
     _add_removed_flag(operator.model)
-    with pytest.raises(PreflightError, match=r"removed-flags: w2: /etc/default/kubelet gives kubelet the flag --pod-"):
+    with golden.raises(PreflightError, "--pod-", "w2", "removed-flags"):
         await operator.apply(plan)
     assert not operator.model.trace
     operator.model.nodes["w2"].kubelet.extra_flags = []
@@ -127,7 +128,7 @@ async def test_health_is_checked_before_the_first_change_and_not_before_preparat
     plan = await operator.plan()
     alarms = operator.model.nodes["cp2"].etcd_alarms
     when_stage_begins(operator, "prepare", lambda: alarms.append("NOSPACE"))
-    with pytest.raises(StepError, match=r"healthy control plane before changing cp."):
+    with golden.raises(StepError):
         await operator.apply(plan)
     prepare = plan.hops[0].stages[0]
     mixed = replace(prepare, steps=(*prepare.steps, *planned(MarkNode())))
@@ -135,7 +136,7 @@ async def test_health_is_checked_before_the_first_change_and_not_before_preparat
     changed = replace(plan, hops=(replace(plan.hops[0], stages=(mixed, *plan.hops[0].stages[1:])),))
     alarms.clear()
     when_stage_begins(operator, "prepare", lambda: alarms.append("NOSPACE"))
-    with pytest.raises(StepError, match=r"healthy control plane before changing cp."):
+    with golden.raises(StepError):
         await operator.apply(changed)
 
 
@@ -177,7 +178,7 @@ async def test_a_kubelet_that_does_not_stay_up_is_rolled_back_and_tried_again(op
     plan = await operator.plan()
     node = operator.model.nodes["w1"]
     when_step_begins(operator, "w1", "replace-kubelet", lambda: setattr(node, "cgroup", "v1"))
-    with pytest.raises(StepError, match=r"w1/replace-kubelet(.|\n)*runs what it ran before"):
+    with golden.raises(StepError, "w1/replace-kubelet"):
         await operator.apply(plan)
     assert node.packages["kubelet"] == node.kubelet.version == OLD
     assert node.kubelet.active

@@ -12,6 +12,7 @@ from kubectl_upgrade.model.errors import StepError, StoppedError
 from kubectl_upgrade.planner.options import PoolOptions
 from kubectl_upgrade.report.progress import ProgressTracker
 from kubectl_upgrade.simulation.faults import Fault
+from tests.support import golden
 from tests.support.drains import options, small, upgraded_workers
 from tests.support.operator import assert_upgraded, leftovers, when_stage_begins, when_step_ends
 from tests.support.windows import EVENING, apply_error, set_clock, window_for_workers_only
@@ -110,4 +111,4 @@ async def test_progress_says_that_a_prepared_worker_waits():
         tracker.take(event, 0)
         if isinstance(event, StepEnds) and (event.id.target, event.id.step) == ("w2", "prepare-kubelet"):
             break
-    assert tracker.at_work["w2"].title == "prepared, waiting for its turn"
+    golden.check(tracker.at_work["w2"].title)

@@ -11,6 +11,7 @@ from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.planner.options import Maintenance, Options
 from kubectl_upgrade.simulation.restarts import reboot
 from kubectl_upgrade.simulation.sample import sample
+from tests.support import golden
 from tests.support.operator import Operator, leftovers, when_step_begins
 
 OPTIONS = Options(availability_probe=False)
@@ -40,7 +41,7 @@ async def test_the_run_stops_with_the_api_up_and_finishes_after_the_repair(step:
     operator = Operator(sample(3, 1, "v1.36.8"))
     plan = await operator.plan(*PLANS[step])
     _fail_before(operator, step, "cp3")
-    with pytest.raises(StepError, match="etcd would lose its quorum without this node"):
+    with golden.raises(StepError):
         await operator.apply(plan)
     assert operator.model.etcd_members_up() == ["cp1", "cp2"]
     assert operator.model.nodes["cp1"].boots == 1

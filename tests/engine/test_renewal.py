@@ -14,6 +14,7 @@ from kubectl_upgrade.planner.options import Maintenance, Options
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps.draining.drain import DrainNode
+from tests.support import golden
 from tests.support.operator import Operator, leftovers
 from tests.support.renewal import AT, RECONFIGURE, planned, with_new_settings
 
@@ -75,7 +76,7 @@ async def test_certificates_are_renewed_on_control_planes_only() -> None:
         for event in operator.events
         if isinstance(event, Note) and "certificates now expire on" in event.line
     ]
-    assert told[0] == "cp1: its certificates now expire on 2027-01-01 instead of 2027-01-01"
+    golden.check(told[0], "2027-01-01", "cp1")
 
 
 async def test_both_take_one_restart() -> None:
@@ -99,5 +100,5 @@ async def test_no_restart_starts_another_kubelet() -> None:
     """Somebody has installed a newer one and not restarted it."""
     operator = Operator(sample(1, 1, AT))
     operator.model.nodes["w1"].packages["kubelet"] = Version.parse("v1.36.8")
-    with pytest.raises(PreflightError, match=r"w1 would start kubelet v1\.36\.8 when it restarts"):
+    with golden.raises(PreflightError, "w1", "v1.36.8"):
         await operator.plan("", RENEW)

@@ -15,6 +15,7 @@ from kubectl_upgrade.rules.replacements import argument_changes, replaced_flags
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.flags import ReplaceFlags
+from tests.support import golden
 from tests.support.operator import Operator
 from tests.support.rollback import rollback_plan
 
@@ -38,10 +39,12 @@ def operator_at(version):
 async def test_flags_are_replaced_and_a_rollback_restores_them():
     operator = operator_at("v1.36.3")
     plan = await operator.plan("v1.37.3")
-    assert [(one.result, one.message.partition(": ")[2]) for one in plan.preflight if one.check == "removed-flags"] == [
-        ("info", f"the plan replaces --{COMPACT} with CompactHashCheck in --feature-gates"),
-        ("info", f"the plan replaces --{CORRUPT} with --corrupt-check-time"),
-    ]
+    golden.check(
+        [(one.result, one.message.partition(": ")[2]) for one in plan.preflight if one.check == "removed-flags"],
+        COMPACT,
+        CORRUPT,
+        "--feature-gates",
+    )
     stages = [stage.stage for stage in plan.hops[0].stages]
     assert stages.index("backup") < stages.index("replace-flags") < stages.index("trial")
     await operator.apply(plan)
@@ -76,7 +79,7 @@ async def test_a_plan_that_replaces_a_flag_too_early_changes_nothing():
     plan = await operator.plan("v1.35.4")
     early = Stage(stage="early", targets="cluster", steps=planned(ReplaceFlags(flags=(f"etcd/{CORRUPT}",))))
     (hop,) = plan.hops
-    with pytest.raises(StepError, match=f"no successor of etcd/{CORRUPT} is known for v1.34"):
+    with golden.raises(StepError, "v1.34"):
         await operator.apply(replace(plan, hops=(replace(hop, stages=(early, *hop.stages)),)))
     assert operator.model.configuration.extra_args["etcd"] == OLD
 

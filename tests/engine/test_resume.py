@@ -10,7 +10,6 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.engine.gates.gate import control_plane_may_stop
-from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.model.errors import LockedError, PlanError, PreflightError, StepError, StoppedError, UpgradeError
 from kubectl_upgrade.model.names import LOCK_PATH
 from kubectl_upgrade.planfile.plan import After, Plan, Waiver
@@ -20,6 +19,7 @@ from kubectl_upgrade.simulation.sample import from_plan, sample
 from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.waits import WaitEtcd
+from tests.support import golden
 from tests.support.external_etcd import with_external_etcd
 from tests.support.operator import (
     Operator,
@@ -105,10 +105,10 @@ async def test_a_failed_action_is_reported_and_repeated_by_the_next_apply(operat
     fails = Fault(kind="action-fails", node="w1", action="replace-kubelet", moment="", exit_code=1, text=text)
     error = await _apply_twice(operator, _with_fault(operator, fails), StepError)
     assert isinstance(error, StepError)
-    assert "v1.35.4/workers/w1/replace-kubelet: replace-kubelet on w1 exited 1" in error.message
+    golden.check(error.message, "w1", "v1.35.4/workers/w1/replace-kubelet", "replace-kubelet")
     assert text in error.message
     assert "run apply again" in error.fix
-    assert Note("these drained nodes stay cordoned until you run apply again or abort: w1") in operator.events
+    golden.check_lines(operator.events, "w1", "cordoned")
     assert _action_counts(operator)["w1", "replace-kubelet"] == 2
     assert _action_counts(operator)["w1", "apt-install-kubeadm"] == 1
 
@@ -152,10 +152,7 @@ async def test_a_node_is_uncordoned_when_a_budget_blocks_its_drain(operator: Ope
         "spec": {"maxUnavailable": 0, "selector": {"matchLabels": {"k8s-app": "web"}}},
     }
     await world.cluster.create(budgets, body)
-    with pytest.raises(
-        StepError,
-        match=r"(?s)PDB shop/nothing \(maxUnavailable: 0\) allows 0.*the node was uncordoned",
-    ):
+    with golden.raises(StepError, "shop/nothing", "maxUnavailable"):
         await operator.apply(plan)
     assert "cordoned" not in str(await leftovers(operator.model))
     (budget,) = await world.cluster.list(budgets)
@@ -190,7 +187,7 @@ async def test_two_etcd_members_cannot_lose_one() -> None:
     await _apply_fails(operator, PreflightError, "with 2 members, etcd loses quorum", lambda: None)
 
     world = simulated_world(operator.model)
-    with pytest.raises(StepError, match="2 members loses its quorum"):
+    with golden.raises(StepError):
         await control_plane_may_stop(world, await operator.plan(), "cp1", short_run_id="", begun=False)
 
 
@@ -204,7 +201,7 @@ async def test_a_control_plane_cordoned_by_others_stops_the_run(operator: Operat
     with pytest.raises(ClientKilled):
         await operator.apply(plan)
     await _patch(operator, "cp3", {"spec": {"unschedulable": True}})
-    with pytest.raises(PlanError, match=r"controlPlanes\[cp3\].cordoned: was no, is yes"):
+    with golden.raises(PlanError, "cp3", "controlPlanes"):
         await operator.apply(plan)
 
 
@@ -224,7 +221,7 @@ async def test_an_expired_waiver_is_refused(operator: Operator) -> None:
 
     plan = await operator.plan()
     past = replace(plan, waivers=(_waiver("2000-01-01"),))
-    with pytest.raises(PlanError, match="the waiver for cgroup-v1 expired on 2000-01-01"):
+    with golden.raises(PlanError, "2000-01-01", "cgroup-v1"):
         await operator.apply(past)
 
 
@@ -238,7 +235,7 @@ async def test_a_second_operator_is_locked_out(operator: Operator) -> None:
     with pytest.raises(ClientKilled):
         await operator.apply(plan)
     other = Operator(operator.model, Folder(1, "other"))
-    with pytest.raises(LockedError, match=r"run \w{8} of ops@test since .*, at v1.35.4/first-control-plane/cp1"):
+    with golden.raises(LockedError, "v1.35.4/first-control-plane/cp1"):
         await other.apply(plan)
     await operator.apply(plan)
     assert_upgraded(operator.model)
@@ -262,7 +259,7 @@ async def test_a_run_cannot_be_resumed_with_another_plan(operator: Operator) -> 
     with pytest.raises(ClientKilled):
         await operator.apply(plan)
     (pool,) = plan.pools
-    with pytest.raises(PlanError, match="was started with a different plan"):
+    with golden.raises(PlanError):
         await operator.apply(replace(plan, pools=(replace(pool, name="others"),)))
 
 
@@ -272,9 +269,9 @@ async def test_an_external_etcd_only_has_to_be_healthy() -> None:
     plan = await operator.plan()
     assert not [stage for hop in plan.hops for stage in hop.stages if stage.steps_of(WaitEtcd)]
     model.external_etcd_up = False
-    with pytest.raises(PreflightError, match=r"cp1: external etcd: etcd at https://192.0.2.5:2379 is not healthy"):
+    with golden.raises(PreflightError, "cp1", "https://192.0.2.5:2379"):
         await operator.apply(plan)
-    with pytest.raises(StepError, match=r"before changing cp1.*etcd at https://192.0.2.5:2379 is not healthy"):
+    with golden.raises(StepError, "cp1", "https://192.0.2.5:2379"):
         await control_plane_may_stop(simulated_world(model), plan, "cp1", short_run_id="", begun=False)
     assert changed_nodes(model) == set()
     model.external_etcd_up = True
@@ -337,7 +334,7 @@ async def test_a_control_plane_that_does_not_come_up_runs_as_before_and_is_repla
         "replace-control-plane",
         lambda: node.kubelet.extra_flags.append("--pod-infra-container-image=x"),
     )
-    with pytest.raises(StepError, match=r"cp2/replace-control-plane(.|\n)*This node runs what it ran before"):
+    with golden.raises(StepError, "cp2/replace-control-plane"):
         await operator.apply(plan)
     assert str(node.kubelet.version) == "v1.34.4"
     assert node.kubelet.active

@@ -25,6 +25,7 @@ from kubectl_upgrade.simulation.sample import fitted, from_plan, sample
 from kubectl_upgrade.simulation.store import CONFIG_MAPS, DAEMON_SETS, DEPLOYMENTS, Location
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.resilience.world import state_of
+from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded
 from tests.support.preparation import prepared
 from tests.support.rollback import BETWEEN, BY_KUBEADM, FROM, OPTIONS, TO, rollback_plan, upgraded
@@ -59,7 +60,7 @@ async def test_the_upgrade_that_is_undone_is_named():
     history = await operator.apply(await operator.plan(TO))
     found = await plan_rollback(simulated_world(operator.model, operator.folder), OPTIONS)
     day = operator.model.epoch.date()
-    assert found.undoes() == f"this plan rolls back the upgrade to {TO} from {day} (run {history.journal.run[:8]})"
+    golden.check(found.undoes(), TO, day, history.journal.run[:8])
 
 
 @pytest.mark.parametrize("options", [OPTIONS, BY_KUBEADM], ids=["one restart", "by kubeadm"])
@@ -101,7 +102,7 @@ async def test_an_upgrade_that_changed_nothing_does_not_undo_the_one_before():
     with pytest.raises(StoppedError):
         await operator.apply(await operator.plan(TO))
     await operator.abort()
-    with pytest.raises(PreflightError, match=f"nothing to undo: .* at {BETWEEN}"):
+    with golden.raises(PreflightError):
         await rollback_plan(operator)
     assert str((await rollback_plan(operator, first.journal.run[:8])).cluster.to) == FROM
 
@@ -112,7 +113,7 @@ async def test_a_patch_that_failed_in_its_backups_does_not_undo_the_minor_upgrad
     with pytest.raises(StepError):
         await operator.apply(await operator.plan("v1.37.4"))
     await operator.abort()
-    with pytest.raises(PreflightError, match=f"nothing to undo: .* at {TO}"):
+    with golden.raises(PreflightError, TO):
         await rollback_plan(operator)
 
 
@@ -121,7 +122,7 @@ async def test_a_rollback_is_not_followed_by_another_one():
     await operator.apply(await operator.plan(FROM))
     await operator.apply(await operator.plan(TO))
     await operator.apply(await rollback_plan(operator))
-    with pytest.raises(PreflightError, match=f"nothing to undo: .* back from {TO} to {FROM}"):
+    with golden.raises(PreflightError, TO, FROM):
         await rollback_plan(operator)
 
 
@@ -186,7 +187,7 @@ async def test_control_planes_wait_for_workers_that_were_left_for_later():
     operator, _, before = await upgraded()
     rollback = await rollback_plan(operator)
     operator.limits = Limits(only=frozenset({"w1"}))
-    with pytest.raises(StepError, match=f"cannot be rolled back to {FROM} while kubelets are newer: w2"):
+    with golden.raises(StepError, FROM, "w2"):
         await operator.apply(rollback)
     assert {pod.image for node in operator.model.control_planes for pod in [node.static_pods["kube-apiserver"]]} == {
         f"registry.k8s.io/kube-apiserver:{TO}"
@@ -205,9 +206,9 @@ async def test_control_planes_wait_for_a_newer_worker_that_has_joined():
         await operator.apply(rollback)
     operator.limits = Limits()
     join(operator.model, new_node(operator.model.seed, "w3", "192.0.2.99", version, version))
-    with pytest.raises(StepError, match=f"while kubelets are newer: w3 .{TO}.") as refused:
+    with golden.raises(StepError, TO, "w3") as refused:
         await operator.apply(rollback)
-    assert "w3 joined after the plan was created: run `kubectl upgrade-cp abort`" in refused.value.fix
+    golden.check(refused.value.fix, "w3")
     await operator.abort()
     await operator.apply(await rollback_plan(operator))
     assert {str(node.kubelet.version) for node in operator.model.nodes.values()} == {FROM}
@@ -221,9 +222,9 @@ async def test_a_worker_that_is_down_can_be_left_out():
     await asyncio.sleep(120)
     options = replace(OPTIONS, selection=Selection(exclude=("w4",)))
     found = await plan_rollback(simulated_world(operator.model, operator.folder), options)
-    assert [result.finding.message for result in found.check_results if result.check == "left-out-workers"] == [
-        f"is not Ready; the node is excluded from the plan, and its kubelet {TO} is newer than {FROM}"
-    ]
+    golden.check(
+        [result.finding.message for result in found.check_results if result.check == "left-out-workers"], TO, FROM
+    )
     await operator.apply(load_checked(write(found.plan).encode(), "rollback.yaml"))
     assert operator.model.nodes["w1"].kubelet.version == operator.model.control_planes[0].kubelet.version
 
@@ -245,8 +246,8 @@ async def test_settings_that_people_made_since_the_upgrade_block_until_they_are_
     world = simulated_world(operator.model, operator.folder)
     operator.model.control_planes[1].static_pods["kube-scheduler"].by_hand.append("--v=4")
     by_hand, stop = blockers((await plan_rollback(world, OPTIONS)).check_results)
-    assert "cp2: the rollback reverts manual edits made to kube-scheduler.yaml" in str(by_hand)
-    assert "later changes: added apiServer.extraArgs.audit-log-path (save it" in str(stop)
+    golden.check(str(by_hand), "cp2", "kube-scheduler.yaml")
+    golden.check(str(stop), "apiServer.extraArgs.audit-log-path")
     waiver = Waiver(check=stop.check, reason="we set it again", until="2026-02-01")
     found = await plan_rollback(world, replace(OPTIONS, waivers=(waiver,)))
     await operator.apply(load_checked(write(found.plan).encode(), "rollback.yaml"))
@@ -299,7 +300,7 @@ async def test_one_saved_copy_of_kubeadms_objects_is_enough(lacking):
     operator.limits = Limits()
     await operator.apply(plan)
     if lacking == NODES:
-        with pytest.raises(PreflightError, match="no control plane saved kubeadm's ConfigMaps and add-ons"):
+        with golden.raises(PreflightError, "ConfigMaps"):
             await rollback_plan(operator)
         return
     await operator.apply(await rollback_plan(operator))

@@ -6,6 +6,7 @@ import pytest
 
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.names import ROLLOUT_ANNOTATION
+from tests.support import golden
 from tests.support.machine_deployments import TO, capi, cluster, kubelets, objects, pool
 from tests.support.operator import Operator, when_noted
 
@@ -22,7 +23,7 @@ async def test_a_stuck_rollout_is_known_without_its_journal(how: str) -> None:
         await operator.apply(plan)
     run = await operator.run_id()
     if how == "abort":
-        assert "its controllers continue the rollout" in "".join(await successor.abort(run=run, plan=plan))
+        golden.check("".join(await successor.abort(run=run, plan=plan)))
     else:
         with pytest.raises(StepError, match="no progress for"):
             await successor.apply(plan, run)

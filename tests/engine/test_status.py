@@ -15,6 +15,7 @@ from kubectl_upgrade.simulation.restarts import cut
 from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Json
+from tests.support import golden
 from tests.support.operator import Operator
 
 REPLACING = Fault(kind="client-kill", action="replace-control-plane", phase="write")
@@ -51,9 +52,9 @@ async def test_a_run_without_a_client_seen_by_its_operator_and_by_another(operat
     assert (own.who, own.epoch, own.step) == ("ops@test", 1, "v1.35.4/first-control-plane/cp1")
     cp1 = _node(own, "cp1")
     assert (cp1.working, cp1.state) == (True, "running")
-    assert cp1.action == "replace-control-plane v1.35.4 none apt"
+    golden.check(cp1.action, "replace-control-plane", "v1.35.4")
     assert cp1.since.startswith("2026-01-01T00:0")
-    assert "an action is running on cp1 and needs no client; to continue: kubectl upgrade-cp apply PLAN" in own.next
+    golden.check(own.next, "cp1")
     assert f"--take-over {own.run[:8]}" in others.next
     assert (own.ours, others.ours) == (True, False)
 
@@ -66,7 +67,7 @@ async def test_a_run_that_was_taken_over_belongs_to_the_successor(operator: Oper
     await successor.plan_and_crash(Fault(kind="client-kill", node="cp2", action="kubeadm-node", moment=""), plan, run)
     own, successors = [await status_of(simulated_world(operator.model, whose)) for whose in (None, folder)]
     assert (own.run, own.ours, successors.run, successors.ours) == (run, False, run, True)
-    assert f"apply PLAN --take-over {run[:8]}, or to end it: kubectl upgrade-cp abort --run" in own.next
+    golden.check(own.next, run[:8], "--take-over", "--run")
     operator.model.api_cut_until = operator.model.now + 3600
     assert not (await status_of(simulated_world(operator.model))).ours
     assert (await status_of(simulated_world(operator.model, folder))).ours
@@ -95,10 +96,10 @@ async def test_status_works_without_an_api_server(operator: Operator) -> None:
     assert _node(own, "cp1").state == "running"
     assert _node(own, "cp1").ready is None
     other = simulated_world(operator.model, Folder(3, "other"))
-    with pytest.raises(AccessError, match="has no unfinished runs"):
+    with golden.raises(AccessError):
         await status_of(other)
     assert (await status_of(other, plan)).run == run
     for name in ("cp1", "cp2", "cp3"):
         cut(operator.model, operator.model.nodes[name], 3600)
-    with pytest.raises(AccessError, match="neither the API nor any control plane answers"):
+    with golden.raises(AccessError):
         await status_of(other, plan)

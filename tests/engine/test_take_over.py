@@ -30,6 +30,7 @@ from kubectl_upgrade.simulation.restarts import cut
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Fence
+from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded, leftovers, when_step_begins
 
 KILLS = {
@@ -111,7 +112,7 @@ async def test_the_old_client_is_locked_out(operator: Operator) -> None:
     plan = await operator.plan_and_crash(KILLS["in kubeadm"])
     successor = operator.successor()
     successor.limits = Limits(pause_after="first-control-plane")
-    with pytest.raises(StoppedError, match=r"stopped after v1\.35\.4/first-control-plane, as requested"):
+    with golden.raises(StoppedError, "v1.35.4/first-control-plane"):
         await successor.apply(plan, take_over=await operator.run_id())
     with pytest.raises(LockedError, match=r"--take-over|locked by run"):
         await operator.apply(plan)
@@ -181,17 +182,17 @@ async def test_take_overs_that_are_refused(operator: Operator) -> None:
     run = await operator.run_id()
     with pytest.raises(LockedError, match="locked by run"):
         await successor.apply(plan, take_over="0" * 32)
-    with pytest.raises(UsageError, match="is not a run id"):
+    with golden.raises(UsageError):
         await successor.apply(plan, take_over="nonsense")
     cut(operator.model, operator.model.nodes["cp3"], 3600)
-    with pytest.raises(AccessError, match="cannot determine which run has fenced cp3"):
+    with golden.raises(AccessError, "cp3"):
         await successor.apply(plan, take_over=run)
     assert await operator.run_id() == run
 
 
 async def test_there_is_no_run_to_take_over(operator: Operator) -> None:
     plan = await operator.plan()
-    with pytest.raises(UsageError, match="it has neither the lock nor a fence"):
+    with golden.raises(UsageError):
         await operator.apply(plan, take_over="0" * 8)
     assert operator.model.trace == []
 
@@ -216,7 +217,7 @@ async def test_an_interrupted_abort_is_finished_by_the_next_command(operator: Op
     with pytest.raises(ClientKilled):
         await operator.abort()
     successor = operator.successor()
-    with pytest.raises(StoppedError, match="the abort of this run is finished"):
+    with golden.raises(StoppedError):
         await successor.apply(plan, take_over=await operator.run_id())
     assert await leftovers(operator.model) == []
     await successor.apply(await successor.plan())
@@ -282,16 +283,14 @@ async def test_a_record_that_contradicts_its_node_stops_the_run(operator: Operat
         await operator.apply(plan)
     packages = operator.model.nodes["w1"].packages
     packages["kubeadm"] = packages["kubelet"]
-    with pytest.raises(
-        StepError, match=r"install-kubeadm is done according to the node's record.*on w1 kubeadm is v1\.34\.4"
-    ):
+    with golden.raises(StepError, "w1", "install-kubeadm", "v1.34.4"):
         await operator.apply(plan)
 
 
 async def test_only_chosen_workers_are_upgraded(operator: Operator) -> None:
     operator.limits = Limits(only=frozenset({"w2"}))
     plan = await operator.plan()
-    with pytest.raises(StoppedError, match="the chosen workers are done; 2 are left: w1, w3"):
+    with golden.raises(StoppedError, "w1", "w3"):
         await operator.apply(plan)
     assert {r.node for r in operator.model.trace if r.node.startswith("w")} == {"w2"}
     operator.limits = Limits()

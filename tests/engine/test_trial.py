@@ -8,6 +8,7 @@ from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps.binaries import TryControlPlane, TryKubelet
+from tests.support import golden
 from tests.support.operator import Operator, when_stage_begins
 
 OPTIONS = Options(trial=True, availability_probe=False)
@@ -35,6 +36,6 @@ async def test_a_kubelet_that_would_not_start_stops_the_run_before_any_change():
     operator = Operator(model)
     plan = await operator.plan(options=OPTIONS)
     when_stage_begins(operator, "prepare", lambda: setattr(model.nodes["w1"], "cgroup", "v1"))
-    with pytest.raises(StepError, match="would not start on this node"):
+    with golden.raises(StepError):
         await operator.apply(plan)
     assert "apt-install-kubeadm" not in {record.action for record in model.trace}

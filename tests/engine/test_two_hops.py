@@ -19,6 +19,7 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import from_plan, sample
 from kubectl_upgrade.steps.kubelet import CleanKubeletFlags
+from tests.support import golden
 from tests.support.operator import Operator, at_first, changed_nodes, when_stage_begins
 
 TO, VIA = "v1.36.3", Version.parse("v1.35.4")
@@ -170,7 +171,7 @@ async def test_every_blocker_stops_the_run_between_hops() -> None:
         await operator.apply(plan)
     operator.limits = Limits()
     alarms.append("NOSPACE")
-    with pytest.raises(PreflightError, match="etcd-healthy: etcd is not healthy"):
+    with golden.raises(PreflightError, "etcd-healthy"):
         await operator.apply(plan)
     assert all(record.action != "apt-fetch-packages" or "1.36.3" not in record.args for record in model.trace)
     alarms.clear()
@@ -201,7 +202,7 @@ async def test_chosen_workers_are_upgraded_before_the_others() -> None:
     model = _small()
     operator = Operator(model, limits=Limits(only=frozenset({"w2"})))
     plan = await _planned(operator)
-    with pytest.raises(StoppedError, match="1 are left: w1"):
+    with golden.raises(StoppedError, "w1"):
         await operator.apply(plan)
     assert _kubelets(model) == dict.fromkeys(("cp1", "cp2", "cp3", "w2"), TO) | {"w1": "v1.34.4"}
     operator.limits = Limits()

@@ -25,6 +25,7 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.resilience.world import state_of
+from tests.support import golden
 from tests.support.operator import Operator, leftovers, when_stage_begins
 
 FROM, TO = "v1.36.3", "v1.37.3"
@@ -124,7 +125,7 @@ async def test_status_shows_when_the_first_step_started_and_when_it_expires():
     assert found.since.startswith("2026-01-01T00:")
     assert found.until == found.since.replace("-01T", "-08T")
     (line,) = (line for line in lines(status) if line.startswith("step "))
-    assert f"since {found.since}; until {found.until}, make it final (`apply`), or undo it" in line
+    golden.check(line, found.since, found.until)
     await operator.apply(plan)
     assert (await status_of(simulated_world(operator.model))).first_step is None
 
@@ -210,10 +211,10 @@ async def test_after_an_abort_a_new_plan_makes_the_upgrade_final(options):
     found = await configured(model)
     assert (found.emulated, found.emulation.short_run_id) == ({}, "")
     assert as_which(model) == {(TO, "v1.36")}
-    assert any("keep emulating v1.36 until a new plan finalizes the upgrade" in line for line in printed)
+    golden.check_lines(printed, "v1.36", "emulating")
     status = await status_of(simulated_world(model))
     assert any(line.endswith("emulate v1.36; a new plan makes that final") for line in lines(status))
-    with pytest.raises(UsageError, match="no control plane changes its minor version"):
+    with golden.raises(UsageError):
         await planned(operator)
     plan = await planned(operator, options=replace(options, two_step=False))
     found = {entry.check for entry in plan.preflight}
@@ -263,7 +264,7 @@ async def test_no_control_plane_starts_without_the_argument():
         "other-control-planes",
         lambda: operator.model.configuration.extra_args.pop("kube-scheduler"),
     )
-    with pytest.raises(StepError, match="does not tell all components to emulate"):
+    with golden.raises(StepError):
         await operator.apply(plan)
     assert {node.static_pods["kube-apiserver"].emulated for node in operator.model.control_planes} == {"v1.36", ""}
 
@@ -271,7 +272,7 @@ async def test_no_control_plane_starts_without_the_argument():
 async def test_another_emulated_version_stops_the_second_step():
     operator, plan = await paused()
     await set_configuration(operator.model, lambda text: with_emulation(without_emulation(text, "v1.36"), "v1.35"))
-    with pytest.raises(StepError, match=r"still has an emulated-version that this run did not set .*v1\.35"):
+    with golden.raises(StepError, "emulated-version", "v1.35"):
         await operator.apply(plan)
     await set_configuration(operator.model, lambda text: without_emulation(text, "v1.35"))
     await operator.apply(plan)
@@ -285,7 +286,7 @@ async def test_another_run_is_blocked_by_an_emulated_version():
     await simulated_world(model).cluster.patch(PATH, note)
     plan = await Operator(model).plan(TO, PLAIN)
     entry = next(entry for entry in plan.preflight if entry.check == "no-upgrade-in-process")
-    assert entry.message.startswith("run 0123abcd of upgrade-cp has had the control planes emulate v1.36 since 2026")
+    golden.check(entry.message, "0123abcd", "v1.36", "2026")
     with pytest.raises(PreflightError, match="run 0123abcd"):
         await Operator(model).apply(plan)
 
@@ -295,23 +296,21 @@ async def test_a_permanently_emulated_version_blocks_newer_kubelets():
     await set_configuration(model, lambda text: with_emulation(text, "v1.36"))
     plan = await Operator(model).plan(TO, PLAIN)
     entry = next(entry for entry in plan.preflight if entry.check == "version-skew")
-    assert (entry.result, entry.message) == (
-        "blocker",
-        f"kubeadm-config makes the API servers emulate v1.36, so kubelets at {TO} would be newer than they are",
-    )
-    with pytest.raises(UsageError, match=r"apiServer\.extraArgs already has emulated-version"):
+    assert entry.result == "blocker"
+    golden.check(entry.message, TO, "kubeadm-config")
+    with golden.raises(UsageError, "apiServer.extraArgs", "emulated-version"):
         await Operator(model).plan(TO, TWO_STEPS)
 
 
 async def test_a_patch_upgrade_has_only_one_step():
-    with pytest.raises(UsageError, match=r"from v1\.36\.3 to v1\.36\.8, no control plane changes its minor version"):
+    with golden.raises(UsageError, "v1.36.3", "v1.36.8"):
         await Operator(sample(1, 1, version=FROM)).plan("v1.36.8", TWO_STEPS)
 
 
 async def test_versions_that_cannot_emulate_another_minor_are_refused():
     facts = await gather(simulated_world(sample(1, 1, version=FROM)))
     start, way = Version.parse("v1.30.4"), (Version.parse("v1.31.4"),)
-    with pytest.raises(UsageError, match=r"of v1\.31\.4 cannot emulate v1\.30; emulation requires v1\.32 or later"):
+    with golden.raises(UsageError, "v1.31.4", "v1.30", "v1.32"):
         require_two_steps(facts, start, way)
 
 
@@ -320,7 +319,7 @@ async def test_an_upgrade_started_in_one_step_cannot_change_to_two():
     with pytest.raises(StoppedError):
         await operator.apply(await planned(operator, options=PLAIN))
     await operator.abort()
-    with pytest.raises(UsageError, match=f"has already started: cp1 runs {TO}"):
+    with golden.raises(UsageError, TO, "cp1"):
         await operator.plan(TO, TWO_STEPS)
 
 
@@ -330,7 +329,7 @@ async def test_each_hop_has_two_steps():
     emulated = [hop.emulated_after(stage) for hop in plan.hops for stage in hop.stages if stage.after]
     assert emulated == ["v1.35", "v1.36"]
     for _ in emulated:
-        with pytest.raises(StoppedError, match="the first step is done"):
+        with golden.raises(StoppedError):
             await operator.apply(plan)
     await operator.apply(plan)
     assert (as_which(operator.model), kubelets(operator.model)) == ({(TO, "")}, {TO})

@@ -6,12 +6,12 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.options import Maintenance, Options
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
+from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded
 from tests.support.rollback import rollback_plan
 
@@ -73,4 +73,4 @@ async def test_a_warning_of_an_action_is_a_note() -> None:
     operator.model.faults.add(Fault(kind="action-fails", node="cp1", action="replace-control-plane", text=text))
     with pytest.raises(StepError):
         await operator.apply(await operator.plan(TO))
-    assert Note("cp1: the virtual IP was not moved") in operator.events
+    golden.check_lines(operator.events, "cp1", "virtual")

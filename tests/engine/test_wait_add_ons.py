@@ -5,8 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-import pytest
-
 from kubectl_upgrade.model.errors import NotFoundError, StepError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.api import SimulatedApi
@@ -16,6 +14,7 @@ from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.base import WholeCluster
 from kubectl_upgrade.steps.waits import WaitAddOns
 from kubectl_upgrade.world import Json
+from tests.support import golden
 from tests.support.operator import Operator
 from tests.support.step_context import step_context
 
@@ -89,7 +88,7 @@ async def test_a_rollout_that_only_lacks_an_unreachable_node_is_enough(operator:
 
 
 async def test_a_rollout_that_stops_although_every_node_is_ready_fails(operator: Operator) -> None:
-    with pytest.raises(StepError, match="kube-proxy: 3 updated, 5 available of 5"):
+    with golden.raises(StepError, "kube-proxy"):
         await _wait(operator, Rollout(seconds=12, stops_at=3))
 
 

@@ -15,6 +15,7 @@ from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.waits import WaitControlPlane, WaitEtcd
+from tests.support import golden
 from tests.support.operator import Operator
 from tests.support.step_context import step_context
 
@@ -51,7 +52,7 @@ def test_pods_that_the_kubelet_calls_ready_need_no_health_check() -> None:
 def test_a_pod_that_its_kubelet_does_not_run_is_missing(component: str) -> None:
     """A kubelet of another minor restarts all static pods, while the API still shows their earlier state."""
     pods = tuple(replace(pod, running=pod.component != component) for pod in UNPROBED)
-    assert STEP.missing(host(pods), PODS) == f"{component} is not running yet"
+    golden.check(STEP.missing(host(pods), PODS), component)
 
 
 @pytest.mark.parametrize("silent", [Unknown("HTTP 403"), None])
@@ -59,45 +60,45 @@ def test_mirror_pods_have_to_be_ready_when_the_kubelet_does_not_answer(silent: U
     found = host(silent) if silent else HostFacts(apiserver=READY, components=Unknown("no curl"))
     assert STEP.missing(found, PODS) == (silent.reason if silent else "no curl")
     assert STEP.missing(found, PODS, patient=False) is None
-    assert STEP.missing(found, UNPROBED, patient=False) == "etcd is not Ready"
+    golden.check(STEP.missing(found, UNPROBED, patient=False))
     assert STEP.missing(found, PODS[1:], patient=False) is None
-    assert STEP.missing(found, PODS[:3], patient=False) == "the API shows no pod of kube-scheduler"
+    golden.check(STEP.missing(found, PODS[:3], patient=False), "kube-scheduler")
 
 
 @pytest.mark.parametrize(
     ("found", "mirrors", "message"),
     [
-        (Unknown("no ssh"), PODS, "the API server on the node does not answer: no ssh"),
-        (replace(host(), apiserver=Unknown("no curl")), PODS, "the API server on the node does not answer: no curl"),
+        (Unknown("no ssh"), PODS, "answer"),
+        (replace(host(), apiserver=Unknown("no curl")), PODS, "curl"),
         (
             replace(host(), apiserver=replace(READY, ready=False, said="[-]etcd failed")),
             PODS,
-            "the API server is not ready at v1.35.4: [-]etcd failed",
+            "v1.35.4",
         ),
         (
             replace(host(), apiserver=replace(READY, version=Version.parse("v1.34.4"))),
             PODS,
-            "the API server is ready at v1.34.4",
+            "v1.34.4",
         ),
-        (host(health=SICK), PODS, "kube-scheduler is not Ready; its health check returns: [-]leaderElection failed"),
-        (host(UNPROBED[:3]), PODS, "the kubelet shows no pod of kube-scheduler"),
+        (host(health=SICK), PODS, "kube-scheduler"),
+        (host(UNPROBED[:3]), PODS, "kube-scheduler"),
         (
             host(old(UNPROBED, "kube-apiserver")),
             PODS,
-            "the kubelet reports that kube-apiserver runs registry:5000/kube-apiserver:v1.34.4",
+            "kube-apiserver",
         ),
-        (host(), PODS[:3], "the API shows no pod of kube-scheduler"),
+        (host(), PODS[:3], "kube-scheduler"),
         (
             host(),
             old(PODS, "kube-scheduler"),
-            "the API reports that kube-scheduler runs registry:5000/kube-scheduler:v1.34.4",
+            "registry:5000/kube-scheduler:v1.34.4",
         ),
     ],
 )
 def test_a_component_that_is_not_up_is_named(
     found: HostFacts | Unknown, mirrors: tuple[StaticPod, ...], message: str
 ) -> None:
-    assert STEP.missing(found, mirrors) == message
+    golden.check(STEP.missing(found, mirrors), message)
 
 
 async def _seconds(operator: Operator, plan: Plan, step: Step, messages: list[str]) -> float:
@@ -114,13 +115,11 @@ async def test_a_silent_kubelet_is_waited_for_and_reported_once(operator: Operat
     operator.model.nodes["cp1"].kubelet.active = False
     assert 60 <= await _seconds(operator, plan, WaitControlPlane(version=plan.cluster.from_), messages) < 70
     assert len(messages) == 1
-    assert messages[0].startswith(
-        "waiting until the API shows the static pods of cp1 as Ready instead: the kubelet did not report its pods"
-    )
+    golden.check(messages[0], "cp1")
 
 
 async def test_etcd_is_ready_only_when_every_api_server_is(operator: Operator) -> None:
     plan = await operator.plan()
     operator.model.nodes["cp3"].static_pods["kube-apiserver"].running = False
-    with pytest.raises(StepError, match="healthy etcd members: the API server on cp3 is not ready"):
+    with golden.raises(StepError, "cp3"):
         await _seconds(operator, plan, WaitEtcd(members=3, timeout_seconds=30), [])

@@ -11,6 +11,7 @@ from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.system import System
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.waits import why_ready_is_stale
+from tests.support import golden
 from tests.support.operator import Operator, when_step_ends
 from tests.support.renewal import RECONFIGURE, planned, with_new_settings
 
@@ -27,7 +28,7 @@ async def test_a_kubelet_that_exits_after_its_restart_stops_the_run() -> None:
         model.settle(model.nodes["cp1"])
 
     when_step_ends(operator, "cp1", "reconfigure-node", kubelet_exits)
-    with pytest.raises(StepError, match="timed out after 300 s waiting for cp1 Ready"):
+    with golden.raises(StepError, "300 s", "cp1"):
         await operator.apply(plan)
     assert [record.node for record in model.trace if record.action == "renew-files"] == ["cp1"]
 

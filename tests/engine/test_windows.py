@@ -13,6 +13,7 @@ from kubectl_upgrade.planner.options import Options, PoolOptions
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
+from tests.support import golden
 from tests.support.campaigns import KILLED, Scheduler, scheduler
 from tests.support.operator import Operator, assert_upgraded, changed_nodes, leftovers, when_step_ends
 from tests.support.windows import EVENING, set_clock, window_for_workers_only
@@ -27,7 +28,7 @@ async def test_control_planes_start_only_if_all_fit_and_then_finish() -> None:
     plan = await operator.plan(options=OPTIONS)
     for now, reason in ((NOON, "is not open"), ("2026-01-01T22:30:00", "closes in .* the control planes need 2280 s")):
         set_clock(operator.model, now)
-        with pytest.raises(WindowClosedError, match=f"v1.35.4/backup: the window 22:00-23:00 UTC {reason}"):
+        with golden.raises(WindowClosedError, reason, "v1.35.4/backup"):
             await operator.apply(plan)
     assert changed_nodes(operator.model) == set()
     assert "backup-etcd" not in {record.action for record in operator.model.trace}
@@ -137,7 +138,7 @@ async def test_the_second_step_of_an_upgrade_waits_for_a_window_too() -> None:
     operator = Operator(sample(control_planes=1, workers=0))
     plan = await operator.plan(options=replace(OPTIONS, two_step=True))
     set_clock(operator.model, OPENS)
-    with pytest.raises(StoppedError, match="the first step is done"):
+    with golden.raises(StoppedError):
         await operator.apply(plan)
     set_clock(operator.model, NEXT_NOON)
     with pytest.raises(WindowClosedError, match=r"v1\.35\.4/end-emulation"):

@@ -15,6 +15,7 @@ from kubectl_upgrade.simulation.restarts import cut
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.store import locate
 from kubectl_upgrade.simulation.world import simulated_world
+from tests.support import golden
 from tests.support.operator import Operator, when_stage_begins
 
 OTHER_CLUSTER = "sha256:" + "e" * 64
@@ -54,9 +55,9 @@ async def test_a_control_plane_that_becomes_another_machine_is_not_touched(opera
     world = simulated_world(model)
     ready = await preflight(world, await operator.plan())
     model.nodes["cp3"].joined = ("cp3", OTHER_CLUSTER)
-    with pytest.raises(StepError, match="cannot be identified as cp3"):
+    with golden.raises(StepError, "cp3"):
         await execute(world, ready, ApplyOptions(who="ops", watch=lambda event: events.append(str(event)), stop=Stop()))
-    assert any("lock and fences stay for the next apply" in line for line in events)
+    golden.check(events)
     assert not any(landed.what.endswith(" cp3") for landed in model.landed)
 
 
@@ -69,7 +70,7 @@ async def test_a_machine_that_replaced_an_upgraded_worker_is_not_cleaned(operato
     with pytest.raises(StepError, match="w2"):
         await operator.apply(plan)
     model.nodes["w1"].joined = ("w1", OTHER_CLUSTER)
-    with pytest.raises(StepError, match="cannot be identified as w1") as caught:
+    with golden.raises(StepError, "w1") as caught:
         await operator.apply(plan)
     assert "abort --without w1" in caught.value.fix
     assert "release w1" not in [landed.what for landed in model.landed]
@@ -80,7 +81,7 @@ async def test_a_node_that_cannot_prove_its_identity_is_refused_with_advice(oper
 
     with pytest.raises(NodeUnreachableError) as caught:
         await operator.apply(await operator.plan())
-    assert "check that the machine is up" in caught.value.fix
+    golden.check(caught.value.fix)
 
 
 async def test_another_cluster_of_the_same_name_is_refused(operator: Operator) -> None:
@@ -93,7 +94,7 @@ async def test_another_cluster_of_the_same_name_is_refused(operator: Operator) -
     made.append(await operator.plan())
     with pytest.raises(PlanError) as caught:
         await other.apply(made[0])
-    assert "in the current cluster it has the uid " in caught.value.message
+    golden.check(caught.value.message)
     assert "--context" in caught.value.fix
     assert other.model.landed == []
 
@@ -116,7 +117,7 @@ async def test_a_replaced_control_plane_makes_the_plan_stale_and_a_worker_is_ski
     else:
         ready = await preflight(simulated_world(model), made)
         assert ready.examined is not None
-        assert "w2 was replaced since the plan was made: skipped" in ready.examined.notes
+        golden.check(ready.examined.notes, "w2")
 
 
 async def test_a_successor_goes_on_although_an_unfinished_worker_is_another_machine(operator: Operator) -> None:
@@ -126,6 +127,6 @@ async def test_a_successor_goes_on_although_an_unfinished_worker_is_another_mach
     run = await operator.run_id()
     model.node_object(model.nodes["w1"])["metadata"]["labels"][RUN_LABEL] = run[:8]
     model.nodes["w1"].joined = ("w1", OTHER_CLUSTER)
-    with pytest.raises(StepError, match="cannot be identified as w1"):
+    with golden.raises(StepError, "w1"):
         await operator.successor().apply(plan, take_over=run)
     assert model.nodes["cp3"].packages["kubelet"] == plan.cluster.to

@@ -19,6 +19,7 @@ _VOLATILE = [
         (r"(?<![\d:])\d\d:\d\d:\d\d(?![\d:])", "<time>"),
         (r"\b[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\b", "<uid>"),
         (r"\b(?:[0-9a-f]{4}){2,}\b", "<id>"),
+        (r"(?<=[\w>]-)(?=[a-f]*\d)[0-9a-f]{5,10}\b", "<id>"),  # the generated suffix of a pod's name
         (rf"(?<![\w.-]){_UNIT}(?: ?{_UNIT})*", "<duration>"),
     )
 ]
