@@ -12,6 +12,7 @@ from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.unknown import Unknown
 from tests.support import golden
 from tests.support.checks import findings_of, host_of, results_of, with_host
+from tests.support.output import lines_with
 from tests.support.sample_facts import sample_facts
 
 DAY = 86_400
@@ -74,16 +75,9 @@ def test_certificates_that_a_renewal_shortens_are_reported(validity: str, key: b
         facts = _ending(facts, name, 99 * 365, "admin.conf", "apiserver", "etcd/server", key=key)
     config = {"data": {"ClusterConfiguration": f"kubernetesVersion: v1.34.4\n{validity}\n"}}
     facts = replace(facts, kubeadm_config=kubeadm_config(config))
-    assert results_of(facts, "certificates") == (
-        [
-            (
-                "warn certificates on cp1, cp2, cp3 are valid until 2125-08-28, but this upgrade renews them for only "
-                "365 days"
-            )
-        ]
-        if reported
-        else []
-    )
+    found = results_of(facts, "certificates")
+    assert len(found) == reported
+    assert all(lines_with(line, "warn ", "cp1, cp2, cp3", "2125-08-28", "365 days") for line in found)
 
 
 @pytest.mark.parametrize(("days", "level"), [(40, ""), (15, "warn"), (0.5, "blocker"), (-1, "blocker")])

@@ -175,7 +175,7 @@ def test_a_value_that_differs_by_node_does_not_belong_into_kubeadm_config() -> N
         return finding.fix
 
     golden.check(fix(address), "--advertise-address", "apiServer.extraArgs", "kubeadm-config")
-    assert "add the settings that you want to keep to kubeadm-config" not in fix(address)
+    assert fix(image) not in fix(address)
     golden.check(fix(image), "kubeadm-config")
     assert fix(address, image) == f"{fix(address)}; {fix(image)}"
 

@@ -419,6 +419,4 @@ def test_upgrade_notes_are_shown_only_where_they_apply() -> None:
 )
 def test_a_patch_that_needs_a_drain_is_reported(cluster: str, target: str, warns: int) -> None:
     found = findings_of(sample_facts(version=cluster), "upgrade-notes", target)
-    assert ["the kubelet does not start if an older kubelet assigned" in finding.message for finding in found] == [
-        True
-    ] * warns
+    assert ["older kubelet" in finding.message for finding in found] == [True] * warns

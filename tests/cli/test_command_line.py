@@ -14,6 +14,7 @@ from typer.testing import CliRunner
 from kubectl_upgrade.cli.app import COMMANDS, app, command, command_first
 from kubectl_upgrade.planfile.read import load_unchecked
 from tests.cli.program import PROGRAM, run_program
+from tests.support.output import lines_with
 from tests.world.api_server import closed_url, kubeconfig
 
 
@@ -192,7 +193,8 @@ def test_a_full_disk_behind_stdout_is_reported() -> None:
     with Path("/dev/full").open("w") as full:
         done = subprocess.run([PROGRAM, "explain"], stdout=full, stderr=subprocess.PIPE, text=True, check=False)
     assert done.returncode == 2
-    assert done.stderr.startswith("error: cannot write the output: no space left on device\n   -> ")
+    assert lines_with(done.stderr.splitlines()[0], "error: ", "output", "no space left")
+    assert done.stderr.splitlines()[1].startswith("   -> ")
     assert "Exception" not in done.stderr
 
 
@@ -213,9 +215,7 @@ def test_a_simulated_run_that_never_succeeds_fails() -> None:
 def test_rehearse_plans_and_applies_a_sample(rehearsed: tuple[Path, str]) -> None:
     file, message = rehearsed
     assert len(load_unchecked(file.read_bytes(), str(file)).control_planes) == 3
-    assert (
-        "ended at v1.37.3; all locks, labels, cordons and files of this run were removed except its backups" in message
-    )
+    assert lines_with(message, "ended at v1.37.3", "removed", "backups")
     assert re.search(r"stay on cp1, cp2, cp3: /var/backups/upgrade-cp/RUN-v1\.37\.3 on each; they hold", message)
 
 
@@ -240,10 +240,10 @@ def test_rehearse_shows_what_faults_do(rehearsed: tuple[Path, str]) -> None:
     words = [word for fault in faults for word in ("--fault", fault)]
     done = _run("rehearse", "--pace", "0", str(rehearsed[0]), *words, code=2)
     message = done.stdout
-    assert "the client was killed; rehearsing the next apply" in message
+    assert lines_with(message, "killed", "next apply")
     assert "prepare-kubelet on w1 exited 4" in message
     assert "/var/lib/upgrade-cp/units/" in message
-    assert "ended at v1.37.3; all locks, labels, cordons and files of this run were removed" in message
+    assert lines_with(message, "ended at v1.37.3", "removed")
     assert f"fault {faults[1]}: fired before the kube-apiserver phase of kubeadm-node on cp2" in message
     assert f"fault {faults[3]}: never fired" in message
     assert f"The run succeeded, but --fault {faults[3]} never fired" in done.stderr

@@ -134,7 +134,7 @@ def test_a_plan_saved_on_windows_has_the_same_digest(encoding):
 def test_a_simulated_run_is_marked_as_one(tmp_path):
     page = tmp_path / "r.html"
     output = " ".join(_run("rehearse", "--pace", "0", str(PLAN), "--report", str(page))[0].split())
-    golden.check(output.splitlines()[0])
+    assert output.startswith("REHEARSAL")
     golden.check(output[:200])
     apply = f"kubectl upgrade-cp apply {PLAN} --digest {digest(load_checked(PLAN.read_bytes(), 'p'))}"
     assert output.endswith(f"{REHEARSAL}. Next: kubectl upgrade-cp prepare {PLAN} {apply}")

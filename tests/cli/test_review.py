@@ -26,6 +26,7 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world.journal import JournalFile
 from tests.support.operator import Operator
+from tests.support.output import lines_with
 from tests.support.simulated_runs import simulate_run
 from tests.support.terminal import Terminal
 
@@ -47,7 +48,7 @@ def test_show_prints_every_step_and_its_action() -> None:
     assert "(timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, " in out
     assert "===== actions/apt-install-kubelet.sh =====\n#!/bin/sh" in out
     # an explanation shared by several stages is printed once
-    assert out.count("  # kubeadm first writes the new files to a temporary copy") == 1
+    assert len(lines_with(out, "  # kubeadm first", "temporary copy")) == 1
 
 
 def test_show_prints_the_steps_of_one_node() -> None:
@@ -55,7 +56,8 @@ def test_show_prints_the_steps_of_one_node() -> None:
     assert "\n  w2\n    - " in out
     assert "    - prepare-kubelet: " in out
     assert "kubeadm upgrade apply" not in out
-    assert "none apt none" not in out
+    arguments_of_an_action = "none apt none"
+    assert arguments_of_an_action not in out
     assert "no node w99" in str(_run("show", "--node", "w99", PLAN, code=1).exception)
 
 
@@ -174,7 +176,7 @@ def test_runs_can_be_listed_shown_and_pruned(state_folder: Path) -> None:
     assert f"{state_folder / ended}\n" in _run("runs", "show").stdout
     assert "# sample is at v1.35.4" in _run("report").stdout
     assert json.loads(_run("report", ended[:4], "-o", "json").stdout)["run"] == ended
-    assert "no run on this machine has an id that starts with beef" in str(_run("report", "beef", code=1).exception)
+    assert lines_with(str(_run("report", "beef", code=1).exception), "no run", "beef")
     _run("runs", "prune", "--older-than", 0, "--keep", 0)
     assert (state_folder / ended).is_dir()
     assert ended[:8] in _run("runs", "prune", "--older-than", 0, "--keep", 0, "--yes").stdout

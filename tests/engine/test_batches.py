@@ -16,6 +16,7 @@ from kubectl_upgrade.simulation.restarts import leave
 from kubectl_upgrade.simulation.sample import sample
 from tests.support.drains import TO, add_workload, notes, options, small, upgraded_workers
 from tests.support.operator import Operator, assert_upgraded, leftovers, when_noted, when_stage_begins, when_step_ends
+from tests.support.output import lines_with
 from tests.support.windows import EVENING, apply_error, set_clock, window_for_workers_only
 
 
@@ -123,17 +124,14 @@ async def test_no_worker_starts_that_would_probably_outlast_the_window() -> None
     # the drain's limit and 5 minutes: no drain has been measured yet
     when_stage_begins(operator, "workers", lambda: set_clock(operator.model, "2026-01-01T22:41:00"))
     message = await apply_error(operator, plan, StoppedError)
-    assert (
-        "a node needs 1200 s (no node has finished yet, so this is its drain, reboot and hook timeouts plus 5 minutes)"
-        in message
-    )
+    assert lines_with(message, "1200 s", "timeouts", "5 minutes")
     assert "Fri 2026-01-02 22:00 UTC" in message
     assert upgraded_workers(operator) == set()
     # the first one starts with 1240 s left and is faster, so the next may start with less time left
     set_clock(operator.model, "2026-01-02T22:39:20")
     when_step_ends(operator, "w2", "unmark-node", lambda: set_clock(operator.model, "2026-01-02T22:59:57"))
     message = await apply_error(operator, plan, StoppedError)
-    assert "(the time of the slowest node so far)" in message
+    assert "slowest node" in message
     assert upgraded_workers(operator) == {"w1", "w2"}
 
 

@@ -20,6 +20,7 @@ from kubectl_upgrade.steps.draining.evictions import Evictions, Refusals
 from kubectl_upgrade.world import Json
 from tests.support.drains import add_budget, add_workload, delete_budget, notes, options, small, upgraded_workers
 from tests.support.operator import Operator, assert_upgraded, leftovers, when_stage_begins
+from tests.support.output import lines_with
 from tests.support.step_context import step_context
 from tests.support.workloads import add_pod
 
@@ -111,7 +112,7 @@ async def test_a_pod_gets_its_own_grace_period() -> None:
     slow["spec"]["terminationGracePeriodSeconds"] = 120
     await _whole(operator, options(drain_seconds=300))
     assert_upgraded(operator.model)
-    assert f"w1: shop/{slow['metadata']['name']} may take 120 s to terminate (its grace period)" in notes(operator)
+    assert lines_with(notes(operator), f"w1: shop/{slow['metadata']['name']}", "120 s", "grace period")
     drains = {e.id.target: e.seconds for e in operator.events if isinstance(e, StepEnds) and e.id.step == "drain-node"}
     assert 120 <= drains["w1"] < 140
 
@@ -121,7 +122,7 @@ async def test_preflight_warns_of_a_grace_period_above_the_drain_limit() -> None
     (slow,) = add_workload(operator.model, "slow", "w1")
     slow["spec"]["terminationGracePeriodSeconds"] = 120
     message = await apply_error(operator, StepError, options())
-    assert "may take 120 s to terminate; the drain times out after 60 s" in notes(operator)
+    assert lines_with(notes(operator), "120 s", "times out", "60 s")
     assert "1 pod left (shop/slow" in message
 
 

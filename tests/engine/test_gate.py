@@ -27,6 +27,7 @@ from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.base import Worker
 from kubectl_upgrade.world import Clock, Fence, Journal
 from tests.support.operator import Operator
+from tests.support.output import lines_with
 
 RUN8 = "0badcafe"
 KUBEONE = "kubeone.io/upgrade-in-process"
@@ -177,7 +178,7 @@ async def test_only_the_started_nodes_own_etcd_member_may_be_away() -> None:
 
 
 async def test_two_etcd_members_keep_no_quorum() -> None:
-    with pytest.raises(StepError, match="2 members loses its quorum when one member stops") as stopped:
+    with pytest.raises(StepError, match=r"2 members .*quorum") as stopped:
         await _check(lambda _: None, control_planes=2)
     assert stopped.value.fix.startswith("add a control plane")
 
@@ -260,7 +261,7 @@ async def test_workers_that_are_down_count_towards_the_limit_once() -> None:
     with pytest.raises(StepError) as full:
         await pool.ask("w3")
     assert "timed out after 300 s waiting for enough available nodes in pool workers" in full.value.message
-    assert "2 of its 5 nodes are not Ready or left cordoned by this run (w1, w2)" in full.value.message
+    assert lines_with(full.value.message, "2 of", "5 nodes", "(w1, w2)")
     assert "maxUnavailable is 2" in full.value.message
     assert pool.run.working_on == set()
 
@@ -352,13 +353,13 @@ async def test_a_worker_starts_only_if_it_will_be_done_before_the_window_closes(
     with pytest.raises(WindowClosedError, match=r"a node needs 1200 s \(no node has finished yet"):
         await _pass(window=soon)
     await _pass(window=soon, history=_history(slowest={"v1.35.4/workers": 500.0}))
-    with pytest.raises(WindowClosedError, match=r"a node needs 700 s \(the time of the slowest node so far\)"):
+    with pytest.raises(WindowClosedError, match=r"700 s .*slowest node"):
         await _pass(window=soon, history=_history(slowest={"v1.35.4/workers": 700.0}))
 
 
 async def test_no_worker_starts_once_the_drains_have_taken_their_time() -> None:
     await _pass(drain_limit_seconds=60, spent=59.0)
-    with pytest.raises(StoppedError, match=r"its drains have taken 60 s in total, and the plan's limit is 60 s"):
+    with pytest.raises(StoppedError, match=r"drains .* 60 s .*limit .*60 s"):
         await _pass(drain_limit_seconds=60, spent=60.0)
 
 

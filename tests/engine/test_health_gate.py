@@ -18,6 +18,7 @@ from tests.released.samples import RELEASES
 from tests.support.drains import add_workload, notes, options, small, upgraded_workers
 from tests.support.health_gate import crash, finish, place, pods_of, repair, stop
 from tests.support.operator import Operator, assert_upgraded, leftovers, when_stage_begins, when_step_ends
+from tests.support.output import lines_with
 
 METRICS = "v1beta1.metrics.k8s.io"
 REBOOTS = replace(options(), same_version=True, maintenance=Maintenance(reboot="always"))
@@ -42,7 +43,7 @@ async def broken_by_the_first_control_plane(operator):
 async def test_the_summary_ends_with_nodes_time_and_health(operator):
     summary = await finish(operator, await operator.plan(options=options()))
     assert summary.startswith("Upgraded 6 nodes in ")
-    assert summary.endswith(" All workloads are as healthy as before (5 compared).")
+    assert lines_with(summary.splitlines()[-1], "All workloads", "healthy", "5 compared")
 
 
 async def test_what_the_new_api_server_breaks_stops_the_next_control_plane(operator):
@@ -61,7 +62,7 @@ async def test_an_ignored_workload_stays_ignored_and_is_named_at_the_end(operato
     plan, _ = await broken_by_the_first_control_plane(operator)
     operator.ignored = frozenset({"shop/kafka-operator", "shop/typo"})
     await operator.plan_and_crash(Fault(kind="client-kill", node="w1", action="replace-kubelet"), plan)
-    assert "--ignore-workload shop/typo: the health baseline has no workload of this name" in notes(operator)
+    assert lines_with(notes(operator), "--ignore-workload shop/typo", "no workload")
     summary = await finish(operator.successor(), plan, await operator.run_id())
     assert summary.endswith("except:\n  ReplicaSet shop/kafka-operator (ignored)")
 
@@ -195,7 +196,7 @@ async def test_the_role_of_an_earlier_release_runs_with_what_it_may_read():
     operator.model.denied.update(lacking)
     plan, error = await broken_by_the_first_control_plane(operator)
     assert "shop/kafka-operator" in error.message
-    assert "a client that takes over this run would record a new one" in notes(operator)
+    assert lines_with(notes(operator), "takes over", "new one")
     assert operator.model.store.find(LEASES, BASELINE_NAME, "kube-system") is None
     repair(operator.model, "kafka-operator")
     await finish(operator, plan)

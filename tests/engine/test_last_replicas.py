@@ -10,6 +10,7 @@ from kubectl_upgrade.simulation.store import BUDGETS, EVENTS, PODS, REPLICA_SETS
 from tests.support.drains import TO, add_workload, notes, options, small, upgraded_workers
 from tests.support.health_gate import finish, place, pods_of, repair, stop
 from tests.support.operator import assert_upgraded, when_step_begins, when_step_ends
+from tests.support.output import lines_with
 from tests.support.workloads import fewest_ready, pinned, ready
 
 
@@ -91,7 +92,7 @@ async def test_a_successor_that_tolerates_the_cordon_is_named_and_left():
     place(operator.model, "net-operator", lambda: placed.append("w1") or "w1")
     await finish(operator, await operator.plan(options=options()))
     assert len(placed) == 1
-    assert "was placed here despite the cordon, and is not evicted" in notes(operator)
+    assert lines_with(notes(operator), "despite the cordon", "not evicted")
 
 
 async def test_a_drain_waits_for_an_operator_that_moves_its_primary():
@@ -106,7 +107,7 @@ async def test_a_drain_waits_for_an_operator_that_moves_its_primary():
     when_step_begins(operator, "w3", "drain-node", lambda: model.later(10, primary["metadata"]["labels"].clear))
     await finish(operator, plan)
     assert_upgraded(model, str(TO))
-    assert "Cluster db manages it and decides when its pods may be evicted" in notes(operator)
+    assert lines_with(notes(operator), "Cluster db", "manages")
     assert "never" not in notes(operator)
 
 

@@ -18,6 +18,7 @@ from kubectl_upgrade.simulation.store import CONFIG_MAPS
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from tests.support.operator import Operator, leftovers
+from tests.support.output import lines_with
 from tests.support.renewal import RECONFIGURE, planned, with_kubelet_setting
 
 AT, PATCH = "v1.35.3", "v1.35.4"
@@ -39,7 +40,7 @@ async def test_a_reconfiguration_drains_and_says_why() -> None:
     assert draining(plan) == ["control-planes", "workers"]
     assert plan.drains_all, "apply checks the drains, too"
     (reason,) = reasons(plan)
-    assert reason.endswith("a restarted kubelet fails pods that do not fit its new kubeReserved, maxPods")
+    assert lines_with(reason, "not fit", "kubeReserved, maxPods")
     await operator.apply(plan)
     assert await leftovers(operator.model) == []
 

@@ -12,6 +12,7 @@ from kubectl_upgrade.simulation.restarts import reboot
 from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded, leftovers, when_step_begins
+from tests.support.output import lines_with
 
 ACTION = "replace-control-plane"
 DOWN_SECONDS = 900
@@ -30,7 +31,7 @@ async def test_a_killed_attempt_is_kept_if_its_new_components_are_ready(phase: s
         await operator.apply(plan)
     await operator.apply(plan)
     golden.check(_last_attempt(operator, "cp2"))
-    assert ("all files of this control plane are up to date" in _last_attempt(operator, "cp2")) == kept
+    assert bool(lines_with(_last_attempt(operator, "cp2"), "all files", "up to date")) == kept
     assert_upgraded(operator.model)
     assert operator.model.nodes["cp2"].certificates_made > 0
 

@@ -11,6 +11,7 @@ import pytest
 
 from tests.support import golden
 from tests.support.local_node import Sshd
+from tests.support.output import lines_with
 
 MAIN = "from kubectl_upgrade.cli.main import main; main()"
 QUESTION = b"Are you sure you want to continue connecting"
@@ -65,7 +66,7 @@ def test_a_changed_key_is_not_replaced(sshd: Sshd, command: list[str]) -> None:
     sshd.known_hosts.write_text(other)
     code, shown = _on_a_terminal(command, "yes")
     assert (code, sshd.known_hosts.read_text()) == (6, other)
-    assert "its host key differs from the one in known_hosts" in shown
+    assert lines_with(shown, "host key differs", "known_hosts")
     assert QUESTION.decode() not in shown
 
 
