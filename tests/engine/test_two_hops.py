@@ -75,7 +75,9 @@ async def test_control_planes_stop_and_workers_do_not() -> None:
     assert times_of(history)["cp1"].kubeadm > times_of(history)["w1"].kubeadm > 0
     assert all(node.kubelet.kubeadm_flags == [] for node in model.nodes.values())
     assert [
-        action for action in _actions(model, "w1") if "kube" in action and not action.startswith(("apt-fetch", "try"))
+        action
+        for action in _actions(model, "w1")
+        if "kube" in action and not action.startswith(("apt-fetch", "try", "take-pod"))
     ] == [
         "apt-install-kubeadm 1.36.3 v1.36",
         "clean-kubelet-flags pod-infra-container-image",

@@ -9,9 +9,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
-from tests.node.test_rendered import control_plane
 from tests.support.node.machine import KEEP
-from tests.support.node.rendered import layers
+from tests.support.node.rendered import control_plane, layers
 
 __all__ = ["control_plane", "layers"]  # fixtures
 

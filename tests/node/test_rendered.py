@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 import pytest
 
 from kubectl_upgrade import node
@@ -11,10 +9,10 @@ from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.model.configuration import Difference, Rendered
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.world import FactOutput
-from tests.support.node.machine import KEEP, Machine, Overlays
-from tests.support.node.rendered import CONFIGURATION, MANIFESTS, VERSION, configure, layers
+from tests.support.node.machine import KEEP, Machine
+from tests.support.node.rendered import CONFIGURATION, MANIFESTS, VERSION, configure, control_plane, layers
 
-__all__ = ["layers"]  # a fixture
+__all__ = ["control_plane", "layers"]  # fixtures
 
 PATCH = "spec:\n  containers:\n  - name: kube-apiserver\n    env:\n    - {name: PASSWORD, value: hunter2}\n"
 
@@ -24,12 +22,6 @@ def change(machine: Machine, component: str, old: str, new: str) -> None:
     text = file.read_text()
     assert old in text
     file.write_text(text.replace(old, new, 1))
-
-
-@pytest.fixture
-def control_plane(overlays: Overlays, layers: str, request: pytest.FixtureRequest) -> Iterator[Machine]:
-    with overlays.boot(f"rendered-{id(request)}", layers) as machine:
-        yield machine
 
 
 def asked(machine: Machine) -> Rendered | Unknown:

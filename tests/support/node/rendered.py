@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Iterator
 
 import pytest
 
@@ -70,3 +71,9 @@ def layers(overlays: Overlays) -> str:
         for phase in ("control-plane all", "etcd local"):
             machine.must(f"kubeadm init phase {phase} --config /init")
     return "/mnt/rendered/up:/"
+
+
+@pytest.fixture
+def control_plane(overlays: Overlays, layers: str, request: pytest.FixtureRequest) -> Iterator[Machine]:
+    with overlays.boot(f"rendered-{id(request)}", layers) as machine:
+        yield machine
