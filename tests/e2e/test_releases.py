@@ -86,7 +86,8 @@ def test_one_plan_covers_all_downloaded_releases(tmp_path):
         operator = Operator(lab, tmp_path / "state")
         operator.run("apply", str(operator.plan(tmp_path / "upgrade.yaml", *WAIVER)), "--yes")
         assert versions(lab) == {str(later[-1])}
-        assert operator.skipped() == []
+        # the trial needs a target of v1.32 or later
+        assert {one["version"] for one in operator.skipped()} == {"v1.30.3", "v1.31.4"}
         backups = lab.run("cp1", "ls /var/backups/upgrade-cp").out.split()
         assert sorted(name.partition("-")[2] for name in backups) == [str(version) for version in later]
         assert_clean(lab)

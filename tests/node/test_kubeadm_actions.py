@@ -57,6 +57,24 @@ def test_the_exit_code_is_kubeadms(node: Machine, action: tuple[str, ...]) -> No
     assert "succeeded" not in done.text
 
 
+# as kubeadm v1.31.4 printed it
+SLOW_JOB = '[ERROR CreateJob]: Job "upgrade-health-check-72ssv" in the namespace "kube-system" did not complete in 15s'
+
+
+@pytest.mark.parametrize(
+    "action", [("kubeadm-apply", "v1.35.4", "none", "none"), ("kubeadm-preflight", "v1.35.4", "none")]
+)
+@pytest.mark.parametrize(
+    ("error", "failures", "attempts", "code"), [(SLOW_JOB, 2, 3, 0), (SLOW_JOB, 9, 3, 1), ("[ERROR Swap]: on", 1, 1, 1)]
+)
+def test_kubeadm_is_repeated_only_after_a_slow_health_check(node, action, error, failures, attempts, code):  # noqa: PLR0913, PLR0917 - the columns of the table
+    failing = f"echo >>/attempts; [ $(wc -l </attempts) -gt {failures} ] || {{ echo '{error}' >&2; exit 1; }}\n"
+    node.program("kubeadm", KUBEADM + failing)
+    done = node.act(*action)
+    assert (done.code, done.text.count("<upgrade><apply>")) == (code, attempts)
+    assert error in done.text
+
+
 @pytest.mark.parametrize("ignored", ["all", "ALL", "Swap,all", "--force", "Swap,", "a=b", "''", "'Swap --force'"])
 def test_ignores_named_errors_only(node: Machine, ignored: str) -> None:
     for done in (node.act("kubeadm-apply", "v1.35.4", "none", ignored), node.act("kubeadm-node", "none", ignored)):

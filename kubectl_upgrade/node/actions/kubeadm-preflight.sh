@@ -13,5 +13,8 @@ ignored=$2
 set -- upgrade apply phase preflight "$1" --yes
 [ "$ignored" = none ] || set -- "$@" "--ignore-preflight-errors=$ignored"
 info "kubeadm $*"
-env -u KUBECONFIG kubeadm "$@" </dev/null ||
-    fail "kubeadm exited with code $?" "$fix_error_above; nothing was changed"
+while :; do
+    run_kubeadm env -u KUBECONFIG kubeadm "$@" && break
+    code=$?
+    should_repeat_kubeadm || fail "kubeadm exited with code $code" "$fix_error_above; nothing was changed"
+done

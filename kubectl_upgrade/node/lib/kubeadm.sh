@@ -1,7 +1,7 @@
 # Run `kubeadm upgrade`. Only its exit code decides whether it has succeeded.
 
 include manifest-hashes before-stop apiserver-grace require-version stale-pods
-include nudge-kubelet render-manifests kept-settings kept-manifests
+include nudge-kubelet render-manifests kept-settings kept-manifests kubeadm-health-check
 
 # set by read_optional_arguments
 grace='' nudge='' emulated='' preflight_done=''
@@ -25,16 +25,17 @@ kubeadm_upgrade() {
     [ -z "$skipped" ] || [ "${2-}" = phase ] || set -- "$@" "--skip-phases=$skipped"
     info "kubeadm upgrade $*"
     record_mounted_credentials
-    case $restarted in
-        etcd) before_etcd_stops || fail_for_quorum "run kubeadm, which restarts etcd" ;;
-        apiserver) move_virtual_ip ;;
-    esac
+    _before_restart "$restarted"
     # if kubeadm fails, the hashes of an earlier call are out of date
     rm -f "$UPGRADE_CP_KEEP/manifests"
     if [ -n "$grace" ] && find_apiserver; then start_helper shorten_grace "$grace"; fi
     [ -z "$nudge" ] || start_helper nudge_kubelet
-    with_proxies kubeadm upgrade "$@" </dev/null
-    code=$?
+    while :; do
+        run_kubeadm with_proxies kubeadm upgrade "$@"
+        code=$?
+        should_repeat_kubeadm || break
+        _before_restart "$restarted"
+    done
     stop_helpers
     remove_nudges
     if [ "$code" -eq 0 ]; then
@@ -52,6 +53,14 @@ kubeadm_upgrade() {
     [ ! -e "$UPGRADE_CP_KEEP/kubelet-server" ] ||
         info "Until then this node's kubelet uses $(sed -n 2p "$UPGRADE_CP_KEEP/kubelet-server"); abort reverts that."
     exit "$code"
+}
+
+# _before_restart RESTARTS
+_before_restart() {
+    case $1 in
+        etcd) before_etcd_stops || fail_for_quorum "run kubeadm, which restarts etcd" ;;
+        apiserver) move_virtual_ip ;;
+    esac
 }
 
 # Print the phases that kubeadm skips. Add-ons wait during an emulation, because kube-proxy must not be newer than the emulated minor.
