@@ -59,7 +59,7 @@ class Outcome:
 
         self.digest = wave.digest
         self.result = "done" if queued else "already-done"
-        self.summary.append(totals(states))
+        self.summary.append(totals(found.state for found in states.values()))
         for context, found in states.items():
             if found.state != "done":
                 reason = found.message.partition("\n")[0]

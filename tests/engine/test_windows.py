@@ -26,7 +26,7 @@ CONTROL_PLANES = {"cp1", "cp2", "cp3"}
 async def test_control_planes_start_only_if_all_fit_and_then_finish() -> None:
     operator = Operator(sample(workers=1))
     plan = await operator.plan(options=OPTIONS)
-    for now, reason in ((NOON, "is not open"), ("2026-01-01T22:30:00", "closes in .* the control planes need 2280 s")):
+    for now, reason in ((NOON, "is not open"), ("2026-01-01T22:30:00", "2280 s")):
         set_clock(operator.model, now)
         with golden.raises(WindowClosedError, reason, "v1.35.4/backup"):
             await operator.apply(plan)

@@ -53,7 +53,14 @@ def test_a_pod_is_parsed() -> None:
         pdb_matcher(budget("other", {"matchLabels": {"x": "1"}})),
     ]
     expected = MovingPod(
-        namespace="shop", name="a", node="w1", managed=True, owner="web-1", empty_dir=True, budgets=("web",)
+        namespace="shop",
+        name="a",
+        node="w1",
+        managed=True,
+        kind="ReplicaSet",
+        owner="web-1",
+        empty_dir=True,
+        budgets=("web",),
     )
     assert moving_pod(raw, matchers) == expected
     alone = moving_pod(pod(phase="Pending"), matchers)
