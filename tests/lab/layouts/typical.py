@@ -41,7 +41,14 @@ class Typical(Layout):
         self._kubectl("apply", "--server-side", "--filename=-", stdin=manifest)
 
     def _kubectl(self, *words: str, stdin: str = "") -> None:
-        run([self.place.kubectl, "--kubeconfig", self.place.kubeconfig, *words], stdin=stdin, limit=LIMIT)
+        """Retry until it succeeds, because the load balancer closes connections to an API server that is slow."""
+        argv = [self.place.kubectl, "--kubeconfig", self.place.kubeconfig, *words]
+
+        def failure() -> str:
+            done = run(argv, stdin=stdin, limit=LIMIT, check=False)
+            return f"exit {done.code}: {done.err}" if done.code else ""
+
+        until(f"kubectl {words[0]}", LIMIT, failure, every=2)
 
 
 def deploy_workloads(place: Place, api: Api) -> None:
