@@ -283,7 +283,7 @@ def test_a_healthy_cluster_has_no_problems(lab: Lab, tmp_path: Path) -> None:
     until("kubelets have run for a minute", 90, lambda: young_kubelets(lab))
     found, texts = findings(lab, tmp_path, code=0)
     assert {result for _, result, _ in found} <= {"info"}, texts
-    assert {check for check, _, _ in found} == TRUE_OF_THE_LAB, texts
+    assert {check for check, _, _ in found} == TRUE_OF_THE_LAB | {"empty-dir"}, texts  # of Flux and metrics-server
 
 
 def _silent(lab: Lab, name: str, since: str) -> str:
