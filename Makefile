@@ -53,7 +53,7 @@ lint: dev  ## Run ruff, mypy, import-linter and shellcheck
 	$(BIN)/shellcheck --shell=sh $$(git ls-files '*.sh' ':!kubectl_upgrade/node')
 	$(BIN)/shellcheck .ci/run
 
-lab-cache: dev  ## Build the binaries, packages and images for real test clusters (root, Go, micromamba; about 10 minutes)
+lab-cache: dev  ## Build the binaries, packages and images for real test clusters (root, Go, micromamba; 20 minutes or more)
 	$(LAB) build --version v1.36.3 --also v1.37.3 --source v1.37 --layout typical
 	$(LAB) build --version v1.33.4 --also v1.34.3
 

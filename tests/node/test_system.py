@@ -42,7 +42,7 @@ def system(machine: Machine) -> System:
 
 
 def wait_for_file(machine: Machine, path: str) -> None:
-    machine.must(f"timeout 10 /bin/sh -c 'until [ -e {path} ]; do sleep 0.02; done'")
+    machine.must(f"timeout 60 /bin/sh -c 'until [ -e {path} ]; do sleep 0.02; done'")
 
 
 def test_a_healthy_machine_has_no_problems(bare: Machine) -> None:
