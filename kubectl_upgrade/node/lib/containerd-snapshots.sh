@@ -49,10 +49,11 @@ mount_containerd_image() {
     [ -n "$unpacked" ] || { echo "containerd cannot unpack $1 for this node's platform: $(last_line "$error")" && return 1; }
     unpacked=$(echo "$unpacked" | head -n 1)
     # The garbage collector may remove the view before it has its label.
-    mounts=$(_create_view "${unpacked% *}" "${unpacked#* }" "$2" || _create_view "${unpacked% *}" "${unpacked#* }" "$2") || return 1
+    set -- "${unpacked% *}" "${unpacked#* }" "$2"
+    mounts=$(_create_view "$@" 2>/dev/null || _create_view "$@" 2>/dev/null || _create_view "$@") || return 1
     # mount -t TYPE SOURCE TARGET -o OPTIONS
     echo "$mounts" | while read -r _ _ type source _ _ options; do
-        mount -t "$type" -o "ro${options:+,$options}" "$source" "$2" || exit 1
+        mount -t "$type" -o "ro${options:+,$options}" "$source" "$3" || exit 1
     done
 }
 
