@@ -48,7 +48,7 @@ try_files() {
     done
 }
 
-# try_directory PROGRAM DIRECTORY: a private tmpfs stands in for the directory, so that nothing is left on the node.
+# try_directory PROGRAM DIRECTORY: a private tmpfs replaces the directory, so that nothing is left on the node.
 try_directory() {
     local directory
     directory=$(readlink -m "$2")
