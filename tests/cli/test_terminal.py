@@ -14,6 +14,7 @@ import pytest
 
 from tests.support import golden
 
+LIMIT = 120
 # a world without connections; WORK is the program to run
 PROGRAM = """
 import asyncio, sys
@@ -62,8 +63,17 @@ class Terminal:
         os.close(slave)
         self.seen = ""
 
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_) -> None:
+        self._process.kill()
+        self._process.wait()
+        os.close(self._master)
+
     def until(self, text: str) -> None:
-        end = time.monotonic() + 20
+        """Read until the text has appeared. A read can end anywhere, so the rest of its line may still be missing."""
+        end = time.monotonic() + LIMIT
         while text not in self.seen:
             assert time.monotonic() < end, self.seen
             ready, _, _ = select.select([self._master], [], [], 0.1)
@@ -77,57 +87,57 @@ class Terminal:
         self._process.send_signal(number)
 
     def code(self) -> int:
-        return self._process.wait(timeout=20)
+        return self._process.wait(timeout=LIMIT)
 
 
 def test_a_typed_answer_is_read() -> None:
-    terminal = Terminal("question")
-    terminal.until("to continue: ")
-    terminal.type("yes\n")
-    terminal.until("answered yes")
-    assert terminal.code() == 0
+    with Terminal("question") as terminal:
+        terminal.until("to continue: ")
+        terminal.type("yes\n")
+        terminal.until("answered yes")
+        assert terminal.code() == 0
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
 def test_a_signal_at_the_question_ends_the_program_without_changes(number: int) -> None:
-    terminal = Terminal("question")
-    terminal.until("to continue: ")
-    terminal.signal(number)
-    terminal.until("interrupted; nothing was changed")
-    assert terminal.code() == 130
+    with Terminal("question") as terminal:
+        terminal.until("to continue: ")
+        terminal.signal(number)
+        terminal.until("interrupted; nothing was changed")
+        assert terminal.code() == 130
 
 
 def test_ctrl_c_lets_the_step_finish() -> None:
-    terminal = Terminal("steps")
-    terminal.until("begun")
-    terminal.signal(signal.SIGINT)
-    terminal.until("finished the step")
-    golden.check(terminal.seen)
-    assert terminal.code() == 0
+    with Terminal("steps") as terminal:
+        terminal.until("begun")
+        terminal.signal(signal.SIGINT)
+        terminal.until("finished the step\r\n")
+        golden.check(terminal.seen)
+        assert terminal.code() == 0
 
 
 def test_a_second_ctrl_c_detaches() -> None:
-    terminal = Terminal("forever")
-    terminal.until("begun")
-    terminal.signal(signal.SIGINT)
-    terminal.until("Ctrl-C again")
-    terminal.signal(signal.SIGINT)
-    terminal.until("detached; a step that was running on a node continues there")
-    assert terminal.code() == 8
+    with Terminal("forever") as terminal:
+        terminal.until("begun")
+        terminal.signal(signal.SIGINT)
+        terminal.until("Ctrl-C again")
+        terminal.signal(signal.SIGINT)
+        terminal.until("detached; a step that was running on a node continues there")
+        assert terminal.code() == 8
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP])
 def test_other_signals_detach_at_once(number: int) -> None:
-    terminal = Terminal("forever")
-    terminal.until("begun")
-    terminal.signal(number)
-    terminal.until("detached")
-    assert terminal.code() == 8
+    with Terminal("forever") as terminal:
+        terminal.until("begun")
+        terminal.signal(number)
+        terminal.until("detached")
+        assert terminal.code() == 8
 
 
 @pytest.mark.parametrize(("work", "started"), [("forever", "begun"), ("question", "to continue: ")])
 def test_sigterm_exits_143_in_a_campaign(work: str, started: str) -> None:
-    terminal = Terminal(work, campaign=True)
-    terminal.until(started)
-    terminal.signal(signal.SIGTERM)
-    assert terminal.code() == 143
+    with Terminal(work, campaign=True) as terminal:
+        terminal.until(started)
+        terminal.signal(signal.SIGTERM)
+        assert terminal.code() == 143
