@@ -9,8 +9,9 @@ rules:
 - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
 # to name add-ons that must support the new version and are not upgraded: network, storage, cloud controller
 - {apiGroups: [apps], resources: [daemonsets], verbs: [list]}
-# for the health gate, which skips what it may not list. Controllers tell a scale-down from pods that cannot be created
-- {apiGroups: [apps], resources: [replicasets, statefulsets], verbs: [list]}
+# for the health gate, which skips what it may not list. Controllers tell a scale-down from pods that cannot be created,
+# and how long a pod may take to start
+- {apiGroups: [apps], resources: [deployments, replicasets, statefulsets], verbs: [list]}
 - {apiGroups: [apiregistration.k8s.io], resources: [apiservices], verbs: [list]}
 - {apiGroups: [storage.k8s.io], resources: [csinodes], verbs: [list]}
 # a drain waits for the pods of Jobs that have no retry left; without this, it waits for those of all Jobs
@@ -25,7 +26,8 @@ rules:
   - mutatingadmissionpolicybindings
   verbs: [list]
 - {apiGroups: [""], resources: [namespaces], resourceNames: [kube-system, upgrade-cp-test-pods], verbs: [get]}
-# to name the clients that wrote objects through a beta API that the target removes; only used while that API is served
+# to name the clients that wrote objects through a beta API that the target removes; only used while that API is served.
+# The health gate also finds a node's DRA drivers in its ResourceSlices
 - {apiGroups: [flowcontrol.apiserver.k8s.io], resources: [flowschemas, prioritylevelconfigurations], verbs: [list]}
 - {apiGroups: [networking.k8s.io], resources: [servicecidrs, ipaddresses], verbs: [list]}
 - {apiGroups: [storage.k8s.io], resources: [volumeattributesclasses], verbs: [list]}
@@ -53,7 +55,6 @@ rules:
 - {apiGroups: [""], resources: [configmaps], resourceNames: [kubeadm-config], verbs: [patch]}
 - {apiGroups: [apps], resources: [daemonsets], resourceNames: [kube-proxy], verbs: [get]}
 - {apiGroups: [apps], resources: [deployments], resourceNames: [coredns], verbs: [get]}
-- {apiGroups: [apps], resources: [deployments], verbs: [list]}
 - {apiGroups: [""], resources: [resourcequotas], verbs: [list]}
 - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create]}
 - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [upgrade-cp, upgrade-cp-probe, upgrade-cp-baseline], verbs: [get, patch, delete]}

@@ -1,4 +1,4 @@
-"""Takes one node through a stage: its gate, its fence and its steps.
+"""Takes one node through a stage: its gate, its fence, its steps and its recovery.
 
 The other kinds of targets (the whole cluster, a MachineDeployment, a Cluster) take the same path where it applies.
 """
@@ -6,10 +6,13 @@ The other kinds of targets (the whole cluster, a MachineDeployment, a Cluster) t
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import AsyncExitStack
 
 from kubectl_upgrade.engine.cleanup.clean_up import remove_marks_of_skipped
 from kubectl_upgrade.engine.cleanup.unfinished_nodes import reason_to_leave_out, skip_node
+from kubectl_upgrade.engine.gates.first_worker import first_worker_alone
 from kubectl_upgrade.engine.gates.gate import may_prepare_ahead, pass_gate
+from kubectl_upgrade.engine.gates.node_gate import record_node, require_node_recovered
 from kubectl_upgrade.engine.on_nodes.fences import fence_node, remove_late_fence
 from kubectl_upgrade.engine.on_nodes.past_actions import PROOFS, PastActions
 from kubectl_upgrade.engine.on_nodes.reboots import if_lost
@@ -38,14 +41,21 @@ async def work_on(run: Run, stage_target: StageTarget, turn: Turn | None = None)
     """Run the remaining steps of a stage on one target. A worker has a `turn` if its stage prepares ahead.
 
     A stop request raises StoppedError before the next step. A worker is skipped if it cannot be drained, or if it
-    leaves the cluster in the meantime.
+    leaves the cluster in the meantime. A worker counts towards maxUnavailable until it has recovered.
     """
     if str(stage_target) in run.history.targets_done:
         return
-    past = PastActions(run, stage_target)
+    async with AsyncExitStack() as until_finished:
+        until_finished.callback(run.working_on.discard, stage_target.target.name)
+        await _do_or_skip(run, PastActions(run, stage_target), turn, until_finished)
+        await require_node_recovered(run, stage_target)
+
+
+async def _do_or_skip(run: Run, past: PastActions, turn: Turn | None, until_finished: AsyncExitStack) -> None:
+    stage_target = past.stage_target
     try:
         run.raise_if_stopped(str(stage_target))
-        await _do_all(run, past, turn)
+        await _do_all(run, past, turn, until_finished)
     except (LockedError, StoppedError):
         raise
     except NodeSkippedError as skipped:
@@ -57,21 +67,23 @@ async def work_on(run: Run, stage_target: StageTarget, turn: Turn | None = None)
         run.note(f"{stage_target.target.name} {gone}: skipped")
         await remove_marks_of_skipped(run, stage_target.target)
         await run.history.record("target-done", stage_target, between=0, left=True)
-    finally:
-        run.working_on.discard(stage_target.target.name)
 
 
-async def _do_all(run: Run, past: PastActions, turn: Turn | None) -> None:
+async def _do_all(run: Run, past: PastActions, turn: Turn | None, until_finished: AsyncExitStack) -> None:
     clock, stage_target = run.world.clock, past.stage_target
     begun = run.history.has_begun(stage_target)
     between = await _await_turn(run, past, turn) if turn else None
     began = clock.monotonic()
+    await until_finished.enter_async_context(first_worker_alone(run, stage_target, begun=begun))
     await pass_gate(run, stage_target, begun=begun)
     gate = clock.monotonic() - began
     if between is None:
         between = await _begin(run, past, begun=begun)
     if turn:
         turn.let_next_prepare()
+    began = clock.monotonic()
+    await record_node(run, stage_target, begun=begun)
+    gate += clock.monotonic() - began
     between += await _do_steps(run, past, stage_target.stage.steps_in_turn)
     await run.history.record("target-done", stage_target, gate=round(gate, 3), between=round(between, 3))
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from kubectl_upgrade.engine.campaigns.campaign_records import state_after
+from kubectl_upgrade.engine.gates.health_gate import require_health_at_stop
 from kubectl_upgrade.engine.gates.upgraded_workers import require_canary
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.run import Run
@@ -54,7 +55,11 @@ async def pause_on_request(run: Run, hop: Hop, stage: Stage) -> None:
 
 
 async def _record_pause(run: Run, subject: str, pause: StoppedError | None) -> None:
-    """Record in the lock and the journal that the run has reached this point, then raise `pause` if there is one."""
+    """Record in the lock and the journal that the run has reached this point, then raise `pause` if there is one.
+
+    Damage is no pause: after its repair, the next apply soaks and pauses here.
+    """
+    await require_health_at_stop(run, again=True)
     state = state_after(run, pause) if pause is not None else None
     run.campaign = state or run.campaign
     await run.api(lambda: lock.note_pause(run.world.cluster, run.fence, subject, state))

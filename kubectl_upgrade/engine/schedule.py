@@ -8,7 +8,7 @@ from typing import Literal
 
 from kubectl_upgrade.engine.campaigns.campaign_records import record_stop
 from kubectl_upgrade.engine.gates.gate import is_down, require_supported_kubelets
-from kubectl_upgrade.engine.gates.health_gate import ensure_baseline, require_health_at_end
+from kubectl_upgrade.engine.gates.health_gate import ensure_baseline, require_health_at_end, require_health_at_stop
 from kubectl_upgrade.engine.gates.windows import require_control_plane_window
 from kubectl_upgrade.engine.one_node import work_on
 from kubectl_upgrade.engine.pauses import is_pause_after, pause_on_request, soak_and_pause
@@ -33,13 +33,18 @@ async def run_stages(run: Run, absent: frozenset[str], limits: Limits) -> None:
     """Run everything in the plan that is not done yet, within the limits. `absent`: uids of workers that are skipped.
 
     After an error, steps in progress are finished and the run ends. StoppedError at a pause, and if `only` leaves
-    workers for later.
+    workers for later; but StepError if the run has damaged workloads by then.
     """
-    for hop in run.plan.hops:
-        await require_supported_kubelets(run, hop)
-        for stage in hop.stages:
-            await _pass_stage(run, hop, stage, absent, limits)
-        _require_all_workers(run, hop, absent, limits)
+    try:
+        for hop in run.plan.hops:
+            await require_supported_kubelets(run, hop)
+            for stage in hop.stages:
+                await _pass_stage(run, hop, stage, absent, limits)
+            _require_all_workers(run, hop, absent, limits)
+    except StoppedError:
+        if not run.stop.reason:  # a signal must end the run promptly
+            await require_health_at_stop(run)
+        raise
     await require_health_at_end(run)
     await _report_joined(run)
 
@@ -238,7 +243,7 @@ def _raise_errors(run: Run, stage: Stage, left: Sequence[StageTarget], errors: S
         # too few failures to stop the stage: say what else stopped it, such as a window
         further = [] if run.stop.reason else [error for error in errors if isinstance(error, StoppedError)][:1]
         told = "\n".join(f"  {error}" for error in [*failures, *further])
-        done = sum(str(stage_target) in history.targets_done for stage_target in left)
+        done = sum(str(one) in history.targets_done and one.target.name not in run.failed for one in left)
         raise StepError(
             f"{len(failures)} of {len(left)} targets of {stage.stage} failed, {done} are done:\n{told}",
             fix=failures[0].fix,

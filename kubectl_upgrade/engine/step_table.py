@@ -12,7 +12,7 @@ from typing import Any, Generic, TypeVar
 
 from kubectl_upgrade.engine.gates.drain_gate import require_drain_allowed, turn_to_drain
 from kubectl_upgrade.engine.gates.gate import remember_settled_etcd
-from kubectl_upgrade.engine.gates.health_gate import require_health_after_boot
+from kubectl_upgrade.engine.gates.node_gate import require_health_after_boot
 from kubectl_upgrade.engine.gates.rollback_gate import require_older_kubelets
 from kubectl_upgrade.engine.on_nodes.backups import fetch_backups
 from kubectl_upgrade.engine.on_nodes.forecast import run_forecast

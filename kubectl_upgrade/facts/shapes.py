@@ -19,6 +19,7 @@ class _Metadata(TypedDict, total=False):
     labels: dict[str, str] | None
     annotations: dict[str, str] | None
     ownerReferences: list[_Owner] | None
+    creationTimestamp: str | None
     deletionTimestamp: str
 
 
@@ -158,6 +159,7 @@ class _OwnerSpec(TypedDict, total=False):
 class _OwnerStatus(TypedDict, total=False):
     desiredNumberScheduled: int
     currentNumberScheduled: int
+    updateRevision: str
     conditions: list[_Cause] | None
 
 

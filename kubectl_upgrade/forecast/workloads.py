@@ -20,7 +20,7 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.workloads import JOB, STATEFUL_SET, StatefulSet
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.workloads import holds
-from kubectl_upgrade.workloads.health import DEPLOYMENT, Workload
+from kubectl_upgrade.workloads.health import DEPLOYMENT, Workload, is_ignored
 from kubectl_upgrade.workloads.replicas import replica
 from kubectl_upgrade.world import Json
 
@@ -96,7 +96,7 @@ class Workloads:
         """Record which pods the drain waits for, and assume that they finish. Returns the pods that it then evicts."""
         finished = []
         for move, hold in [(move, self._unfinished_work(move)) for move in moves]:
-            if hold and self.step.unfinished_work != "evict" and move.workload.name not in self.ignored:
+            if hold and self.step.unfinished_work != "evict" and not is_ignored(move.workload.name, self.ignored):
                 self.effects[move.workload][Effect("waits", move.node, reason=hold.reason)] += 1
                 finished += [move] if move.facts.finishes else []
             # the pod of a custom resource may be a virtual machine, which a PodDisruptionBudget lets migrate first
@@ -165,7 +165,7 @@ class Workloads:
             await self._delete(self.census.finishing)
             await self.retry_pending(())
         for move in self.pending:
-            if move.down and move.workload.name not in self.ignored:
+            if move.down and not is_ignored(move.workload.name, self.ignored):
                 self.effects[move.workload][Effect("outage", move.node, reason=move.unschedulable)] += 1
             else:
                 self._record_pending(move, "")
@@ -226,7 +226,9 @@ class Workloads:
                 keep_majority=self.step.keep_majority and holds.may_need_majority(move.facts),
             )
             is_needed = (
-                move.serves and move.workload.name not in self.ignored and self._serving(move.workload) <= needed
+                move.serves
+                and not is_ignored(move.workload.name, self.ignored)
+                and self._serving(move.workload) <= needed
             )
             return not exhausted and not is_needed
         if not all(pdb.owner for pdb in exhausted):

@@ -17,6 +17,8 @@ ETCD_TAG_ANNOTATION = "upgrade-cp/etcd-image-tag"
 EMULATION_ANNOTATION = "upgrade-cp/emulated-version"
 # value: run id and the version before. Set by the patch that changes the version of a MachineDeployment or a topology
 ROLLOUT_ANNOTATION = "upgrade-cp.node-restriction.kubernetes.io/rolled-out-by"
+# on a Node until the run has finished it: what it ran and offered before the run changed it
+RECORD_ANNOTATION = "upgrade-cp/health-record"
 # on the pod template of a Deployment: adding or removing it starts the rolling restart of `plan --surge`
 SURGE_ANNOTATION = "upgrade-cp/restarted"
 # labels with which KubeOne marks a node during an upgrade: one is in its proposal, one in its code

@@ -75,6 +75,8 @@ class Plan:
     availability: Availability | None = None
     surge: tuple[DeploymentName, ...] = ()
     """Deployments with one replica that stay available: a drain starts the new pod before the old one stops"""
+    recovery_limit_seconds: Seconds = 1800
+    """the longest that the health gate waits without progress, even if a workload's probes allow it more time"""
     hops: Annotated[tuple[Hop, ...], Size(0, 20)]
     cluster_configuration: ClusterConfiguration
     """in a rollback plan with `replacedObjects`: the configuration that restore-objects restores"""

@@ -21,6 +21,7 @@ _POD_FIELDS = frozenset({"metadata.name", "metadata.namespace", "spec.nodeName",
 _FIELDS = {
     "Pod": _POD_FIELDS,
     "Node": frozenset({"metadata.name", "spec.unschedulable"}),
+    "ResourceSlice": frozenset({"metadata.name", "spec.nodeName", "spec.driver"}),
     "Event": frozenset({"metadata.name", "metadata.namespace", "involvedObject.uid", "type"}),
     "CertificateSigningRequest": frozenset({"metadata.name", "spec.signerName"}),
 }

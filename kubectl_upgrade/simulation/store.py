@@ -24,6 +24,7 @@ REPLICA_SETS = "/apis/apps/v1/replicasets"
 STATEFUL_SETS = "/apis/apps/v1/statefulsets"
 API_SERVICES = "/apis/apiregistration.k8s.io/v1/apiservices"
 CSI_NODES = "/apis/storage.k8s.io/v1/csinodes"
+RESOURCE_SLICES = "/apis/resource.k8s.io/v1/resourceslices"
 BUDGETS = "/apis/policy/v1/poddisruptionbudgets"
 AUTOSCALERS = "/apis/autoscaling/v2/horizontalpodautoscalers"
 CLAIMS = "/api/v1/persistentvolumeclaims"
@@ -58,6 +59,7 @@ RESOURCES = {
     STATEFUL_SETS: ("StatefulSet", True),
     API_SERVICES: ("APIService", False),
     CSI_NODES: ("CSINode", False),
+    RESOURCE_SLICES: ("ResourceSlice", False),
     BUDGETS: ("PodDisruptionBudget", True),
     LEASES: ("Lease", True),
     SIGNING_REQUESTS: ("CertificateSigningRequest", False),

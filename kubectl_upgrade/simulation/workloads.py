@@ -63,6 +63,8 @@ class Workloads:
         )
         if annotations := template["metadata"].get("annotations"):
             obj["metadata"]["annotations"] = dict(annotations)
+        created = self._cluster.epoch + timedelta(seconds=self._cluster.now)
+        obj["metadata"]["creationTimestamp"] = f"{created:%Y-%m-%dT%H:%M:%SZ}"
         obj["spec"] |= _pod_fields(template)
         self._cluster.store.add(PODS, obj)
         if not node:

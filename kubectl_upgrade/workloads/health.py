@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+import re
+from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
@@ -10,13 +11,16 @@ from typing import NamedTuple
 STATIC_POD = "static pod"
 API_SERVICE = "APIService"
 CSI_DRIVER = "CSI driver"
+DRA_DRIVER = "DRA driver"
 DEVICE = "device"
 NODE = "Node"
 DAEMON_SET = "DaemonSet"
 DEPLOYMENT = "Deployment"
+STATEFUL_SET = "StatefulSet"
 # a container that crashed this recently before the baseline is Ready only between two crashes; the kubelet forgets a
 # container's back-off after the same time
 UNSTABLE_SECONDS = 600
+_NAMESPACE = re.compile(r"[a-z0-9-]{1,63}")
 
 
 class Workload(NamedTuple):
@@ -35,12 +39,24 @@ class Workload(NamedTuple):
         return self.name.partition("/")[0]
 
     @property
+    def has_valid_namespace(self) -> bool:
+        """Whether the namespace is safe in the path of a request."""
+        return bool(_NAMESPACE.fullmatch(self.namespace))
+
+    @property
     def is_per_node(self) -> bool:
         """Whether it is checked on each node. Otherwise its replicas are counted, regardless of where they run."""
-        return self.kind in {DAEMON_SET, STATIC_POD, CSI_DRIVER, DEVICE, NODE, ENDPOINT.kind}
+        return self.kind in {DAEMON_SET, STATIC_POD, CSI_DRIVER, DRA_DRIVER, DEVICE, NODE, ENDPOINT.kind}
 
 
 ENDPOINT = Workload("control plane", "endpoint")
+# kubeadm updates their templates during the run, so the run answers for them on every node
+ADD_ONS = frozenset({Workload(DEPLOYMENT, "kube-system/coredns"), Workload(DAEMON_SET, "kube-system/kube-proxy")})
+
+
+def is_ignored(name: str, ignored: Container[str]) -> bool:
+    """Whether --ignore-workload names this workload or its namespace."""
+    return name in ignored or name.partition("/")[0] in ignored
 
 
 class Replica(NamedTuple):
@@ -61,6 +77,30 @@ class Replica(NamedTuple):
     """a control plane component that is running but has not passed its startup probe yet"""
     crashed_at: float = 0
     """when a container that keeps restarting exited last, in seconds since 1970"""
+    crash_looping: bool = False
+    created: float = 0
+    """by the API server's clock, in seconds since 1970"""
+
+    def is_stable(self, now: float) -> bool:
+        """Whether it is Ready, and not just between two crashes."""
+        return self.ready and now - self.crashed_at > UNSTABLE_SECONDS
+
+
+class Tally(NamedTuple):
+    """A summary of a workload's pods that are not being deleted. Hundreds of nodes may ask for the same one."""
+
+    live: Sequence[Replica]
+    unready: Sequence[Replica]
+    crashed: Sequence[Replica]
+    """those that are Ready, but have crashed repeatedly"""
+    uids: frozenset[str]
+    revisions: frozenset[str]
+    newest: float
+    """when the newest one was created"""
+
+    @property
+    def ready(self) -> int:
+        return len(self.live) - len(self.unready)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -72,6 +112,8 @@ class Owner:
     revisions: frozenset[str] = frozenset()
     failure: str = ""
     """why it cannot create pods"""
+    update_revision: str = ""
+    """the template from which a StatefulSet may recreate a pod, even if it has not rolled it out"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -87,10 +129,26 @@ class Health:
     """nodes that this run has cordoned"""
     in_process: frozenset[str] = frozenset()
     """nodes that have this run's label"""
+    tallies: dict[Workload, Tally] = field(default_factory=dict, compare=False, repr=False)
+    """the cache of `tally`"""
 
-    def live(self, workload: Workload) -> list[Replica]:
+    def tally(self, workload: Workload) -> Tally:
+        """Summarize the workload's instances that are not being deleted."""
+        if workload not in self.tallies:
+            live = [instance for instance in self.instances.get(workload, ()) if not instance.terminating]
+            self.tallies[workload] = Tally(
+                live=live,
+                unready=[one for one in live if not one.ready],
+                crashed=[one for one in live if one.ready and one.crashed_at],
+                uids=frozenset(one.uid for one in live),
+                revisions=_revisions(live),
+                newest=max((one.created for one in live), default=0),
+            )
+        return self.tallies[workload]
+
+    def live(self, workload: Workload) -> Sequence[Replica]:
         """The workload's instances that are not being deleted."""
-        return [instance for instance in self.instances.get(workload, ()) if not instance.terminating]
+        return self.tally(workload).live
 
     def replicas_wanted(self, workload: Workload) -> int:
         """How many replicas the workload should have now. Without its owner, that is the number of its pods."""
@@ -100,7 +158,7 @@ class Health:
     def revisions(self, workload: Workload) -> frozenset[str]:
         """The templates that the workload's pods are made from."""
         owner = self.owners.get(workload)
-        return _revisions(self.live(workload)) | (owner.revisions if owner else frozenset())
+        return self.tally(workload).revisions | (owner.revisions if owner else frozenset())
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -112,7 +170,11 @@ class BaselineEntry:
     nodes: frozenset[str] = frozenset()
     """otherwise, the nodes on which it was Ready"""
     revisions: frozenset[str] = frozenset()
-    """the templates that are known to work"""
+    """the templates that the run answers for. Any other one is somebody else's release"""
+    moved_after: float | None = None
+    """pods created after this time may replace those that the run has evicted. None if it has evicted none"""
+    unrelated: int = 0
+    """how many of the replicas have failed where the run had touched nothing"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -121,14 +183,14 @@ class Baseline:
 
     served: Mapping[Workload, BaselineEntry]
     ignored: frozenset[str] = frozenset()
-    """names of workloads whose failure the operator has chosen to ignore"""
+    """names of workloads and namespaces whose failure the operator has chosen to ignore"""
 
     @classmethod
     def of(cls, health: Health, now: float) -> Baseline:
         """The baseline of a cluster in this state. `now`: seconds since 1970."""
         served = {}
         for workload in health.instances:
-            ready = [one for one in health.live(workload) if one.ready and now - one.crashed_at > UNSTABLE_SECONDS]
+            ready = [one for one in health.live(workload) if one.is_stable(now)]
             if ready and workload.is_per_node:
                 served[workload] = BaselineEntry(
                     nodes=frozenset(one.node for one in ready), revisions=_revisions(ready)
@@ -149,9 +211,14 @@ class Baseline:
             for workload, served in self.served.items()
             if self.is_redeployed(workload, health)
             and all(one.ready for one in health.live(workload))
-            and health.revisions(workload) == _revisions(health.live(workload))
+            and health.revisions(workload) == health.tally(workload).revisions
         }
-        return replace(self, served={**self.served, **finished}) if finished else self
+        return self.updated(finished)
+
+    def updated(self, entries: Mapping[Workload, BaselineEntry]) -> Baseline:
+        """The baseline with these entries. It is the same object if they change nothing."""
+        changed = {workload: entry for workload, entry in entries.items() if self.served.get(workload) != entry}
+        return replace(self, served={**self.served, **changed}) if changed else self
 
 
 def _revisions(instances: Iterable[Replica]) -> frozenset[str]:

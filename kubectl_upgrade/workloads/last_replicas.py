@@ -14,7 +14,7 @@ from dataclasses import dataclass, field, replace
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
-from kubectl_upgrade.workloads.health import Baseline, Health, Replica, Workload
+from kubectl_upgrade.workloads.health import Baseline, Health, Replica, Workload, is_ignored
 from kubectl_upgrade.workloads.holds import Hold, majority, minimum_ready
 from kubectl_upgrade.workloads.read_health import HealthReader
 from kubectl_upgrade.workloads.regressions import why_not_ready
@@ -135,7 +135,7 @@ class LastReplicas:
 
     def is_ignored(self, name: str) -> bool:
         """Whether the operator accepts downtime of this workload (--ignore-workload)."""
-        return self.baseline is not None and name in self.baseline.ignored
+        return self.baseline is not None and is_ignored(name, self.baseline.ignored)
 
     async def _claim(self, node: str, pods: Sequence[Json], overdue: Collection[str]) -> dict[str, Hold]:
         drain, now, held = self._drains[node], self.health.world.clock.monotonic(), {}

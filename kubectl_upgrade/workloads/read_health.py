@@ -16,33 +16,47 @@ from kubectl_upgrade.facts.pods import UNFINISHED
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.facts.shapes import NodeHealthShape, OwnerShape, ReplicaShape
 from kubectl_upgrade.model.endpoint import EndpointSeen
-from kubectl_upgrade.model.errors import ApiError
+from kubectl_upgrade.model.errors import ApiError, NotFoundError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, RUN_LABEL
 from kubectl_upgrade.workloads.health import (
     API_SERVICE,
     CSI_DRIVER,
+    DAEMON_SET,
+    DEPLOYMENT,
     DEVICE,
+    DRA_DRIVER,
     ENDPOINT,
     NODE,
+    STATIC_POD,
     Baseline,
+    BaselineEntry,
     Health,
     Owner,
     Replica,
     Workload,
 )
+from kubectl_upgrade.workloads.node_record import NodeState, has_finished, replaces
 from kubectl_upgrade.workloads.replicas import OWNER_RESOURCES, combined, owner_of, reason_and_message, replica
+from kubectl_upgrade.workloads.start_time import probe_seconds, start_seconds
 from kubectl_upgrade.world import Json, Machine, World
 
 T = TypeVar("T")
 _API_SERVICES = "/apis/apiregistration.k8s.io/v1/apiservices"
 _CSI_NODES = "/apis/storage.k8s.io/v1/csinodes"
+_RESOURCE_SLICES = "/apis/resource.k8s.io/v1/resourceslices"
+_PODS = "/api/v1/pods"
+# More than one node has pods in: by default, it runs at most 110 pods. Above this, one list of all pods is cheaper.
+_MOST_NAMESPACES = 120
+_LISTS_AT_ONCE = 8
 _WITHOUT_PODS = frozenset({NODE, DEVICE, CSI_DRIVER, API_SERVICE, ENDPOINT.kind})
 # what cannot be compared without the permission to list each resource
 _NEEDED_FOR = {
     "pods": "pods",
     "apiservices": "APIServices",
     "csinodes": "CSI drivers",
+    "resourceslices": "DRA drivers",
+    "deployments": "the progressDeadlineSeconds of Deployments",
     **{resource: f"pods that {resource} fail to create" for resource in OWNER_RESOURCES.values()},
 }
 
@@ -64,15 +78,14 @@ class HealthReader:
     notify: Callable[[str], None]
     """prints a line, unless it was printed before"""
 
-    async def cluster(self, baseline: Baseline | None = None, node: str = "") -> Health:
-        """The whole cluster, or what belongs to one node. Owners are read where pods of the baseline are missing."""
-        named, on_node = (f"metadata.name={node}", f",spec.nodeName={node}") if node else ("", "")
+    async def cluster(self, baseline: Baseline | None = None) -> Health:
+        """The whole cluster. Owners are read where pods of the baseline are missing."""
         nodes, pods, drivers, services, endpoint = await _all(
-            self.world.cluster.list_mapped("/api/v1/nodes", _node, shape=NodeHealthShape, fields=named),
-            self._pods("/api/v1/pods", UNFINISHED + on_node),
-            self._list(_CSI_NODES, _drivers, fields=named),
-            _nothing() if node else self._list(_API_SERVICES, _api_service),
-            _nothing() if node else self._endpoint(),
+            self.world.cluster.list_mapped("/api/v1/nodes", _node, shape=NodeHealthShape),
+            self._pods(_PODS),
+            self._list(_CSI_NODES, _drivers),
+            self._list(_API_SERVICES, _api_service),
+            self._endpoint(),
         )
         unread = {kind for kind, found in ((CSI_DRIVER, drivers), (API_SERVICE, services)) if found is None}
         if pods is None and baseline is not None:
@@ -84,14 +97,73 @@ class HealthReader:
             cordoned=frozenset(one.name for one in nodes if one.cordoned_by == self.short_run_id),
             in_process=frozenset(one.name for one in nodes if one.labelled_by == self.short_run_id),
         )
-        if baseline is None:
-            return health
-        return replace(health, owners=await self.owners(_lacking_pods(baseline, health, {one.name for one in nodes})))
+        return await self.with_owners(health, baseline.served, {one.name for one in nodes}) if baseline else health
+
+    async def node(self, name: str) -> NodeState | None:
+        """What runs on one node, and what it offers to pods. None if the Node was deleted."""
+        try:
+            node, pods, drivers, slices = await _all(
+                self.world.cluster.get(f"/api/v1/nodes/{name}"),
+                self._list(_PODS, lambda pod: pod, fields=f"spec.nodeName={name}"),
+                self._list(_CSI_NODES, _drivers, fields=f"metadata.name={name}"),
+                self._dra_drivers(name),
+            )
+        except NotFoundError:
+            return None
+        now = self.world.clock.now().timestamp()
+        running = (replica(pod, now) for pod in pods or () if not has_finished(pod))
+        lists = {CSI_DRIVER: drivers, DRA_DRIVER: slices, DAEMON_SET: pods, STATIC_POD: pods}
+        health = Health(
+            instances=_grouped(chain(_node(node).instances, *(drivers or ()), slices or (), filter(None, running))),
+            unread=frozenset(kind for kind, found in lists.items() if found is None),
+        )
+        return NodeState(name=name, node=node, pods=pods or (), health=health)
+
+    async def namespaces(self, names: Collection[str]) -> Health | None:
+        """The pods of these namespaces, and possibly of others; None if RBAC does not let us list them."""
+        paths = [f"/api/v1/namespaces/{name}/pods" for name in sorted(names)]
+        paths = paths if len(paths) <= _MOST_NAMESPACES else [_PODS]
+        lists = []
+        for first in range(0, len(paths), _LISTS_AT_ONCE):
+            lists += await _all(*map(self._pods, paths[first : first + _LISTS_AT_ONCE]))
+        return None if None in lists else Health(instances=_grouped(chain.from_iterable(lists)))
+
+    async def with_owners(
+        self, health: Health, served: Mapping[Workload, BaselineEntry], nodes: Iterable[str] = ()
+    ) -> Health:
+        """Add the owners of workloads that lack pods: they were scaled down, or their pods cannot be created."""
+        existing = frozenset(nodes)
+        lacking = [
+            workload
+            for workload, entry in served.items()
+            if workload.kind in OWNER_RESOURCES
+            and workload.kind not in health.unread
+            and (
+                len(health.live(workload)) < entry.replicas
+                or (entry.nodes and (entry.nodes & existing) - {one.node for one in health.live(workload)})
+            )
+        ]
+        return replace(health, owners=await self.owners(lacking))
+
+    async def is_replaced(self, pod: Json) -> bool:
+        """Whether the pod's owner has a newer pod that is Ready or has succeeded."""
+        path = f"/api/v1/namespaces/{pod['metadata']['namespace']}/pods"
+        return bool(await self._list(path, lambda other: replaces(other, pod) or None, shape=ReplicaShape))
+
+    async def start_seconds(self, pod: Replica) -> int:
+        """How long the pod may take to start, according to its probes and its controller."""
+        namespace, _, name = pod.workload.name.partition("/")
+        pods = await self._list(
+            f"/api/v1/namespaces/{namespace}/pods", probe_seconds, fields=f"metadata.name={pod.pod}"
+        )
+        resource = {**OWNER_RESOURCES, DEPLOYMENT: "deployments"}.get(pod.workload.kind)
+        path = f"/apis/apps/v1/namespaces/{namespace}/{resource}"
+        specs = resource and await self._list(path, lambda owner: owner["spec"], fields=f"metadata.name={name}")
+        return start_seconds(max(pods or (0,)), specs[0] if specs else {})
 
     async def namespace(self, name: str) -> Health | None:
         """The pods of one namespace; None if RBAC does not let us list them."""
-        pods = await self._pods(f"/api/v1/namespaces/{name}/pods", UNFINISHED)
-        return None if pods is None else Health(instances=_grouped(pods))
+        return await self.namespaces([name])
 
     async def owners(self, workloads: Collection[Workload]) -> dict[Workload, Owner]:
         """The desired state of these workloads, for built-in kinds that we are allowed to list."""
@@ -99,12 +171,13 @@ class HealthReader:
         for resource in dict.fromkeys(OWNER_RESOURCES.values()):
             parts: dict[Workload, list[Owner]] = {w: [] for w in workloads if OWNER_RESOURCES.get(w.kind) == resource}
             namespaces = {workload.namespace for workload in parts}
-            if not namespaces:
-                continue
-            scope = f"namespaces/{namespaces.pop()}/" if len(namespaces) == 1 else ""
-            listed = await self._list(f"/apis/apps/v1/{scope}{resource}", partial(owner_of, resource), shape=OwnerShape)
-            if listed is not None:
-                for workload, owner in listed:
+            scopes = [f"namespaces/{name}/" for name in sorted(namespaces)]
+            paths = [
+                f"/apis/apps/v1/{scope}{resource}" for scope in (scopes if len(scopes) <= _LISTS_AT_ONCE else [""])
+            ]
+            lists = await _all(*(self._list(path, partial(owner_of, resource), shape=OwnerShape) for path in paths))
+            if None not in lists:
+                for workload, owner in chain.from_iterable(lists):
                     parts.get(workload, []).append(owner)
                 found |= {workload: combined(owners) for workload, owners in parts.items()}
         return found
@@ -119,9 +192,15 @@ class HealthReader:
             )
         return ""
 
-    async def _pods(self, path: str, fields: str) -> tuple[Replica, ...] | None:
+    async def _pods(self, path: str) -> tuple[Replica, ...] | None:
         keep = partial(replica, now=self.world.clock.now().timestamp())
-        return await self._list(path, keep, shape=ReplicaShape, fields=fields)
+        return await self._list(path, keep, shape=ReplicaShape, fields=UNFINISHED)
+
+    async def _dra_drivers(self, node: str) -> tuple[Replica, ...] | None:
+        try:
+            return await self._list(_RESOURCE_SLICES, _dra_driver, fields=f"spec.nodeName={node}")
+        except NotFoundError:  # before v1.34
+            return None
 
     async def _list(
         self, path: str, keep: Callable[[Json], T | None], *, shape: type[Any] = dict, fields: str = ""
@@ -158,28 +237,11 @@ async def _all(*requests: Awaitable[Any]) -> list[Any]:
     return answers
 
 
-async def _nothing() -> tuple[()]:
-    return ()
-
-
 def _grouped(instances: Iterable[Replica]) -> Mapping[Workload, Sequence[Replica]]:
     found: defaultdict[Workload, list[Replica]] = defaultdict(list)
     for instance in instances:
         found[instance.workload].append(instance)
     return dict(found)
-
-
-def _lacking_pods(baseline: Baseline, health: Health, nodes: set[str]) -> list[Workload]:
-    """Workloads that have fewer pods than were Ready before: they were scaled down, or their pods cannot be created."""
-    return [
-        workload
-        for workload, served in baseline.served.items()
-        if workload.kind in OWNER_RESOURCES
-        and workload.kind not in health.unread
-        and (
-            len(live := health.live(workload)) < served.replicas or (served.nodes & nodes) - {one.node for one in live}
-        )
-    ]
 
 
 def _node(raw: Json) -> _Node:
@@ -189,7 +251,8 @@ def _node(raw: Json) -> _Node:
     ready = condition.get("status") == "True"
     reason = "" if ready else reason_and_message(condition) or "its kubelet has not reported a status"
     # extended resources have a domain. Only their presence counts, because some amounts follow the node's load
-    devices = (key for key, amount in (status.get("allocatable") or {}).items() if "/" in key and amount != "0")
+    offered = (key for key, amount in (status.get("allocatable") or {}).items() if amount != "0")
+    devices = (key for key in offered if "/" in key or key.startswith("hugepages-"))
     cordoned = raw.get("spec", {}).get("unschedulable")
     return _Node(
         name=name,
@@ -205,6 +268,11 @@ def _node(raw: Json) -> _Node:
 def _drivers(csi_node: Json) -> tuple[Replica, ...]:
     name, drivers = csi_node["metadata"]["name"], csi_node.get("spec", {}).get("drivers") or []
     return tuple(Replica(Workload(CSI_DRIVER, driver["name"]), name, ready=True) for driver in drivers)
+
+
+def _dra_driver(resource_slice: Json) -> Replica | None:
+    spec = resource_slice["spec"]
+    return Replica(Workload(DRA_DRIVER, spec["driver"]), spec["nodeName"], ready=True) if spec.get("devices") else None
 
 
 def _api_service(raw: Json) -> Replica | None:

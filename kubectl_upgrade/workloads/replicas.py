@@ -13,8 +13,10 @@ from kubectl_upgrade.facts.pods import MIRROR, controller, is_ready
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.text import redacted, visible
 from kubectl_upgrade.workloads.health import (
+    ADD_ONS,
     DAEMON_SET,
     DEPLOYMENT,
+    STATEFUL_SET,
     STATIC_POD,
     UNSTABLE_SECONDS,
     Owner,
@@ -27,11 +29,9 @@ from kubectl_upgrade.world import Json
 OWNER_RESOURCES = {
     DEPLOYMENT: "replicasets",
     "ReplicaSet": "replicasets",
-    "StatefulSet": "statefulsets",
+    STATEFUL_SET: "statefulsets",
     DAEMON_SET: "daemonsets",
 }
-# kubeadm updates their templates during the run, so a new template does not exempt them from the health gate
-_ADD_ONS = frozenset({Workload(DEPLOYMENT, "kube-system/coredns"), Workload(DAEMON_SET, "kube-system/kube-proxy")})
 # labels by which Deployments and Argo's Rollouts name the template of a ReplicaSet
 _TEMPLATE_HASHES = ("pod-template-hash", "rollouts-pod-template-hash")
 _REVISION = "controller-revision-hash"
@@ -64,7 +64,7 @@ def replica(pod: Json, now: float = inf) -> Replica | None:
         return None
     if (metadata.get("labels") or {}).get(_MANAGED_BY) == "upgrade-cp":  # the pod of try-pod
         return None
-    workload, revision = _identity(pod)
+    workload, revision = identity(pod)
     crashes = list(_crashes(pod))
     reason = "" if is_ready(pod) else reason_of(pod)
     if not reason and any(crash.may_recur(now) for crash in crashes):
@@ -80,15 +80,31 @@ def replica(pod: Json, now: float = inf) -> Replica | None:
         reason=reason,
         pod="" if ready else metadata["name"],
         uid=metadata["uid"],
-        revision="" if workload in _ADD_ONS else intern(revision),
+        revision="" if workload in ADD_ONS else intern(revision),
         terminating=bool(metadata.get("deletionTimestamp")),
         unschedulable=unschedulable and not has_node,
         starting=not ready and workload.kind == STATIC_POD and _is_starting_component(pod),
         crashed_at=max((crash.at for crash in crashes), default=0),
+        crash_looping=not ready and _is_crash_looping(pod, crashes, now),
+        created=created_at(pod),
     )
 
 
-def _identity(pod: Json) -> tuple[Workload, str]:
+def created_at(pod: Json) -> float:
+    """When the pod was created, in seconds since 1970."""
+    text = pod["metadata"].get("creationTimestamp")
+    return datetime.fromisoformat(text).timestamp() if text else 0
+
+
+def _is_crash_looping(pod: Json, crashes: Iterable[_Crash], now: float) -> bool:
+    return any(crash.may_recur(now) for crash in crashes) or any(
+        one.get("restartCount", 0) >= _RESTARTS
+        and one.get("state", {}).get("waiting", {}).get("reason") == "CrashLoopBackOff"
+        for one in _containers(pod)
+    )
+
+
+def identity(pod: Json) -> tuple[Workload, str]:
     """The pod's workload, and the revision of its template."""
     metadata, owner = pod["metadata"], controller(pod)
     namespace, labels = metadata["namespace"], metadata.get("labels") or {}
@@ -168,9 +184,9 @@ def owner_of(resource: str, obj: Json) -> tuple[Workload, Owner]:
         return Workload(DAEMON_SET, name), Owner(replicas=max(lacking, 0))
     replicas = 0 if metadata.get("deletionTimestamp") else obj["spec"].get("replicas", 1)
     if resource == "statefulsets":
-        return Workload("StatefulSet", name), Owner(replicas=replicas)
+        return Workload(STATEFUL_SET, name), Owner(replicas=replicas, update_revision=status.get("updateRevision", ""))
     workload, revision = _of_replica_set(metadata["namespace"], metadata["name"], metadata.get("labels") or {})
-    revisions = frozenset({revision} if replicas and revision and workload not in _ADD_ONS else ())
+    revisions = frozenset({revision} if replicas and revision and workload not in ADD_ONS else ())
     return workload, Owner(
         replicas=replicas, revisions=revisions, failure=reason_and_message(_condition(obj, "ReplicaFailure"))
     )
@@ -183,4 +199,5 @@ def combined(owners: Iterable[Owner]) -> Owner:
         replicas=sum(part.replicas for part in parts),
         revisions=frozenset().union(*(part.revisions for part in parts)),
         failure=next((part.failure for part in parts if part.failure), ""),
+        update_revision=next((part.update_revision for part in parts), ""),
     )

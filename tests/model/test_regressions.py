@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import zlib
+from base64 import b64encode
 from collections import defaultdict
 from datetime import UTC, datetime
 
@@ -10,14 +12,14 @@ import pytest
 from kubectl_upgrade.engine.gates.baseline_store import decoded, encoded
 from kubectl_upgrade.facts.shapes import ReplicaShape
 from kubectl_upgrade.workloads.health import ENDPOINT, Baseline, BaselineEntry, Health, Owner, Replica, Workload
-from kubectl_upgrade.workloads.regressions import Allowance, regressions
+from kubectl_upgrade.workloads.regressions import Scope, regressions
 from kubectl_upgrade.workloads.replicas import replica
 from kubectl_upgrade.world.list_page import shaped
 
 NOW = 1_800_000_000
 DB = Workload("StatefulSet", "shop/db")
 AGENT = Workload("DaemonSet", "shop/agent")
-BETWEEN = Allowance(between_nodes=True)
+BETWEEN = Scope(between_nodes=True)
 UNSCHEDULABLE = {"conditions": [{"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}]}
 
 
@@ -38,8 +40,8 @@ def health(*pods, others=(), **more):
     return Health(instances=dict(found), **more)
 
 
-def lost(before, after, allowance=None):
-    return [str(one) for one in regressions(Baseline.of(before, NOW), after, allowance or Allowance())]
+def lost(before, after, scope=None):
+    return [str(one) for one in regressions(Baseline.of(before, NOW), after, scope or Scope())]
 
 
 def restarting(*, ran, running_for):
@@ -101,14 +103,29 @@ def test_a_rollout_that_was_failing_before_counts_as_a_redeployment():
     assert Baseline.of(before, NOW).is_redeployed(DB, before)
 
 
-def test_a_stateful_set_may_wait_for_a_cordoned_node_only_while_the_run_has_one():
+def test_a_workload_that_is_being_moved_is_compared_when_its_node_is_finished():
     before = health(pod("db-0"), pod("db-1"), pod("db-2", "w2"))
-    pods, owners = (pod("db-0", "", status=UNSCHEDULABLE), pod("db-2", "w2")), {DB: Owner(replicas=3)}
-    draining = Allowance(out_of_service=frozenset({"w1"}), between_nodes=True)
-    assert lost(before, health(*pods, owners=owners), draining) == []
-    assert lost(before, health(*pods, owners=owners), BETWEEN) == [
+    after = health(pod("db-0", "", status=UNSCHEDULABLE), pod("db-2", "w2"), owners={DB: Owner(replicas=3)})
+    assert lost(before, after, Scope(in_progress=frozenset({"w1"}), moving={DB})) == []
+    assert lost(before, after, Scope(in_progress=frozenset({"w1"}))) == [
         "StatefulSet shop/db has 1 of 3 replicas Ready: db-0: Unschedulable"
     ]
+
+
+@pytest.mark.parametrize(
+    ("touched", "moved_after", "ours"),
+    [({"w1"}, None, True), ({"w2"}, None, False), ({"w2"}, 0, True), ({"w2"}, NOW, False)],
+)
+def test_the_run_answers_for_its_nodes_and_for_the_pods_that_it_moved(touched, moved_after, ours):
+    baseline = Baseline(served={DB: BaselineEntry(replicas=1, moved_after=moved_after)})
+    after = health(pod("db-0", ready=False, creationTimestamp="2026-01-01T00:00:00Z"))
+    assert [one.is_ours for one in regressions(baseline, after, Scope(touched=touched))] == [ours]
+
+
+def test_a_baseline_of_an_earlier_release_answers_for_every_pod():
+    stored = b'{"nodes":[],"workloads":[["StatefulSet","shop/db",1,[],[]]],"ignored":[]}'
+    baseline = decoded(b64encode(zlib.compress(stored)).decode())
+    assert [one.is_ours for one in regressions(baseline, health(pod("db-0", ready=False)), Scope(touched=()))] == [True]
 
 
 @pytest.mark.parametrize(("lacking", "count"), [(0, 0), (1, 1)])

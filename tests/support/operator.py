@@ -16,7 +16,7 @@ from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.lock import Holder, hashed, holder
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Stop
 from kubectl_upgrade.model.errors import ApiError
-from kubectl_upgrade.model.names import CORDON_ANNOTATION, LOCK_PATH, RUN_LABEL, TEST_POD_LABEL
+from kubectl_upgrade.model.names import CORDON_ANNOTATION, LOCK_PATH, RECORD_ANNOTATION, RUN_LABEL, TEST_POD_LABEL
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.options import Options
@@ -36,7 +36,10 @@ async def leftovers(model: ModelCluster) -> list[str]:
     left += [pod["metadata"]["name"] for pod in await api.list("/api/v1/pods", labels=TEST_POD_LABEL)]
     for obj in await api.list("/api/v1/nodes"):
         metadata = obj["metadata"]
-        marks = {RUN_LABEL, CORDON_ANNOTATION} & {*metadata.get("labels", {}), *metadata.get("annotations", {})}
+        marks = {RUN_LABEL, CORDON_ANNOTATION, RECORD_ANNOTATION} & {
+            *metadata.get("labels", {}),
+            *metadata.get("annotations", {}),
+        }
         left += [f"{metadata['name']}: {mark}" for mark in marks]
         left += [f"{metadata['name']}: cordoned"] if obj["spec"].get("unschedulable") else []
     for node in model.nodes.values():

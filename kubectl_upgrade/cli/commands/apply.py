@@ -93,7 +93,7 @@ def apply(
             "--ignore-workload",
             metavar="NAME",
             help="For the rest of the run, continue although this workload is less healthy than before; "
-            "repeatable. NAME is as in the error message, such as shop/web.",
+            "repeatable. NAME is as in the error message, such as shop/web, or a namespace.",
         ),
     ] = None,
     backup_to: Annotated[

@@ -78,7 +78,7 @@ def workload_names(typed: Iterable[str]) -> frozenset[str]:
     if wrong:
         raise UsageError(
             f"--ignore-workload: {wrong[0]!r} is not the name of a workload",
-            fix="give NAMESPACE/NAME without the kind, such as shop/web, or the name of a Node, APIService, CSI driver "
-            "or device",
+            fix="give NAMESPACE/NAME without the kind, such as shop/web, or the name of a namespace, Node, APIService, "
+            "driver, device, taint or label",
         )
     return names

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from functools import partial
 
 from kubectl_upgrade.engine.campaigns.campaign_records import record_result
+from kubectl_upgrade.engine.gates.node_records import remove_records
 from kubectl_upgrade.engine.on_nodes.fences import is_fenced, require_identity, worked_on
 from kubectl_upgrade.engine.on_nodes.hooks import run_before_undo
 from kubectl_upgrade.engine.pod_test.scheduling import delete_test_pods
@@ -62,6 +63,7 @@ async def clean_up(run: Run, without: frozenset[str] = frozenset()) -> None:
     await run_limited(release, [target for target in await remaining_nodes(run) if target.name not in without])
     for name in sorted(without):
         run.note(f"{name} was left alone{stays}")
+    await remove_records(run)
     await delete_test_pods(run.cluster, run.world.clock, run.note)
     for name in (PROBE_NAME, BASELINE_NAME) if run.plan.availability else (BASELINE_NAME,):
         await _remove_lease(run, name)

@@ -35,6 +35,9 @@ class _Entry(msgspec.Struct, array_like=True):
     revisions: list[str]
     nodes: list[int]
     """positions in the list of nodes, delta-encoded so that they compress well"""
+    moved_after: float | None = -1
+    """earlier releases did not record which pods they moved, so their runs answer for all"""
+    unrelated: int = 0
 
 
 class _Stored(msgspec.Struct):
@@ -51,7 +54,11 @@ def encoded(baseline: Baseline) -> str:
     for workload, served in sorted(baseline.served.items()):
         positions = sorted(position[node] for node in served.nodes)
         distances = [one - before for before, one in zip([0, *positions], positions, strict=False)]
-        entries.append(_Entry(*workload, served.replicas, sorted(served.revisions), distances))
+        entries.append(
+            _Entry(
+                *workload, served.replicas, sorted(served.revisions), distances, served.moved_after, served.unrelated
+            )
+        )
     return b64encode(zlib.compress(msgspec.json.encode(_Stored(nodes, entries, sorted(baseline.ignored))))).decode()
 
 
@@ -65,6 +72,8 @@ def decoded(text: str) -> Baseline | None:
                 replicas=entry.replicas,
                 nodes=frozenset(stored.nodes[position] for position in accumulate(entry.nodes)),
                 revisions=frozenset(entry.revisions),
+                moved_after=entry.moved_after,
+                unrelated=entry.unrelated,
             )
             for entry in stored.workloads
         }

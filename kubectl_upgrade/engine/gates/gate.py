@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from kubectl_upgrade.checks.other_upgrades import mark_of_others
 from kubectl_upgrade.engine.gates.drain_gate import is_cordoned_by_run, is_drained, require_drain_limit
 from kubectl_upgrade.engine.gates.health_gate import note_target_starts, require_health_before
+from kubectl_upgrade.engine.gates.node_records import NodeRecords
 from kubectl_upgrade.engine.gates.upgraded_workers import require_healthy_workers
 from kubectl_upgrade.engine.gates.windows import require_worker_window
 from kubectl_upgrade.engine.on_nodes.step_call import StepCall
@@ -215,7 +216,7 @@ async def may_prepare_ahead(run: Run, stage_target: StageTarget) -> bool:
 async def wait_for_capacity(run: Run, worker: Worker, stage: Stage, *, begun: bool) -> None:
     """Wait until the pool's maxUnavailable allows another node to go down, then add this one to `run.working_on`.
 
-    A node counts as unavailable if it is not Ready for any reason, or if this run cordoned it and could not finish it.
+    A node counts as unavailable if it is not Ready for any reason, or if this run could not finish it.
     Raises StepError if such nodes use up the limit for too long, or if someone else is upgrading this node.
 
     A `begun` worker that is still unavailable may continue regardless of other nodes that this run left cordoned,
@@ -254,7 +255,7 @@ def _missing_capacity(down: Sequence[str], worker: Worker, max_unavailable: int)
         return None
     return (
         f"{len(down)} of its {len(worker.pool.nodes)} nodes {'is' if len(down) == 1 else 'are'} not Ready or left "
-        f"cordoned by this run ({', '.join(down[:5])}), and maxUnavailable is {max_unavailable}: repair them, or "
+        f"unfinished by this run ({', '.join(down[:5])}), and maxUnavailable is {max_unavailable}: repair them, or "
         "delete their Nodes if the machines no longer exist"
     )
 
@@ -284,7 +285,12 @@ def _down(run: Run, worker: Worker, nodes: Sequence[NodeObject], *, begun: bool)
     short_run_id = run.short_id
     begun = begun and is_down(run, worker, nodes)
     excused = run.working_on | ({worker.name} if begun else set())
-    down = (node for node in nodes if not node.ready or (not begun and is_cordoned_by_run(node, short_run_id)))
+    unrecovered = run.state(NodeRecords).recovering
+    down = (
+        node
+        for node in nodes
+        if not node.ready or (not begun and (is_cordoned_by_run(node, short_run_id) or node.name in unrecovered))
+    )
     pool = worker.pool.name
     return [node.name for node in down if run.pool_of.get(node.uid) == pool and node.name not in excused]
 

@@ -1,35 +1,24 @@
-"""The health gate: workloads that were healthy before the run must be healthy before each node and at the end."""
+"""Compares the whole cluster with the baseline: before control planes and batches of workers, and before every exit."""
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
 from kubectl_upgrade.engine.gates import baseline_store
-from kubectl_upgrade.engine.on_nodes.step_call import StepCall
-from kubectl_upgrade.engine.run_state.retry import retry_api, until
+from kubectl_upgrade.engine.gates.node_gate import is_changing_workers, require_nodes_recovered
+from kubectl_upgrade.engine.gates.node_records import NodeRecords, load_records
+from kubectl_upgrade.engine.gates.recovery import Key, Recovery, accepted
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.text import several, some_of
+from kubectl_upgrade.model.text import several
 from kubectl_upgrade.steps.base import Target, Worker
-from kubectl_upgrade.steps.maintenance import WaitMachine
-from kubectl_upgrade.workloads.health import DAEMON_SET, Baseline, Health, Workload
-from kubectl_upgrade.workloads.regressions import Allowance, Regression, regressions, regressions_on
+from kubectl_upgrade.workloads.health import DAEMON_SET, Baseline, Health, Workload, is_ignored
+from kubectl_upgrade.workloads.regressions import Regression, Scope, is_widespread, regressions
 
-# how long workloads may take to recover, counted from their last progress
-_RECOVERY_SECONDS = 300
-# how long a rebooted node stays cordoned while other pods are pending for it; its own pods may depend on those
-_AWAITED_NODE_SECONDS = 60
-# shorter waits are not worth a line
-_QUIET_SECONDS = 2.0
-_REPEAT_SECONDS = 30.0
-# list for at most a quarter of the time: the API server has other clients
-_PAUSE_FACTOR = 3
 # on a busy cluster some pod is always restarting, so the final comparison cannot be repeated until it is clean
 _LAST_ROUNDS = 5
 # a single good result may come from an API server with a stale cache
 _CLEAN_ROUNDS = 2
-_SHOWN = 5
 
 
 @dataclass(slots=True)
@@ -38,11 +27,14 @@ class HealthGate:
 
     baseline_is_fresh: bool = False
     """this apply has taken the health baseline, and has started no target since"""
+    may_stop: bool = False
+    """the comparison before a stop has passed, and no target has started since"""
 
 
 def note_target_starts(run: Run) -> None:
-    """From now on the cluster may differ from a baseline that was just recorded."""
-    run.state(HealthGate).baseline_is_fresh = False
+    """From now on the cluster may differ from what was just recorded or compared."""
+    gate = run.state(HealthGate)
+    gate.baseline_is_fresh = gate.may_stop = False
 
 
 async def ensure_baseline(run: Run) -> Baseline:
@@ -53,6 +45,8 @@ async def ensure_baseline(run: Run) -> Baseline:
     # an earlier apply may have stopped before its first change, days ago
     untouched = history.epoch == 1 and not history.journal.damaged and not history.changed_nodes(run.plan)
     baseline = None if untouched else await baseline_store.load(run)
+    if not untouched:
+        await load_records(run)
     if baseline is None:
         health = await run.api(run.health.cluster)
         baseline = Baseline.of(health, run.world.clock.now().timestamp())
@@ -65,65 +59,45 @@ async def ensure_baseline(run: Run) -> Baseline:
         else:
             run.state(HealthGate).baseline_is_fresh = True
         run.note(f"health baseline: {several(_count(baseline.served), 'workload')} with Ready pods")
-    for name in sorted(run.ignored_workloads - {workload.name for workload in baseline.served}):
-        run.note(
-            f"--ignore-workload {name}: the health baseline has no workload of this name, "
-            "so it only applies to a Job or pod that a drain would wait for"
-        )
+    for name in sorted(run.ignored_workloads):
+        if not any(is_ignored(workload.name, {name}) for workload in baseline.served):
+            run.note(
+                f"--ignore-workload {name}: the health baseline has no workload of this name, "
+                "so it only applies if the run finds one on a node"
+            )
     run.replicas.baseline = replace(baseline, ignored=baseline.ignored | run.ignored_workloads)
     await baseline_store.save(run, run.replicas.baseline)
     return run.replicas.baseline
 
 
 async def require_health_before(run: Run, target: Target) -> None:
-    """Wait until every workload is as healthy as in the baseline. Raises StepError on timeout.
+    """Wait until every workload that the run answers for is as healthy as before. Raises StepError on timeout."""
+    if not run.state(HealthGate).baseline_is_fresh:
+        comparison = _Comparison(run, between_nodes=True, workers_may_be_down=isinstance(target, Worker))
+        await comparison.wait("not starting the next node")
 
-    Pods that are waiting for a node that the run has taken out of service do not count as regressions.
-    """
-    if run.state(HealthGate).baseline_is_fresh:
-        return
-    pools = frozenset(node.name for pool in run.plan.pools for node in pool.nodes if isinstance(target, Worker))
 
-    def find(baseline: Baseline, health: Health) -> Iterable[Regression]:
-        out = health.cordoned | run.working_on | run.failed
-        return regressions(baseline, health, Allowance(out_of_service=out, may_be_down=pools, between_nodes=True))
-
-    await _Comparison(run, find, "not starting the next node").wait()
+async def require_health_at_stop(run: Run, *, again: bool = False) -> None:
+    """The same before a pause or another planned stop, and after a soak. With `again`, even if it has just passed."""
+    gate = run.state(HealthGate)
+    if run.history.nodes_done(run.plan) and (again or not gate.may_stop):
+        await _Comparison(run, between_nodes=True).wait("the run has left the cluster less healthy")
+        gate.may_stop = True
 
 
 async def require_health_at_end(run: Run) -> None:
-    """Like `require_health_before`, but without exceptions. Runs before the run is done, and records the result."""
+    """The same before the run is done. Records the result."""
     clean = 0
     for _ in range(_LAST_ROUNDS):
-        comparison = _Comparison(run, lambda b, h: regressions(b, h, Allowance()), "all steps are done")
-        await comparison.wait()
-        clean = 0 if comparison.found else clean + 1
+        comparison = _Comparison(run)
+        found = await comparison.wait("all steps are done")
+        clean = 0 if found else clean + 1
         if clean == _CLEAN_ROUNDS:
             break
     baseline = await ensure_baseline(run)
-    left = {**{one.workload: "just became unhealthy" for one in comparison.found}, **comparison.excused}
+    left = {**{one.workload: "just became unhealthy" for one in found}, **comparison.tolerated}
     not_healthy = [f"{workload} ({why})" for workload, why in sorted(left.items())]
     await run.history.record("health", "", workloads=_count(baseline.served), not_healthy=not_healthy)
-
-
-async def require_health_after_boot(call: StepCall[WaitMachine]) -> None:
-    """Wait until a rebooted node's DaemonSet pods, static pods, drivers and devices have recovered."""
-    run, node, limit_seconds = call.run, call.node, call.step.timeout_seconds
-    comparison = _Comparison(
-        run, lambda b, h: regressions_on(node.name, b, h), f"{node.name} has not recovered from its reboot", node.name
-    )
-    try:
-        await comparison.wait(limit_seconds=min(limit_seconds, _AWAITED_NODE_SECONDS))
-    except StepError:
-        baseline = await ensure_baseline(run)
-        health = await run.api(run.health.cluster)
-        lacking = regressions(baseline, health, Allowance())
-        if any(pod.unschedulable for one in lacking for pod in health.live(one.workload)):
-            run.note(
-                f"uncordoning {node.name} early, because its own pods may depend on pods that are pending until then"
-            )
-            return
-        await comparison.wait(limit_seconds=max(limit_seconds - _AWAITED_NODE_SECONDS, 0))
 
 
 def _count(workloads: Iterable[Workload]) -> int:
@@ -131,111 +105,80 @@ def _count(workloads: Iterable[Workload]) -> int:
     return sum("/" in one.name and (one.kind == DAEMON_SET or not one.is_per_node) for one in workloads)
 
 
+def _answers_for_everything(run: Run) -> bool:
+    """Whether the last change could affect any workload. Only that of a worker in a pool cannot."""
+    stages = [(hop, stage) for hop in run.plan.hops for stage in hop.stages if not stage.is_harmless]
+    done = [stage for hop, stage in stages if run.history.done_in[f"{hop.to}/{stage.stage}"] and not stage.follows_hop]
+    return not done or not done[-1].works_on_pool
+
+
 @dataclass(slots=True)
 class _Comparison:
-    """One pass through the gate.
-
-    It only waits for the regressions that its first comparison finds, because on a large cluster something is always
-    restarting. Later regressions are left to the next pass.
-    """
+    """One comparison of the whole cluster with the baseline."""
 
     run: Run
-    find: Callable[[Baseline, Health], Iterable[Regression]]
-    consequence: str
-    node: str = ""
-    """if set, compare only what belongs to this node"""
-    found: Sequence[Regression] = ()
-    """the regressions of the last comparison"""
-    excused: dict[Workload, str] = field(default_factory=dict)
-    """workloads that regressed in the last comparison but do not block the run, with the reason"""
-    _awaited: frozenset[tuple[Workload, str]] = frozenset()
-    _since: float = float("inf")
-    _answered: bool = False
-    """the API responded during the last comparison"""
+    between_nodes: bool = False
+    workers_may_be_down: bool = False
+    tolerated: dict[Workload, str] = field(default_factory=dict)
+    """workloads that have regressed but do not stop the run, with the reason"""
 
-    async def wait(self, *, limit_seconds: int = _RECOVERY_SECONDS) -> None:
-        """Raise StepError if regressions persist. The timeout restarts while they shrink or other workers are busy."""
-        run, clock = self.run, self.run.world.clock
-        began = clock.monotonic()
-        self._since = min(self._since, began)
-        await retry_api(clock, self._compare)
-        self._awaited = frozenset(one.key for one in self.found)
-        if not self._awaited:
-            return
-        pause = max(1.0, _PAUSE_FACTOR * (clock.monotonic() - began))
-        condition = self._condition(quiet_until=clock.monotonic() + _QUIET_SECONDS)
-        while True:
-            missing, busy = self._missing(), bool(run.working_on) and not self.node
-            try:
-                await until(clock, "workloads to recover", limit_seconds, condition, every_seconds=pause)
-            except StepError:
-                if not self._answered:
-                    raise
-                if not busy and self._missing() >= missing:
-                    raise await self._error(clock.monotonic() - self._since) from None
-            else:
-                run.raise_if_stopped(self.consequence)
-                return
+    async def wait(self, consequence: str) -> Sequence[Regression]:
+        """Wait for the nodes that an earlier apply left unfinished, then for the cluster. Returns newer regressions."""
+        run = self.run
+        await ensure_baseline(run)
+        await require_nodes_recovered(run, sorted(run.state(NodeRecords).inherited))
+        recovery = Recovery(run, self._compare, consequence, lambda _: is_changing_workers(run))
+        await recovery.wait()
+        # this also stores which workloads the run has moved since the last comparison
+        baseline = await ensure_baseline(run)
+        if baseline_store.encoded(baseline) != run.history.baseline:
+            await baseline_store.save(run, baseline)
+        return recovery.found
 
-    def _condition(self, quiet_until: float) -> Callable[[], Awaitable[str | None]]:
-        async def problem() -> str | None:
-            nonlocal quiet_until
-            if self.run.stop.reason:
-                return None
-            await self._compare()
-            left = self._left()
-            if left and self.run.world.clock.monotonic() >= quiet_until:
-                quiet_until = self.run.world.clock.monotonic() + _REPEAT_SECONDS
-                more = f" (and {len(left) - 1} more)" if len(left) > 1 else ""
-                self.run.note(f"waiting for workloads to recover: {left[0]}{more}")
-            return str(left[0]) if left else None
+    def _scope(self, health: Health) -> Scope:
+        run, records = self.run, self.run.state(NodeRecords)
+        in_progress = health.cordoned | run.working_on | run.failed if self.between_nodes else frozenset()
+        workers = (node.name for pool in run.plan.pools for node in pool.nodes if self.workers_may_be_down)
+        return Scope(
+            touched=None if _answers_for_everything(run) else records.touched,
+            in_progress=in_progress,
+            moving={one for name in in_progress & records.unfinished.keys() for one in records.unfinished[name].local},
+            may_be_down=frozenset(workers),
+            between_nodes=self.between_nodes,
+        )
 
-        return problem
-
-    async def _compare(self) -> None:
-        run, baseline = self.run, await ensure_baseline(self.run)
-        self._answered = False
-        health = await run.health.cluster(baseline, self.node)
-        if not self.node:
-            run.replicas.observe(health)
-            followed = baseline.with_finished_rollouts(health)
-            if followed is not baseline:
-                run.replicas.baseline = baseline = followed
-                await baseline_store.save(run, baseline)
-        found, self.excused = [], {}
-        for one in self.find(baseline, health):
-            if one.workload in self.excused:
-                continue
-            if one.workload.name in baseline.ignored:
-                self.excused[one.workload] = "ignored"
-            # a restart by `surge` also changes the template, but excuses nothing
-            elif baseline.is_redeployed(one.workload, health) and one.workload.name not in run.plan.surge:
-                self.excused[one.workload] = "redeployed during the run"
-                run.notify_once(f"{one.workload} is being redeployed, so it does not stop the run")
+    async def _compare(self, _: Collection[Key] | None) -> list[Regression]:
+        run = self.run
+        health = await run.health.cluster(await ensure_baseline(run))
+        run.replicas.observe(health)
+        before = await ensure_baseline(run)
+        baseline = run.replicas.baseline = before.with_finished_rollouts(health)
+        scope, found, self.tolerated = self._scope(health), [], {}
+        for one in regressions(baseline, health, scope):
+            if why := accepted(run, one.workload, baseline, health):
+                self.tolerated[one.workload] = why
             else:
                 found.append(one)
-        self.found, self._answered = found, True
+        if not is_widespread([one for one in found if not one.is_ours], baseline):
+            self._note_unrelated(baseline, found, scope)
+            found = [one for one in found if one.is_ours]
+        if baseline is not before:
+            await baseline_store.save(run, await ensure_baseline(run))
+        return found
 
-    def _left(self) -> list[Regression]:
-        return [one for one in self.found if one.key in self._awaited]
-
-    def _missing(self) -> int:
-        return sum(one.missing for one in self._left())
-
-    async def _error(self, seconds: float) -> StepError:
-        """Name each workload once, with one of its nodes."""
-        by_workload: dict[Workload, list[Regression]] = {}
-        for one in self._left():
-            by_workload.setdefault(one.workload, []).append(one)
-        lines = []
-        for first, *others in list(by_workload.values())[:_SHOWN]:
-            lines.append(f"  {first}" + (f" (also on {some_of([one.node for one in others])})" if others else ""))
-            warning = await self.run.health.last_warning(first.pod) if first.pod and first.pod.uid else ""
-            lines += [f"    last warning: {warning}"] if warning else []
-        lines += [f"  and {len(by_workload) - _SHOWN} more"] if len(by_workload) > _SHOWN else []
-        names = ",".join(workload.name for workload in list(by_workload)[:_SHOWN])
-        return StepError(
-            f"{self.consequence}: workloads that were healthy before the run have not recovered after {seconds:.0f} "
-            "s:\n" + "\n".join(lines),
-            fix=f"repair them, then run apply again; or, to continue anyway, add `--ignore-workload {names}`",
+    def _note_unrelated(self, baseline: Baseline, found: Sequence[Regression], scope: Scope) -> None:
+        """Report the failures that the run has not caused, and remember them for when it moves their pods."""
+        for one in found:
+            if not one.is_ours:
+                self.tolerated[one.workload] = "failed where the run had changed nothing"
+                self.run.notify_once(
+                    f"{one.workload} has failed where the run has changed nothing, so it does not stop the run"
+                )
+        counts = {one.workload: one.unrelated for one in found if not one.node}
+        self.run.replicas.baseline = baseline.updated(
+            {
+                workload: replace(entry, unrelated=counts.get(workload, 0))
+                for workload, entry in baseline.served.items()
+                if entry.unrelated != counts.get(workload, 0) and workload not in scope.moving
+            }
         )

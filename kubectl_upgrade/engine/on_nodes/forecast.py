@@ -21,6 +21,7 @@ from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import nodes_at_once, targets_of_hop
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.forecast import ForecastDrains
+from kubectl_upgrade.workloads.health import is_ignored
 from kubectl_upgrade.world import Fence, Machine, World
 
 _BLOCKING: tuple[Kind, ...] = ("deadlock", "outage")
@@ -37,7 +38,10 @@ def drains_of(plan: Plan, hop: Hop, step: ForecastDrains, ignored: frozenset[str
         if targets and stage.steps_of(DrainNode)
     ]
     return Drains(
-        stages=stages, surge=frozenset(plan.surge) - ignored, ignored=ignored, limit_seconds=step.limit_seconds
+        stages=stages,
+        surge=frozenset(name for name in plan.surge if not is_ignored(name, ignored)),
+        ignored=ignored,
+        limit_seconds=step.limit_seconds,
     )
 
 

@@ -1,0 +1,130 @@
+"""Keeps the record of each unfinished node in an annotation of its Node, where any client of the run finds it."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import dataclass, field
+
+import msgspec
+
+from kubectl_upgrade.engine.gates import baseline_store
+from kubectl_upgrade.engine.run_state.retry import run_limited
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.model.errors import ConflictError, NotFoundError
+from kubectl_upgrade.model.names import RECORD_ANNOTATION
+from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.workloads.health import Workload
+from kubectl_upgrade.workloads.node_record import NodeRecord
+from kubectl_upgrade.workloads.replicas import OWNER_RESOURCES
+from kubectl_upgrade.world import Json
+
+_TRIES = 10
+
+
+@dataclass(slots=True)
+class NodeRecords:
+    """Which nodes the run has touched, and what it still owes them."""
+
+    unfinished: dict[str, NodeRecord] = field(default_factory=dict)
+    recovering: set[str] = field(default_factory=set)
+    """the unfinished nodes whose steps are done"""
+    inherited: set[str] = field(default_factory=set)
+    """those of them that an earlier apply has left"""
+    touched: set[str] = field(default_factory=set)
+    """the nodes that the run has changed, from the end of their steps on"""
+
+
+class _Stored(msgspec.Struct, rename="camel"):
+    run: str
+    subject: str
+    baseline: str
+    local: list[tuple[str, str, int]]
+    uncounted_pods: list[str]
+    obstacles: list[tuple[str, str]]
+    labels: dict[str, str]
+
+
+def _encoded(run: Run, record: NodeRecord) -> str:
+    stored = _Stored(
+        run=run.short_id,
+        subject=record.subject,
+        baseline=baseline_store.encoded(record.baseline),
+        local=[(workload.kind, workload.name, count) for workload, count in record.local.items()],
+        uncounted_pods=sorted(record.uncounted_pods),
+        obstacles=sorted(record.obstacles),
+        labels=dict(record.labels),
+    )
+    return msgspec.json.encode(stored).decode()
+
+
+def _decoded(run: Run, text: str) -> NodeRecord | None:
+    """None if the text is not a record of this run. A kubelet can write its Node's annotations, so it is untrusted."""
+    try:
+        stored = msgspec.json.decode(text, type=_Stored)
+    except msgspec.MsgspecError:
+        return None
+    baseline = baseline_store.decoded(stored.baseline)
+    if baseline is None or stored.run != run.short_id:
+        return None
+    if not all(one.has_valid_namespace for one in baseline.served if one.kind in OWNER_RESOURCES):
+        return None
+    local = {Workload(kind, name): count for kind, name, count in stored.local}
+    return NodeRecord(
+        subject=stored.subject,
+        baseline=baseline,
+        local={w: count for w, count in local.items() if w in baseline.served and w.has_valid_namespace},
+        uncounted_pods=frozenset(stored.uncounted_pods),
+        obstacles=frozenset(Workload(*one) for one in stored.obstacles),
+        labels={visible(key): value for key, value in stored.labels.items()},
+    )
+
+
+async def load_records(run: Run) -> None:
+    """Find the nodes that earlier applies have touched or left unfinished."""
+    records, history = run.state(NodeRecords), run.history
+    records.touched |= history.nodes_done(run.plan)
+    for node in await run.api(run.node_list.fresh):
+        if record := _decoded(run, node.annotations.get(RECORD_ANNOTATION, "")):
+            records.unfinished[node.name] = record
+            if record.subject in history.targets_done:
+                records.recovering.add(node.name)
+                records.inherited.add(node.name)
+
+
+async def save_record(run: Run, name: str, record: NodeRecord) -> None:
+    """Store the record. The node must not be changed before this returns."""
+    run.state(NodeRecords).unfinished[name] = record
+    await run.api(lambda: _annotate(run, name, _encoded(run, record)))
+
+
+async def remove_record(run: Run, name: str) -> None:
+    """Mark the node as finished."""
+    await run.api(lambda: _annotate(run, name, None))
+    records = run.state(NodeRecords)
+    records.unfinished.pop(name, None)
+    records.recovering.discard(name)
+    records.inherited.discard(name)
+
+
+async def remove_records(run: Run) -> None:
+    """Remove the records that are left at the end of a run, including those of runs that an earlier release ended."""
+    left = [node.name for node in await run.api(run.node_list.fresh) if RECORD_ANNOTATION in node.annotations]
+    await run_limited(lambda name: remove_record(run, name), left)
+
+
+async def _annotate(run: Run, name: str, text: str | None) -> None:
+    """The preconditions reject the late request of a client whose run was taken over."""
+    path = f"/api/v1/nodes/{name}"
+    with suppress(NotFoundError):
+        for tries_left in reversed(range(_TRIES)):
+            found = (await run.world.cluster.get(path))["metadata"]
+            if (found.get("annotations") or {}).get(RECORD_ANNOTATION) == text:
+                return
+            metadata: Json = {key: found[key] for key in ("uid", "resourceVersion")}
+            try:
+                await run.cluster.patch(path, {"metadata": {**metadata, "annotations": {RECORD_ANNOTATION: text}}})
+            except ConflictError:
+                if not tries_left:
+                    raise
+            else:
+                return

@@ -1,0 +1,156 @@
+"""Waits until regressions have recovered, for as long as their workloads may take to start."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Collection, Sequence
+from dataclasses import dataclass, field
+from functools import partial
+
+from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, until
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.workloads.health import STATIC_POD, Baseline, Health, Workload, is_ignored
+from kubectl_upgrade.workloads.regressions import Regression
+
+# how long anything may take to recover, counted from the last progress. A pod that is starting may ask for more
+_RECOVERY_SECONDS = 300
+# the same for a crash loop. It is longer after a long wait, because the kubelet's back-off has grown meanwhile
+_CRASH_LOOP_SECONDS, _LONGEST_BACK_OFF_SECONDS = 180, 330
+# the limits are checked, and the wait is reported, this often
+_ROUND_SECONDS = 30
+# shorter waits are not worth a line
+_QUIET_SECONDS = 2.0
+# list for at most a quarter of the time: the API server has other clients
+_PAUSE_FACTOR = 3
+# the pause between two comparisons grows to this share of the wait, up to the longest pause
+_PAUSE_SHARE, _LONGEST_PAUSE = 0.1, 15.0
+_EXPLAINED = 10
+
+Key = tuple[Workload, str]
+
+
+def accepted(run: Run, workload: Workload, before: Baseline, health: Health) -> str:
+    """Why somebody else has taken responsibility for a workload's failure; empty if nobody has."""
+    if run.replicas.baseline and is_ignored(workload.name, run.replicas.baseline.ignored):
+        return "ignored"
+    # a restart by `surge` also changes the template
+    if before.is_redeployed(workload, health) and workload.name not in run.plan.surge:
+        run.notify_once(f"{workload} is being redeployed, so it does not stop the run")
+        return "redeployed during the run"
+    return ""
+
+
+@dataclass(slots=True)
+class Recovery:
+    """One wait. It only covers the regressions that its first comparison finds, because on a large cluster something
+    is always restarting.
+    """
+
+    run: Run
+    compare: Callable[[Collection[Key] | None], Awaitable[Sequence[Regression]]]
+    """it may limit itself to the given regressions"""
+    consequence: str
+    is_delayed: Callable[[Sequence[Regression]], bool] = lambda _: False
+    """whether the run's work on other nodes may be what they are waiting for"""
+    found: Sequence[Regression] = ()
+    """the regressions of the last comparison"""
+    _awaited: frozenset[Key] | None = None
+    _since: float = float("inf")
+    _answered: bool = False
+    """the API responded during the last comparison"""
+    _start_seconds: dict[Workload, int] = field(default_factory=dict)
+
+    async def wait(self, limit_seconds: int | None = None) -> None:
+        """Raise StepError if regressions persist without progress. `limit_seconds` replaces the workloads' limits."""
+        run, clock = self.run, self.run.world.clock
+        began = clock.monotonic()
+        self._since = min(self._since, began)
+        self.found = await run.api(lambda: self.compare(None))
+        self._awaited = frozenset(one.key for one in self.found)
+        if not self._awaited:
+            return
+        shortest_pause = max(1.0, _PAUSE_FACTOR * (clock.monotonic() - began))
+        condition = self._condition(quiet_until=clock.monotonic() + _QUIET_SECONDS)
+        # counted in rounds, so the time for which this machine sleeps does not count
+        waited = progress_at = delayed_at = answered_at = 0
+        fewest = self._missing()
+        while True:
+            pause = max(shortest_pause, min(_PAUSE_SHARE * waited, _LONGEST_PAUSE))
+            seconds = max(_ROUND_SECONDS, int(pause))
+            try:
+                await until(clock, "workloads to recover", seconds, condition, every_seconds=pause)
+            except StepError:
+                waited += seconds
+                answered_at = waited if self._answered else answered_at
+                if waited - answered_at >= API_PATIENCE_SECONDS:
+                    raise
+            else:
+                run.raise_if_stopped(self.consequence)
+                return
+            if self._missing() < fewest:
+                fewest, progress_at = self._missing(), waited
+            if not self._answered or self.is_delayed(self._left()):
+                delayed_at = waited
+            limit = limit_seconds if limit_seconds is not None else await self._limit(waited, progress_at)
+            at_ceiling = limit_seconds is None and waited - progress_at >= run.plan.recovery_limit_seconds
+            if self._answered and self._left() and (at_ceiling or waited - max(progress_at, delayed_at) >= limit):
+                raise await self._error(clock.monotonic() - self._since, at_ceiling=at_ceiling)
+
+    def _condition(self, quiet_until: float) -> Callable[[], Awaitable[str | None]]:
+        async def problem() -> str | None:
+            nonlocal quiet_until
+            if self.run.stop.reason:
+                return None
+            self._answered = False
+            self.found = await self.compare(self._awaited)
+            self._answered = True
+            left = self._left()
+            if left and self.run.world.clock.monotonic() >= quiet_until:
+                quiet_until = self.run.world.clock.monotonic() + _ROUND_SECONDS
+                more = f" (and {len(left) - 1} more)" if len(left) > 1 else ""
+                self.run.note(f"waiting for workloads to recover: {left[0]}{more}")
+            return str(left[0]) if left else None
+
+        return problem
+
+    def _left(self) -> list[Regression]:
+        return [one for one in self.found if one.key in (self._awaited or ())]
+
+    def _missing(self) -> int:
+        return sum(one.missing for one in self._left())
+
+    async def _limit(self, waited: int, progress_at: int) -> int:
+        """The longest limit of the regressions that are left, because the others may depend on that workload."""
+        limits = [0]
+        for one in self._left():
+            # control plane components exit whenever their API server restarts
+            if one.pod and one.pod.crash_looping and one.workload.kind != STATIC_POD:
+                limits.append(min(_CRASH_LOOP_SECONDS + progress_at, _LONGEST_BACK_OFF_SECONDS))
+                continue
+            if one.pod and one.pod.pod and one.workload not in self._start_seconds and waited >= _RECOVERY_SECONDS:
+                self._start_seconds[one.workload] = await self.run.api(partial(self.run.health.start_seconds, one.pod))
+            limits.append(max(_RECOVERY_SECONDS, self._start_seconds.get(one.workload, 0)))
+        return max(limits)
+
+    async def _error(self, seconds: float, *, at_ceiling: bool) -> StepError:
+        """Name every workload once, and explain the first ones."""
+        by_workload: dict[Workload, list[Regression]] = {}
+        for one in self._left():
+            by_workload.setdefault(one.workload, []).append(one)
+        lines = []
+        for first, *others in list(by_workload.values())[:_EXPLAINED]:
+            nodes = [one.node for one in others if one.node]
+            lines.append(f"  {first}" + (f" (also on {some_of(nodes)})" if nodes else ""))
+            warning = await self.run.health.last_warning(first.pod) if first.pod and first.pod.uid else ""
+            lines += [f"    last warning: {warning}"] if warning else []
+        if further := list(by_workload)[_EXPLAINED:]:
+            lines.append(f"  and {len(further)} more: {', '.join(map(str, further))}")
+        names = ",".join(dict.fromkeys(workload.name for workload in by_workload))
+        ceiling = " (the plan's recoveryLimitSeconds)" if at_ceiling else ""
+        return StepError(
+            f"{self.consequence}: workloads that were healthy before the run have not recovered after {seconds:.0f} "
+            f"s{ceiling}:\n" + "\n".join(lines),
+            fix=f"repair them, then run apply again; or, to continue anyway, add `--ignore-workload {names}`"
+            + (", which also accepts a namespace" if further else ""),
+        )
