@@ -7,7 +7,7 @@ BIN := .venv/bin
 LAB := $(BIN)/python -m tests.lab
 PYTEST := $(BIN)/pytest -n auto --dist worksteal
 
-.PHONY: golden matrix matrix-quick product dev test-root test-slow lab-cache crash-matrix chaos lives races waves mutation fuzz help demo test packages e2e e2e-full lab bench bench-plan bench-upgrade bench-wave lint schema examples docs recording
+.PHONY: golden matrix matrix-quick product dev test-root test-slow lab-cache crash-matrix chaos busy lives races waves mutation fuzz help demo test packages e2e e2e-full lab bench bench-plan bench-upgrade bench-wave lint schema examples docs recording
 .DEFAULT_GOAL := help
 
 help:  ## List the targets
@@ -75,6 +75,9 @@ crash-matrix: dev  ## Interrupt every simulated step in every way, and check tha
 
 chaos: dev  ## Simulate 10,000 random sequences of faults and operator actions
 	$(BIN)/python -m tests.resilience.chaos
+
+busy: dev  ## Simulate 100 healthy and 100 harmful upgrades of a busy cluster
+	$(BIN)/python -m tests.resilience.busy
 
 lives: dev  ## Simulate an upgrade and a rollback that stop after each step, then 10,000 random cluster life cycles
 	$(BIN)/python -m tests.resilience.stops

@@ -72,7 +72,7 @@ class Workloads:
         elif at_once:
             objects.set_running(obj, running=True)
         else:
-            self._cluster.later(READY_AFTER, lambda: self._run(obj))
+            self._cluster.later(READY_AFTER, lambda: self.run_pod(obj))
         return obj
 
     def evict(self, at: Location, body: Json) -> Json:
@@ -194,7 +194,7 @@ class Workloads:
         if at_once:
             objects.set_running(obj, running=True)
         else:
-            self._cluster.later(READY_AFTER, lambda: self._run(obj))
+            self._cluster.later(READY_AFTER, lambda: self.run_pod(obj))
 
     def _place(self, anywhere: bool) -> str:  # noqa: FBT001 - a pod either may go to a control plane or not
         """The next node, in turn, that accepts the pod; empty without one."""
@@ -214,7 +214,8 @@ class Workloads:
             return False
         return self._cluster.ready(node) and (anywhere or not node.control_plane)
 
-    def _run(self, obj: Json) -> None:
+    def run_pod(self, obj: Json) -> None:
+        """Start the containers of a scheduled pod."""
         if self._cluster.store.holds(PODS, obj) and "deletionTimestamp" not in obj["metadata"]:
             node = self._cluster.nodes[obj["spec"]["nodeName"]]
             since = self.crashing.get(obj["metadata"]["labels"].get("k8s-app", ""))

@@ -9,7 +9,7 @@ import pytest
 
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.faults import Fault
-from tests.resilience import chaos, crash_matrix, journal, lives, races
+from tests.resilience import busy, chaos, crash_matrix, journal, lives, races
 from tests.resilience.world import cluster, difference
 from tests.support.operator import Operator
 
@@ -21,6 +21,7 @@ COMMANDS: dict[str, Command] = {
     "races": races.main,
     "journal": journal.main,
     "lives": lives.main,
+    "busy": busy.main,
 }
 
 
@@ -32,11 +33,13 @@ COMMANDS: dict[str, Command] = {
         ("races", "--seeds 1"),
         ("journal", "--flips 50 --every 1000 --cuts 1000"),
         ("lives", "--seeds 2"),
+        ("busy", "--seeds 2"),
         pytest.param("crash matrix", "--every 10", marks=pytest.mark.slow),
         pytest.param("chaos", "--seeds 250", marks=pytest.mark.slow),
         pytest.param("races", "--seeds 30", marks=pytest.mark.slow),
         pytest.param("journal", "--flips 2000 --every 5", marks=pytest.mark.slow),
         pytest.param("lives", "--seeds 200", marks=pytest.mark.slow),
+        pytest.param("busy", "--seeds 14", marks=pytest.mark.slow),
     ],
 )
 def test_the_command_finds_no_error(name: str, words: str, capsys: pytest.CaptureFixture[str]) -> None:

@@ -1,0 +1,110 @@
+"""Ways in which an upgrade damages the workers of a simulated cluster, and in which their pods start slowly."""
+
+from __future__ import annotations
+
+from kubectl_upgrade.engine.run_state.events import StepEnds
+from kubectl_upgrade.simulation import objects
+from kubectl_upgrade.simulation.controllers import update_revision
+from kubectl_upgrade.simulation.store import DEPLOYMENTS, NAMESPACES, PODS, RESOURCE_SLICES, Location
+from tests.support.health_gate import crash, pods_of
+from tests.support.workloads import add_pod, add_stateful_set
+
+
+def deploy(model, name, *nodes, space="shop", **spec):
+    """A Deployment with a Ready pod on each of these nodes. The scheduler places those whose node is empty."""
+    if model.store.find(NAMESPACES, space) is None:
+        model.store.add(NAMESPACES, objects.namespace(space))
+    labels = {"k8s-app": name}
+    made = objects.workload("Deployment", name, space, f"example.org/{name}:1", labels=labels, replicas=len(nodes))
+    made["spec"] |= spec
+    owner = model.workloads.replica_set(model.store.add(DEPLOYMENTS, made))
+    for node in nodes:
+        model.workloads.start(owner, node, at_once=True)
+    return made
+
+
+def delete(model, collection, obj):
+    metadata = obj["metadata"]
+    if model.store.holds(collection, obj):
+        model.store.delete(Location(collection, metadata.get("namespace", ""), metadata["name"]), metadata["uid"])
+
+
+def start_slowly(model, seconds, probes=None):
+    """Delay new pods by `seconds[app]`, and give them the container fields `probes[app]`."""
+    run = model.workloads.run_pod
+
+    def later(pod):
+        app = pod["metadata"]["labels"].get("k8s-app")
+        pod["spec"]["containers"][0] |= (probes or {}).get(app, {})
+        model.later(seconds.get(app, 0), lambda: run(pod))
+
+    model.workloads.run_pod = later
+
+
+def after_new_kubelet(operator, action):
+    """Call `action` with the name of each worker whose kubelet has been replaced."""
+
+    def on_event(event):
+        if isinstance(event, StepEnds) and event.id.step == "replace-kubelet" and event.id.target.startswith("w"):
+            action(event.id.target)
+
+    operator.on_event = on_event
+
+
+def _node(model, name):
+    return model.node_object(model.nodes[name])
+
+
+# Each of the following prepares some workers, and returns the function that damages one of them.
+
+
+def taint(model, _):
+    pressure = {"key": "node.kubernetes.io/disk-pressure", "effect": "NoSchedule"}
+    return lambda name: _node(model, name)["spec"].setdefault("taints", []).append(dict(pressure))
+
+
+def hugepages(model, workers):
+    for name in workers:
+        _node(model, name)["status"] = {"allocatable": {"hugepages-2Mi": "1Gi"}}
+    return lambda name: _node(model, name)["status"]["allocatable"].update({"hugepages-2Mi": "0"})
+
+
+def label(model, workers):
+    for name in workers:
+        _node(model, name)["metadata"]["labels"]["example.org/storage"] = "fast"
+        pods_of(model, "log-agent", name)[0]["spec"]["nodeSelector"] = {"example.org/storage": "fast"}
+    return lambda name: _node(model, name)["metadata"]["labels"].pop("example.org/storage")
+
+
+def dra_driver(model, workers):
+    spec = {"driver": "gpu.example.org", "devices": [{"name": "gpu-0"}]}
+    slices = {
+        name: model.store.add(RESOURCE_SLICES, {"metadata": {"name": name}, "spec": {**spec, "nodeName": name}})
+        for name in workers
+    }
+    return lambda name: delete(model, RESOURCE_SLICES, slices[name])
+
+
+def daemon_set(model, _):
+    return lambda name: crash(model, "log-agent", name)
+
+
+def virtual_machine(model, workers, restart_policy="Never"):
+    """The restarted kubelet rejects the pod. This only happens without a drain."""
+    owner = ("kubevirt.io/v1", "VirtualMachineInstance")
+    pods = {name: add_pod(model, f"vm-{name}", name, owner=owner, restartPolicy=restart_policy) for name in workers}
+    return lambda name: pods[name].update(status={"phase": "Failed", "reason": "NodeAffinity"})
+
+
+def pending_template(model, workers):
+    """A StatefulSet has a broken template that OnDelete has not rolled out, so the drain itself does the damage."""
+    vault = add_stateful_set(model, "vault", *workers, updateStrategy={"type": "OnDelete"})
+    vault["spec"]["template"]["spec"]["containers"][0]["image"] = "example.org/vault:2"
+    run = model.workloads.run_pod
+
+    def start(pod):
+        broken = pod["metadata"]["labels"].get("controller-revision-hash") == update_revision(vault)
+        (objects.set_crash_looping if broken and model.store.holds(PODS, pod) else run)(pod)
+
+    model.workloads.run_pod = start
+    return lambda _: None
