@@ -20,7 +20,7 @@ from kubectl_upgrade.steps.flags import ReplaceFlags
 from kubectl_upgrade.steps.kubeadm import KeepSettings
 
 # top-level fields that are choices, not facts of the cluster
-_CHOICES = {"madeBy", "waivers", "availability", "stages"}
+_CHOICES = {"madeBy", "waivers", "availability", "recoveryLimitSeconds", "stages"}
 _OF_NODES = {"pools", "controlPlanes"}
 
 
