@@ -108,6 +108,8 @@ def _seconds_of(history: History, hop: Hop, stage: Stage, targets: Sequence[Targ
         begins = max(free[0], free_to_prepare[0] + ahead)
         heapreplace(free_to_prepare, begins)
         heapreplace(free, begins + in_turn)
+        if target is targets[0] and stage.works_on_pool:  # a pool's first worker finishes before the others start
+            free = [begins + in_turn] * width
     return max(free)
 
 

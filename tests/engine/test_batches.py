@@ -74,7 +74,7 @@ async def test_an_upgraded_worker_that_is_not_ready_stops_the_next_batch() -> No
         node.heartbeat_lost = float("-inf")
 
     plan = await operator.plan(options=options(max_unavailable="2"))
-    when_step_ends(operator, "w1", "unmark-node", die)
+    when_step_ends(operator, "w2", "drain-node", die)
     assert "not Ready after the upgrade: w1" in await apply_error(operator, plan, StepError)
     assert "w4" not in upgraded_workers(operator)
     operator.model.nodes["w1"].kubelet.active = True

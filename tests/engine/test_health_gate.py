@@ -94,7 +94,7 @@ async def test_what_the_last_node_breaks_prevents_exit_0():
     plan = await operator.plan(options=options())
     when_step_ends(operator, "w3", "uncordon-node", lambda: crash(operator.model, "log-agent", "w3"))
     error = await stop(operator, plan)
-    assert error.message.startswith("all steps are done")
+    assert error.message.startswith("cannot finish w3")
     assert "DaemonSet monitoring/log-agent is not Ready on w3: CrashLoopBackOff" in error.message
     repair(operator.model, "log-agent")
     await finish(operator, plan)

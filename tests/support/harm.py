@@ -42,10 +42,10 @@ def start_slowly(model, seconds, probes=None):
 
 
 def after_new_kubelet(operator, action):
-    """Call `action` with the name of each worker whose kubelet has been replaced."""
+    """Call `action` with the name of each upgraded worker, too late for its test pod to notice."""
 
     def on_event(event):
-        if isinstance(event, StepEnds) and event.id.step == "replace-kubelet" and event.id.target.startswith("w"):
+        if isinstance(event, StepEnds) and event.id.step == "unmark-node" and event.id.target.startswith("w"):
             action(event.id.target)
 
     operator.on_event = on_event
