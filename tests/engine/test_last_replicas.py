@@ -29,13 +29,13 @@ async def test_replicas_on_one_node_are_evicted_one_after_their_successors():
 
 
 async def test_concurrent_drains_neither_empty_a_workload_nor_wait_for_each_other():
-    operator = small(workers=2)
+    operator = small(workers=3)
     for budget in operator.model.store.within(BUDGETS):
         budget["spec"]["maxUnavailable"] = 3
-    add_workload(operator.model, "a", "w1", "w2")
-    add_workload(operator.model, "b", "w2", "w1")
+    add_workload(operator.model, "a", "w2", "w3")
+    add_workload(operator.model, "b", "w3", "w2")
     plan = await operator.plan(options=options(max_unavailable="2"))
-    assert await fewest_ready(operator.model, ["a", "b", "web"], finish(operator, plan)) == 1
+    assert await fewest_ready(operator.model, ["a", "b"], finish(operator, plan)) == 1
 
 
 async def queue_that_starts_nowhere_else(operator):

@@ -79,7 +79,7 @@ async def test_repeated_moves_use_only_two_replica_sets(operator):
 
 async def test_concurrent_drains_leave_no_gap():
     operator = small(workers=4)
-    for name, node in {"cart": "w1", "till": "w2"}.items():
+    for name, node in {"cart": "w2", "till": "w3"}.items():
         add_deployment(operator.model, name, node)
     plan = await operator.plan(options=replace(SURGE, max_unavailable="3", drain_seconds=300))
     assert not await has_gap(operator.model, finish(operator, plan))
