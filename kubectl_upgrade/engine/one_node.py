@@ -6,11 +6,9 @@ The other kinds of targets (the whole cluster, a MachineDeployment, a Cluster) t
 from __future__ import annotations
 
 from collections.abc import Sequence
-from contextlib import AsyncExitStack
 
 from kubectl_upgrade.engine.cleanup.clean_up import remove_marks_of_skipped
 from kubectl_upgrade.engine.cleanup.unfinished_nodes import reason_to_leave_out, skip_node
-from kubectl_upgrade.engine.gates.first_worker import first_worker_alone
 from kubectl_upgrade.engine.gates.gate import may_prepare_ahead, pass_gate
 from kubectl_upgrade.engine.gates.node_gate import record_node, require_node_recovered
 from kubectl_upgrade.engine.on_nodes.fences import fence_node, remove_late_fence
@@ -38,24 +36,25 @@ from kubectl_upgrade.steps.base import NodeTarget, WholeCluster, Worker, machine
 
 
 async def work_on(run: Run, stage_target: StageTarget, turn: Turn | None = None) -> None:
-    """Run the remaining steps of a stage on one target. A worker has a `turn` if its stage prepares ahead.
+    """Run the remaining steps of a stage on one target. A worker of a pool has a `turn`.
 
     A stop request raises StoppedError before the next step. A worker is skipped if it cannot be drained, or if it
     leaves the cluster in the meantime. A worker counts towards maxUnavailable until it has recovered.
     """
     if str(stage_target) in run.history.targets_done:
         return
-    async with AsyncExitStack() as until_finished:
-        until_finished.callback(run.working_on.discard, stage_target.target.name)
-        await _do_or_skip(run, PastActions(run, stage_target), turn, until_finished)
+    try:
+        await _do_or_skip(run, PastActions(run, stage_target), turn)
         await require_node_recovered(run, stage_target)
+    finally:
+        run.working_on.discard(stage_target.target.name)
 
 
-async def _do_or_skip(run: Run, past: PastActions, turn: Turn | None, until_finished: AsyncExitStack) -> None:
+async def _do_or_skip(run: Run, past: PastActions, turn: Turn | None) -> None:
     stage_target = past.stage_target
     try:
         run.raise_if_stopped(str(stage_target))
-        await _do_all(run, past, turn, until_finished)
+        await _do_all(run, past, turn)
     except (LockedError, StoppedError):
         raise
     except NodeSkippedError as skipped:
@@ -69,12 +68,11 @@ async def _do_or_skip(run: Run, past: PastActions, turn: Turn | None, until_fini
         await run.history.record("target-done", stage_target, between=0, left=True)
 
 
-async def _do_all(run: Run, past: PastActions, turn: Turn | None, until_finished: AsyncExitStack) -> None:
+async def _do_all(run: Run, past: PastActions, turn: Turn | None) -> None:
     clock, stage_target = run.world.clock, past.stage_target
     begun = run.history.has_begun(stage_target)
     between = await _await_turn(run, past, turn) if turn else None
     began = clock.monotonic()
-    await until_finished.enter_async_context(first_worker_alone(run, stage_target, begun=begun))
     await pass_gate(run, stage_target, begun=begun)
     gate = clock.monotonic() - began
     if between is None:

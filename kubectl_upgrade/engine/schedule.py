@@ -126,25 +126,44 @@ async def _run_stage(run: Run, hop: Hop, stage: Stage, targets: Sequence[Target]
     run.watch(StageBegins(str(hop.to), stage.stage, tuple(stage_target.target.name for stage_target in left)))
     if not stage.is_harmless:
         await ensure_baseline(run)
-    _raise_errors(run, stage, left, await _run_targets(run, stage, await _unavailable_first(run, stage, left)))
+    # until workers that an earlier apply left cordoned or down recover, maxUnavailable may allow no others
+    unavailable = await _left_unavailable(run, stage, left)
+    ordered = sorted(left, key=lambda stage_target: stage_target.target.name not in unavailable)
+    _raise_errors(run, stage, left, await _run_targets(run, stage, ordered, _queue(run, ordered, len(unavailable))))
 
 
-async def _unavailable_first(run: Run, stage: Stage, left: Sequence[StageTarget]) -> Sequence[StageTarget]:
-    """Start with workers that an earlier apply left cordoned or down: until they recover, maxUnavailable may
-    allow no others.
-    """
-    if stage.is_harmless or not any(isinstance(p.target, Worker) and run.history.has_begun(p) for p in left):
-        return left
+async def _left_unavailable(run: Run, stage: Stage, left: Sequence[StageTarget]) -> set[str]:
+    """Names of the workers that an earlier apply left cordoned or down."""
+    begun = [one.target for one in left if isinstance(one.target, Worker) and run.history.has_begun(one)]
+    if stage.is_harmless or not begun:
+        return set()
     nodes = await run.api(run.node_list.fresh)
-
-    def serves(stage_target: StageTarget) -> bool:
-        target = stage_target.target
-        return not (isinstance(target, Worker) and run.history.has_begun(stage_target) and is_down(run, target, nodes))
-
-    return sorted(left, key=serves)
+    return {worker.name for worker in begun if is_down(run, worker, nodes)}
 
 
-async def _run_targets(run: Run, stage: Stage, left: Sequence[StageTarget]) -> list[UpgradeError]:
+def _queue(run: Run, left: Sequence[StageTarget], unavailable: int) -> WorkerQueue | None:
+    """The queue of a pool's workers. Its first worker finishes alone, so a fault of the whole pool damages one node.
+
+    Those that are already `unavailable` continue together, because the pods of one may be waiting for another.
+    """
+    hop, stage, first = left[0]
+    if not (stage.works_on_pool or stage.prepare_ahead) or not isinstance(first, Worker):
+        return None
+    targets = [stage_target.target for stage_target in left]
+    at_once = nodes_at_once(stage, targets)
+    stages = [other.stage for other in hop.stages if other.works_on_pool]
+    proven = any(_is_finished(run, f"{hop.to}/{name}/{node.name}") for node in first.pool.nodes for name in stages)
+    return WorkerQueue([target.name for target in targets], at_once, at_once if proven else max(unavailable, 1))
+
+
+def _is_finished(run: Run, subject: str) -> bool:
+    """Whether the target was upgraded, and not skipped."""
+    return subject in run.history.targets_done and subject not in run.history.left
+
+
+async def _run_targets(
+    run: Run, stage: Stage, left: Sequence[StageTarget], queue: WorkerQueue | None
+) -> list[UpgradeError]:
     """Run the targets, several at once if the stage allows it, and return their errors. After more failures than
     maxFailures no further target starts; those in progress finish their step.
 
@@ -154,12 +173,13 @@ async def _run_targets(run: Run, stage: Stage, left: Sequence[StageTarget]) -> l
     errors: list[UpgradeError] = []
     targets = [stage_target.target for stage_target in left]
     by_name = {stage_target.target.name: stage_target for stage_target in left}
-    queue = WorkerQueue(list(by_name), nodes_at_once(stage, targets)) if stage.prepare_ahead else None
 
     async def perform(stage_target: StageTarget) -> None:
         try:
             async with queue.enter(stage_target.target.name) if queue else nullcontext() as turn:
                 await _run_target(run, stage_target, turn)
+                if queue and _is_finished(run, str(stage_target)):
+                    queue.widen()
         except UpgradeError as error:
             if _can_be_prepared_later(run, stage_target, error):
                 run.note(f"{stage_target.target.name} is not prepared; this is retried during its upgrade: {error}")

@@ -1,4 +1,4 @@
-"""Let the next workers of a stage prepare while others are upgraded."""
+"""Give the workers of a stage their turns in order, and let the next ones prepare while others are upgraded."""
 
 from __future__ import annotations
 
@@ -20,11 +20,21 @@ class Turn:
 
 
 class WorkerQueue:
-    """Lets `at_once` workers upgrade at a time, in the order of `names`. The same number may prepare meanwhile."""
+    """Lets `at_once` workers upgrade at a time, in the order of `names`. The same number may prepare meanwhile.
 
-    def __init__(self, names: Sequence[str], at_once: int) -> None:
+    Until `widen` is called, only `at_first` workers upgrade at a time.
+    """
+
+    def __init__(self, names: Sequence[str], at_once: int, at_first: int) -> None:
         self._preparing = _Slots(names, at_once)
-        self._upgrading = _Slots(names, at_once)
+        self._upgrading = _Slots(names, min(at_first, at_once))
+        self._withheld = max(at_once - at_first, 0)
+
+    def widen(self) -> None:
+        """Let `at_once` workers upgrade at a time from now on."""
+        for _ in range(self._withheld):
+            self._upgrading.give_next()
+        self._withheld = 0
 
     @asynccontextmanager
     async def enter(self, name: str) -> AsyncIterator[Turn]:
@@ -44,15 +54,16 @@ class _Slots:
         self.given = {name: asyncio.Event() for name in names}
         self._waiting = deque(names)
         for _ in names[:count]:
-            self._give_next()
+            self.give_next()
 
     def leave(self, name: str) -> None:
         """Pass this worker's slot on, or end its wait for one. A second call does nothing."""
         given = self.given.pop(name, None)
         if given is not None and given.is_set():
-            self._give_next()
+            self.give_next()
 
-    def _give_next(self) -> None:
+    def give_next(self) -> None:
+        """Give a slot to the next worker that waits for one."""
         while self._waiting:
             given = self.given.get(self._waiting.popleft())
             if given is not None:

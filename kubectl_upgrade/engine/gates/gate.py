@@ -201,7 +201,7 @@ async def _worker_may_begin(run: Run, hop: Hop, stage: Stage, worker: Worker, *,
 async def may_prepare_ahead(run: Run, stage_target: StageTarget) -> bool:
     """Whether a worker may prepare before its turn. If its gate is likely to reject it, it is left unchanged."""
     hop, stage, worker = stage_target
-    if not isinstance(worker, Worker) or run.history.has_begun(stage_target):
+    if not stage.prepare_ahead or not isinstance(worker, Worker) or run.history.has_begun(stage_target):
         return False
     try:
         nodes = await run.node_list.fresh()
