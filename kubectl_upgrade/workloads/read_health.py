@@ -9,6 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
+from operator import itemgetter
 from typing import Any, NamedTuple, TypeVar
 
 from kubectl_upgrade.facts.forbidden import FORBIDDEN
@@ -123,7 +124,7 @@ class HealthReader:
         """The pods of these namespaces, and possibly of others; None if RBAC does not let us list them."""
         paths = [f"/api/v1/namespaces/{name}/pods" for name in sorted(names)]
         paths = paths if len(paths) <= _MOST_NAMESPACES else [_PODS]
-        lists = []
+        lists: list[Any] = []
         for first in range(0, len(paths), _LISTS_AT_ONCE):
             lists += await _all(*map(self._pods, paths[first : first + _LISTS_AT_ONCE]))
         return None if None in lists else Health(instances=_grouped(chain.from_iterable(lists)))
@@ -158,7 +159,7 @@ class HealthReader:
         )
         resource = {**OWNER_RESOURCES, DEPLOYMENT: "deployments"}.get(pod.workload.kind)
         path = f"/apis/apps/v1/namespaces/{namespace}/{resource}"
-        specs = resource and await self._list(path, lambda owner: owner["spec"], fields=f"metadata.name={name}")
+        specs = await self._list(path, itemgetter("spec"), fields=f"metadata.name={name}") if resource else None
         return start_seconds(max(pods or (0,)), specs[0] if specs else {})
 
     async def namespace(self, name: str) -> Health | None:
