@@ -7,6 +7,7 @@ from functools import partial
 import pytest
 
 from kubectl_upgrade.engine.run_state.events import StepBegins
+from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import StepError, StoppedError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.options import PoolOptions
@@ -74,7 +75,10 @@ async def test_an_upgraded_worker_that_is_not_ready_stops_the_next_batch() -> No
         node.heartbeat_lost = float("-inf")
 
     plan = await operator.plan(options=options(max_unavailable="2"))
-    when_step_ends(operator, "w2", "drain-node", die)
+    operator.limits = Limits(only=frozenset({"w1"}))
+    await apply_error(operator, plan, StoppedError)
+    operator.limits = Limits()
+    die()
     assert "not Ready after the upgrade: w1" in await apply_error(operator, plan, StepError)
     assert "w4" not in upgraded_workers(operator)
     operator.model.nodes["w1"].kubelet.active = True
