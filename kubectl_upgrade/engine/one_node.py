@@ -10,7 +10,8 @@ from collections.abc import Sequence
 from kubectl_upgrade.engine.cleanup.clean_up import remove_marks_of_skipped
 from kubectl_upgrade.engine.cleanup.unfinished_nodes import reason_to_leave_out, skip_node
 from kubectl_upgrade.engine.gates.gate import may_prepare_ahead, pass_gate
-from kubectl_upgrade.engine.gates.node_gate import record_node, require_node_recovered
+from kubectl_upgrade.engine.gates.node_gate import require_node_recovered
+from kubectl_upgrade.engine.gates.record_node import record_node
 from kubectl_upgrade.engine.on_nodes.fences import fence_node, remove_late_fence
 from kubectl_upgrade.engine.on_nodes.past_actions import PROOFS, PastActions
 from kubectl_upgrade.engine.on_nodes.reboots import if_lost

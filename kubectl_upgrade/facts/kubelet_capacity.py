@@ -69,12 +69,13 @@ def _any_higher(before: Mapping[str, object] | None, after: Mapping[str, object]
 def _is_higher(before: str, after: str) -> bool:
     if before == after:
         return False
-    old, new = _amount(before), _amount(after)
+    old, new = amount(before), amount(after)
     # a percentage and a size cannot be compared without the node's capacity
     return new > old or (new > 0 and before.endswith("%") != after.endswith("%"))
 
 
-def _amount(quantity: str) -> Decimal:
+def amount(quantity: str) -> Decimal:
+    """The value of a quantity, such as `100Mi`. Raises ValueError for other text."""
     match = _QUANTITY.fullmatch(quantity)
     if match is None:
         raise ValueError(quantity)

@@ -19,6 +19,8 @@ EMULATION_ANNOTATION = "upgrade-cp/emulated-version"
 ROLLOUT_ANNOTATION = "upgrade-cp.node-restriction.kubernetes.io/rolled-out-by"
 # on a Node until the run has finished it: what it ran and offered before the run changed it
 RECORD_ANNOTATION = "upgrade-cp/health-record"
+# The cordon, and the taints of autoscalers that want to remove a drained node. They say nothing about its health.
+HARMLESS_TAINTS = ("node.kubernetes.io/unschedulable", "ToBeDeletedByClusterAutoscaler", "karpenter.sh/disrupted")
 # on the pod template of a Deployment: adding or removing it starts the rolling restart of `plan --surge`
 SURGE_ANNOTATION = "upgrade-cp/restarted"
 # labels with which KubeOne marks a node during an upgrade: one is in its proposal, one in its code

@@ -12,8 +12,18 @@ from kubectl_upgrade.simulation.client import Client
 from kubectl_upgrade.simulation.faults import Point, UnplannedError
 from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.simulation.pinned_pods import schedule_pinned
-from kubectl_upgrade.simulation.status import present
-from kubectl_upgrade.simulation.store import CONFIG_MAPS, DEPLOYMENTS, NODES, PODS, Location, locate, received
+from kubectl_upgrade.simulation.status import present, with_status
+from kubectl_upgrade.simulation.store import (
+    CONFIG_MAPS,
+    DEPLOYMENTS,
+    NODES,
+    PODS,
+    Location,
+    discovery,
+    locate,
+    not_served,
+    received,
+)
 from kubectl_upgrade.world import Json
 from kubectl_upgrade.world.list_page import shaped
 
@@ -21,6 +31,8 @@ T = TypeVar("T")
 
 # seconds for a request through the load balancer (the lab's median)
 _REQUEST = 0.02
+# in /apis/GROUP/VERSION
+_DISCOVERY_SLASHES = 3
 _ACCESS_REVIEWS = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
 
 
@@ -38,6 +50,8 @@ class SimulatedApi:
                 return {"gitVersion": version, "platform": "linux/amd64"}
             if path == "/apis":
                 return self._cluster.machines.api_groups()
+            if path.startswith("/apis/") and path.count("/") == _DISCOVERY_SLASHES:
+                return discovery(path)
             at = _object(path)
             return self._show(at, self._cluster.store.get(at))
 
@@ -59,7 +73,8 @@ class SimulatedApi:
         async with self._request("list", path):
             at = _collection(path)
             found = self._cluster.store.select(at, labels, fields)
-            made = (keep(shaped(self._show(at, obj), shape)) for obj in found)
+            show = present if shape is dict else with_status  # any other shape makes its own copy
+            made = (keep(shaped(show(self._cluster, at.collection, obj), shape)) for obj in found)
             return tuple(one for one in made if one is not None)
 
     async def dry_run_create(self, path: str, body: Json) -> Json:
@@ -136,6 +151,8 @@ class SimulatedApi:
                     fix="check that the API server is running, then run apply again",
                     status=0,
                 )
+            if self._cluster.unserved and path.startswith(self._cluster.unserved):
+                raise not_served(path)
             if self._cluster.denied and (permission := _permission_for(call, path)) in self._cluster.denied:
                 verb, resource = permission.split()
                 message = f'{call} {path}: forbidden: User "ops" cannot {verb} resource "{resource}"'

@@ -62,6 +62,8 @@ class ModelCluster:
         self.api_cut_until = 0.0
         self.denied: set[str] = set()
         """permissions that the operator lacks, such as `create pods/eviction`"""
+        self.unserved: tuple[str, ...] = ()
+        """prefixes of the paths of APIs that are not enabled"""
         self.external_etcd_up = True
         self.external_etcd_authenticates = False
         """the state of an etcd that kubeadm does not manage"""

@@ -25,12 +25,15 @@ from kubectl_upgrade.world import Json
 
 def present(cluster: ModelCluster, collection: str, obj: Json) -> Json:
     """Return a copy of a stored object with its status, as a client gets it."""
+    return cast("Json", copied(with_status(cluster, collection, obj)))
+
+
+def with_status(cluster: ModelCluster, collection: str, obj: Json) -> Json:
+    """The same without the copy, which is most of the cost of a long list."""
     status = _STATUS.get(collection)
     if collection == PODS and _is_on_silent_node(cluster, obj):
         status = _pod_of_silent_node
-    if status is None:
-        return cast("Json", copied(obj))
-    return {**copied(obj), "status": status(cluster, obj)}
+    return obj if status is None else {**obj, "status": status(cluster, obj)}
 
 
 def disruptions_allowed(cluster: ModelCluster, obj: Json) -> int:
@@ -41,14 +44,15 @@ def disruptions_allowed(cluster: ModelCluster, obj: Json) -> int:
 def _node(cluster: ModelCluster, obj: Json) -> Json:
     node = cluster.nodes[obj["metadata"]["name"]]
     ready = cluster.ready(node)
+    pressures = {one["type"]: one for one in obj.get("status", {}).get("conditions", ())}
     return {
-        **copied(obj.get("status", {})),
+        **obj.get("status", {}),
         "addresses": [
             {"type": "InternalIP", "address": node.address},
             {"type": "Hostname", "address": node.name},
         ],
         "conditions": [
-            {"type": kind, "status": "False" if ready else "Unknown"}
+            pressures.get(kind) or {"type": kind, "status": "False" if ready else "Unknown"}
             for kind in ("MemoryPressure", "DiskPressure", "PIDPressure")
         ]
         + [{"type": "Ready", "status": "True" if ready else "Unknown"}],

@@ -25,6 +25,9 @@ STATEFUL_SETS = "/apis/apps/v1/statefulsets"
 API_SERVICES = "/apis/apiregistration.k8s.io/v1/apiservices"
 CSI_NODES = "/apis/storage.k8s.io/v1/csinodes"
 RESOURCE_SLICES = "/apis/resource.k8s.io/v1/resourceslices"
+RESOURCE_SLICES_BETA = [f"/apis/resource.k8s.io/{version}/resourceslices" for version in ("v1beta2", "v1beta1")]
+# an example of a custom resource that owns pods
+POD_SETS = "/apis/core.strimzi.io/v1beta2/strimzipodsets"
 BUDGETS = "/apis/policy/v1/poddisruptionbudgets"
 AUTOSCALERS = "/apis/autoscaling/v2/horizontalpodautoscalers"
 CLAIMS = "/api/v1/persistentvolumeclaims"
@@ -59,7 +62,8 @@ RESOURCES = {
     STATEFUL_SETS: ("StatefulSet", True),
     API_SERVICES: ("APIService", False),
     CSI_NODES: ("CSINode", False),
-    RESOURCE_SLICES: ("ResourceSlice", False),
+    **dict.fromkeys((RESOURCE_SLICES, *RESOURCE_SLICES_BETA), ("ResourceSlice", False)),
+    POD_SETS: ("StrimziPodSet", True),
     BUDGETS: ("PodDisruptionBudget", True),
     LEASES: ("Lease", True),
     SIGNING_REQUESTS: ("CertificateSigningRequest", False),
@@ -122,6 +126,23 @@ def locate(path: str) -> Location:
     if bool(namespace) > namespaced or (name and bool(namespace) != namespaced):
         raise UnplannedError(f"{found.kind} is {'' if namespaced else 'not '}in a namespace: {path}")
     return found
+
+
+def discovery(path: str) -> Json:
+    """The answer to `/apis/GROUP/VERSION`."""
+    resources = [
+        {"name": collection.rpartition("/")[2], "kind": kind, "namespaced": namespaced, "verbs": ["get", "list"]}
+        for collection, (kind, namespaced) in RESOURCES.items()
+        if collection.startswith(f"{path}/")
+    ]
+    if not resources:
+        raise not_served(path)
+    return {"kind": "APIResourceList", "groupVersion": path.removeprefix("/apis/"), "resources": resources}
+
+
+def not_served(path: str) -> NotFoundError:
+    """The error for a path of an API that is not enabled."""
+    return NotFoundError(f"{path}: the server could not find the requested resource", status=404, reason="NotFound")
 
 
 _NESTED = (dict, list)

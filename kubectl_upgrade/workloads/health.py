@@ -13,6 +13,7 @@ API_SERVICE = "APIService"
 CSI_DRIVER = "CSI driver"
 DRA_DRIVER = "DRA driver"
 DEVICE = "device"
+CONDITION = "condition"
 NODE = "Node"
 DAEMON_SET = "DaemonSet"
 DEPLOYMENT = "Deployment"
@@ -24,7 +25,10 @@ _NAMESPACE = re.compile(r"[a-z0-9-]{1,63}")
 
 
 class Workload(NamedTuple):
-    """Something that the cluster serves: the pods of one owner, or an APIService, driver, device, Node or endpoint."""
+    """Something that the cluster serves: the pods of one owner, or an APIService, driver, device, Node or endpoint.
+
+    The absence of a pressure condition also counts as one.
+    """
 
     kind: str
     name: str
@@ -46,7 +50,7 @@ class Workload(NamedTuple):
     @property
     def is_per_node(self) -> bool:
         """Whether it is checked on each node. Otherwise its replicas are counted, regardless of where they run."""
-        return self.kind in {DAEMON_SET, STATIC_POD, CSI_DRIVER, DRA_DRIVER, DEVICE, NODE, ENDPOINT.kind}
+        return self.kind in {DAEMON_SET, STATIC_POD, CSI_DRIVER, DRA_DRIVER, DEVICE, CONDITION, NODE, ENDPOINT.kind}
 
 
 ENDPOINT = Workload("control plane", "endpoint")

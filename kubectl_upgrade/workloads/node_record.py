@@ -2,20 +2,23 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 
-from kubectl_upgrade.facts.pods import is_ready
+from kubectl_upgrade.facts.kubelet_capacity import amount
+from kubectl_upgrade.facts.pods import controller, is_ready
+from kubectl_upgrade.model.names import HARMLESS_TAINTS
 from kubectl_upgrade.workloads.health import NODE, Baseline, Health, Replica, Workload
+from kubectl_upgrade.workloads.other_owners import CustomOwner
 from kubectl_upgrade.workloads.regressions import Regression
 from kubectl_upgrade.workloads.replicas import OWNER_RESOURCES, created_at, identity, reason_and_message
 from kubectl_upgrade.world import Json
 
-_TAINT, _CONDITION, _LABEL = "taint", "condition", "label"
-# the conditions from which the node lifecycle controller derives NoSchedule taints
-_CONDITIONS = frozenset({"DiskPressure", "MemoryPressure", "PIDPressure", "NetworkUnavailable"})
-# follows a cordon, which is either the run's own or deliberate
-_CORDON_TAINT = "node.kubernetes.io/unschedulable"
+_TAINT, _LABEL, _RESOURCE = "taint", "label", "resource"
+# how the kubelet begins the message of a pod that fails its admission
+_REJECTED = "Pod was rejected"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -36,30 +39,42 @@ class NodeState:
     def labels(self) -> Mapping[str, str]:
         return self.node["metadata"].get("labels") or {}
 
-    def obstacles(self) -> dict[Workload, str]:
-        """The taints and conditions that keep pods off the node, each with its details."""
+    def taints(self) -> dict[str, str]:
+        """The effect of each taint that keeps pods off the node."""
         taints = self.node.get("spec", {}).get("taints") or ()
-        conditions = self.node.get("status", {}).get("conditions") or ()
         return {
-            Workload(_TAINT, one["key"]): one["effect"]
+            one["key"]: one["effect"]
             for one in taints
-            if one["effect"] != "PreferNoSchedule" and one["key"] != _CORDON_TAINT
-        } | {
-            Workload(_CONDITION, one["type"]): reason_and_message(one) or "True"
-            for one in conditions
-            if one["type"] in _CONDITIONS and one["status"] == "True"
+            if one["effect"] != "PreferNoSchedule" and one["key"] not in HARMLESS_TAINTS
         }
+
+    def allocatable(self) -> dict[str, float]:
+        """The amount of each resource that the node offers to pods."""
+        return dict(_amounts(self.node.get("status", {}).get("allocatable")))
+
+    def required_resources(self) -> dict[str, float]:
+        """How much of the node's allocatable resources its pods request."""
+        pods = [pod for pod in self.pods if not has_finished(pod)]
+        requested = defaultdict(float, pods=float(len(pods)))
+        for container in (container for pod in pods for container in pod["spec"]["containers"]):
+            for name, value in _amounts((container.get("resources") or {}).get("requests")):
+                requested[name] += value
+        return {name: min(value, requested[name]) for name, value in self.allocatable().items() if requested[name]}
 
     def required_labels(self) -> dict[str, str]:
         """The node's labels that its pods select."""
         keys = {key for pod in self.pods if not has_finished(pod) for key in _selected_labels(pod["spec"])}
         return {key: value for key, value in self.labels.items() if key in keys}
 
-    def uncounted_pods(self) -> frozenset[str]:
-        """The uids of running pods whose owner does not say how many it wants, such as a Job or a virtual machine."""
+    def uncounted_pods(self) -> dict[str, Workload]:
+        """The running pods whose owner is not in the API group `apps`, such as a Job or a virtual machine, by uid."""
         running = (pod for pod in self.pods if pod.get("status", {}).get("phase") == "Running")
         owners = ((pod["metadata"]["uid"], identity(pod)[0]) for pod in running)
-        return frozenset(uid for uid, owner in owners if owner.kind not in OWNER_RESOURCES and not owner.is_per_node)
+        return {uid: owner for uid, owner in owners if owner.kind not in OWNER_RESOURCES and not owner.is_per_node}
+
+    def api_versions(self) -> dict[Workload, str]:
+        """The apiVersion of each pod's controller."""
+        return {identity(pod)[0]: owner.get("apiVersion", "") for pod in self.pods if (owner := controller(pod))}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -72,9 +87,12 @@ class NodeRecord:
     """the node's own pods, drivers and devices, and the other workloads that had a Ready pod on it"""
     local: Mapping[Workload, int]
     """how many Ready pods those other workloads had on the node"""
-    uncounted_pods: frozenset[str]
-    obstacles: frozenset[Workload]
+    custom_owners: Mapping[Workload, CustomOwner]
+    """the owners of those of them that belong to an operator"""
+    uncounted_pods: Mapping[str, Workload]
+    taints: frozenset[str]
     labels: Mapping[str, str]
+    resources: Mapping[str, float]
 
     def extended(self, later: NodeRecord) -> NodeRecord:
         """Add what has come to the node since an earlier apply recorded it."""
@@ -83,14 +101,25 @@ class NodeRecord:
             subject=later.subject,
             baseline=Baseline(served={**later.baseline.served, **self.baseline.served}),
             local={w: max(self.local.get(w, 0), later.local.get(w, 0)) for w in (*self.local, *later.local)},
-            uncounted_pods=self.uncounted_pods | later.uncounted_pods,
+            custom_owners={**later.custom_owners, **self.custom_owners},
+            uncounted_pods={**self.uncounted_pods, **later.uncounted_pods},
         )
 
     def scheduling_regressions(self, state: NodeState) -> Iterator[Regression]:
         """Why the scheduler would no longer place the same pods on the node."""
-        for obstacle, details in state.obstacles().items():
-            if obstacle not in self.obstacles:
-                yield Regression(workload=obstacle, node=state.name, state=f"is new on {state.name}", reason=details)
+        for key, effect in state.taints().items():
+            if key not in self.taints:
+                is_new = f"is new on {state.name}"
+                yield Regression(workload=Workload(_TAINT, key), node=state.name, state=is_new, reason=effect)
+        allocatable = state.allocatable()
+        for name, required in self.resources.items():
+            if allocatable.get(name, 0) < required:
+                yield Regression(
+                    workload=Workload(_RESOURCE, name),
+                    node=state.name,
+                    state=f"has shrunk on {state.name}",
+                    reason=f"{allocatable.get(name, 0):.15g} is allocatable, but its pods requested {required:.15g}",
+                )
         for key, value in self.labels.items():
             if state.labels.get(key) != value:
                 yield Regression(
@@ -101,15 +130,35 @@ class NodeRecord:
                 )
 
     def killed_pods(self, state: NodeState) -> Iterator[tuple[Json, Regression]]:
-        """Recorded pods that the kubelet has rejected or stopped. A pod that fails by itself has no `status.reason`."""
+        """Recorded pods that the kubelet has rejected or stopped."""
         for pod in state.pods:
             metadata, status = pod["metadata"], pod.get("status", {})
-            by_kubelet = status.get("phase") == "Failed" and status.get("reason", "") not in {"", "DeadlineExceeded"}
-            if by_kubelet and metadata["uid"] in self.uncounted_pods and not metadata.get("deletionTimestamp"):
+            if _was_killed(status) and metadata["uid"] in self.uncounted_pods and not metadata.get("deletionTimestamp"):
                 workload, reason = identity(pod)[0], f"{metadata['name']}: {reason_and_message(status)}"
                 failed = Replica(workload, state.name, ready=False, pod=metadata["name"], crash_looping=True)
                 lost = f"has lost a pod on {state.name}"
                 yield pod, Regression(workload=workload, node=state.name, state=lost, reason=reason, pod=failed)
+
+    def owners_of_removed_pods(self, state: NodeState | None) -> set[Workload]:
+        """The owners of recorded run-to-completion pods that were evicted or deleted. Nothing recreates a bare pod."""
+        left = {pod["metadata"]["uid"] for pod in state.pods} if state else set()
+        owners = (owner for uid, owner in self.uncounted_pods.items() if uid not in left)
+        return {owner for owner in owners if owner.kind != "Pod" and owner not in self.local}
+
+
+def _was_killed(status: Json) -> bool:
+    """A pod that fails by itself has no `status.reason`, unless it has exceeded its deadline or its storage limit."""
+    reason = status.get("reason", "")
+    # only evictions because of the node's pressure set this condition
+    is_disrupted = any(one["type"] == "DisruptionTarget" for one in status.get("conditions") or ())
+    exceeded_limit = reason == "Evicted" and not (is_disrupted or status.get("message", "").startswith(_REJECTED))
+    return status.get("phase") == "Failed" and reason not in {"", "DeadlineExceeded"} and not exceeded_limit
+
+
+def _amounts(quantities: Mapping[str, str] | None) -> Iterator[tuple[str, float]]:
+    for name, quantity in (quantities or {}).items():
+        with suppress(ValueError):
+            yield name, float(amount(quantity))
 
 
 def has_finished(pod: Json) -> bool:

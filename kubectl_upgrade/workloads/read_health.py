@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import defaultdict
-from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Container, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
@@ -22,6 +22,7 @@ from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, RUN_LABEL
 from kubectl_upgrade.workloads.health import (
     API_SERVICE,
+    CONDITION,
     CSI_DRIVER,
     DAEMON_SET,
     DEPLOYMENT,
@@ -38,19 +39,29 @@ from kubectl_upgrade.workloads.health import (
     Workload,
 )
 from kubectl_upgrade.workloads.node_record import NodeState, has_finished, replaces
-from kubectl_upgrade.workloads.replicas import OWNER_RESOURCES, combined, owner_of, reason_and_message, replica
+from kubectl_upgrade.workloads.replicas import (
+    OWNER_RESOURCES,
+    combined,
+    instance,
+    owner_of,
+    reason_and_message,
+    replica,
+)
 from kubectl_upgrade.workloads.start_time import probe_seconds, start_seconds
 from kubectl_upgrade.world import Json, Machine, World
 
 T = TypeVar("T")
 _API_SERVICES = "/apis/apiregistration.k8s.io/v1/apiservices"
 _CSI_NODES = "/apis/storage.k8s.io/v1/csinodes"
-_RESOURCE_SLICES = "/apis/resource.k8s.io/v1/resourceslices"
+# v1 is served from Kubernetes v1.34. Before that, a cluster may have enabled a beta version
+_RESOURCE_SLICES = [f"/apis/resource.k8s.io/{version}/resourceslices" for version in ("v1", "v1beta2", "v1beta1")]
 _PODS = "/api/v1/pods"
 # More than one node has pods in: by default, it runs at most 110 pods. Above this, one list of all pods is cheaper.
 _MOST_NAMESPACES = 120
 _LISTS_AT_ONCE = 8
-_WITHOUT_PODS = frozenset({NODE, DEVICE, CSI_DRIVER, API_SERVICE, ENDPOINT.kind})
+# the conditions from which the node lifecycle controller derives NoSchedule taints
+_CONDITIONS = frozenset({"DiskPressure", "MemoryPressure", "PIDPressure", "NetworkUnavailable"})
+_WITHOUT_PODS = frozenset({NODE, CONDITION, DEVICE, CSI_DRIVER, API_SERVICE, ENDPOINT.kind})
 # what cannot be compared without the permission to list each resource
 _NEEDED_FOR = {
     "pods": "pods",
@@ -100,14 +111,19 @@ class HealthReader:
         )
         return await self.with_owners(health, baseline.served, {one.name for one in nodes}) if baseline else health
 
-    async def node(self, name: str) -> NodeState | None:
-        """What runs on one node, and what it offers to pods. None if the Node was deleted."""
+    async def node(self, name: str, drivers_of: Container[str] = (CSI_DRIVER, DRA_DRIVER)) -> NodeState | None:
+        """What runs on one node, and what it offers to pods. None if the Node was deleted.
+
+        `drivers_of`: the kinds of drivers to read.
+        """
         try:
             node, pods, drivers, slices = await _all(
                 self.world.cluster.get(f"/api/v1/nodes/{name}"),
                 self._list(_PODS, lambda pod: pod, fields=f"spec.nodeName={name}"),
-                self._list(_CSI_NODES, _drivers, fields=f"metadata.name={name}"),
-                self._dra_drivers(name),
+                self._list(_CSI_NODES, _drivers, fields=f"metadata.name={name}")
+                if CSI_DRIVER in drivers_of
+                else _none(),
+                self._dra_drivers(name) if DRA_DRIVER in drivers_of else _none(),
             )
         except NotFoundError:
             return None
@@ -150,6 +166,12 @@ class HealthReader:
         """Whether the pod's owner has a newer pod that is Ready or has succeeded."""
         path = f"/api/v1/namespaces/{pod['metadata']['namespace']}/pods"
         return bool(await self._list(path, lambda other: replaces(other, pod) or None, shape=ReplicaShape))
+
+    async def unfinished_pods(self, namespace: str) -> Health | None:
+        """The pods of one namespace, whatever their restart policy; None if RBAC does not let us list them."""
+        keep = partial(instance, now=self.world.clock.now().timestamp())
+        pods = await self._list(f"/api/v1/namespaces/{namespace}/pods", keep, shape=ReplicaShape, fields=UNFINISHED)
+        return None if pods is None else Health(instances=_grouped(pods))
 
     async def start_seconds(self, pod: Replica) -> int:
         """How long the pod may take to start, according to its probes and its controller."""
@@ -198,10 +220,10 @@ class HealthReader:
         return await self._list(path, keep, shape=ReplicaShape, fields=UNFINISHED)
 
     async def _dra_drivers(self, node: str) -> tuple[Replica, ...] | None:
-        try:
-            return await self._list(_RESOURCE_SLICES, _dra_driver, fields=f"spec.nodeName={node}")
-        except NotFoundError:  # before v1.34
-            return None
+        for path in _RESOURCE_SLICES:
+            with suppress(NotFoundError):
+                return await self._list(path, _dra_driver, fields=f"spec.nodeName={node}")
+        return None
 
     async def _list(
         self, path: str, keep: Callable[[Json], T | None], *, shape: type[Any] = dict, fields: str = ""
@@ -238,17 +260,22 @@ async def _all(*requests: Awaitable[Any]) -> list[Any]:
     return answers
 
 
+async def _none() -> None:
+    """Takes the place of a request that is not needed."""
+
+
 def _grouped(instances: Iterable[Replica]) -> Mapping[Workload, Sequence[Replica]]:
     found: defaultdict[Workload, list[Replica]] = defaultdict(list)
-    for instance in instances:
-        found[instance.workload].append(instance)
+    for one in instances:
+        found[one.workload].append(one)
     return dict(found)
 
 
 def _node(raw: Json) -> _Node:
     metadata, status = raw["metadata"], raw.get("status", {})
     name = metadata["name"]
-    condition: Json = next((one for one in status.get("conditions") or [] if one["type"] == "Ready"), {})
+    conditions: list[Json] = status.get("conditions") or []
+    condition: Json = next((one for one in conditions if one["type"] == "Ready"), {})
     ready = condition.get("status") == "True"
     reason = "" if ready else reason_and_message(condition) or "its kubelet has not reported a status"
     # extended resources have a domain. Only their presence counts, because some amounts follow the node's load
@@ -260,10 +287,16 @@ def _node(raw: Json) -> _Node:
         instances=(
             Replica(Workload(NODE, name), name, ready, reason),
             *(Replica(Workload(DEVICE, device), name, ready=True) for device in devices),
+            *(_pressure(name, one) for one in conditions if one["type"] in _CONDITIONS),
         ),
         cordoned_by=(metadata.get("annotations") or {}).get(CORDON_ANNOTATION, "") if cordoned else "",
         labelled_by=(metadata.get("labels") or {}).get(RUN_LABEL, ""),
     )
+
+
+def _pressure(node: str, condition: Json) -> Replica:
+    reason = (reason_and_message(condition) or "True") if condition["status"] == "True" else ""
+    return Replica(Workload(CONDITION, condition["type"]), node, not reason, reason)
 
 
 def _drivers(csi_node: Json) -> tuple[Replica, ...]:

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from kubectl_upgrade.workloads.health import (
     ADD_ONS,
     API_SERVICE,
+    CONDITION,
     CSI_DRIVER,
     DAEMON_SET,
     DEVICE,
@@ -29,6 +30,9 @@ _MISSING = {
     STATIC_POD: "it has no mirror pod",
     DAEMON_SET: "it has no pod there",
 }
+_STATES = {NODE: "is not Ready", CONDITION: "is new on {}"}
+# by default, the kubelet keeps a pressure condition for five minutes after it has freed enough resources
+_PRESSURE_SECONDS = 600
 # a failure is widespread if it affects more than this share of the workloads or nodes, and at least this many
 _WIDESPREAD_SHARE, _WIDESPREAD_COUNT = 0.2, 3
 
@@ -54,6 +58,8 @@ class Regression:
     """uids of the pods that are not Ready and that the run answers for"""
     lacks_pods: bool = False
     """its controller has yet to create some pods"""
+    seconds: int = 0
+    """how long Kubernetes itself may take to end it"""
 
     @property
     def key(self) -> tuple[Workload, str]:
@@ -133,9 +139,10 @@ def _on_nodes(workload: Workload, nodes: frozenset[str], health: Health, scope: 
                 workload=workload,
                 node=node,
                 unrelated=not scope.covers(workload, node),
-                state="is not Ready" if workload.kind == NODE else f"is not Ready on {node}",
+                state=_STATES.get(workload.kind, "is not Ready on {}").format(node),
                 reason=pod.reason if pod else _MISSING[workload.kind],
                 pod=pod,
+                seconds=_PRESSURE_SECONDS if workload.kind == CONDITION else 0,
             )
 
 

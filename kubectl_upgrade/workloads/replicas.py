@@ -59,9 +59,17 @@ def replica(pod: Json, now: float = inf) -> Replica | None:
 
     `now`: seconds since 1970, to recognise a pod that is Ready only between two crashes.
     """
+    return None if runs_to_completion(pod) else instance(pod, now)
+
+
+def runs_to_completion(pod: Json) -> bool:
+    """Whether the pod's containers may exit for good, like those of a Job or a virtual machine."""
+    return bool(pod["spec"].get("restartPolicy", "Always") != "Always")
+
+
+def instance(pod: Json, now: float) -> Replica | None:
+    """Like `replica`, for a pod with any restart policy."""
     metadata, spec = pod["metadata"], pod["spec"]
-    if spec.get("restartPolicy", "Always") != "Always":
-        return None
     if (metadata.get("labels") or {}).get(_MANAGED_BY) == "upgrade-cp":  # the pod of try-pod
         return None
     workload, revision = identity(pod)

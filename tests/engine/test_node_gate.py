@@ -11,6 +11,7 @@ from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.names import RECORD_ANNOTATION
 from kubectl_upgrade.planner.options import PoolOptions
 from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.store import RESOURCE_SLICES, RESOURCE_SLICES_BETA
 from tests.support import harm
 from tests.support.drains import notes, options, small, upgraded_workers
 from tests.support.health_gate import crash, finish, place, pods_of, repair, stop
@@ -25,6 +26,9 @@ WORKERS = ("w1", "w2", "w3")
     ("kind", "name"),
     [
         (harm.taint, "node.kubernetes.io/disk-pressure"),
+        (harm.pressure, "DiskPressure"),
+        (harm.max_pods, "pods"),
+        (harm.fewer_gpus, "example.org/gpu"),
         (harm.hugepages, "hugepages-2Mi"),
         (harm.label, "example.org/storage"),
         (harm.dra_driver, "gpu.example.org"),
@@ -37,6 +41,56 @@ async def test_a_fault_of_the_whole_pool_damages_only_its_first_worker(kind, nam
     plan = await operator.plan(options=options(max_unavailable="2"))
     assert f"--ignore-workload {name}" in (await stop(operator, plan)).fix
     assert upgraded_workers(operator) == {"w1"}
+
+
+@pytest.mark.parametrize("served", [RESOURCE_SLICES_BETA[-1], None])
+async def test_dra_drivers_are_found_in_a_beta_api_and_a_cluster_needs_none(served):
+    operator = small()
+    operator.model.unserved = tuple({RESOURCE_SLICES, *RESOURCE_SLICES_BETA} - {served})
+    plan = await operator.plan(options=options())
+    if served:
+        harm.after_new_kubelet(operator, harm.dra_driver(operator.model, WORKERS, served))
+        assert "gpu.example.org" in (await stop(operator, plan)).fix
+    else:
+        await finish(operator, plan)
+
+
+async def test_a_node_may_offer_less_if_its_pods_still_fit():
+    operator = small()
+    harm.after_new_kubelet(operator, lambda name: setattr(operator.model.nodes[name], "max_pods", 50))
+    await finish(operator, await operator.plan(options=options()))
+
+
+async def test_pressure_gets_the_time_that_the_kubelet_takes_to_clear_it():
+    operator = small(workers=1)
+    model = operator.model
+    status = model.node_object(model.nodes["w1"]).setdefault("status", {})
+    harm.after_new_kubelet(operator, lambda name: (harm.pressure(model, ())(name), model.later(400, status.clear)))
+    await finish(operator, await operator.plan(options=options()))
+    assert "DiskPressure" in notes(operator)
+
+
+async def test_late_damage_in_a_large_pool_does_not_wait_for_the_next_tenth():
+    operator = small(workers=30)
+    model = operator.model
+    when_step_ends(operator, "w2", "unmark-node", lambda: harm.pressure(model, ())("w1"))
+    harm.deploy(model, "search", "w2")  # so w2 takes as long as a real worker
+    harm.start_slowly(model, {"search": 90})
+    assert "DiskPressure" in (await stop(operator, await operator.plan(options=options(max_unavailable="1")))).fix
+    assert upgraded_workers(operator) == {"w1", "w2"}
+
+
+async def test_replicas_that_were_pending_before_are_not_owed():
+    operator = small()
+    model = operator.model
+    queue = harm.deploy(model, "queue", "w1", "w2")
+    owner = model.workloads.replica_set(queue)
+    owner["spec"]["replicas"] = 3
+    owner["spec"]["template"]["spec"]["nodeSelector"] = {"kubernetes.io/hostname": "none"}
+    model.workloads.start(owner)
+    del owner["spec"]["template"]["spec"]["nodeSelector"]
+    await finish(operator, await operator.plan(options=options()))
+    assert (len(pods_of(model, "queue")), ready(model, "queue")) == (3, 2)
 
 
 @pytest.mark.parametrize("max_failures", [0, 5])
@@ -101,14 +155,14 @@ async def test_a_pod_that_the_new_kubelet_rejects_stops_the_run(restart_policy):
     assert ready(operator.model, "vm-w2") == 1
 
 
-@pytest.mark.parametrize("status", [{"phase": "Failed"}, {"phase": "Failed", "reason": "OutOfcpu"}])
+@pytest.mark.parametrize("status", [{}, {"reason": "Evicted", "message": "over its limit"}, {"reason": "OutOfcpu"}])
 async def test_a_job_that_fails_by_itself_or_replaces_its_pod_does_not_stop_the_run(status):
     operator = small()
     job = add_job(operator.model, "report", "w1")
 
     def fail():
-        pods_of(operator.model, "report")[0]["status"] = status
-        if "reason" in status:
+        pods_of(operator.model, "report")[0]["status"] = {"phase": "Failed", **status}
+        if status.get("reason") == "OutOfcpu":
             operator.model.workloads.start(job)
 
     when_step_ends(operator, "w1", "replace-kubelet", fail)

@@ -28,6 +28,7 @@ from kubectl_upgrade.world import Fence, Machine
 from kubectl_upgrade.world.state import DirectoryState
 from tests.released.samples import RELEASES
 from tests.support import golden
+from tests.support.health_gate import crash, repair, stop
 from tests.support.operator import Operator, assert_upgraded, leftovers
 
 
@@ -59,6 +60,8 @@ async def _send(model, calls):
                 # the cluster sets both itself
                 for drawn in ("uid", "resourceVersion"):
                     body["metadata"].pop(drawn, None)
+                for owner in body["metadata"].get("ownerReferences", ()):  # the lock, which has another uid now
+                    owner["uid"] = (await holder(world.cluster)).uid
             await getattr(world.cluster, name)(first, *words)
         else:
             machine = Machine(**first)
@@ -101,6 +104,19 @@ async def test_an_unfinished_run_can_be_taken_over_without_its_state_folder(mode
     await operator.apply(plan, take_over=found.run[:8])
     assert await leftovers(model) == []
     assert_upgraded(model, str(plan.cluster.to))
+
+
+@pytest.mark.parametrize("release", [one for one in RELEASES if one.name == "45908930"], ids=lambda one: one.name)
+@pytest.mark.parametrize("has_journal", [True, False])
+async def test_an_unfinished_run_resumes_with_its_stored_baseline(model, folder, plan, has_journal):
+    """A new baseline would not have the workload that has failed since."""
+    crash(model, "log-agent", "cp1")
+    operator = Operator(model, folder if has_journal else Folder(3, "heir"))
+    error = await stop(operator, plan, "" if has_journal else await operator.run_id())
+    assert "monitoring/log-agent" in error.fix
+    repair(model, "log-agent")
+    await operator.apply(plan)
+    assert await leftovers(model) == []
 
 
 CAMPAIGNS = [release for release in RELEASES if (release / "campaign-paused").exists()]

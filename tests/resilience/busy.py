@@ -36,7 +36,13 @@ HARMS = (
     harm.daemon_set,
     harm.virtual_machine,
     harm.pending_template,
+    harm.idle_operator,
+    harm.pressure,
+    harm.max_pods,
+    harm.fewer_gpus,
 )
+# these need no new kubelet, so their damage is the number of lost pods of this app
+BY_THE_DRAIN = {harm.pending_template: "vault", harm.idle_operator: "kafka"}
 
 
 @dataclass
@@ -159,13 +165,13 @@ async def healthy(seed):
 async def harmed(seed):
     busy, kind, damaged = BusyCluster(seed), harm_of(seed), []
     first = busy.random.randrange(len(WORKERS))
-    victims = WORKERS[first : first + 3] if kind is harm.pending_template else WORKERS[first:]
+    victims = WORKERS[first : first + 3] if kind in BY_THE_DRAIN else WORKERS[first:]
     damage = kind(busy.model, victims)
     harm.after_new_kubelet(busy.operator, lambda name: name in victims and (damage(name), damaged.append(name)))
     if busy.random.random() < 1 / 3:  # the run would stop with exit code 8 after the first victim
         busy.operator.limits = Limits(only=frozenset(WORKERS[: first + 1]))
     outcome = await busy.upgrade("v1.34.5" if kind is harm.virtual_machine else "v1.35.4")
-    outcome.damaged = len(victims) - ready(busy.model, "vault") if kind is harm.pending_template else len(damaged)
+    outcome.damaged = len(victims) - ready(busy.model, BY_THE_DRAIN[kind]) if kind in BY_THE_DRAIN else len(damaged)
     return outcome
 
 

@@ -5,9 +5,11 @@ from __future__ import annotations
 from kubectl_upgrade.engine.run_state.events import StepEnds
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.controllers import update_revision
-from kubectl_upgrade.simulation.store import DEPLOYMENTS, NAMESPACES, PODS, RESOURCE_SLICES, Location
+from kubectl_upgrade.simulation.store import DEPLOYMENTS, NAMESPACES, POD_SETS, PODS, RESOURCE_SLICES, Location
 from tests.support.health_gate import crash, pods_of
-from tests.support.workloads import add_pod, add_stateful_set
+from tests.support.workloads import add_pod, add_replica, add_stateful_set
+
+POD_SET = ("core.strimzi.io/v1beta2", "StrimziPodSet")
 
 
 def deploy(model, name, *nodes, space="shop", **spec):
@@ -63,6 +65,23 @@ def taint(model, _):
     return lambda name: _node(model, name)["spec"].setdefault("taints", []).append(dict(pressure))
 
 
+def pressure(model, _):
+    condition = {"type": "DiskPressure", "status": "True", "reason": "KubeletHasDiskPressure"}
+    return lambda name: _node(model, name).setdefault("status", {}).update(conditions=[condition])
+
+
+def max_pods(model, _):
+    return lambda name: setattr(model.nodes[name], "max_pods", 1)
+
+
+def fewer_gpus(model, workers):
+    for name in workers:
+        _node(model, name)["status"] = {"allocatable": {"example.org/gpu": "8"}}
+        container = pods_of(model, "log-agent", name)[0]["spec"]["containers"][0]
+        container["resources"] = {"requests": {"example.org/gpu": "6"}}
+    return lambda name: _node(model, name)["status"]["allocatable"].update({"example.org/gpu": "4"})
+
+
 def hugepages(model, workers):
     for name in workers:
         _node(model, name)["status"] = {"allocatable": {"hugepages-2Mi": "1Gi"}}
@@ -76,13 +95,13 @@ def label(model, workers):
     return lambda name: _node(model, name)["metadata"]["labels"].pop("example.org/storage")
 
 
-def dra_driver(model, workers):
+def dra_driver(model, workers, collection=RESOURCE_SLICES):
     spec = {"driver": "gpu.example.org", "devices": [{"name": "gpu-0"}]}
     slices = {
-        name: model.store.add(RESOURCE_SLICES, {"metadata": {"name": name}, "spec": {**spec, "nodeName": name}})
+        name: model.store.add(collection, {"metadata": {"name": name}, "spec": {**spec, "nodeName": name}})
         for name in workers
     }
-    return lambda name: delete(model, RESOURCE_SLICES, slices[name])
+    return lambda name: delete(model, collection, slices[name])
 
 
 def daemon_set(model, _):
@@ -94,6 +113,14 @@ def virtual_machine(model, workers, restart_policy="Never"):
     owner = ("kubevirt.io/v1", "VirtualMachineInstance")
     pods = {name: add_pod(model, f"vm-{name}", name, owner=owner, restartPolicy=restart_policy) for name in workers}
     return lambda name: pods[name].update(status={"phase": "Failed", "reason": "NodeAffinity"})
+
+
+def idle_operator(model, workers):
+    """An operator does not recreate its pods, so the drain itself does the damage."""
+    model.store.add(POD_SETS, {"metadata": {"name": "kafka", "namespace": "shop", "generation": 1}, "spec": {}})
+    for name in workers:
+        add_replica(model, "kafka", f"kafka-{name}", name, owner=POD_SET)
+    return lambda _: None
 
 
 def pending_template(model, workers):

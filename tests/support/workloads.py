@@ -56,6 +56,13 @@ def add_pod(model, name, node, *, owner=None, seconds=None, **spec):
     return pod
 
 
+def add_replica(model, app, name, node, *, owner, **spec):
+    """One of several pods of the custom resource `app`."""
+    pod = add_pod(model, name, node, owner=owner, **spec)
+    pod["metadata"]["labels"]["k8s-app"] = pod["metadata"]["ownerReferences"][0]["name"] = app
+    return pod
+
+
 def succeed_after(model, pod, seconds):
     def succeed():
         if not was_evicted(pod):

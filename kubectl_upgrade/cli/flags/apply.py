@@ -79,6 +79,6 @@ def workload_names(typed: Iterable[str]) -> frozenset[str]:
         raise UsageError(
             f"--ignore-workload: {wrong[0]!r} is not the name of a workload",
             fix="give NAMESPACE/NAME without the kind, such as shop/web, or the name of a namespace, Node, APIService, "
-            "driver, device, taint or label",
+            "driver, resource, condition, taint or label",
         )
     return names

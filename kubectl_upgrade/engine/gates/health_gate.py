@@ -19,6 +19,8 @@ from kubectl_upgrade.workloads.regressions import Regression, Scope, is_widespre
 _LAST_ROUNDS = 5
 # a single good result may come from an API server with a stale cache
 _CLEAN_ROUNDS = 2
+# the additional comparisons of upgraded nodes list all pods, so they pause this long, and take a twentieth of the time
+_SHORTEST_PAUSE, _PAUSE_FACTOR = 60, 20
 
 
 @dataclass(slots=True)
@@ -29,6 +31,8 @@ class HealthGate:
     """this apply has taken the health baseline, and has started no target since"""
     may_stop: bool = False
     """the comparison before a stop has passed, and no target has started since"""
+    rested_at: float = 0
+    """from when the cluster may be listed again for an additional comparison, by the monotonic clock"""
 
 
 def note_target_starts(run: Run) -> None:
@@ -77,6 +81,13 @@ async def require_health_before(run: Run, target: Target) -> None:
         await comparison.wait("not starting the next node")
 
 
+async def require_healthy_nodes(run: Run) -> None:
+    """The same for only the nodes' own pods, drivers, devices and conditions, unless that was compared just now."""
+    if run.world.clock.monotonic() >= run.state(HealthGate).rested_at:
+        comparison = _Comparison(run, between_nodes=True, workers_may_be_down=True, only_nodes=True)
+        await comparison.wait("not starting the next node")
+
+
 async def require_health_at_stop(run: Run, *, again: bool = False) -> None:
     """The same before a pause or another planned stop, and after a soak. With `again`, even if it has just passed."""
     gate = run.state(HealthGate)
@@ -119,6 +130,7 @@ class _Comparison:
     run: Run
     between_nodes: bool = False
     workers_may_be_down: bool = False
+    only_nodes: bool = False
     tolerated: dict[Workload, str] = field(default_factory=dict)
     """workloads that have regressed but do not stop the run, with the reason"""
 
@@ -148,8 +160,10 @@ class _Comparison:
         )
 
     async def _compare(self, _: Collection[Key] | None) -> list[Regression]:
-        run = self.run
+        run, clock = self.run, self.run.world.clock
+        began = clock.monotonic()
         health = await run.health.cluster(await ensure_baseline(run))
+        run.state(HealthGate).rested_at = began + max(_SHORTEST_PAUSE, _PAUSE_FACTOR * (clock.monotonic() - began))
         run.replicas.observe(health)
         before = await ensure_baseline(run)
         baseline = run.replicas.baseline = before.with_finished_rollouts(health)
@@ -164,7 +178,7 @@ class _Comparison:
             found = [one for one in found if one.is_ours]
         if baseline is not before:
             await baseline_store.save(run, await ensure_baseline(run))
-        return found
+        return [one for one in found if one.node or not self.only_nodes]
 
     def _note_unrelated(self, baseline: Baseline, found: Sequence[Regression], scope: Scope) -> None:
         """Report the failures that the run has not caused, and remember them for when it moves their pods."""

@@ -1,171 +1,38 @@
-"""A node is finished only when what it ran and offered is back. Records that before a change, and waits afterwards."""
+"""A node is finished only when what it ran and offered is back. Compares the node with its record, and waits."""
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import chain
 
-from kubectl_upgrade.engine.gates import baseline_store
-from kubectl_upgrade.engine.gates.node_records import NodeRecords, remove_record, save_record
+from kubectl_upgrade.engine.gates.node_records import NodeRecords, remove_record
 from kubectl_upgrade.engine.gates.recovery import Key, Recovery, accepted
+from kubectl_upgrade.engine.gates.shared_reads import other_owners, pods_of
 from kubectl_upgrade.engine.on_nodes.step_call import StepCall
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.engine.run_state.shared_list import SharedList
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.workloads import JOB
 from kubectl_upgrade.planfile.targets import StageTarget
-from kubectl_upgrade.steps.base import Worker
-from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.maintenance import WaitMachine
-from kubectl_upgrade.workloads.health import ENDPOINT, NODE, STATEFUL_SET, Baseline, BaselineEntry, Health, Workload
+from kubectl_upgrade.workloads.health import (
+    Baseline,
+    Health,
+    Owner,
+    Workload,
+)
 from kubectl_upgrade.workloads.node_record import NodeRecord, NodeState, has_finished
-from kubectl_upgrade.workloads.regressions import Regression, Scope, lost_replicas, regressions
+from kubectl_upgrade.workloads.regressions import Regression, Scope, lost_replicas, regressions, why_not_ready
 
 # how long a rebooted node stays cordoned while other pods are pending for it; its own pods may depend on those
 _AWAITED_NODE_SECONDS = 60
 # a restarted kubelet reports the pods that it has rejected at its next status sync
 _STATUS_SYNC_SECONDS = 10
-
-
-@dataclass(slots=True)
-class _Reads:
-    """What the nodes in progress share, so that their number does not multiply the load on the API server."""
-
-    namespaces: Counter[str] = field(default_factory=Counter)
-    pods: SharedList[Health | None] | None = None
-    on_every_node: list[Workload] | None = None
-    """the DaemonSets, static pods, drivers and devices of the baseline"""
-
-
-async def _pods_of(run: Run, workloads: Iterable[Workload]) -> Health | None:
-    """The pods in the namespaces of these workloads. None if there are none to read, or RBAC forbids it."""
-    reads, names = run.state(_Reads), Counter({workload.namespace for workload in workloads})
-    if not names:
-        return None
-    reads.pods = reads.pods or SharedList(run.world.clock, lambda: run.health.namespaces(list(reads.namespaces)))
-    reads.namespaces += names
-    try:
-        return await reads.pods.fresh()
-    finally:
-        reads.namespaces -= names
-
-
-async def record_node(run: Run, stage_target: StageTarget, *, begun: bool) -> None:
-    """Record what the node runs and offers. `begun` means that an earlier apply has started the target."""
-    name, stage, records = stage_target.target.name, stage_target.stage, run.state(NodeRecords)
-    if stage.is_harmless or not isinstance(stage_target.target, ControlPlane | Worker):
-        return
-    earlier = records.unfinished.get(name)
-    if earlier and earlier.subject != str(stage_target) and name not in records.recovering:
-        return  # a client without the journal repeats an earlier stage
-    state = await run.api(lambda: run.health.node(name))
-    if state is None:
-        return
-    records.recovering.discard(name)
-    records.inherited.discard(name)
-    now = run.world.clock.now().timestamp()
-    here = Baseline.of(state.health, now).served
-    replicated = [workload for workload in state.health.instances if not workload.is_per_node]
-    health = await run.api(lambda: _pods_of(run, replicated)) or Health(instances={})
-    stateful_sets = [workload for workload in replicated if workload.kind == STATEFUL_SET]
-    health = replace(health, owners=await run.api(lambda: run.health.owners(stateful_sets)))
-
-    # a run of an earlier release has changed the node without a record
-    changed = begun and (not stage.prepare_ahead or run.history.had_turn(stage_target) or run.fence.epoch > 1)
-    untouched = not (changed or earlier or name in records.touched)
-    has_failures = untouched and _note_earlier_failures(run, state, health, replicated)
-    local = {workload: here[workload].replicas for workload in replicated if workload in here}
-    served = _own_workloads(run, name, here) | {one: _owed(run, one, health, now) for one in local}
-    if stage.steps_of(DrainNode):
-        _note_moves(run, health, replicated)
-    record = NodeRecord(
-        subject=str(stage_target),
-        baseline=Baseline(served=served),
-        local=local,
-        uncounted_pods=state.uncounted_pods(),
-        obstacles=frozenset(state.obstacles()),
-        labels=state.required_labels(),
-    )
-    if has_failures:
-        await baseline_store.save(run, _baseline(run))
-    await save_record(run, name, earlier.extended(record) if earlier else record)
-
-
-def _baseline(run: Run) -> Baseline:
-    return run.replicas.baseline or Baseline(served={})
-
-
-def _expected_on(run: Run, node: str) -> dict[Workload, BaselineEntry]:
-    """The baseline's entries for what belongs to this node."""
-    served, reads = _baseline(run).served, run.state(_Reads)
-    if reads.on_every_node is None:
-        reads.on_every_node = [one for one in served if one.is_per_node and one.kind not in {NODE, ENDPOINT.kind}]
-    workloads = (Workload(NODE, node), *reads.on_every_node)
-    return {one: served[one] for one in workloads if one in served and node in served[one].nodes}
-
-
-def _note_earlier_failures(run: Run, state: NodeState, health: Health, replicated: Iterable[Workload]) -> bool:
-    """Take what has already failed on an untouched node out of the baseline. Returns whether there is any."""
-    baseline, scope = _baseline(run), Scope(touched=run.state(NodeRecords).touched)
-    entries = {
-        workload: replace(entry, nodes=entry.nodes - {state.name})
-        for workload, entry in _expected_on(run, state.name).items()
-        if not state.health.tally(workload).ready
-        and workload.kind not in state.health.unread
-        and not scope.covers(workload, state.name)
-    }
-    failed = [f"{workload} is not Ready on {state.name}" for workload in entries if state.health.live(workload)]
-    has_failures = bool(entries)
-    for workload in replicated:
-        if entry := baseline.served.get(workload):
-            lost = lost_replicas(workload, entry, health, scope)
-            entries[workload] = replace(entry, unrelated=lost.unrelated if lost else 0)
-            if lost and lost.unrelated > entry.unrelated and state.health.tally(workload).unready:
-                failed.append(str(lost))
-    for line in failed:
-        run.note(f"this failed before the run changed {state.name}, so it does not stop the run: {line}")
-    run.replicas.baseline = baseline.updated(entries)
-    return has_failures or bool(failed)
-
-
-def _own_workloads(run: Run, node: str, here: Mapping[Workload, BaselineEntry]) -> dict[Workload, BaselineEntry]:
-    """What belongs to the node and is Ready now, or was when the run first changed the node."""
-    found = {workload: entry for workload, entry in here.items() if workload.is_per_node}
-    for workload, entry in _expected_on(run, node).items():
-        revisions = found[workload].revisions if workload in found else entry.revisions
-        found[workload] = BaselineEntry(nodes=frozenset({node}), revisions=revisions)
-    return found
-
-
-def _owed(run: Run, workload: Workload, health: Health, now: float) -> BaselineEntry:
-    """The replicas that must be Ready after the node: those that are now, and those that the run is still moving."""
-    records, baseline, tally = run.state(NodeRecords), _baseline(run), health.tally(workload)
-    others = (record.baseline.served.get(workload) for record in records.unfinished.values())
-    earlier = (baseline.served.get(workload), max(filter(None, others), key=lambda one: one.replicas, default=None))
-    losses = (
-        lost_replicas(workload, entry, health, Scope(touched=records.touched))
-        for entry in earlier
-        if entry and tally.revisions <= entry.revisions and not baseline.is_redeployed(workload, health)
-    )
-    moving = max((lost.missing - lost.unrelated for lost in losses if lost), default=0)
-    owner = health.owners.get(workload)
-    return BaselineEntry(
-        replicas=tally.ready - sum(not one.is_stable(now) for one in tally.crashed) + moving,
-        revisions=tally.revisions | ({owner.update_revision} if owner and owner.update_revision else set()),
-        moved_after=tally.newest,
-    )
-
-
-def _note_moves(run: Run, health: Health, workloads: Iterable[Workload]) -> None:
-    """From now on, the run answers for the new pods of these workloads."""
-    baseline = _baseline(run)
-    entries = {one: entry for one in workloads if (entry := baseline.served.get(one)) and entry.moved_after is None}
-    run.replicas.baseline = baseline.updated(
-        {one: replace(entry, moved_after=health.tally(one).newest) for one, entry in entries.items()}
-    )
+# how long to expect a replacement from an operator whose custom resource cannot be read
+_RECREATE_SECONDS = 60
+# the Job controller's longest back-off before it replaces a pod
+_JOB_BACK_OFF_SECONDS = 600
 
 
 @dataclass(slots=True)
@@ -177,19 +44,23 @@ class _NodeComparison:
     record: NodeRecord
     _awaited_pods: dict[Workload, frozenset[str]] = field(default_factory=dict)
     _synced: bool = False
+    _first_compared: float = float("inf")
+
+    async def _state(self) -> NodeState | None:
+        return await self.run.health.node(self.name, {one.kind for one in self.record.baseline.served})
 
     async def own(self, _: Collection[Key] | None = None) -> list[Regression]:
         """Only the node's own pods, drivers and devices."""
-        return await self._own(await self.run.health.node(self.name))
+        return await self._own(await self._state())
 
     async def everything(self, awaited: Collection[Key] | None) -> list[Regression]:
         """Also what the scheduler needs of the node, and the workloads that had pods on it."""
         run, record = self.run, self.record
-        state = await run.health.node(self.name)
-        if state and not self._synced and record.uncounted_pods & _running(state):
+        state = await self._state()
+        if state and not self._synced and record.uncounted_pods.keys() & _running(state):
             await run.world.clock.sleep(_STATUS_SYNC_SECONDS)
-            state = await run.health.node(self.name)
-        self._synced = True
+            state = await self._state()
+        self._synced, self._first_compared = True, min(self._first_compared, run.world.clock.monotonic())
         found = await self._own(state)
         if state and state.is_ready:
             killed = [one for pod, one in record.killed_pods(state) if not await run.health.is_replaced(pod)]
@@ -201,7 +72,12 @@ class _NodeComparison:
             if (awaited is None or (workload, "") in awaited)
             and not (state and state.health.tally(workload).ready >= count)
         ]
-        return found + await self._moved(moved)
+        removed = [
+            owner
+            for owner in sorted(record.owners_of_removed_pods(state))
+            if (awaited is None or (owner, "") in awaited) and not run.replicas.is_ignored(owner.name)
+        ]
+        return found + await self._moved(moved) + await self._not_restarted(removed)
 
     async def _own(self, state: NodeState | None) -> list[Regression]:
         if state is None:
@@ -213,14 +89,54 @@ class _NodeComparison:
 
     async def _moved(self, workloads: Sequence[Workload]) -> list[Regression]:
         run, before, records = self.run, self.record.baseline, self.run.state(NodeRecords)
-        health = await _pods_of(run, workloads)
+        health = await pods_of(run, workloads)
         if health is None:
             return []
         health = await run.health.with_owners(health, {one: before.served[one] for one in workloads})
+        health = replace(health, owners={**health.owners, **await self._custom_owners(workloads, health)})
         scope, others = Scope(touched=records.touched), records.unfinished.keys() - records.recovering - {self.name}
         losses = (lost_replicas(one, before.served[one], health, scope, others & run.failed) for one in workloads)
         ours = [one for one in losses if one and one.is_ours and self._is_awaited(one, health)]
         return [one for one in ours if not accepted(run, one.workload, before, health)]
+
+    async def _custom_owners(self, workloads: Iterable[Workload], health: Health) -> dict[Workload, Owner]:
+        """The desired state of the operators' workloads that lack pods."""
+        found, waited = {}, self.run.world.clock.monotonic() - self._first_compared
+        for workload in workloads:
+            owner, before = self.record.custom_owners.get(workload), self.record.baseline.served[workload].replicas
+            live = len(health.live(workload))
+            if owner is None or live >= before:
+                continue
+            if owner.generation is not None:
+                wanted = await other_owners(self.run).replicas_wanted(workload, owner, before)
+                found[workload] = Owner(replicas=max(wanted, live))
+            elif waited < _RECREATE_SECONDS:
+                found[workload] = Owner(replicas=before)
+            else:
+                self.run.notify_once(
+                    f"{workload} has not replaced its pods from {self.name}; the health gate assumes that it was "
+                    f"scaled down, because it could not get that {workload.kind}"
+                )
+        return found
+
+    async def _not_restarted(self, owners: Sequence[Workload]) -> list[Regression]:
+        """Owners of run-to-completion pods that have no running pod, although they want one.
+
+        Their work may have ended, so only a Job can lack a pod. A pod that waits for a node is in a batch queue.
+        """
+        found = []
+        pods = {name: await self.run.health.unfinished_pods(name) for name in sorted({one.namespace for one in owners})}
+        for owner in owners:
+            if (health := pods[owner.namespace]) is None or health.tally(owner).ready:
+                continue
+            live, state = health.live(owner), f"has not replaced its pod from {self.name}"
+            pod = next((one for one in live if one.node), None)
+            if pod or (not live and owner.kind == JOB and await other_owners(self.run).job_wants_pods(owner)):
+                reason = why_not_ready(owner, pod, health)
+                found.append(
+                    Regression(workload=owner, state=state, reason=reason, pod=pod, seconds=_JOB_BACK_OFF_SECONDS)
+                )
+        return found
 
     def _is_awaited(self, lost: Regression, health: Health) -> bool:
         """Later drains keep moving the pods of a large workload. This node only waits for those that it saw first."""
@@ -279,7 +195,7 @@ async def require_health_after_boot(call: StepCall[WaitMachine]) -> None:
     try:
         await recovery.wait(min(limit_seconds, _AWAITED_NODE_SECONDS))
     except StepError:
-        health = await run.api(lambda: _pods_of(run, record.local))
+        health = await run.api(lambda: pods_of(run, record.local))
         if health and any(pod.unschedulable for one in record.local for pod in health.tally(one).unready):
             run.note(f"uncordoning {name} early, because its own pods may depend on pods that are pending until then")
             return

@@ -15,6 +15,7 @@ from kubectl_upgrade.model.names import RECORD_ANNOTATION
 from kubectl_upgrade.model.text import visible
 from kubectl_upgrade.workloads.health import Workload
 from kubectl_upgrade.workloads.node_record import NodeRecord
+from kubectl_upgrade.workloads.other_owners import CustomOwner
 from kubectl_upgrade.workloads.replicas import OWNER_RESOURCES
 from kubectl_upgrade.world import Json
 
@@ -39,9 +40,11 @@ class _Stored(msgspec.Struct, rename="camel"):
     subject: str
     baseline: str
     local: list[tuple[str, str, int]]
-    uncounted_pods: list[str]
-    obstacles: list[tuple[str, str]]
+    custom_owners: list[tuple[Workload, CustomOwner]]
+    uncounted_pods: dict[str, Workload]
+    taints: list[str]
     labels: dict[str, str]
+    resources: dict[str, float]
 
 
 def _encoded(run: Run, record: NodeRecord) -> str:
@@ -50,9 +53,11 @@ def _encoded(run: Run, record: NodeRecord) -> str:
         subject=record.subject,
         baseline=baseline_store.encoded(record.baseline),
         local=[(workload.kind, workload.name, count) for workload, count in record.local.items()],
-        uncounted_pods=sorted(record.uncounted_pods),
-        obstacles=sorted(record.obstacles),
+        custom_owners=list(record.custom_owners.items()),
+        uncounted_pods=dict(record.uncounted_pods),
+        taints=sorted(record.taints),
         labels=dict(record.labels),
+        resources=dict(record.resources),
     )
     return msgspec.json.encode(stored).decode()
 
@@ -73,8 +78,14 @@ def _decoded(run: Run, text: str) -> NodeRecord | None:
         subject=stored.subject,
         baseline=baseline,
         local={w: count for w, count in local.items() if w in baseline.served and w.has_valid_namespace},
-        uncounted_pods=frozenset(stored.uncounted_pods),
-        obstacles=frozenset(Workload(*one) for one in stored.obstacles),
+        custom_owners=dict(stored.custom_owners),
+        uncounted_pods={
+            uid: Workload(*map(visible, owner))
+            for uid, owner in stored.uncounted_pods.items()
+            if owner.has_valid_namespace
+        },
+        taints=frozenset(stored.taints),
+        resources={visible(name): value for name, value in stored.resources.items()},
         labels={visible(key): value for key, value in stored.labels.items()},
     )
 

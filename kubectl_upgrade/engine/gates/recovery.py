@@ -130,7 +130,7 @@ class Recovery:
                 continue
             if one.pod and one.pod.pod and one.workload not in self._start_seconds and waited >= _RECOVERY_SECONDS:
                 self._start_seconds[one.workload] = await self.run.api(partial(self.run.health.start_seconds, one.pod))
-            limits.append(max(_RECOVERY_SECONDS, self._start_seconds.get(one.workload, 0)))
+            limits.append(max(_RECOVERY_SECONDS, one.seconds, self._start_seconds.get(one.workload, 0)))
         return max(limits)
 
     async def _error(self, seconds: float, *, at_ceiling: bool) -> StepError:

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Collection
 from dataclasses import dataclass, field
 
-from kubectl_upgrade.engine.gates.health_gate import require_health_before
+from kubectl_upgrade.engine.gates.health_gate import require_health_before, require_healthy_nodes
 from kubectl_upgrade.engine.run_state.retry import until
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_nodes
@@ -35,17 +35,19 @@ async def require_healthy_workers(run: Run, hop: Hop, stage: Stage, worker: Work
     """Before the next batch, wait until the upgraded workers and all workloads are healthy.
 
     Raises StepError if they remain unhealthy, and no more workers start. A batch is the number of workers that the
-    stage upgrades at once, or more in a large pool.
+    stage upgrades at once, or more in a large pool. Within such a batch, only the upgraded nodes are compared.
     """
     size = len(worker.pool.nodes)
-    batch = max(stage.most_unavailable(size), size // _CHECKS_PER_POOL)
+    at_once = stage.most_unavailable(size)
+    batch = max(at_once, size // _CHECKS_PER_POOL)
     subject = str(hop.id_of(stage))
     batches = run.state(_Batches)
     async with batches.lock:
         run.raise_if_stopped()
         done = sum(run.history.done_in[str(hop.id_of(one))] for one in _worker_stages(hop))
         before = batches.done_at_last_check.get(subject)
-        if before is not None and done < before + batch:
+        is_due = before is None or done >= before + batch
+        if not is_due and done < (before or 0) + at_once:
             return
 
         async def problem() -> str | None:
@@ -53,14 +55,15 @@ async def require_healthy_workers(run: Run, hop: Hop, stage: Stage, worker: Work
 
         what = f"{several(done, 'upgraded worker')} to be healthy before starting {worker.name}"
         try:
-            if done:
+            if done and is_due:
                 await until(run.world.clock, what, _SETTLE_SECONDS, problem, every_seconds=_POLL_SECONDS, at_first=1)
-            await require_health_before(run, worker)
+            await (require_health_before(run, worker) if is_due else require_healthy_nodes(run))
         except StepError:
             run.stop.ask("stopped because upgraded workers or workloads are not healthy")
             raise
         run.raise_if_stopped()
-        batches.done_at_last_check[subject] = done
+        if is_due:
+            batches.done_at_last_check[subject] = done
 
 
 async def _problem(run: Run, hop: Hop, stage: Stage) -> str | None:

@@ -5,12 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from hashlib import sha256
 
-from kubectl_upgrade.model.names import TEST_POD_LABEL
+from kubectl_upgrade.model.names import HARMLESS_TAINTS, TEST_POD_LABEL
 from kubectl_upgrade.world import Json
 
 NAME_PREFIX = "upgrade-cp-try-pod"
-# The cordon, and the taints of autoscalers that want to remove a drained node. They say nothing about its health.
-_ALWAYS_TOLERATED = ("node.kubernetes.io/unschedulable", "ToBeDeletedByClusterAutoscaler", "karpenter.sh/disrupted")
 
 
 def pod_name(short_run_id: str, node: str) -> str:
@@ -21,7 +19,7 @@ def pod_name(short_run_id: str, node: str) -> str:
 def blocking_taints(node: Json) -> list[Json]:
     """The taints that keep the test pod off this Node unless they were there before the run."""
     taints = node.get("spec", {}).get("taints") or ()
-    return [one for one in taints if one["effect"] != "PreferNoSchedule" and one["key"] not in _ALWAYS_TOLERATED]
+    return [one for one in taints if one["effect"] != "PreferNoSchedule" and one["key"] not in HARMLESS_TAINTS]
 
 
 def taint_name(taint: Json) -> str:
@@ -71,7 +69,7 @@ def pod_manifest(  # noqa: PLR0913 - everything that differs between test pods
                 "nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [on_node]}}
             },
             "tolerations": [
-                *({"key": key, "operator": "Exists"} for key in _ALWAYS_TOLERATED),
+                *({"key": key, "operator": "Exists"} for key in HARMLESS_TAINTS),
                 *({"key": one["key"], "operator": "Exists", "effect": one["effect"]} for one in tolerated),
             ],
             # if the client is killed, the kubelet stops the pod

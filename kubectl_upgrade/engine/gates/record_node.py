@@ -1,0 +1,161 @@
+"""Records what a node runs and offers, before the run changes it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, replace
+from functools import partial
+
+from kubectl_upgrade.engine.gates import baseline_store
+from kubectl_upgrade.engine.gates.node_records import NodeRecords, save_record
+from kubectl_upgrade.engine.gates.shared_reads import other_owners, pods_of
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.planfile.targets import StageTarget
+from kubectl_upgrade.steps.base import Worker
+from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.workloads.health import (
+    CONDITION,
+    ENDPOINT,
+    NODE,
+    STATEFUL_SET,
+    Baseline,
+    BaselineEntry,
+    Health,
+    Workload,
+)
+from kubectl_upgrade.workloads.node_record import NodeRecord, NodeState
+from kubectl_upgrade.workloads.other_owners import CustomOwner
+from kubectl_upgrade.workloads.regressions import Scope, lost_replicas
+from kubectl_upgrade.workloads.replicas import OWNER_RESOURCES
+
+
+@dataclass(slots=True)
+class _OnEveryNode:
+    workloads: list[Workload] | None = None
+    """the DaemonSets, static pods, drivers, devices and conditions of the baseline"""
+
+
+async def record_node(run: Run, stage_target: StageTarget, *, begun: bool) -> None:
+    """Record what the node runs and offers. `begun` means that an earlier apply has started the target."""
+    name, stage, records = stage_target.target.name, stage_target.stage, run.state(NodeRecords)
+    if stage.is_harmless or not isinstance(stage_target.target, ControlPlane | Worker):
+        return
+    earlier = records.unfinished.get(name)
+    if earlier and earlier.subject != str(stage_target) and name not in records.recovering:
+        return  # a client without the journal repeats an earlier stage
+    state = await run.api(lambda: run.health.node(name))
+    if state is None:
+        return
+    records.recovering.discard(name)
+    records.inherited.discard(name)
+    now = run.world.clock.now().timestamp()
+    here = Baseline.of(state.health, now).served
+    replicated = [workload for workload in state.health.instances if not workload.is_per_node]
+    health = await run.api(lambda: pods_of(run, replicated)) or Health(instances={})
+    stateful_sets = [workload for workload in replicated if workload.kind == STATEFUL_SET]
+    health = replace(health, owners=await run.api(lambda: run.health.owners(stateful_sets)))
+
+    # a run of an earlier release has changed the node without a record
+    changed = begun and (not stage.prepare_ahead or run.history.had_turn(stage_target) or run.fence.epoch > 1)
+    untouched = not (changed or earlier or name in records.touched)
+    has_failures = untouched and _note_earlier_failures(run, state, health, replicated)
+    local = {workload: here[workload].replicas for workload in replicated if workload in here}
+    served = _own_workloads(run, name, here) | {one: _owed(run, one, health, now) for one in local}
+    if stage.steps_of(DrainNode):
+        _note_moves(run, health, replicated)
+    record = NodeRecord(
+        subject=str(stage_target),
+        baseline=Baseline(served=served),
+        local=local,
+        custom_owners=await _custom_owners(run, state, local),
+        uncounted_pods=state.uncounted_pods(),
+        taints=frozenset(state.taints()),
+        labels=state.required_labels(),
+        resources=state.required_resources(),
+    )
+    if has_failures:
+        await baseline_store.save(run, _baseline(run))
+    await save_record(run, name, earlier.extended(record) if earlier else record)
+
+
+async def _custom_owners(run: Run, state: NodeState, workloads: Iterable[Workload]) -> dict[Workload, CustomOwner]:
+    custom = [one for one in workloads if one.kind not in OWNER_RESOURCES]
+    versions = state.api_versions() if custom else {}
+    found = {one: await run.api(partial(other_owners(run).record, one, versions.get(one, ""))) for one in custom}
+    return {workload: owner for workload, owner in found.items() if owner}
+
+
+def _baseline(run: Run) -> Baseline:
+    return run.replicas.baseline or Baseline(served={})
+
+
+def _expected_on(run: Run, node: str) -> dict[Workload, BaselineEntry]:
+    """The baseline's entries for what belongs to this node."""
+    served, known = _baseline(run).served, run.state(_OnEveryNode)
+    if known.workloads is None:
+        known.workloads = [one for one in served if one.is_per_node and one.kind not in {NODE, ENDPOINT.kind}]
+    workloads = (Workload(NODE, node), *known.workloads)
+    return {one: served[one] for one in workloads if one in served and node in served[one].nodes}
+
+
+def _note_earlier_failures(run: Run, state: NodeState, health: Health, replicated: Iterable[Workload]) -> bool:
+    """Take what has already failed on an untouched node out of the baseline. Returns whether there is any."""
+    baseline, scope = _baseline(run), Scope(touched=run.state(NodeRecords).touched)
+    entries = {
+        workload: replace(entry, nodes=entry.nodes - {state.name})
+        for workload, entry in _expected_on(run, state.name).items()
+        if not state.health.tally(workload).ready
+        and workload.kind not in state.health.unread
+        and not scope.covers(workload, state.name)
+    }
+    present = (one for one in entries if state.health.live(one))
+    failed = [f"{one} is {'true' if one.kind == CONDITION else 'not Ready'} on {state.name}" for one in present]
+    has_failures = bool(entries)
+    for workload in replicated:
+        if entry := baseline.served.get(workload):
+            lost = lost_replicas(workload, entry, health, scope)
+            entries[workload] = replace(entry, unrelated=lost.unrelated if lost else 0)
+            if lost and lost.unrelated > entry.unrelated and state.health.tally(workload).unready:
+                failed.append(str(lost))
+    for line in failed:
+        run.note(f"this failed before the run changed {state.name}, so it does not stop the run: {line}")
+    run.replicas.baseline = baseline.updated(entries)
+    return has_failures or bool(failed)
+
+
+def _own_workloads(run: Run, node: str, here: Mapping[Workload, BaselineEntry]) -> dict[Workload, BaselineEntry]:
+    """What belongs to the node and is Ready now, or was when the run first changed the node."""
+    found = {workload: entry for workload, entry in here.items() if workload.is_per_node}
+    for workload, entry in _expected_on(run, node).items():
+        revisions = found[workload].revisions if workload in found else entry.revisions
+        found[workload] = BaselineEntry(nodes=frozenset({node}), revisions=revisions)
+    return found
+
+
+def _owed(run: Run, workload: Workload, health: Health, now: float) -> BaselineEntry:
+    """The replicas that must be Ready after the node: those that are now, and those that the run is still moving."""
+    records, baseline, tally = run.state(NodeRecords), _baseline(run), health.tally(workload)
+    others = (record.baseline.served.get(workload) for record in records.unfinished.values())
+    earlier = (baseline.served.get(workload), max(filter(None, others), key=lambda one: one.replicas, default=None))
+    losses = (
+        lost_replicas(workload, entry, health, Scope(touched=records.touched))
+        for entry in earlier
+        if entry and tally.revisions <= entry.revisions and not baseline.is_redeployed(workload, health)
+    )
+    moving = max((lost.missing - lost.unrelated for lost in losses if lost), default=0)
+    owner = health.owners.get(workload)
+    return BaselineEntry(
+        replicas=tally.ready - sum(not one.is_stable(now) for one in tally.crashed) + moving,
+        revisions=tally.revisions | ({owner.update_revision} if owner and owner.update_revision else set()),
+        moved_after=tally.newest,
+    )
+
+
+def _note_moves(run: Run, health: Health, workloads: Iterable[Workload]) -> None:
+    """From now on, the run answers for the new pods of these workloads."""
+    baseline = _baseline(run)
+    entries = {one: entry for one in workloads if (entry := baseline.served.get(one)) and entry.moved_after is None}
+    run.replicas.baseline = baseline.updated(
+        {one: replace(entry, moved_after=health.tally(one).newest) for one, entry in entries.items()}
+    )

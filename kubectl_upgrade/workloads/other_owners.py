@@ -1,0 +1,84 @@
+"""Asks Jobs and custom resources whether they still want the pods that they have lost."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from kubectl_upgrade.facts.forbidden import if_there, unless_forbidden
+from kubectl_upgrade.model.unknown import Maybe, Unknown
+from kubectl_upgrade.workloads.health import Workload
+from kubectl_upgrade.world import Cluster, Json
+
+# these become part of a request's path, and come from owner references or from a Node's annotation
+_API_VERSION = re.compile(r"[a-z0-9][a-z0-9.-]*/[a-z0-9]+")
+_NAME = re.compile(r"[a-z0-9][a-z0-9.-]*")
+# the conditions after which the Job controller creates no more pods
+_JOB_ENDS = frozenset({"Complete", "SuccessCriteriaMet", "Failed", "FailureTarget"})
+
+
+class CustomOwner(NamedTuple):
+    """The custom resource that owns a workload's pods, as it was before the run changed one of their nodes."""
+
+    api_version: str
+    generation: int | None
+    """None if it could not be read"""
+
+
+@dataclass(slots=True)
+class OtherOwners:
+    """Reads the owners that are not in the API group `apps`."""
+
+    cluster: Cluster
+    _resources: dict[str, list[Json]] = field(default_factory=dict)
+    """the API's discovery documents, by apiVersion"""
+
+    async def record(self, workload: Workload, api_version: str) -> CustomOwner | None:
+        """None if the owner is no custom resource, or is being deleted."""
+        found = await self._get(workload, api_version)
+        if found is None:
+            return None
+        return CustomOwner(api_version, None if isinstance(found, Unknown) else found["metadata"].get("generation"))
+
+    async def replicas_wanted(self, workload: Workload, before: CustomOwner, replicas: int) -> int:
+        """How many of its former `replicas` the owner is known to want. Its spec is opaque, so none if that changed."""
+        found = await self._get(workload, before.api_version)
+        if isinstance(found, Unknown):  # its conversion webhook may be among the evicted pods
+            return replicas
+        if found is None or found["metadata"].get("generation") != before.generation:
+            return 0
+        # a rollout may have had a surge pod when the replicas were counted
+        stated = spec.get("replicas") if isinstance(spec := found.get("spec"), dict) else None
+        return min(replicas, stated) if isinstance(stated, int) else replicas
+
+    async def job_wants_pods(self, job: Workload) -> bool:
+        """Whether the Job is neither finished nor suspended. False if it cannot be read."""
+        path, name = f"/apis/batch/v1/namespaces/{job.namespace}/jobs", job.name.partition("/")[2]
+        found = await unless_forbidden(self.cluster.list(path, fields=f"metadata.name={name}"), "list jobs.batch")
+        return not isinstance(found, Unknown) and any(map(_wants_pods, found))
+
+    async def _get(self, workload: Workload, api_version: str) -> Maybe[Json] | None:
+        name, kind = workload.name.partition("/")[2], workload.kind.partition(".")[0]
+        if not (_API_VERSION.fullmatch(api_version) and _NAME.fullmatch(name) and workload.has_valid_namespace):
+            return None
+        if api_version not in self._resources:
+            discovered = await if_there(self.cluster.get(f"/apis/{api_version}"), f"get /apis/{api_version}")
+            if discovered is None or isinstance(discovered, Unknown):
+                return discovered
+            self._resources[api_version] = discovered["resources"]
+        for resource in self._resources[api_version]:
+            # subresources have a slash in their names
+            if resource["kind"] == kind and _NAME.fullmatch(resource["name"]):
+                scope = f"namespaces/{workload.namespace}/" if resource["namespaced"] else ""
+                path = f"/apis/{api_version}/{scope}{resource['name']}/{name}"
+                found = await if_there(self.cluster.get(path), f"get {resource['name']}")
+                return None if isinstance(found, dict) and found["metadata"].get("deletionTimestamp") else found
+        return None
+
+
+def _wants_pods(job: Json) -> bool:
+    spec, conditions = job["spec"], job.get("status", {}).get("conditions") or ()
+    has_ended = any(one["type"] in _JOB_ENDS and one["status"] == "True" for one in conditions)
+    is_stopped = spec.get("suspend") or spec.get("parallelism") == 0 or job["metadata"].get("deletionTimestamp")
+    return not (has_ended or is_stopped)
