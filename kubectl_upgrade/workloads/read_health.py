@@ -168,8 +168,16 @@ class HealthReader:
         return bool(await self._list(path, lambda other: replaces(other, pod) or None, shape=ReplicaShape))
 
     async def unfinished_pods(self, namespace: str) -> Health | None:
-        """The pods of one namespace, whatever their restart policy; None if RBAC does not let us list them."""
-        keep = partial(instance, now=self.world.clock.now().timestamp())
+        """The pods of one namespace, whatever their restart policy; None if RBAC does not let us list them.
+
+        A running pod counts as Ready, because a CI pod loses that condition as soon as its first container is done.
+        """
+        now = self.world.clock.now().timestamp()
+
+        def keep(pod: Json) -> Replica | None:
+            one, is_running = instance(pod, now), pod.get("status", {}).get("phase") == "Running"
+            return one and one._replace(ready=is_running and not one.crash_looping)
+
         pods = await self._list(f"/api/v1/namespaces/{namespace}/pods", keep, shape=ReplicaShape, fields=UNFINISHED)
         return None if pods is None else Health(instances=_grouped(pods))
 

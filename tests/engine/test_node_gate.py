@@ -55,6 +55,14 @@ async def test_dra_drivers_are_found_in_a_beta_api_and_a_cluster_needs_none(serv
         await finish(operator, plan)
 
 
+async def test_a_node_that_fails_while_its_pods_start_elsewhere_is_not_finished():
+    operator = small()
+    harm.deploy(operator.model, "search", "w1")
+    harm.start_slowly(operator.model, {"search": 120})
+    when_noted(operator, "shop/search has", lambda: harm.taint(operator.model, ())("w1"))
+    assert (await stop(operator, await operator.plan(options=options()))).message.startswith("cannot finish w1")
+
+
 async def test_a_node_may_offer_less_if_its_pods_still_fit():
     operator = small()
     harm.after_new_kubelet(operator, lambda name: setattr(operator.model.nodes[name], "max_pods", 50))

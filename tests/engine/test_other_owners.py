@@ -94,20 +94,21 @@ async def test_a_job_that_does_not_get_its_pod_back_stops_the_run(replacement):
     assert upgraded_workers(operator) == {"w1"}
 
 
-@pytest.mark.parametrize("change", ["suspended", "failed", "queued", "forbidden"])
+@pytest.mark.parametrize("change", ["suspended", "failed", "queued", "half done", "forbidden"])
 async def test_a_job_that_waits_or_has_ended_does_not_stop_the_run(change):
     operator = small()
     model = operator.model
     job = add_job(model, "report", "w1")
     without_new_pods(model, job)
 
-    def queue():
-        objects.set_unschedulable(add_pod(model, "report", "", owner=("batch/v1", "Job"), restartPolicy="Never"))
+    def new_pod(node):
+        return add_pod(model, "report", node, owner=("batch/v1", "Job"), restartPolicy="Never")
 
     changes = {
         "suspended": lambda: job["spec"].update(suspend=True),
         "failed": lambda: job["status"].update(conditions=[{"type": "Failed", "status": "True"}]),
-        "queued": queue,
+        "queued": lambda: objects.set_unschedulable(new_pod("")),
+        "half done": lambda: new_pod("cp1").update(status={"phase": "Running"}),
         "forbidden": lambda: model.denied.add("list jobs"),
     }
     when_step_ends(operator, "w1", "drain-node", changes[change])

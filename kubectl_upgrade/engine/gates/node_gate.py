@@ -29,6 +29,8 @@ from kubectl_upgrade.workloads.regressions import Regression, Scope, lost_replic
 _AWAITED_NODE_SECONDS = 60
 # a restarted kubelet reports the pods that it has rejected at its next status sync
 _STATUS_SYNC_SECONDS = 10
+# a wait is repeated for what has failed on the node meanwhile, but something on it may always be restarting
+_WAITS = 3
 # how long to expect a replacement from an operator whose custom resource cannot be read
 _RECREATE_SECONDS = 60
 # the Job controller's longest back-off before it replaces a pod
@@ -175,7 +177,11 @@ async def require_nodes_recovered(run: Run, names: Iterable[str]) -> None:
     def is_delayed(left: Sequence[Regression]) -> bool:
         return any(one.pod and one.pod.unschedulable for one in left) and is_changing_workers(run)
 
-    await Recovery(run, compare, f"cannot finish {some_of([node.name for node in nodes])}", is_delayed).wait()
+    for _ in range(_WAITS):
+        recovery = Recovery(run, compare, f"cannot finish {some_of([node.name for node in nodes])}", is_delayed)
+        await recovery.wait()
+        if not any(one.node for one in recovery.found):
+            break
     for node in nodes:
         await remove_record(run, node.name)
 
