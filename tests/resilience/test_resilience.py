@@ -34,6 +34,10 @@ COMMANDS: dict[str, Command] = {
         ("journal", "--flips 50 --every 1000 --cuts 1000"),
         ("lives", "--seeds 2"),
         ("busy", "--seeds 2"),
+        # an app that was already broken is moved to a node in progress
+        ("busy", "--only healthy --first 21 --seeds 1"),
+        # another drain moves a slow pod that is still starting
+        ("busy", "--only healthy --first 51 --seeds 1"),
         pytest.param("crash matrix", "--every 10", marks=pytest.mark.slow),
         pytest.param("chaos", "--seeds 250", marks=pytest.mark.slow),
         pytest.param("races", "--seeds 30", marks=pytest.mark.slow),

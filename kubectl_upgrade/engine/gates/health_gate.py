@@ -174,13 +174,13 @@ class _Comparison:
             else:
                 found.append(one)
         if not is_widespread([one for one in found if not one.is_ours], baseline):
-            self._note_unrelated(baseline, found, scope)
+            self._note_unrelated(baseline, health, found, scope)
             found = [one for one in found if one.is_ours]
         if baseline is not before:
             await baseline_store.save(run, await ensure_baseline(run))
         return [one for one in found if one.node or not self.only_nodes]
 
-    def _note_unrelated(self, baseline: Baseline, found: Sequence[Regression], scope: Scope) -> None:
+    def _note_unrelated(self, baseline: Baseline, health: Health, found: Sequence[Regression], scope: Scope) -> None:
         """Report the failures that the run has not caused, and remember them for when it moves their pods."""
         for one in found:
             if not one.is_ours:
@@ -189,10 +189,16 @@ class _Comparison:
                     f"{one.workload} has failed where the run has changed nothing, so it does not stop the run"
                 )
         counts = {one.workload: one.unrelated for one in found if not one.node}
+
+        def is_compared(workload: Workload) -> bool:
+            """A failed pod on a node in progress is not counted, but it has not recovered either."""
+            unready = health.tally(workload).unready
+            return workload not in scope.moving and not any(pod.node in scope.in_progress for pod in unready)
+
         self.run.replicas.baseline = baseline.updated(
             {
                 workload: replace(entry, unrelated=counts.get(workload, 0))
                 for workload, entry in baseline.served.items()
-                if entry.unrelated != counts.get(workload, 0) and workload not in scope.moving
+                if entry.unrelated != counts.get(workload, 0) and is_compared(workload)
             }
         )

@@ -74,7 +74,7 @@ class Recovery:
         condition = self._condition(quiet_until=clock.monotonic() + _QUIET_SECONDS)
         # counted in rounds, so the time for which this machine sleeps does not count
         waited = progress_at = delayed_at = answered_at = 0
-        fewest = self._missing()
+        fewest, pods = self._missing(), self._pods()
         while True:
             pause = max(shortest_pause, min(_PAUSE_SHARE * waited, _LONGEST_PAUSE))
             seconds = max(_ROUND_SECONDS, int(pause))
@@ -90,7 +90,9 @@ class Recovery:
                 return
             if self._missing() < fewest:
                 fewest, progress_at = self._missing(), waited
-            if not self._answered or self.is_delayed(self._left()):
+            # a pod that another drain has moved starts all over. The ceiling still ends a series of new pods
+            pods, earlier = self._pods(), pods
+            if not self._answered or pods - earlier or self.is_delayed(self._left()):
                 delayed_at = waited
             limit = limit_seconds if limit_seconds is not None else await self._limit(waited, progress_at)
             at_ceiling = limit_seconds is None and waited - progress_at >= run.plan.recovery_limit_seconds
@@ -116,6 +118,9 @@ class Recovery:
 
     def _left(self) -> list[Regression]:
         return [one for one in self.found if one.key in (self._awaited or ())]
+
+    def _pods(self) -> set[str]:
+        return {one.pod.uid for one in self._left() if one.pod and one.pod.uid}
 
     def _missing(self) -> int:
         return sum(one.missing for one in self._left())
