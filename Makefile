@@ -23,7 +23,7 @@ demo: product  ## Plan, review and apply an upgrade on a simulated cluster
 	@$(BIN)/kubectl-upgrade_cp rehearse >/dev/null
 	@echo "To install the plugin for kubectl, run: pipx install .   (or add $(CURDIR)/$(BIN) to your PATH)"
 
-test: dev  ## Run the tests that need neither root nor a cluster (several minutes)
+test: dev  ## Run the tests that need neither root nor a cluster
 	$(PYTEST) -m 'not slow and not root and not lab and not full'
 
 test-slow: dev  ## Run hundreds of simulated crashes, races and random faults
