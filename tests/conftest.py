@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from hypothesis import settings
+from hypothesis import HealthCheck, settings
 
 from kubectl_upgrade.simulation import loop
 from tests.support.async_tests import run_async_test
@@ -11,7 +11,14 @@ from tests.support.async_tests import run_async_test
 pytest_plugins = ["pytester", "tests.support.golden.plugin"]
 
 # Property tests try the same inputs in every run. `--hypothesis-profile default` looks for new ones.
-settings.register_profile("seeded", derandomize=True, database=None, deadline=None, max_examples=25)
+settings.register_profile(
+    "seeded",
+    derandomize=True,
+    database=None,
+    deadline=None,
+    max_examples=25,
+    suppress_health_check=[HealthCheck.too_slow],
+)
 settings.load_profile("seeded")
 
 # These fixtures use a private copy of this machine, an ssh server, or programs that the lab has built.
