@@ -1,6 +1,6 @@
 #!/bin/sh
 # Back up this control plane on the node's own disk, before the upgrade to VERSION (v1.35.4): a snapshot of etcd, /etc/kubernetes,
-# kubeadm's certificates wherever they are, and its objects in the API. The backup stays after the run.
+# the certificates and the encryption configuration wherever they are, and kubeadm's objects in the API. The backup stays after the run.
 # A line `Not saved: …` names a part that is missing from the backup.
 
 . "${0%/*}/../lib/action.sh"
@@ -107,6 +107,27 @@ save_snapshot() {
     info "snapshot of etcd: hash $(json_number hash "$output"), revision $revision, $keys keys, $(stat -c %s "$partial/etcd.db") bytes"
 }
 
+# Add the API server's encryption configuration to the archive, unless it is already there.
+save_encryption_configuration() {
+    local flag path target file
+    flag=$(manifest_flag kube-apiserver encryption-provider-config)
+    [ -n "$flag" ] || return 0
+    path=$(host_path kube-apiserver "$flag")
+    if [ ! -f "$path" ]; then
+        why="$path is not a file on this node"
+        [ -n "$path" ] || why="it is not in a hostPath volume of the API server"
+        report_not_saved "the encryption configuration $flag: $why. Save it yourself: the snapshot's Secrets cannot be read without it"
+        return 0
+    fi
+    target=$(readlink -f "$path")
+    # If the file is a symbolic link, save the link too.
+    for file in "$target" "$(readlink -f "${path%/*}/")/${path##*/}"; do
+        tar --list --file "$partial/kubernetes.tar" "${file#/}" >/dev/null 2>&1 ||
+            tar --append --file "$partial/kubernetes.tar" --directory / --numeric-owner "${file#/}" ||
+            fail "cannot archive $file" "$fix_error_above"
+    done
+}
+
 # Save /etc/kubernetes, the kubelet's files that kubeadm changes, and kubeadm's objects in the API. kubeadm's own backups in tmp may
 # be large, and are left out.
 save_files() {
@@ -162,6 +183,7 @@ if ! { { ! etcd_is_external || connect_to_external_etcd; } && save_snapshot; }; 
     report_not_saved "a snapshot of the external etcd: $why. Take one yourself"
 fi
 save_files
+save_encryption_configuration
 commit_backup
 info "saved: $backup"
 print_checksums

@@ -13,6 +13,7 @@ manifests=/etc/kubernetes/manifests
 #   grace SECONDS            terminationGracePeriodSeconds
 #   annotation NAME TEXT
 #   mount NAME MODE PATH     MODE is ro or rw
+#   subpath PATH             follows a mount that has a subPath
 #   volume NAME TYPE PATH    a hostPath; TYPE is - if it has none
 #   unreadable REASON        a syntax error, or a value of several lines, which is left out
 # With an empty CONTAINER, print only the images of all containers.
@@ -43,6 +44,16 @@ manifest_flag() {
 # Print certificatesDir of kubeadm's ClusterConfiguration, which kubeadm mounts into the API server as k8s-certs.
 certificates_directory() {
     manifest_value kube-apiserver 'mount k8s-certs r[ow]' | grep -m 1 . || echo /etc/kubernetes/pki
+}
+
+# host_path COMPONENT PATH: print where the node stores a path of the container; nothing if it is not in a hostPath volume.
+host_path() {
+    static_pod "$manifests/$1.yaml" "$1" | awk -v path="$2" '
+        function clean(p) { p = "/" p "/"; gsub(/\/(\.?\/)+/, "/", p); return p }
+        { value = $0; sub($1 == "subpath" ? "^[^ ]+ " : "^[^ ]+ [^ ]+ [^ ]+ ", "", value); value = clean(value) }
+        $1 == "mount" && index(clean(path), value) == 1 && length(value) > longest { longest = length(value); name = $2; line = NR; below = "" }
+        $1 == "subpath" && NR == line + 1 { below = value }
+        $1 == "volume" && $2 == name { found = clean(value below substr(clean(path), longest)); print substr(found, 1, length(found) - 1) }'
 }
 
 # flag_value NAME: print the value of --NAME, given one argument per line. If the flag is repeated, the last one counts.
@@ -161,8 +172,10 @@ _parse_manifest() {
             show("user", user == "" ? get("/spec/securityContext/runAsUser") : user)
             show("grace", get("/spec/terminationGracePeriodSeconds"))
             for (p in found) if (p ~ /^\/metadata\/annotations\// && found[p] !~ /\n/) show("annotation " substr(p, 23), found[p])
-            for (i = 1; (p = container "/volumeMounts/" i) in found; i++)
+            for (i = 1; (p = container "/volumeMounts/" i) in found; i++) {
                 show("mount " get(p "/name") (tolower(get(p "/readOnly")) ~ /^(true|yes|on)$/ ? " ro" : " rw"), get(p "/mountPath"))
+                show("subpath", get(p "/subPath"))
+            }
             for (i = 1; (p = "/spec/volumes/" i) in found; i++)
                 show("volume " get(p "/name") " " (get(p "/hostPath/type") == "" ? "-" : found[p "/hostPath/type"]), get(p "/hostPath/path"))
         }
