@@ -4,6 +4,7 @@ UpgradeError
 ├── PlanError           3  the plan is invalid, unsafe or stale
 ├── PreflightError      4  a check blocks
 ├── StepError           5  a step failed or is still running
+│   ├── NodeBusyError      another action is running on the node
 │   └── NodeSkippedError   a worker could not be drained and is skipped
 ├── AccessError         6  a node or the API cannot be reached
 │   ├── NodeUnreachableError
@@ -72,6 +73,14 @@ class StepError(UpgradeError):
 
     exit_code = 5
     resumable = True
+
+
+class NodeBusyError(StepError):
+    """The node runs one action at a time, and `unit` is still running."""
+
+    def __init__(self, message: str, fix: str = "", *, unit: str = "") -> None:
+        super().__init__(message, fix)
+        self.unit = unit
 
 
 class NodeSkippedError(StepError):

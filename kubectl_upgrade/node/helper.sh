@@ -289,14 +289,16 @@ release() {
 }
 
 # RUN EPOCH OWNER VERSION NAME → held RUN EPOCH OWNER | absent | sends BYTES, then that file of this run's backup
+# With ID-VERSION in place of VERSION, the file is from that on-demand backup.
 fetch() {
-    local held file
+    local held file version="${4#[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f]-}"
     check_fence "$1" "$2" "$3"
-    is_version "$4" || fail 64 "invalid version: $4"
+    is_version "$version" || fail 64 "invalid version: $4"
     case $5 in SHA256SUMS | etcd.db | kubernetes.tar | etcdutl) ;; *) fail 64 "not a file of a backup: $5" ;; esac
     held=$(fence)
     [ "$held" = "$1 $2 $3" ] || { answer "held $held"; return; }
     file=$backups/$(printf '%.8s' "$1")-$4/$5
+    [ ! -e "$backups/$4/.on-demand" ] || file=$backups/$4/$5
     [ -f "$file" ] || { answer absent; return; }
     answer "sends $(stat -c %s "$file")"
     cat "$file" || fail 74 "cannot read $file"

@@ -12,7 +12,14 @@ from dataclasses import replace
 from pathlib import Path
 from typing import BinaryIO, Literal, get_args
 
-from kubectl_upgrade.model.errors import AccessError, LockedError, NodeUnreachableError, PlanError, StepError
+from kubectl_upgrade.model.errors import (
+    AccessError,
+    LockedError,
+    NodeBusyError,
+    NodeUnreachableError,
+    PlanError,
+    StepError,
+)
 from kubectl_upgrade.model.text import redacted
 from kubectl_upgrade.world import FactOutput, Fence, Machine, Nodes, UnitStatus
 from kubectl_upgrade.world.bundle import ARGUMENT, Bundle, probe
@@ -285,9 +292,10 @@ def _still_runs(machine: Machine, doing: str, said: str) -> StepError | AccessEr
     if not _BUSY.fullmatch(said):
         return _unexpected_answer(machine, doing, said)
     unit = said.removeprefix("busy ")
-    return StepError(
+    return NodeBusyError(
         f"{doing} on {machine.name}: {unit} is still running",
         f"wait for it to finish (on {machine.name}: systemctl status {unit}), then run the command again",
+        unit=unit,
     )
 
 
