@@ -6,7 +6,13 @@ from collections.abc import Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.names import EMULATION_ANNOTATION, ETCD_TAG_ANNOTATION, KUBEONE_LABELS, RUN_LABEL
+from kubectl_upgrade.model.names import (
+    EMULATION_ANNOTATION,
+    ETCD_TAG_ANNOTATION,
+    KUBEONE_LABELS,
+    PREPARE_RUN_ID,
+    RUN_LABEL,
+)
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.model.system import Packages, System
@@ -133,6 +139,8 @@ def leftovers(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 def _units(name: str, record: RunRecord, owners: set[str]) -> Iterator[Finding]:
     for unit in record.units:
         short_run_id = unit.unit.removeprefix("upgrade-cp-")[:8]
+        if short_run_id == PREPARE_RUN_ID[:8] and unit.action[:1] == ("backup-etcd",):
+            continue  # `backups save` can start at any time, and a run waits for it
         if unit.state == "running" and short_run_id not in owners:
             yield Finding(
                 Level.BLOCKER,

@@ -10,9 +10,11 @@ from typing import TypeAlias, TypeVar
 
 from kubectl_upgrade.engine.on_nodes.printed import Printed
 from kubectl_upgrade.engine.run_state.retry import retry_ssh
-from kubectl_upgrade.model.errors import NodeUnreachableError, StepError
+from kubectl_upgrade.model.errors import NodeBusyError, NodeUnreachableError, StepError
 from kubectl_upgrade.model.facts import HostFacts
+from kubectl_upgrade.model.names import PREPARE_RUN_ID
 from kubectl_upgrade.model.records import RunRecord
+from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.steps.base import Action
@@ -28,6 +30,12 @@ _WAIT_SECONDS, _POLL_SECONDS = 30, 2
 _ATTEMPTS_PER_APPLY = 3
 # longer than a reboot takes
 _UNREACHABLE_SECONDS = 600
+# how long an action waits for that of a command which holds no lock, such as a scheduled backup
+_BUSY_SECONDS = 600
+
+
+class RecordsGoneError(StepError):
+    """The node's record of an action was deleted before its result was read."""
 
 
 @dataclass(slots=True, kw_only=True)
@@ -64,8 +72,7 @@ class ActionRunner:
         first, rebooting = number, action.reboots and self.last is not None
         while number < first + _ATTEMPTS_PER_APPLY:
             unit = f"{unit_stem(self.fence.run, self.id)}-{number}"
-            start = partial(self.nodes.start, self.machine, self.fence, unit, action.name, action.args)
-            await self._retry_unreachable(start, action, end if rebooting else None)
+            end += await self._start(unit, action, end if rebooting else None)
             rebooting = action.reboots
             if attend is not None:
                 await attend(partial(self._still_runs, unit, action, end))
@@ -79,6 +86,23 @@ class ActionRunner:
             f"{self.id}: {action.name} was interrupted {_ATTEMPTS_PER_APPLY} times on {self.machine.name}",
             fix=f"find out why {self.machine.name} reboots, then run {self.command} again",
         )
+
+    async def _start(self, unit: str, action: Action, deadline: float | None) -> float:
+        """Start the unit, after any action from outside a run. Returns the seconds that it has waited for those."""
+        start = partial(self.nodes.start, self.machine, self.fence, unit, action.name, action.args)
+        began, waited = self.clock.monotonic(), 0.0
+        while True:
+            try:
+                await self._retry_unreachable(start, action, deadline)
+            except NodeBusyError as error:
+                if not error.unit.startswith(f"upgrade-cp-{PREPARE_RUN_ID[:8]}-") or waited >= _BUSY_SECONDS:
+                    raise
+                if not waited:
+                    self.progress(Tag.WARNING.line(f"waiting for an action of `backups` or `prepare`: {error.unit}"))
+            else:
+                return waited
+            await self.clock.sleep(_POLL_SECONDS)
+            waited = self.clock.monotonic() - began
 
     async def _still_runs(self, unit: str, action: Action, end: float) -> bool:
         status = await self._retry_unreachable(
@@ -99,7 +123,7 @@ class ActionRunner:
             if status.state in {"exited", "interrupted"}:
                 return status
             if status.state == "absent":
-                raise StepError(
+                raise RecordsGoneError(
                     f"{self.id}: {unit} was started on {self.machine.name}, but its records no longer exist",
                     fix=f"/var/lib/upgrade-cp was deleted on {self.machine.name}; check the node, then run "
                     f"{self.command} again",
