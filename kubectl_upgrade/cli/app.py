@@ -38,7 +38,7 @@ _GROUPS = {
         "report": "Print a run's report as Markdown, HTML or JSON.",
         "runs": "List, show or delete the records of runs.",
         "rollback": "Write a plan that undoes an upgrade.",
-        "backups": "List or delete the backups on control planes.",
+        "backups": "List, save or delete backups on control planes.",
     },
     "Setup": {
         "config": "Print your settings and their sources.",

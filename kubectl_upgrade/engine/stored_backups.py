@@ -31,7 +31,7 @@ _LIMIT_SECONDS = 600
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StoredBackup:
-    """The backup that one run created. It has a part on each control plane."""
+    """The backup that one run or one `backups save` created. It has a part on each control plane."""
 
     name: str
     parts: Mapping[str, Backup]
@@ -44,7 +44,11 @@ class StoredBackup:
         """The versions that it can roll back from and to; None if it is not from an upgrade, or is incomplete."""
         before = min(filter(None, map(version_before, self.parts.values())), default=None)
         after = version_after(self.name)
-        return None if before is None or before >= after else (after, before)
+        return None if self.on_demand or before is None or before >= after else (after, before)
+
+    @property
+    def on_demand(self) -> bool:
+        return any(part.on_demand for part in self.parts.values())
 
     @property
     def made(self) -> int:

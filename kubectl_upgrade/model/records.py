@@ -84,3 +84,5 @@ class Backup:
     """kube-apiserver and etcd → image in the manifest"""
     emulating: bool = False
     """its API server emulates an earlier minor, between the two steps of an upgrade"""
+    on_demand: bool = False
+    """it belongs to no upgrade, so no rollback uses it; its name has the version that the cluster was running"""

@@ -118,12 +118,12 @@ def needed_backups(newest: Version, found: Mapping[str, Maybe[tuple[Backup, ...]
 
 def _require_upgrade(backups: Sequence[Backup], newest: Version) -> None:
     """Raise PreflightError unless the last run with backups upgraded a control plane. Runs that only completed an
-    upgrade, and rollbacks that were aborted, do not count.
+    upgrade, rollbacks that were aborted, and on-demand backups do not count.
     """
     started: dict[str, Version] = {}
     for backup in sorted(backups, key=lambda one: one.made, reverse=True):
         version = version_before(backup)
-        if version is not None:
+        if version is not None and not backup.on_demand:
             started[backup.name] = min(version, started.get(backup.name, version))
     for name, before in started.items():
         after = version_after(name)
@@ -169,6 +169,7 @@ def _has_earlier_version(backup: Backup, newest: Version, after: Version | None 
     version = version_before(backup)
     return (
         backup.complete
+        and not backup.on_demand
         and version_after(backup.name) == (after or newest)
         and version is not None
         and version < (after or newest)

@@ -9,14 +9,13 @@ import asyncio
 import re
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import cache
-from hashlib import sha256
 from typing import TypeAlias
 
 from kubectl_upgrade.model.kept_settings import RESTORABLE
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.node import bundle
-from kubectl_upgrade.simulation import kubeadm, maintenance, one_restart, packages, pod_test, rollback
+from kubectl_upgrade.simulation import backups, kubeadm, maintenance, one_restart, packages, pod_test, rollback
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.facts import RECORDED, observe
@@ -25,7 +24,6 @@ from kubectl_upgrade.simulation.node import ActionRecord, Node, Unit
 from kubectl_upgrade.simulation.quorum import require_quorum
 from kubectl_upgrade.simulation.releases import release, unknown_flags
 from kubectl_upgrade.simulation.restarts import start_kubelet
-from kubectl_upgrade.world import BACKUP_PARTS, BACKUP_SUMS
 
 
 async def restart_kubelet(action: Action, version: str, family: str) -> None:
@@ -51,54 +49,6 @@ async def restart_kubelet(action: Action, version: str, family: str) -> None:
             raise ActionFailedError(REFUSED, f"{message}\nkubelet {node.kept_kubelet} is back, and {again} healthy")
         await action.takes(3)
         action.log(f"kubelet {wanted} is active, its healthz ok")
-
-
-# how often backup-etcd looks for the member, which starts later than the node after a reboot
-_ETCD_LOOKS, _ETCD_LOOK_SECONDS = 100, 3
-
-
-async def backup_etcd(action: Action, version: str) -> None:
-    """Back up etcd and the node's files, unless this run has done it before."""
-    node, name = action.node, f"{action.short_run_id}-{version}"
-    if name not in node.backups:
-        for _ in range(_ETCD_LOOKS):
-            if node.running("etcd") or not node.etcd_member:
-                break
-            await asyncio.sleep(_ETCD_LOOK_SECONDS)
-        else:
-            raise ActionFailedError(REFUSED, "etcd is not running")
-        # a reboot leaves it there, a failure removes it
-        node.partial_backups.add(f"{name}.partial")
-        try:
-            async with action.phase("snapshot"):
-                await action.takes(2, 4)
-        except ActionFailedError:
-            node.partial_backups.discard(f"{name}.partial")
-            raise
-        node.partial_backups.discard(f"{name}.partial")
-        parts = {part: f"{part} of {node.name}, {name}\n".encode() for part in BACKUP_PARTS}
-        if action.cluster.external_etcd_authenticates:
-            action.log(Tag.NOT_SAVED.line("a snapshot of the external etcd: etcdserver: permission denied"))
-            parts = {"kubernetes.tar": parts["kubernetes.tar"]}
-        sums = "".join(f"{sha256(content).hexdigest()}  {part}\n" for part, content in parts.items())
-        node.backups[name] = {**parts, BACKUP_SUMS: sums.encode()}
-        node.saved_states[name] = rollback.current_state(action)
-        if not node.admin_conf:
-            action.log(
-                Tag.NOT_SAVED.line("kubeadm's ConfigMaps and add-ons: no /etc/kubernetes/admin.conf on this node")
-            )
-    action.log(f"saved: /var/backups/upgrade-cp/{name}")
-
-
-async def remove_backups(action: Action, *names: str) -> None:
-    """Delete backups, including incomplete ones."""
-    async with action.phase("delete"):
-        await action.takes(0.2)
-        for name in names:
-            action.node.backups.pop(name, None)
-            action.node.saved_states.pop(name, None)
-            action.node.partial_backups.discard(name)
-            action.log(f"deleted: /var/backups/upgrade-cp/{name}")
 
 
 async def clean_kubelet_flags(action: Action, *flags: str) -> None:
@@ -210,7 +160,7 @@ ACTIONS: Mapping[str, tuple[Model, tuple[str, ...]]] = {
     **{f"{family}-install-kubeadm": (packages.install_kubeadm, (_BARE, r"v1\.[0-9]+")) for family in _FAMILIES},
     **{f"{family}-install-kubelet": (packages.install_kubelet, (_BARE,)) for family in _FAMILIES},
     "allow-etcd-downgrade": (rollback.allow_etcd_downgrade, (r"3\.[0-9]{1,3}",)),
-    "backup-etcd": (backup_etcd, (_VERSION,)),
+    "backup-etcd": (backups.backup_etcd, (_VERSION,)),
     "clean-kubelet-flags": (clean_kubelet_flags, ("pod-infra-container-image",)),
     "fetch-updates": (maintenance.fetch_updates, ("security|all",)),
     "forecast-drains": (forecast_drains, (_VERSION,)),
@@ -225,7 +175,7 @@ ACTIONS: Mapping[str, tuple[Model, tuple[str, ...]]] = {
     "prepare-kubelet": (kubeadm.prepare_kubelet, (_VERSION, _PATCHES, r"[a-z]+", _ERRORS)),
     "pull-images": (packages.pull_images, (_VERSION, _REPOSITORY, r"[A-Za-z0-9_.-]+", r"control-plane|worker")),
     "reboot-node": (maintenance.reboot_node, ("needed|always",)),
-    "remove-backups": (remove_backups, (_REMOVED,)),
+    "remove-backups": (backups.remove_backups, (_REMOVED,)),
     "renew-files": (one_restart.renew_files, (_PATCHES, _FILE)),
     "replace-control-plane": (one_restart.replace_control_plane, (_VERSION, _PATCHES, r"[a-z]+")),
     "replace-etcd": (one_restart.replace_etcd, (r"3\.[0-9]{1,3}\.[0-9]{1,3}-[0-9]{1,3}",)),
@@ -245,6 +195,7 @@ ACTIONS: Mapping[str, tuple[Model, tuple[str, ...]]] = {
 
 # action → the pattern of optional arguments at the end
 _OPTIONAL = {
+    "backup-etcd": r"[0-9a-f]{8}|[1-9][0-9]?",
     "pull-images": rf"(etcd|dns)-repository={_REPOSITORY}|dns-tag=[A-Za-z0-9_.-]+|(dns|proxy)=disabled",
     "keep-dns-resources": RESTORABLE,
     "kubeadm-apply": rf"{_PINS}|preflight=done",

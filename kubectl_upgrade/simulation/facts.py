@@ -186,7 +186,9 @@ def _kubelet_config_access(cluster: ModelCluster, node: Node) -> list[str]:
 
 def _backups(cluster: ModelCluster, node: Node) -> list[str]:
     now, kib = int(cluster.epoch.timestamp() + cluster.now), node.etcd_database // 1024
-    return [f"incomplete {name} {now} {kib}" for name in sorted(node.partial_backups)] + [
+    lines = [f"on-demand {name}" for name in node.on_demand_backups]
+    lines += [f"incomplete {name} {now} {kib}" for name in sorted(node.partial_backups)]
+    return lines + [
         f"backup {name} {int(cluster.epoch.timestamp() + saved.made)} {kib} {_yes(bool(saved.config_maps))} "
         + " ".join(saved.manifests[part][0] if part in saved.manifests else "-" for part in ("kube-apiserver", "etcd"))
         + (" emulating" if saved.manifests["kube-apiserver"][2] else "")

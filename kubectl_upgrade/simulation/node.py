@@ -284,6 +284,8 @@ class Node:
     """RUN-VERSION → the state that this backup can restore"""
     partial_backups: set[str] = field(default_factory=set)
     """RUN-VERSION.partial: backups that are being written, or were interrupted by a reboot"""
+    on_demand_backups: dict[str, bool] = field(default_factory=dict)
+    """complete or partial backups that belong to no upgrade → whether later ones replace them"""
     unfinished: Unfinished | None = None
     """the files that are restored when the kubelet starts, unless the action that replaces them is still running"""
     kubelet_package: Version | None = None

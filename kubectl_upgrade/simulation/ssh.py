@@ -9,7 +9,7 @@ from contextlib import asynccontextmanager
 from hashlib import sha256
 from pathlib import Path
 
-from kubectl_upgrade.model.errors import LockedError, NodeUnreachableError, StepError
+from kubectl_upgrade.model.errors import LockedError, NodeBusyError, NodeUnreachableError, StepError
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
 from kubectl_upgrade.simulation.actions import model_of, run_unit
 from kubectl_upgrade.simulation.client import Client
@@ -106,7 +106,8 @@ class SimulatedNodes:
             if node.fence != fence:
                 raise _locked(node)
             self._need_bundle(node, machine, "fetch")
-            content = node.backups.get(f"{fence.run[:8]}-{version}", {}).get(name)
+            backup = version if version in node.on_demand_backups else f"{fence.run[:8]}-{version}"
+            content = node.backups.get(backup, {}).get(name)
             if content is None:
                 raise StepError(f"{node.name} has no backup for {version}", fix="see /var/backups/upgrade-cp there")
             return _write(target, content)
@@ -119,7 +120,9 @@ class SimulatedNodes:
                 return
             busy = [unit.name for unit in node.units.values() if unit.state == "running"]
             if busy:
-                raise StepError(f"{node.name}: {busy[0]} still runs", fix="wait until it has ended, then try again")
+                raise NodeBusyError(
+                    f"{node.name}: {busy[0]} still runs", fix="wait until it has ended, then try again", unit=busy[0]
+                )
             self._client.landed(f"release {node.name}")
             node.fence = None
             node.units.clear()
@@ -160,9 +163,10 @@ class SimulatedNodes:
     def _refuse_while_busy(node: Node) -> None:
         for unit in node.units.values():
             if unit.state == "running":
-                raise StepError(
+                raise NodeBusyError(
                     f"{node.name}: {unit.name} ({unit.action}) still runs there",
                     fix="wait for it to finish, then run apply again",
+                    unit=unit.name,
                 )
 
 

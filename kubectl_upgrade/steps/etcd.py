@@ -45,6 +45,14 @@ class BackupEtcd(Step):
             context.notify(f"the backup does not include {missing}")
 
 
+def on_demand_backup(version: Version, backup_id: str, keep: int | None = None) -> Action:
+    """The action for a backup that belongs to no upgrade, named after 8 hexadecimal digits and the current version.
+
+    With `keep`, the node keeps only that many of the backups that were taken with `keep`.
+    """
+    return Action("backup-etcd", (str(version), backup_id, *([str(keep)] if keep else [])), _LIMIT_SECONDS)
+
+
 @step("pull etcd's image", undo="the kubelet removes unused images", non_disruptive=True, action="pull-images")
 class PullEtcd(Step):
     """Pull etcd's image with the installed kubeadm, which uses the container runtime's mirrors, proxies and

@@ -105,6 +105,7 @@ class Nodes(Protocol):
     async def fetch(self, machine: Machine, fence: Fence, version: str, name: str, target: Path) -> str:
         """Copy one file of this run's backup (BACKUP_SUMS, BACKUP_PARTS) to `target`, and return its sha256 as text.
 
+        For an on-demand backup, pass its whole name as `version`.
         Only the current user can read `target`. The file is streamed, because it may be as large as etcd's database.
         LockedError unless this fence holds the node; StepError when the node has no such backup or `target` cannot be
         written.

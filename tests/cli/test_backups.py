@@ -181,6 +181,8 @@ def test_wrong_words_are_refused_before_the_cluster_is_asked():
     for words, message in (
         (("list", "0123abcd"), "`backups list` does not take names"),
         (("prune", "0123abcd", "--older-than", "3"), "--older-than cannot be combined with names"),
+        (("save", "0123abcd"), "`backups save` does not take names"),
+        (("prune", "--keep", "3"), "does not take --keep"),
         (("prune",), "there is no terminal to ask for confirmation"),
     ):
         done = run_program("backups", *words)

@@ -13,3 +13,9 @@ def test_the_page_shows_the_job_and_the_cronjobs_own_fields() -> None:
     assert job in page
     assert cronjob.partition("  jobTemplate:")[0] in page
     assert yaml.safe_load(cronjob)["spec"]["jobTemplate"]["spec"] == yaml.safe_load(job)["spec"]
+
+
+def test_the_page_on_backups_shows_their_cronjob() -> None:
+    cronjob = (DOCS / "backup-cronjob.yaml").read_text().partition("\n")[2]
+    assert cronjob in (DOCS / "rollback.md").read_text()
+    assert yaml.safe_load(cronjob)["spec"]["jobTemplate"]["spec"]["backoffLimit"] == 0

@@ -111,7 +111,9 @@ def test_a_real_etcd_is_saved_and_can_be_restored(node: Machine) -> None:
         node.must(f"{ETCDCTL} put before yes")
         done = node.act("backup-etcd", "v1.35.4")
         node.must(f"{ETCDCTL} put after yes")
+        on_demand = node.act("backup-etcd", "v1.35.4", "0000000a", "1")
         node.must("pkill -KILL -x etcd")
+    assert (on_demand.code, ", revision 3, 2 keys, " in on_demand.text) == (0, True), on_demand.text
     assert done.code == 0, done.text
     assert "snapshot of etcd: hash " in done.text
     assert ", revision 2, 1 keys, " in done.text

@@ -281,6 +281,14 @@ def test_a_file_of_a_backup_is_sent_byte_for_byte(node: LocalNode) -> None:
     assert (done.returncode, done.stdout) == (0, b"upgrade-cp: sends %d\n" % len(content) + content)
 
 
+def test_only_an_on_demand_backup_is_sent_by_its_name(node: LocalNode) -> None:
+    name = "ffffffff-v1.35.4"
+    node.save("etcd.db", b"x", name)
+    assert answer(node, "fetch", RUN, "1", OWNER, name, "etcd.db") == "absent"
+    node.save(".on-demand", b"", name)
+    assert node.call("fetch", RUN, "1", OWNER, name, "etcd.db").stdout == b"upgrade-cp: sends 1\nx"
+
+
 def test_a_backup_of_another_run_or_version_is_not_sent(node: LocalNode) -> None:
     node.save("etcd.db", b"x", "ffffffff-v1.35.4")
     node.save("etcd.db", b"x", "01234567-v1.35.3")
@@ -320,6 +328,7 @@ def test_a_release_keeps_backups(node: LocalNode) -> None:
         ("fetch", RUN, "1", OWNER, "v1.35.4", "shadow"),
         ("fetch", RUN, "1", OWNER, "v1.35.4", "../../../../etc/shadow"),
         ("fetch", RUN, "1", OWNER, "v1/../..", "etcd.db"),
+        ("fetch", RUN, "1", OWNER, "ffffffff-v1/../..", "etcd.db"),
         ("fetch", RUN, "1", OWNER, "", "etcd.db"),
         ("fetch", RUN, "1", OWNER, "v" + "1" * 80, "etcd.db"),
         ("fetch", RUN, "1", OWNER, "latest", "etcd.db"),

@@ -1,4 +1,4 @@
-"""`backups`: list the backups on control planes, or delete them."""
+"""`backups`: list the backups on control planes, save one, or delete them."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import sys
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from datetime import UTC, datetime
 from enum import Enum
+from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -24,6 +25,8 @@ if TYPE_CHECKING:
     from kubectl_upgrade.world import Json, World
 
 _DAY = 86400
+# The fact `backups` opens the newest 100 on-demand backups, which include those that are never rotated.
+_KEEP, _MAX_KEEP = 5, 50
 _COLUMNS = ("BACKUP", "ROLLBACK", "NEEDED", "NODES", "AGE", "SIZE")
 
 
@@ -31,24 +34,41 @@ class Action(Enum):
     """Actions of `backups`."""
 
     LIST = "list"
+    SAVE = "save"
     PRUNE = "prune"
 
 
 @connected
 def backups(
-    action: Annotated[Action, typer.Argument(metavar="ACTION", help="list, or prune to delete backups.")] = Action.LIST,
+    action: Annotated[
+        Action, typer.Argument(metavar="ACTION", help="list; save to take a backup now; or prune to delete backups.")
+    ] = Action.LIST,
     names: Annotated[
         list[str] | None,
         typer.Argument(
             metavar="BACKUP|RUN",
             autocompletion=kept_runs,
-            help="With prune: delete these backups, or all backups of a run. Default: all that no rollback needs.",
+            help="With prune: delete these backups, or all backups of a run. Default: all that no rollback needs, "
+            "except on-demand backups.",
             show_default=False,
         ),
     ] = None,
     *,
     connection: Connection,
     output: OutputFlag = Output.TEXT,
+    keep: Annotated[
+        int | None,
+        typer.Option(
+            "--keep",
+            min=1,
+            max=_MAX_KEEP,
+            metavar="N",
+            help=f"With save: how many of its backups to keep, on each node and in DIR.  [default: {_KEEP}]",
+        ),
+    ] = None,
+    backup_to: Annotated[
+        Path | None, typer.Option("--backup-to", metavar="DIR", help="With save: also copy the backup to DIR.")
+    ] = None,
     older: Annotated[
         int | None,
         typer.Option(
@@ -62,20 +82,31 @@ def backups(
         bool, typer.Option("--yes", "-y", help="With prune: do not ask for confirmation. Required without a terminal.")
     ] = False,
 ) -> None:
-    """List or delete the backups that runs have left on control planes. They contain every Secret of the cluster.
+    """List, save or delete the backups on control planes. They contain every Secret of the cluster.
 
-    The NEEDED column shows whether `rollback` would currently use a backup. Nothing is deleted while a run holds the
-    cluster's lock.
+    The NEEDED column shows whether `rollback` would currently use a backup. Nothing is saved or deleted while a run
+    holds the cluster's lock.
+
+    `backups save` never prompts, so it can run on a schedule. It exits with code 0 only if every control plane has a
+    new, verified backup.
     """
     from kubectl_upgrade.engine.run_state.run import Stop
     from kubectl_upgrade.engine.stored_backups import find_backups
 
+    if action is not Action.PRUNE and (names or older is not None):
+        raise UsageError(
+            f"`backups {action.value}` does not take names or --older-than",
+            fix="to delete backups, run: kubectl upgrade-cp backups prune",
+        )
+    if action is Action.SAVE:
+        _save(connection, keep or _KEEP, backup_to, output)
+        return
+    if keep is not None or backup_to is not None:
+        raise UsageError(
+            f"`backups {action.value}` does not take --keep or --backup-to",
+            fix="to take a backup, run: kubectl upgrade-cp backups save",
+        )
     if action is Action.LIST:
-        if names or older is not None:
-            raise UsageError(
-                "`backups list` does not take names or --older-than",
-                fix="to delete backups, run: kubectl upgrade-cp backups prune",
-            )
         world = connection.world()
         _print(wait_for(world, find_backups(world)), output, world.clock.now())
         return
@@ -85,6 +116,18 @@ def backups(
         raise UsageError("there is no terminal to ask for confirmation", fix="add --yes")
     world, stop = connection.world(), Stop(command="backups prune")
     wait_for(world, prune(world, names or (), older, stop, _yes if yes else ask), stop)
+
+
+def _save(connection: Connection, keep: int, backup_to: Path | None, output: Output) -> None:
+    from kubectl_upgrade.cli.commands.backups_save import save
+    from kubectl_upgrade.engine.on_demand_backup import OnDemandBackup
+    from kubectl_upgrade.engine.run_state.run import Stop
+    from kubectl_upgrade.world.backup_directory import BackupDirectory
+
+    directory = BackupDirectory.at(backup_to) if backup_to is not None else None
+    world, stop = connection.world(), Stop(command="backups save", sigterm_exits_143=True)
+    backup = OnDemandBackup(world=world, keep=keep, copy_to=directory, stop=stop, notify=notify)
+    wait_for(world, save(backup, output), stop)
 
 
 async def _yes(_: str) -> str:
@@ -108,7 +151,10 @@ async def prune(
     elif names:
         chosen = _named(found, names)
     else:
-        chosen = [backup for backup in found.backups if not backup.needed]
+        spared = [one for one in found.backups if one.on_demand and any(part.complete for part in one.parts.values())]
+        chosen = [backup for backup in found.backups if not backup.needed and backup not in spared]
+        if spared:
+            notify(f"keeping {several(len(spared), 'on-demand backup')}; to delete those, pass names or --older-than")
     if chosen:
         write_table([_COLUMNS, *(_row(backup, now) for backup in chosen)])
         for line in _losses(found, chosen):
@@ -170,7 +216,7 @@ def _print(found: FoundBackups, output: Output, now: datetime) -> None:
 def _row(backup: StoredBackup, now: datetime) -> tuple[str, ...]:
     return (
         backup.name,
-        "{} to {}".format(*backup.rollback) if backup.rollback else "none",
+        "{} to {}".format(*backup.rollback) if backup.rollback else "none (on demand)" if backup.on_demand else "none",
         "yes" if backup.needed else "no",
         ", ".join(backup.parts),
         duration(max(0, now.timestamp() - backup.made)),
@@ -190,6 +236,7 @@ def _data(found: FoundBackups) -> Json:
                 "name": backup.name,
                 "complete": backup.complete,
                 "needed": backup.needed,
+                "onDemand": backup.on_demand,
                 "rollback": _versions(*backup.rollback) if backup.rollback else None,
                 "nodes": [
                     {

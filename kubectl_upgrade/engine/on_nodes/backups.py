@@ -14,7 +14,7 @@ from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, targets_of
 from kubectl_upgrade.steps.base import machine
 from kubectl_upgrade.steps.etcd import BackupEtcd
-from kubectl_upgrade.world import BACKUP_SUMS
+from kubectl_upgrade.world import BACKUP_SUMS, Fence, Machine, World
 from kubectl_upgrade.world.backup_directory import NodeBackup
 
 BACKUPS = "/var/backups/upgrade-cp"
@@ -56,14 +56,16 @@ async def fetch_backups(run: Run, hop: Hop, stage: Stage) -> None:
         if isinstance(target, ControlPlane):
             local = run.backup_to.of(run.plan.cluster.name, run.short_id, str(hop.to), target.name)
             if not local.complete:
-                await _fetch(run, str(hop.to), target, local)
+                await download_backup(run.world, machine(target), run.fence, str(hop.to), local)
             run.note(f"{target.name}: backup saved in {local.folder}; it contains every Secret of the cluster")
 
 
-async def _fetch(run: Run, version: str, target: ControlPlane, local: NodeBackup) -> None:
+async def download_backup(world: World, source: Machine, fence: Fence, version: str, local: NodeBackup) -> None:
+    """Copy one node's backup, and verify its checksums. `version` selects it, as in `Nodes.fetch`."""
+
     async def fetch(name: str) -> str:
-        copy = partial(run.world.nodes.fetch, machine(target), run.fence, version, name, local.new(name))
-        return await retry_ssh(run.world.clock, copy)
+        copy = partial(world.nodes.fetch, source, fence, version, name, local.new(name))
+        return await retry_ssh(world.clock, copy)
 
     local.make()
     await fetch(BACKUP_SUMS)
@@ -71,7 +73,7 @@ async def _fetch(run: Run, version: str, target: ControlPlane, local: NodeBackup
         found = await fetch(name)
         if found != wanted:
             raise StepError(
-                f"{target.name}: the downloaded {name} has sha256 {found}, but the node recorded {wanted}",
+                f"{source.name}: the downloaded {name} has sha256 {found}, but the node recorded {wanted}",
                 fix="check the node's disk and the backup on it, then run apply again to retry the download",
             )
     local.keep()

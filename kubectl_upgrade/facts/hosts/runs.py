@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from base64 import b64decode
+from dataclasses import replace
 
 from kubectl_upgrade.facts.config_maps import settings_of
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
@@ -89,6 +90,8 @@ def backups(lines: Lines) -> tuple[Backup, ...]:
     """The backups on a control plane, oldest first."""
     found = [_backup(*line.split(" ")) for line in lines.all("backup")]
     found += [_incomplete(*line.split(" ")) for line in lines.all("incomplete")]
+    on_demand = set(lines.all("on-demand"))
+    found = [replace(one, on_demand=one.name in on_demand) for one in found]
     return tuple(sorted((one for one in found if _NAME.fullmatch(one.name)), key=lambda one: one.made))
 
 

@@ -2,9 +2,12 @@
 # Back up this control plane on the node's own disk, before the upgrade to VERSION (v1.35.4): a snapshot of etcd, /etc/kubernetes,
 # the certificates and the encryption configuration wherever they are, and kubeadm's objects in the API. The backup stays after the run.
 # A line `Not saved: …` names a part that is missing from the backup.
+#
+# VERSION ID takes an on-demand backup instead, which belongs to no upgrade: ID is 8 hexadecimal digits, and VERSION the current one.
+# VERSION ID KEEP also deletes all but the newest KEEP of the backups that were taken with KEEP.
 
 . "${0%/*}/../lib/action.sh"
-include await-etcd etcd-snapshot etcd-tools saved-objects
+include await-etcd etcd-snapshot etcd-tools on-demand-backups saved-objects
 
 # Everything written here holds Secrets.
 umask 077
@@ -17,7 +20,11 @@ is_saved() {
     [ -e "$backup/SHA256SUMS" ] && (cd "$backup" && sha256sum --check --strict --quiet SHA256SUMS)
 }
 
-print_checksums() {
+finish() {
+    if [ -n "$keep" ]; then
+        delete_older_backups "$backup" "$keep"
+        return 0
+    fi
     sed 's/^/sha256 /' "$backup/SHA256SUMS"
     info "$backup holds every Secret of the cluster; it is kept until you delete it"
 }
@@ -40,6 +47,7 @@ make_directory() {
     rm -rf "$partial"
     trap clean_up EXIT
     mkdir "$partial" || fail "cannot create $partial" "check whether its disk is full or read-only, then apply again"
+    [ -z "$id" ] || mark_on_demand "$partial" "$keep"
 }
 
 report_older_backups() {
@@ -75,13 +83,14 @@ fail_unless_forbidden() {
 
 # Twice the size of the database is needed, because kubeadm and the trial copy etcd's data too.
 require_backup_space() {
-    local size needed free
+    local size needed free prune="after an abort, \`kubectl upgrade-cp backups prune\` deletes older backups"
+    [ -z "$id" ] || prune="\`kubectl upgrade-cp backups prune NAME\` deletes an older backup"
     size=$(json_number dbSize "$status")
     [ -n "$size" ] || fail "etcd did not report its size: $status" "check that etcd is healthy, then apply again"
     needed=$((2 * size + margin + $(du -sk --exclude=/etc/kubernetes/tmp /etc/kubernetes | cut -f 1) * 1024))
     free=$(($(free_kib "$backups") * 1024))
     [ "$free" -ge "$needed" ] || fail "a backup needs $((needed / 1048576)) MiB in $backups, $((free / 1048576)) are free" \
-        "free up space there, then apply again; after an abort, \`kubectl upgrade-cp backups prune\` deletes older backups"
+        "free up space there, then apply again; $prune"
 }
 
 # The backup includes the binary that restores the snapshot: when etcd is down, its image may be gone and the registry unreachable.
@@ -138,7 +147,12 @@ save_files() {
     for file in config.yaml instance-config.yaml kubeadm-flags.env pki; do
         [ ! -e "/var/lib/kubelet/$file" ] || set -- "$@" "var/lib/kubelet/$file"
     done
-    save_objects "$partial/objects" || report_not_saved "kubeadm's ConfigMaps and add-ons: $why. A rollback needs them from at least one control plane"
+    if [ -n "$id" ]; then
+        # No rollback uses this backup, so do not wait for an API server that is down.
+        save_objects "$partial/objects" 1 || report_not_saved "a separate copy of kubeadm's ConfigMaps and add-ons: $why"
+    else
+        save_objects "$partial/objects" || report_not_saved "kubeadm's ConfigMaps and add-ons: $why. A rollback needs them from at least one control plane"
+    fi
     tar --create --file "$partial/kubernetes.tar" --directory / --numeric-owner --exclude=etc/kubernetes/tmp "$@" \
         --directory "$partial/objects" . || fail "cannot archive $*" "$fix_error_above"
     rm -r "$partial/objects"
@@ -160,16 +174,27 @@ commit_backup() {
 check_argument VERSION "${1-}" "v$version_pattern"
 run=${UPGRADE_CP_KEEP##*/keep-}
 check_argument RUN "$run" '[0-9a-f]{4,32}'
-backup=$backups/$(printf '%.8s' "$run")-$1
+id=${2-} keep=${3-}
+[ "$#" -lt 2 ] || check_argument ID "$id" '[0-9a-f]{8}'
+[ "$#" -lt 3 ] || check_argument KEEP "$keep" '[1-9][0-9]?'
+backup=$backups/$(printf '%.8s' "${id:-$run}")-$1
 partial=$backup.partial
 
+if [ -n "$keep" ]; then
+    retry_with='run the command again'
+    [ ! -d "$backups" ] || delete_interrupted_backups "$backups"
+fi
 if is_saved; then
     info "already saved and verified: $backup"
-    print_checksums
+    finish
     exit 0
 fi
 if ! etcd_is_external; then
     await_member
+    # The data of an isolated member may be outdated, and must not replace good backups.
+    case ${keep:+$status} in *"etcdserver: no leader"*)
+        fail "this node's etcd member has no leader" "check etcd's log on this node ($etcd_logs), then apply again" ;;
+    esac
 elif [ ! -e "$manifests/kube-apiserver.yaml" ]; then
     fail "this node has neither $etcd_manifest nor an API server" "restore its manifests, or remove the node from this step"
 elif [ -z "${UPGRADE_CP_STAGE-}" ]; then
@@ -177,8 +202,9 @@ elif [ -z "${UPGRADE_CP_STAGE-}" ]; then
     exec env UPGRADE_CP_STAGE=unshared unshare --mount --propagation slave /bin/sh "$0" "$@"
 fi
 make_directory
-report_older_backups
+[ -n "$id" ] || report_older_backups
 if ! { { ! etcd_is_external || connect_to_external_etcd; } && save_snapshot; }; then
+    [ -z "$keep" ] || fail "cannot take a snapshot of the external etcd: $why" "see \"External etcd\" in docs/rollback.md, then apply again"
     rm -f "$partial"/*
     report_not_saved "a snapshot of the external etcd: $why. Take one yourself"
 fi
@@ -186,4 +212,4 @@ save_files
 save_encryption_configuration
 commit_backup
 info "saved: $backup"
-print_checksums
+finish

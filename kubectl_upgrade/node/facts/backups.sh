@@ -1,6 +1,7 @@
 # The backups on this control plane, the newest first: `backup NAME SECONDS KIB OBJECTS APISERVER ETCD [emulating]`, or
 # `incomplete NAME SECONDS KIB` for one that was interrupted or is being written. OBJECTS is yes if it has kubeadm's objects from the
 # API. APISERVER and ETCD are the images in its manifests, or `-`. `emulating`: its API server emulates an earlier minor.
+# A backup that belongs to no upgrade also has a line `on-demand NAME`.
 
 include static-pod
 
@@ -19,7 +20,7 @@ saved_image() {
     saved_manifest "$1" | manifest_image "$1" /dev/stdin | tr -d ' ' | cut -c 1-300
 }
 
-count=0
+of_runs=0 on_demand=0
 find "$backups" -mindepth 1 -maxdepth 1 -type d -printf '%T@ %f\n' 2>/dev/null | sort -rn | head -n "$max_listed" |
     while read -r _ name; do
         # Skip directories that this tool has not created.
@@ -28,11 +29,13 @@ find "$backups" -mindepth 1 -maxdepth 1 -type d -printf '%T@ %f\n' 2>/dev/null |
         kib=$(du -sk "$directory" 2>/dev/null | cut -f 1)
         # A run may be renaming the directory at this moment.
         seconds=$(stat -c %Y "$directory/SHA256SUMS" 2>/dev/null || stat -c %Y "$directory" 2>/dev/null) && [ -n "$kib" ] || continue
+        [ ! -e "$directory/.on-demand" ] || echo "on-demand $name"
         if [ "${name%.partial}" != "$name" ] || [ ! -e "$directory/SHA256SUMS" ]; then
             echo "incomplete $name $seconds $kib"
             continue
         fi
-        count=$((count + 1))
+        # Counted separately, so that on-demand backups never hide the one that a rollback needs.
+        if [ -e "$directory/.on-demand" ]; then count=$((on_demand += 1)); else count=$((of_runs += 1)); fi
         objects=no apiserver='' etcd='' emulating=''
         if [ "$count" -le "$max_opened" ]; then
             case $(tar --list --file "$directory/kubernetes.tar" 2>/dev/null) in *var/lib/kubelet/upgrade-cp-objects*) objects=yes ;; esac

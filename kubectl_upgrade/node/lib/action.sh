@@ -12,8 +12,10 @@ info() {
     printf '%s\n' "$*"
 }
 
-# fail WHAT WHAT_TO_DO: exit with an error.
+# fail WHAT WHAT_TO_DO: exit with an error. An action that runs without a plan sets `retry_with` to what replaces "apply again".
+retry_with=''
 fail() {
+    case ${retry_with:+$2} in *"apply again"*) set -- "$1" "${2%%apply again*}$retry_with${2#*apply again}" ;; esac
     report_failure "$1" "$2"
     exit 1
 }

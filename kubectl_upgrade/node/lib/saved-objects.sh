@@ -26,7 +26,7 @@ await_apiserver() {
     done
 }
 
-# save_objects DIRECTORY: write a line `PATH JSON` for each object that exists into a file below the directory. If one cannot be
+# save_objects DIRECTORY [ATTEMPTS]: write a line `PATH JSON` for each object that exists into a file below the directory. If one cannot be
 # read, set `why` and return 1.
 save_objects() {
     local saved="$1/$objects_file" server failures=0 path answer code
@@ -41,7 +41,7 @@ save_objects() {
             case $code:$answer in 404:*'"reason":"NotFound"'*) continue 2 ;; esac
             failures=$((failures + 1))
             why="$path: $(printf '%s' "$answer $code" | tr '\n' ' ' | sed 's/.*"message":"\(.*\)","reason".*/\1/; s/\\//g' | cut -c 1-300)"
-            [ "$failures" -lt 10 ] || { rm "$saved"; return 1; }
+            [ "$failures" -lt "${2:-10}" ] || { rm "$saved"; return 1; }
             sleep 3
         done
         printf '%s %s\n' "$path" "$(printf '%s\n' "$answer" | head -n 1)" >>"$saved"
