@@ -28,6 +28,10 @@ KUBEONE_LABELS = ("kubeone.io/upgrade-in-process", "kubeone.io/upgrade-in-progre
 
 # run id under which nodes are prepared before an upgrade. Its fence blocks no other run (node/helper.sh)
 PREPARE_RUN_ID = "0" * 32
+# the ID of a repair ends with this. Its fence suspends that of any other kind of run (node/helper.sh)
+REPAIR_RUN_SUFFIX = b"repair".hex()
+# what any message suggests for a control plane that is down
+PLAN_REPAIR = "kubectl upgrade-cp plan --repair -o FILE"
 
 # its uid identifies the cluster
 NAMESPACE = "/api/v1/namespaces/kube-system"

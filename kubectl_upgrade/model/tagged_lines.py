@@ -34,6 +34,8 @@ class Tag(Enum):
     """the reason; a step records this from a fact"""
     RENEWED = "renewed "
     """CERTIFICATE NEW_EXPIRY_DATE OLD_EXPIRY_DATE"""
+    REVISION = "etcd-revision "
+    """the revision of the data that a repair has copied, or has found on a stopped member"""
 
     def line(self, text: str) -> str:
         """A line with this tag."""

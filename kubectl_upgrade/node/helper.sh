@@ -3,6 +3,7 @@
 #
 # It is installed in BASE/bundle-HASH/, next to actions/. Its state is in BASE:
 #   fence                 RUN EPOCH OWNER: the only client that may change this node
+#   fence.suspended       the fence of an unfinished run, while a repair holds the node
 #   units/UNIT/start      boot-id ID | started SECONDS | fence RUN EPOCH OWNER | action NAME ARGS, one line each
 #   units/UNIT/output     the action's output
 #   units/UNIT/exit       its exit code, once it has exited
@@ -136,6 +137,11 @@ may_replace() {
     is_number "$lower" && [ "$lower" -lt "$3" ]
 }
 
+# is_repair RUN: the ID of a repair has a fixed suffix (model/names.py). A repair takes precedence over any other kind of run.
+is_repair() {
+    case $1 in *726570616972) ;; *) return 1 ;; esac
+}
+
 # --- verbs ---
 
 # RUN EPOCH OWNER → raised | raised unused, if no action is recorded | held RUN EPOCH OWNER
@@ -144,7 +150,10 @@ raise_fence() {
     check_fence "$1" "$2" "$3"
     lock
     held=$(fence)
-    may_replace "$held" "$1" "$2" "$3" || { answer "held $held"; return; }
+    if ! may_replace "$held" "$1" "$2" "$3"; then
+        if ! is_repair "$1" || is_repair "${held%% *}"; then answer "held $held"; return; fi
+        record "$base/fence.suspended" "$held" || fail 74 "cannot write $base/fence.suspended"
+    fi
     [ "$held" = "$1 $2 $3" ] || record "$base/fence" "$1 $2 $3" || fail 74 "cannot write $base/fence"
     set -- "$base"/units/*/
     if [ -d "$1" ]; then answer raised; else answer raised unused; fi
@@ -164,6 +173,11 @@ start() {
     state=$(state_of "$unit") || exit "$?"
     [ "$state" = absent ] || { answer attached; return; }
     busy=$(running_unit) || exit "$?"
+    # an action of the suspended run may be waiting for the very API server that the repair has to restore
+    if [ -n "$busy" ] && is_repair "${wanted%% *}" && ! grep -q "^fence ${wanted%% *} " "$base/units/$busy/start"; then
+        timeout 40 systemctl stop "$busy" </dev/null 9<&-
+        busy=$(running_unit) || exit "$?"
+    fi
     [ -z "$busy" ] || { answer "busy $busy"; return; }
     begin "$unit" "$wanted" "$@"
 }
@@ -219,7 +233,7 @@ run() {
     exec 8>"$unit_record/lock" >>"$unit_record/output" 2>&1
     flock 8
     run=$(sed -n 's/^fence \([0-9a-f]*\) .*/\1/p' "$unit_record/start")
-    [ -e "$base/keep-$run" ] || [ ! -e "$base/keep-$preparation" ] || mv "$base/keep-$preparation" "$base/keep-$run"
+    is_repair "$run" || [ -e "$base/keep-$run" ] || [ ! -e "$base/keep-$preparation" ] || mv "$base/keep-$preparation" "$base/keep-$run"
     mkdir -p "$base/keep-$run"
     action=$1
     shift
@@ -268,6 +282,13 @@ release() {
     held=$(fence)
     may_replace "$held" "$1" "$2" "$3" || { answer "held $held"; return; }
     busy=$(running_unit) || exit "$?"
+    if is_repair "$1" && [ -e "$base/fence.suspended" ] && ! grep -qs "^fence $1 " "$base/units/$busy/start"; then
+        # the suspended run keeps its records, so that it can be resumed or aborted
+        { mv "$base/fence.suspended" "$base/fence" && sync -d "$base" &&
+            rm -rf "$base/keep-$1" "$base/units/upgrade-cp-$(printf '%.8s' "$1")"-*; } || fail 74 "cannot remove records in $base"
+        answer released
+        return
+    fi
     [ -z "$busy" ] || { answer "busy $busy"; return; }
     unfinished=$base/keep-$1/exchange/put-back.sh
     [ ! -e "$unfinished" ] || /bin/sh "$unfinished" settle ||
@@ -278,7 +299,7 @@ release() {
     elif [ -d "$base/keep-$preparation" ]; then
         rmdir --ignore-fail-on-non-empty "$base/keep-$preparation"
     fi
-    rm -rf "$base/units" "$base/fence" "$base/fence.tmp" || fail 74 "cannot remove records in $base"
+    rm -rf "$base/units" "$base/fence" "$base/fence.tmp" "$base/fence.suspended" || fail 74 "cannot remove records in $base"
     sync -d "$base"
     # includes bundles of other versions of this tool; one that an administrator installed has no mark
     for mark in "$base"/bundle-*.ours; do

@@ -99,7 +99,7 @@ class Nodes(Protocol):
     async def ask(self, machine: Machine, fence: Fence, message: bytes) -> bytes | None:
         """Pass a message of text lines to the running action, and return its reply; None if no action listens.
 
-        Only forecast-drains does. LockedError unless this fence holds the node.
+        Neither is logged or stored. LockedError unless this fence holds the node.
         """
 
     async def fetch(self, machine: Machine, fence: Fence, version: str, name: str, target: Path) -> str:

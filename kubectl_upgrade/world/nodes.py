@@ -20,6 +20,7 @@ from kubectl_upgrade.model.errors import (
     PlanError,
     StepError,
 )
+from kubectl_upgrade.model.names import REPAIR_RUN_SUFFIX
 from kubectl_upgrade.model.text import redacted
 from kubectl_upgrade.world import FactOutput, Fence, Machine, Nodes, UnitStatus
 from kubectl_upgrade.world.bundle import ARGUMENT, Bundle, probe
@@ -279,6 +280,12 @@ def _not_holder(machine: Machine, doing: str, said: str, fence: Fence) -> Locked
             f"{fence.epoch})",
             f"let the client that took over continue; {_SEE_LEASE}. If that client no longer exists, continue with the "
             f"same plan and `--take-over {run[:8]}`, or end the run: `kubectl upgrade-cp abort --run {run[:8]} PLAN`",
+        )
+    if run.endswith(REPAIR_RUN_SUFFIX):
+        return LockedError(
+            f"{doing} on {machine.name}: the repair {run[:8]} holds the node",
+            f"wait for it to finish; or continue it with `kubectl upgrade-cp apply REPAIR-PLAN --take-over {run[:8]}`; "
+            f"or end it with `kubectl upgrade-cp abort --run {run[:8]} REPAIR-PLAN`",
         )
     return LockedError(
         f"{doing} on {machine.name}: run {run} (epoch {epoch}) holds the node",

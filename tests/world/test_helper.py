@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.model.names import PREPARE_RUN_ID
+from kubectl_upgrade.model.names import PREPARE_RUN_ID, REPAIR_RUN_SUFFIX
 from tests.support import golden
 from tests.support.local_node import LocalNode
 
@@ -57,6 +57,22 @@ def test_an_action_runs_and_is_recorded(node: LocalNode) -> None:
     boot_id = Path("/proc/sys/kernel/random/boot_id").read_text().strip()
     assert [start[0], *start[2:]] == [f"boot-id {boot_id}", f"fence {RUN} 1 {OWNER}", "action print v1.35.4 none"]
     assert abs(int(start[1].removeprefix("started ")) - (node.base / "fence").stat().st_mtime) < 60
+
+
+def test_a_repair_suspends_a_run_and_leaves_its_records(node: LocalNode) -> None:
+    repair, unit = "a" * 20 + REPAIR_RUN_SUFFIX, "upgrade-cp-aaaaaaaa-0123456789ab-1"
+    answer(node, "start", RUN, "1", OWNER, UNIT, "fail")
+    ended(node)
+    assert answer(node, "fence", repair, "1", RIVAL) == "raised"
+    held = f"held {repair} 1 {RIVAL}"
+    assert answer(node, "start", RUN, "1", OWNER, NEXT, "print") == held
+    assert answer(node, "fence", RUN, "2", OWNER) == held
+    assert answer(node, "fence", "b" * 20 + REPAIR_RUN_SUFFIX, "1", OWNER) == held
+    assert answer(node, "start", repair, "1", RIVAL, unit, "print") == "started"
+    ended(node, unit)
+    assert answer(node, "release", repair, "1", RIVAL) == "released"
+    assert (ended(node)[0], ended(node, unit)[0]) == ("exited 7", "absent")
+    assert answer(node, "start", RUN, "1", OWNER, NEXT, "print") == "started"
 
 
 def test_an_exit_code_is_kept(node: LocalNode) -> None:

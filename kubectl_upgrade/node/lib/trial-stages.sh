@@ -8,7 +8,6 @@ trial_dir=$UPGRADE_CP_KEEP/trial
 # run_in_namespaces ARGUMENT…: check that the node has everything that a trial needs, then run the other stages. Returns their
 # exit code.
 run_in_namespaces() {
-    local code
     # in a rollback the manifests come from the backup
     case $backup:$version in :v1.[0-9].* | :v1.[12][0-9].* | :v1.3[01].*)
         not_tried "the trial needs a target of v1.32 or later"
@@ -16,6 +15,12 @@ run_in_namespaces() {
     esac
     find_image_mounter || not_tried "neither containerd nor CRI-O shows the files of an image on this node"
     require_capacity
+    run_with_private_mounts "$@"
+}
+
+# run_with_private_mounts ARGUMENT…: run stage 2, whose disk has `disk` MiB.
+run_with_private_mounts() {
+    local code
     # When this process exits, for whatever reason, the kernel kills its children and removes the mounts. Volumes that the kubelet
     # unmounts meanwhile are unmounted in the namespace too.
     UPGRADE_CP_STAGE=copy UPGRADE_CP_DISK=$disk unshare --mount --propagation slave --pid --fork --kill-child /bin/sh "$0" "$@"

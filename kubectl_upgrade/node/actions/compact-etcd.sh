@@ -1,0 +1,11 @@
+#!/bin/sh
+# Discard all revisions of etcd except the current one.
+
+. "${0%/*}/../lib/action.sh"
+include repair
+
+await_quorum
+revision=$(json_number revision "$status")
+etcd_request 1800 compaction --physical "$revision" ||
+    case $output in *"has been compacted"*) ;; *) fail "etcdctl compaction: $(last_line "$output")" "$fix_error_above" ;; esac
+info "compacted up to revision $revision"

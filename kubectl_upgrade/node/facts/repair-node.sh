@@ -1,0 +1,48 @@
+# Why a control plane may be down, apart from its certificates and etcd. If its API server is ready, also the cluster's Nodes.
+# Prints only the first lines on a worker.
+
+include repair-member local-apiserver container-runtime
+
+# print_free PURPOSE DIRECTORY
+print_free() {
+    local directory="$2"
+    while [ ! -d "$directory" ]; do directory=$(dirname "$directory"); done
+    echo "free $1 $(free_kib "$directory") $directory"
+}
+
+echo "kubelet $(kubelet_property ActiveState)"
+[ ! -e "$kubelet_hold" ] || echo "held yes"
+[ -n "$(local_components)" ] || [ -e "$(certificates_directory)/apiserver.crt" ] || exit 0
+
+echo "service-account-key $(sha256sum <"$(certificates_directory)/sa.pub" | cut -d ' ' -f 1)"
+echo "manifests sha256:$(for component in $(local_components); do cat "$manifests/$component.yaml"; done | sha256sum | cut -d ' ' -f 1)"
+echo "address $(manifest_flag kube-apiserver advertise-address)"
+echo "image $(manifest_image kube-apiserver)"
+print_free work /var/lib/upgrade-cp
+print_free kubelet /var/lib/kubelet
+! read_etcd_manifest || print_free data "$data_dir"
+socket=$(runtime_endpoint)
+# curl exits with 7 if it cannot connect.
+curl -q --silent --max-time 1 --output /dev/null --unix-socket "${socket#unix://}" http://localhost/ </dev/null
+[ "$?" != 7 ] || echo "runtime-down $socket"
+pod_logs=$(find_pod_logs)
+for component in $kubernetes_components; do
+    [ -e "$manifests/$component.yaml" ] || echo "missing $manifests/$component.yaml"
+    [ -n "$(pids_of "$component")" ] || echo "stopped $component $(last_error "$component")"
+done
+# Only a stacked etcd has these certificates.
+[ -e "$etcd_manifest" ] || [ ! -e "${etcd_ca%/*}/ca.key" ] || [ ! -e "$etcd_cert" ] ||
+    ! manifest_flag kube-apiserver etcd-servers | grep -Eqx 'https://(127\.0\.0\.1|\[::1]):2379' || [ -n "$(etcd_processes)" ] || echo "missing $etcd_manifest"
+
+server=$(local_apiserver 2>/dev/null) || exit 0
+call_api admin.conf --max-time 3 "$server/readyz" || [ "$code" != 401 ] || call_api kubelet.conf --max-time 3 "$server/readyz"
+echo "readyz $(printf '%s\n' "$answer" | grep -v '^\[+\]' | one_line 300)"
+[ "$code" = 200 ] || exit 0
+endpoint=$(kubeconfig_value /etc/kubernetes/admin.conf server)
+call_api admin.conf --max-time 3 "$endpoint/readyz" || [ "$code" = 401 ] || echo "endpoint-down $endpoint: $(printf '%s' "$answer" | one_line 300)"
+call_api admin.conf --header 'Accept: application/json;as=Table;v=v1;g=meta.k8s.io' "$server/api/v1/nodes?includeObject=None" || exit 0
+# The cells are name, status, roles, age, version and InternalIP. A fact's output is limited, so Ready workers come last.
+printf '%s' "$answer" | grep -o '"cells":\[[^]]*' | awk -F '"' '{
+    role = $8 ~ /(^|,)control-plane(,|$)/ ? "control-plane" : "worker"
+    print (role == "worker") + (role == "worker" && $6 ~ /^Ready/), "node", $4, role, $14
+}' | sort | cut -d ' ' -f 2- | awk '(size += length($0) + 1) < 240000'

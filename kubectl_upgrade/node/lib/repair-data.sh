@@ -1,0 +1,82 @@
+# Replace the data of this node's etcd member.
+#
+# kubeadm's manifest makes a member without data found a new, empty cluster. So the new data is completed next to the old data, and
+# both are renamed only while the kubelet is held, which lasts through a reboot. The manifest is never changed.
+
+include repair
+
+# prepare-etcd-repair copies these from etcd's image.
+tools=$UPGRADE_CP_KEEP/etcd-tools
+snapshot=$UPGRADE_CP_KEEP/snapshot.db
+require_etcd_manifest
+staging=$data_dir/upgrade-cp-new
+
+# exec_etcd FLAG…: become etcd, with the flags of its manifest and then these.
+exec_etcd() {
+    local word extra="$#"
+    while IFS= read -r word; do set -- "$@" "$word"; done <<WORDS
+$(manifest_value etcd word | sed 1d)
+WORDS
+    while [ "$extra" -gt 0 ]; do
+        set -- "$@" "$1"
+        shift
+        extra=$((extra - 1))
+    done
+    exec "$tools/etcd" "$@" </dev/null
+}
+
+# restore_snapshot DIRECTORY REVISION: create the data of a new cluster, with this member alone and at that revision. All earlier
+# revisions count as compacted, so that every client lists its objects again. The token determines the cluster's ID.
+restore_snapshot() {
+    local output revision
+    revision=$(database_revision "$snapshot") || fail "the snapshot $snapshot is missing or damaged" "$fix_plan_again"
+    # copy-etcd-data has verified the hash, unless the file is a member's database, which has none.
+    output=$(timeout 3000 "$tools/etcdutl" snapshot restore "$snapshot" --data-dir "$1" --skip-hash-check --name "$member_name" \
+        --initial-cluster "$(echo "$member_name=$peer_url" | sed "s/,/,$member_name=/g")" --initial-advertise-peer-urls "$peer_url" \
+        --initial-cluster-token "repair-$(cat /proc/sys/kernel/random/uuid)" --bump-revision "$(($2 - revision))" --mark-compacted 2>&1 </dev/null) ||
+        fail "etcdutl snapshot restore: $(printf '%s\n' "$output" | error_summary)" "$fix_error_above"
+    [ "$(database_revision "$1/member/snap/db" || echo 0)" -ge "$2" ] ||
+        fail "the restored data does not have the revision $2" "use an image of etcd 3.5.10 or later, then $fix_plan_again"
+}
+
+etcd_is_stopped() {
+    ! find_member && [ -z "$member" ] && { [ ! -e "$data_dir/member/snap/db" ] || flock -n "$data_dir/member/snap/db" true; }
+}
+
+require_stopped() {
+    if [ ! -e "$kubelet_hold" ] || [ "$(kubelet_property MainPID)" != 0 ] || ! (etcd_is_stopped); then
+        fail "the kubelet or etcd was started on this node during the repair, so its data was not replaced" "$fix_plan_again"
+    fi
+}
+
+is_staged() {
+    [ -e "$UPGRADE_CP_KEEP/data-staged" ]
+}
+
+# Call when $staging/member is complete. From then on, a new attempt only finishes the replacement.
+mark_staged() {
+    local user
+    user=$(manifest_value etcd user)
+    { chown -R "${user:-0}" "$staging/member" && find "$staging" -exec sync -d {} + && flush "$data_dir"; } || fail_to_write "$staging"
+    # A later restore has to exceed this revision, even if every database is lost by then.
+    make_repair_records
+    { database_revision "$staging/member/snap/db" >"$repair_records/revision.new" &&
+        commit_file "$repair_records/revision.new" "$repair_records/revision"; } || fail_to_write "$repair_records/revision"
+    save_state data-staged </dev/null
+}
+
+start_with_staged_data() {
+    local old
+    if [ -e "$staging/member" ]; then
+        require_stopped
+        if [ -e "$data_dir/member" ]; then
+            old=$data_dir/member.before-repair-$(date -u +%Y%m%dT%H%M%S)
+            commit_file "$data_dir/member" "$old" || fail "cannot rename $data_dir/member" "$fix_error_above"
+            warn "the previous etcd data is kept in $old; delete it when you no longer need it"
+        fi
+        commit_file "$staging/member" "$data_dir/member" || fail "cannot rename $staging/member" "$fix_error_above"
+    fi
+    [ -d "$data_dir/member/wal" ] || fail "the new data in $data_dir has disappeared, so the kubelet stays stopped" "$fix_plan_again"
+    { flush "$data_dir" && rm -rf "$staging" "$kubelet_hold" && flush "${kubelet_hold%/*}" && systemctl daemon-reload && systemctl start kubelet; } ||
+        fail "cannot start the kubelet" "see journalctl -u kubelet on this node, then apply again"
+}

@@ -1,0 +1,47 @@
+# Give a kubelet a new client certificate without the API. The kubelet rotates it like any other.
+
+include repair kubelet-config pem
+
+# issue_kubelet_certificate NODE: on a control plane, print a certificate and its key. Needs `scratch`, which is in memory.
+issue_kubelet_certificate() {
+    local output
+    rm -f "$scratch/kubelet.conf"
+    output=$(kubeadm init phase kubeconfig kubelet --node-name "$1" --kubeconfig-dir "$scratch" --cert-dir "$(certificates_directory)" \
+        --kubernetes-version "$(kubeadm version -o short </dev/null)" \
+        --apiserver-advertise-address "$(manifest_flag kube-apiserver advertise-address)" 2>&1 </dev/null) ||
+        fail "kubeadm cannot issue a certificate for the kubelet of $1: $(printf '%s' "$output" | one_line)" "$fix_error_above" >&2
+    kubeconfig_pem "$scratch/kubelet.conf" client-certificate && kubeconfig_pem "$scratch/kubelet.conf" client-key
+}
+
+# install_kubelet_certificate FILE: make it the kubelet's current certificate. The old one stays in the same directory.
+install_kubelet_certificate() {
+    local directory current now conf=/etc/kubernetes/kubelet.conf
+    if [ -z "$(first_certificate <"$1")" ] || ! grep -q '^-----END .*PRIVATE KEY' "$1"; then
+        fail "the kubelet's new certificate is incomplete" "apply again"
+    fi
+    directory=$(kubelet_flag cert-dir) || directory=/var/lib/kubelet/pki
+    current=$directory/kubelet-client-current.pem
+    now=$(date +%Y-%m-%d-%H-%M-%S)
+    { mkdir -p "$directory" && cp "$1" "$directory/kubelet-client-$now.pem" &&
+        { [ -h "$current" ] || [ ! -e "$current" ] || cp -p "$current" "$current.before-repair-$now"; } &&
+        ln -sf "$directory/kubelet-client-$now.pem" "$current.new" && commit_file "$current.new" "$current"; } || fail_to_write "$directory"
+    # An embedded certificate is never rotated, which is a common reason for it to expire.
+    if grep -q client-certificate-data "$conf" || [ "$(kubeconfig_value "$conf" client-certificate)" != "$current" ]; then
+        cp -p "$conf" "$conf.before-repair-$now" || fail_to_write "$conf.before-repair-$now"
+        replace_file "$conf" sed -E "s#^( *client-(certificate|key))(-data)?:.*#\\1: $current#"
+    fi
+}
+
+# receive_message FILE: wait for the client's message (`ask` in helper.sh). Arguments and output are logged, so they cannot carry keys.
+receive_message() {
+    make_empty_directory "$UPGRADE_CP_KEEP/pipes"
+    mkfifo "$UPGRADE_CP_KEEP/pipes/out" "$UPGRADE_CP_KEEP/pipes/in" || fail_to_write "$UPGRADE_CP_KEEP/pipes"
+    timeout 120 head -c 65536 "$UPGRADE_CP_KEEP/pipes/in" >"$1"
+    rm "$UPGRADE_CP_KEEP/pipes/in"
+    [ -s "$1" ] || fail "the client has sent nothing for 120 s" "apply again"
+}
+
+# Send stdin as the reply.
+send_reply() {
+    timeout 20 dd of="$UPGRADE_CP_KEEP/pipes/out" bs=64k conv=nocreat status=none
+}

@@ -1,0 +1,83 @@
+# What a repair needs to know about this node's etcd member, whether or not it is running.
+
+include etcd-member repair-database error-logs component-processes
+
+# While this drop-in exists, the kubelet does not start, and so neither does etcd.
+kubelet_hold=/etc/systemd/system/kubelet.service.d/99-upgrade-cp-repair.conf
+
+# Set `data_dir` to etcd's data directory on the node, `member_dir` to its data, and `peer_url` and `member_name`.
+# shellcheck disable=SC2034 # for the caller
+read_etcd_manifest() {
+    peer_url=$(manifest_flag etcd initial-advertise-peer-urls)
+    member_name=$(manifest_flag etcd name)
+    data_dir=$(static_pod "$etcd_manifest" etcd | awk -v path="$(manifest_flag etcd data-dir)/" '
+        $1 == "mount" { sub(/\/$/, "", $4); if (index(path, $4 "/") == 1 && length($4) > longest) { volume = $2; longest = length($4) } }
+        $1 == "volume" && $2 == volume { path = $4 substr(path, longest + 1); sub(/\/+$/, "", path); print path }
+    ')
+    member_dir=$data_dir/member
+    # An earlier repair was interrupted between renaming the old data and the new data.
+    if [ -e "$kubelet_hold" ] && [ ! -e "$member_dir" ]; then
+        member_dir=$(printf '%s\n' "$data_dir"/member.before-repair-* | tail -n 1)
+    fi
+    [ -n "$data_dir" ] && [ -n "$peer_url" ] && [ -n "$member_name" ]
+}
+
+# Set `status` to the member's own status, which needs no quorum. A member that was started without quorum may not answer at all.
+# shellcheck disable=SC2034 # `why` is for the caller
+member_answers() {
+    find_member || return 1
+    status=$(etcdctl 4 --command-timeout 3s endpoint status -w json) || { why="etcd does not answer: $(last_line "$status")" && return 1; }
+}
+
+# After member_answers: set `alarms`. That request goes through Raft, and unlike a read or a write it works during any alarm.
+# shellcheck disable=SC2034 # `why` is for the caller
+member_has_quorum() {
+    why="etcd has no leader"
+    [ -n "$(json_number leader "$status")" ] || return 1
+    alarms=$(etcdctl 6 --command-timeout 5s alarm list -w json) || { why="etcd has no quorum: $(last_line "$alarms")" && return 1; }
+}
+
+# Print the key below which the API server stores its objects.
+registry_prefix() {
+    local prefix
+    prefix=$(manifest_flag kube-apiserver etcd-prefix | sed 's,^/*,,; s,/*$,,')
+    echo "/${prefix:-registry}"
+}
+
+# Has this member started without its data, and founded a new cluster? Every kubeadm cluster has kubeadm-config.
+member_is_empty() {
+    etcdctl 4 get --consistency s --count-only -w fields "$(registry_prefix)/configmaps/kube-system/kubeadm-config" | grep -qx '"Count" : 0'
+}
+
+# Print the members like read_database. This needs quorum.
+list_members() {
+    local output
+    output=$(etcdctl 6 member list) || return 1
+    printf '%s\n' "$output" | awk -F ', ' 'NF == 6 && $1 ~ /^[0-9a-f]+$/ { sub(/,.*/, "", $4); print "member", $1, $6, $4, ($3 == "" ? "-" : $3) }'
+}
+
+# Given a member list on stdin, print the peer URLs at which something listens.
+listening_peers() (
+    while read -r kind _ _ url _; do
+        case $kind:$url in member:http://* | member:https://*) ;; *) continue ;; esac
+        {
+            case $(etcd_curl "$url/version" --max-time 2 --output /dev/null --write-out '\n%{time_connect}' | tail -n 1) in
+                *[1-9]*) echo "$url" ;;
+            esac
+        } &
+    done
+    wait
+)
+
+# last_error COMPONENT: print the fatal line of its newest log.
+last_error() {
+    local log
+    log=$(pod_log_directories "$1" | while IFS= read -r log; do find "$log/$1" -name '*.log' -size +0 -printf '%T@ %p\n'; done 2>/dev/null |
+        sort -n | tail -n 1 | cut -d ' ' -f 2-)
+    [ -z "$log" ] || tail -n 300 "$log" | cut -d ' ' -f 4- | error_summary
+}
+
+# Like fatal_line, without the time and stack trace of etcd's JSON.
+error_summary() {
+    fatal_line | sed 's/^{"level".*"msg"://; s/,"stacktrace".*//' | cut -c 1-300
+}
