@@ -7,7 +7,7 @@ BIN := .venv/bin
 LAB := $(BIN)/python -m tests.lab
 PYTEST := $(BIN)/pytest -n auto --dist worksteal
 
-.PHONY: golden matrix matrix-quick product dev test-root test-slow lab-cache crash-matrix chaos busy lives races waves mutation fuzz help demo test packages e2e e2e-full lab bench bench-plan bench-upgrade bench-wave lint schema examples docs recording
+.PHONY: repairs golden matrix matrix-quick product dev test-root test-slow lab-cache crash-matrix chaos busy lives races waves mutation fuzz help demo test packages e2e e2e-full lab bench bench-plan bench-upgrade bench-wave lint schema examples docs recording
 .DEFAULT_GOAL := help
 
 help:  ## List the targets
@@ -65,6 +65,9 @@ e2e-full: dev  ## Run the remaining scenarios on real clusters (root; slow)
 	LAB_SOURCE= $(BIN)/pytest -m lab tests/e2e/test_upgrade.py  # each version from its own source
 	$(BIN)/pytest -m full tests/e2e tests/machines tests/release tests/world
 
+repairs: dev  ## Break real control planes in every way that plan --repair handles, and repair them (root)
+	$(BIN)/pytest -x tests/e2e/test_repair.py tests/e2e/test_repair_single.py
+
 lab: dev  ## Create a real 3 + 3 cluster for manual testing (root)
 	$(LAB) up --control-planes 3 --workers 3
 	@echo "export KUBECONFIG=$$($(LAB) kubeconfig)"
@@ -72,6 +75,7 @@ lab: dev  ## Create a real 3 + 3 cluster for manual testing (root)
 crash-matrix: dev  ## Interrupt every simulated step in every way, and check that the run resumes to the same result
 	$(BIN)/python -m tests.resilience.crash_matrix
 	$(BIN)/python -m tests.resilience.journal
+	$(BIN)/python -m tests.repair.matrix
 
 chaos: dev  ## Simulate 10,000 random sequences of faults and operator actions
 	$(BIN)/python -m tests.resilience.chaos
@@ -110,9 +114,10 @@ bench-wave: dev  ## Measure the memory of `apply DIR` for 100 and 1,000 simulate
 
 schema: dev  ## Regenerate schemas/ from the types
 	$(BIN)/python -m kubectl_upgrade.planfile.schema
+	$(BIN)/python -m kubectl_upgrade.repair.schema
 
 examples: dev  ## Regenerate the example plans in plans/
-	$(BIN)/pytest -q --update-golden tests/planner/test_examples.py
+	$(BIN)/pytest -q --update-golden tests/planner/test_examples.py tests/repair/test_commands.py
 
 docs: dev  ## Regenerate the reference pages in docs/ from the code
 	$(BIN)/python -m tools.checks_page

@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
 from kubectl_upgrade.model.certificates import Certificate, Certificates
 from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.names import PLAN_REPAIR
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
 
@@ -19,7 +20,8 @@ _OVERDUE = 0.1
 # another one; the kubelet still needs the embedded one to start
 _STARTS_WITH = "kubelet.conf"
 _CURRENT = "/var/lib/kubelet/pki/kubelet-client-current.pem"
-_RENEW_FIX = "run `kubeadm certs renew all` on each affected node, then restart its static pods"
+_EXPIRED_FIX = f"once a certificate has expired: {PLAN_REPAIR}"
+_RENEW_FIX = f"renew them first with `kubectl upgrade-cp plan --renew-certificates`; {_EXPIRED_FIX}"
 
 
 @Check(levels=(Level.BLOCKER, Level.WARN, Level.INFO), reads=("kubeadm_config",), on_nodes=("certificates",))
@@ -105,7 +107,8 @@ def _kubelet(node: str, found: Certificates) -> Iterator[Finding]:
                 Level.BLOCKER if left < _DAY else Level.WARN,
                 f"the kubelet has not rotated its client certificate, which expires {_date(certificate.ends)}",
                 node=node,
-                fix="check `kubectl get csr` and the logs of the kubelet and of kube-controller-manager",
+                fix="check `kubectl get csr` and the logs of the kubelet and of kube-controller-manager; "
+                + _EXPIRED_FIX,
             )
 
 
@@ -126,6 +129,8 @@ def _embedded(node: str, certificate: Certificate, found: Certificates) -> Itera
         fix="in /etc/kubernetes/kubelet.conf, replace client-certificate-data and client-key-data with "
         f"`client-certificate: {_CURRENT}` and `client-key: {_CURRENT}`"
         if renewed
+        else _EXPIRED_FIX
+        if left < 0
         else "generate a new kubelet.conf: "
         "https://kubernetes.io/docs/setup/production-environment/tools/kubeadm/troubleshooting-kubeadm/#kubelet-client-cert",
     )

@@ -8,6 +8,7 @@ from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.model.apiserver import Apiserver
 from kubectl_upgrade.model.etcd import Etcd, etcd_version
 from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.names import PLAN_REPAIR
 from kubectl_upgrade.model.quorum import etcd_problem, survives_one_stop
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
@@ -63,8 +64,7 @@ def etcd_healthy(facts: Facts, _: CheckContext) -> Iterator[Finding]:
         yield Finding(
             Level.BLOCKER,
             f"etcd is not healthy: {problem}",
-            fix="repair etcd first (https://etcd.io/docs/latest/op-guide/), because the upgrade stops each member in "
-            "turn",
+            fix=f"repair etcd first (`{PLAN_REPAIR}`), because the upgrade stops each member in turn",
         )
 
 

@@ -6,6 +6,7 @@ import os
 import shutil
 import sys
 from pathlib import Path
+from shlex import quote
 from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
@@ -15,6 +16,7 @@ from kubectl_upgrade.model.errors import PlanError, UsageError
 
 if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan
+    from kubectl_upgrade.repair.plan import RepairPlan
 
 PlanFile: TypeAlias = Annotated[
     Path, typer.Argument(metavar="PLAN", help="The plan file, or - for stdin.  [-f PLAN works, too]")
@@ -39,6 +41,13 @@ def load_plan(path: Path) -> Plan:
     from kubectl_upgrade.planfile.read import load_checked
 
     return load_checked(plan_bytes(path), name_of(path))
+
+
+def load_any_plan(path: Path) -> Plan | RepairPlan:
+    """Like `load_plan`, for the commands that also take a repair plan."""
+    from kubectl_upgrade.repair.plan_file import load_any
+
+    return load_any(plan_bytes(path), name_of(path))
 
 
 def name_of(path: Path) -> str:
@@ -88,6 +97,35 @@ def require_directory(file: Path) -> None:
         places.append(file.resolve().parent)  # the new file is written there first
     if file.is_dir() or not all(os.access(place, os.W_OK) for place in places):
         raise UsageError(f"-o {file}: this file cannot be written", fix="name another one")
+
+
+def output_file(file: Path | None) -> Path | None:
+    """The value of -o, or None for stdout. Raises UsageError like `require_directory`."""
+    if file is None or file == STDIN:
+        return None
+    require_directory(file)
+    return file
+
+
+def write_text(text: str, file: Path | None) -> None:
+    """Write a plan to the file, or to stdout."""
+    if file is None:
+        sys.stdout.write(text)
+        sys.stdout.flush()
+    else:
+        replace_file(file, text)
+
+
+def print_next_commands(file: Path | None, command: str, *, blocked: bool) -> None:
+    """Say how to review and run the plan that `command` has written."""
+    if file is not None:
+        notify(f"review it: kubectl upgrade-cp show {quote(str(file))}")
+        if not blocked:
+            notify(f"run it:    kubectl upgrade-cp apply {quote(str(file))}")
+    elif sys.stdout.isatty():
+        notify(f"to keep the plan, write it to a file: kubectl upgrade-cp {command} ... -o p.yaml")
+    elif not blocked:
+        notify("review the file, then: kubectl upgrade-cp apply FILE")
 
 
 def replace_file(file: Path, text: str) -> None:

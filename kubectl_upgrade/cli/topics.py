@@ -12,6 +12,7 @@ CONTROL_PLANES = "Control planes"
 WORKERS = "Workers"
 DRAINS = "Drains"
 MAINTENANCE = "Maintenance"
+REPAIR = "Repair"
 WAIVERS = "Waivers"
 OTHER = "Options"
 CONNECTION = "Connection to the API server"
@@ -19,7 +20,20 @@ NODES = "Access to the nodes"
 RARE = "Rarely needed flags of plan"
 
 _ARGUMENTS = "Arguments"
-_ORDER = (_ARGUMENTS, VERSION, CONTROL_PLANES, WORKERS, DRAINS, MAINTENANCE, WAIVERS, OTHER, CONNECTION, NODES, RARE)
+_ORDER = (
+    _ARGUMENTS,
+    VERSION,
+    CONTROL_PLANES,
+    WORKERS,
+    DRAINS,
+    MAINTENANCE,
+    REPAIR,
+    WAIVERS,
+    OTHER,
+    CONNECTION,
+    NODES,
+    RARE,
+)
 _PYTHON_TYPE = re.compile(r" <(str|path|list\[\w+\])>$")
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
@@ -20,7 +21,7 @@ from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import AccessError, ApiError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.kubeadm_config import LONGEST_EMULATION
-from kubectl_upgrade.model.names import CORDON_ANNOTATION, NAMESPACE, RUN_LABEL
+from kubectl_upgrade.model.names import CORDON_ANNOTATION, NAMESPACE, REPAIR_RUN_SUFFIX, RUN_LABEL
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.records import LastOutput, RunRecord, UnitRecord
 from kubectl_upgrade.model.unknown import Maybe, Unknown
@@ -113,7 +114,7 @@ async def status_of(world: World, plan: Plan | None = None) -> Status:
 
     AccessError if nothing answers, or if this machine does not know which nodes to ask.
     """
-    known = await world.state.unfinished()
+    known = [run for run in await world.state.unfinished() if not run.run.endswith(REPAIR_RUN_SUFFIX)]
     held: lock.Holder | None = None
     nodes: tuple[NodeObject, ...] = ()
     api = "answers"
@@ -144,6 +145,23 @@ async def status_of(world: World, plan: Plan | None = None) -> Status:
     found = tuple(_node(name, host, objects.get(name), open_steps.get(name, "")) for name, host in hosts.items())
     ours = any(_can_resume(one, held, fences) for one in known if one.run == run)
     return replace(_status(api, held, found, run, ours=ours), first_step=emulating)
+
+
+async def status_from_fences(world: World, machines: Sequence[Machine]) -> Status:
+    """The status of a repair, which has no Lease."""
+    api = "answers"
+    try:
+        await asyncio.wait_for(world.cluster.get(NAMESPACE), STATUS_SECONDS)
+    except (AccessError, TimeoutError) as error:
+        api = str(error) or f"no response within {STATUS_SECONDS} s"
+    hosts = await probe_hosts(world.nodes, machines, _FACTS)
+    reasons = [host.reason for host in hosts.values() if isinstance(host, Unknown)]
+    if len(reasons) == len(hosts):
+        raise AccessError(f"no node of the repair answers: {reasons[0]}", fix="check the network and nodes")
+    fences = _fences(hosts)
+    run = max((fence.run for fence in fences), key=lambda run: run.endswith(REPAIR_RUN_SUFFIX), default="")
+    ours = any(_can_resume(one, None, fences) for one in await world.state.unfinished() if one.run == run)
+    return _status(api, None, tuple(_node(name, host, None, "") for name, host in hosts.items()), run, ours=ours)
 
 
 async def _left_on_workers(world: World, nodes: Sequence[NodeObject]) -> dict[str, Maybe[HostFacts]]:

@@ -50,6 +50,8 @@ from kubectl_upgrade.steps.renewal import ReconfigureNode, RenewCertificates
 
 API_VERSION = "upgrade-cp/v1"
 KIND = "UpgradePlan"
+# kubectl_upgrade.repair reads these
+REPAIR_KIND = "RepairPlan"
 # The default of atOnce in a parallel stage. More could overload the package repository or the machine that runs
 # `apply`.
 PARALLEL = 20
@@ -376,7 +378,7 @@ class StepEntry:
     """another name for this step, if its stage has the same `do` more than once"""
 
 
-def digest(plan: Plan) -> str:
+def digest(plan: object) -> str:
     """Compute `sha256:…` over canonical JSON. Comments, formatting, key order and written defaults do not change it."""
     canonical = json.dumps(encode(plan), sort_keys=True, separators=(",", ":"), ensure_ascii=True)
     return f"sha256:{hashlib.sha256(canonical.encode()).hexdigest()}"

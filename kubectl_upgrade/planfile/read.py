@@ -14,7 +14,7 @@ from kubectl_upgrade.documents.yaml import Document, DocumentError, read_yaml
 from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.planfile.findings import expanded
 from kubectl_upgrade.planfile.invariants import check
-from kubectl_upgrade.planfile.plan import API_VERSION, KIND, Plan
+from kubectl_upgrade.planfile.plan import API_VERSION, KIND, REPAIR_KIND, Plan
 
 # `madeBy` in plans that this version writes. Whether a plan can be read depends on its `apiVersion` alone.
 MADE_BY = __version__.rpartition(".")[0]
@@ -31,14 +31,14 @@ def load_checked(data: bytes, name: str) -> Plan:
 
 def checked_plan(document: Document, name: str) -> Plan:
     """Convert a document to a plan and check that it is safe. PlanError lists all problems."""
-    plan = _decode(document, name)
+    plan = unchecked_plan(document, name)
     refuse(check(plan), document, name)
     return plan
 
 
 def load_unchecked(data: bytes, name: str) -> Plan:
     """Read a plan without checking that it is safe. Use the result to show the plan, never to apply it."""
-    return _decode(document_of(data, name), name)
+    return unchecked_plan(document_of(data, name), name)
 
 
 def document_of(data: bytes, name: str) -> Document:
@@ -50,7 +50,8 @@ def document_of(data: bytes, name: str) -> Document:
         raise PlanError(f"{name}:{line}:{column}: {error.message}", error.fix or _FIX) from error
 
 
-def _decode(document: Document, name: str) -> Plan:
+def unchecked_plan(document: Document, name: str) -> Plan:
+    """Convert a document to a plan, without checking that it is safe."""
     _need_plan(document, name)
     refuse(_unknown_format(document), document, name)
     problems: list[Problem] = []
@@ -68,6 +69,11 @@ def _need_plan(document: Document, name: str) -> None:
     """Refuse a file of another kind with one message, instead of listing all of its unknown fields."""
     data = document.data if isinstance(document.data, dict) else {}
     kind = data.get("kind", KIND)
+    if kind == REPAIR_KIND:
+        raise PlanError(
+            f"{name} is a repair plan, which cannot be used here",
+            fix="pass the file itself to show, validate, apply, status or abort",
+        )
     if kind != KIND and data.get("apiVersion") != API_VERSION:
         what = "a kubeconfig" if kind == "Config" else f"of kind {shown(kind)}"
         raise PlanError(

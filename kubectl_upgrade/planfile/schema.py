@@ -12,6 +12,7 @@ from jsonschema import Draft202012Validator
 from kubectl_upgrade.documents.codec import fields_of
 from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.documents.schema import Definitions, Schema
+from kubectl_upgrade.documents.yaml import Document
 from kubectl_upgrade.planfile.findings import PreflightFinding
 from kubectl_upgrade.planfile.plan import Plan, PlannedStep, PreflightEntry, StepEntry
 from kubectl_upgrade.planfile.read import checked_plan, document_of, refuse
@@ -23,11 +24,15 @@ PUBLISHED = Path(__file__).parents[2] / "schemas/plan.v1.schema.json"
 
 def schema() -> Schema:
     """Schema of a whole plan. It cannot express the invariants, such as the order of steps: `validate` checks those."""
-    definitions = _PlanDefinitions()
-    root = definitions.of(Plan)
+    return document_schema(_PlanDefinitions(), Plan, "Plan of kubectl upgrade-cp")
+
+
+def document_schema(definitions: Definitions, kind: type, title: str) -> Schema:
+    """The schema of a file that contains this class."""
+    root = definitions.of(kind)
     return {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
-        "title": "Plan of kubectl upgrade-cp",
+        "title": title,
         **root,
         "$defs": dict(sorted(definitions.known.items())),
     }
@@ -40,7 +45,11 @@ def schema_text() -> str:
 
 def validate(data: bytes, name: str) -> Plan:
     """Validate a plan as `apply` does, and also against the published schema with jsonschema, as other tools would."""
-    document = document_of(data, name)
+    return validate_document(document_of(data, name), name)
+
+
+def validate_document(document: Document, name: str) -> Plan:
+    """Like `validate`, for YAML that has been parsed."""
     plan = checked_plan(document, name)
     errors = _validator().iter_errors(document.data)
     refuse([Problem(tuple(error.absolute_path), error.message) for error in errors], document, name)

@@ -9,6 +9,7 @@ from dataclasses import asdict, replace
 from kubectl_upgrade.documents.codec import encode
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import left_behind
+from kubectl_upgrade.repair.plan import RepairPlan
 from kubectl_upgrade.report.figures import nodes_done
 from kubectl_upgrade.report.review import Review
 from kubectl_upgrade.report.run_report import RunReport
@@ -32,11 +33,15 @@ def json_of(report: RunReport) -> str:
     }
     del parts["plan"]
     parts["waivers"] = [encode(waiver) for waiver in report.plan.waivers]
-    parts["leftBehind"] = left_behind(report.plan)
+    parts["leftBehind"] = _left_behind(report.plan)
     return json.dumps({**about, **parts}, indent=2, default=lambda at: at.isoformat())
 
 
-def review_data(plan: Plan, review: Review, stages: Iterable[StageReview]) -> Json:
+def _left_behind(plan: Plan | RepairPlan) -> list[str]:
+    return [] if isinstance(plan, RepairPlan) else list(left_behind(plan))
+
+
+def review_data(plan: Plan | RepairPlan, review: Review, stages: Iterable[StageReview]) -> Json:
     """What `show` prints, as data."""
     return {
         "cluster": plan.cluster.name,
@@ -49,7 +54,7 @@ def review_data(plan: Plan, review: Review, stages: Iterable[StageReview]) -> Js
         "departures": [{**one._asdict(), "stages": list(one.stages)} for one in review.departures],
         "findings": [{**finding._asdict(), "nodes": nodes} for finding, nodes in review.findings],
         "waivers": [encode(waiver) for waiver in plan.waivers],
-        "leftBehind": list(left_behind(plan)),
+        "leftBehind": _left_behind(plan),
         "stages": [
             {
                 "stage": stage.name,

@@ -12,6 +12,8 @@ from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model.text import duration, some_of
 from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.targets import left_behind
+from kubectl_upgrade.repair.plan import RepairPlan
+from kubectl_upgrade.repair.summary import repairs
 from kubectl_upgrade.report.run_report import Apply, RunReport, TargetReport
 
 REHEARSAL = "REHEARSAL: nothing was changed"
@@ -187,6 +189,10 @@ def record_lines(report: RunReport) -> Iterator[tuple[str, str]]:
         yield "Waived", f"{waiver.check} until {waiver.until}: {waiver.reason}{errors}"
     if not plan.waivers:
         yield "Waived", "nothing"
+    if isinstance(plan, RepairPlan):
+        yield from (("Repair", text) for text in repairs(plan))
+        yield from ((target.name, line) for target in report.targets for line in target.told)
+        return
     backups = ["only simulated"] if report.rehearsal and report.backups else report.backups
     yield from (("Backups", line) for line in backups)
     if not backups:

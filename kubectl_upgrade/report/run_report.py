@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -14,8 +15,10 @@ from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.text import redacted
 from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.read import load_unchecked
 from kubectl_upgrade.planfile.targets import stage_targets, stages_of
+from kubectl_upgrade.repair.order import targets_of
+from kubectl_upgrade.repair.plan import HOP, RepairPlan
+from kubectl_upgrade.repair.plan_file import load_any
 from kubectl_upgrade.report.skipped_trials import SkippedTrial, skipped_trials
 from kubectl_upgrade.steps.base import Target, Worker
 from kubectl_upgrade.world import Json
@@ -122,7 +125,7 @@ class RunReport:
     """The report of a run. Times are UTC."""
 
     run: str
-    plan: Plan
+    plan: Plan | RepairPlan
     digest: str
     state: Literal["done", "aborted", "withdrawn", "unfinished"] = "unfinished"
     """`withdrawn`: it ended before it changed any node"""
@@ -157,17 +160,34 @@ def run_report_of(run: str, entries: Sequence[Json]) -> RunReport | None:
     begins = next((entry for entry in entries if entry["event"] == "run-begins"), None)
     if begins is None:
         return None
-    plan = load_unchecked(begins["plan"].encode(), "the run's plan")
+    plan = load_any(begins["plan"].encode(), "the run's plan", checked=False)
     report = RunReport(run=run, plan=plan, digest=begins["subject"])
+    if isinstance(plan, RepairPlan):
+        return _of_repair(plan, report, entries)
     targets = {target.name: target for target in _planned(plan)}
     _Replay(report, targets).all(entries)
     report.targets = [target for target in targets.values() if target.planned or target.works]
-    report.stages = list(_stages(plan, report, entries))
+    stages = {str(hop.id_of(stage)): [one.name for one in on] for hop, stage, on in stages_of(plan)}
+    report.stages = list(_stages(stages, report, entries))
     past = JournalState.of(entries)
     report.backups, report.neighbours = list(kept_backups(plan, past, run)), past.neighbours
     report.skipped = skipped_trials(past.not_tried)
     if plan.cluster_configuration.etcd == "stacked":
         report.etcd = list(_etcd(plan, report))
+    return report
+
+
+def _of_repair(plan: RepairPlan, report: RunReport, entries: Sequence[Json]) -> RunReport:
+    source = next((entry["subject"] for entry in reversed(entries) if entry["event"] == "restore-source"), "")
+    stages = {f"{HOP}/{stage.stage}": list(targets_of(plan, stage, source)) for stage in plan.stages}
+    counts = Counter(name for names in stages.values() for name in names)
+    report.targets = [
+        TargetReport(name=name, role="control plane" if node in plan.control_planes else "worker", planned=counts[name])
+        for name, node in plan.nodes.items()
+        if counts[name]
+    ]
+    _Replay(report, {target.name: target for target in report.targets}).all(entries)
+    report.stages = list(_stages(stages, report, entries))
     return report
 
 
@@ -273,16 +293,15 @@ class _Replay:
                 )
 
 
-def _stages(plan: Plan, report: RunReport, entries: Sequence[Json]) -> Iterator[StageReport]:
+def _stages(stages: dict[str, list[str]], report: RunReport, entries: Sequence[Json]) -> Iterator[StageReport]:
     done = {entry["subject"] for entry in entries if entry["event"] == "target-done"}
     skipped = {entry["subject"] for entry in entries if entry["event"] == "target-skipped"} - done
     works: dict[str, list[Work]] = {}
     for target in report.targets:
         for work in target.works:
             works.setdefault(work.stage, []).append(work)
-    for hop, stage, targets in stages_of(plan):
-        name = str(hop.id_of(stage))
-        subjects = {f"{name}/{target.name}" for target in targets}
+    for name, targets in stages.items():
+        subjects = {f"{name}/{target}" for target in targets}
         here = works.get(name, [])
         ended = [work.ended for work in here if work.ended is not None]
         yield StageReport(

@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 import urllib3
 
 from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError
+from kubectl_upgrade.model.names import PLAN_REPAIR
 from kubectl_upgrade.world.credentials import Credential
 
 
@@ -48,9 +49,12 @@ _FIXES: dict[int, str] = {
     ),
 }
 _SHOWN = 40  # characters to quote from a response that is not HTTP
-_NO_ANSWER = "check that the API server is up and reachable: kubectl get --raw /readyz"
+_NO_ANSWER = f"check your connection with `kubectl get --raw /readyz`; if the control plane is down: {PLAN_REPAIR}"
 _STARTING = "wait until the API server is ready, and check that this user may read /readyz: kubectl get --raw /readyz"
-_BROKEN = "check the API server (kubectl get --raw '/readyz?verbose') and the admission webhooks that it calls"
+_BROKEN = (
+    "check the API server (kubectl get --raw '/readyz?verbose') and the admission webhooks that it calls; "
+    f"if etcd or the control plane is broken: {PLAN_REPAIR}"
+)
 
 
 def not_json(method: str, path: str, detail: str, status: int) -> ApiError:

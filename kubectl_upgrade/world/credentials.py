@@ -13,6 +13,7 @@ from urllib.parse import quote
 
 from kubectl_upgrade.documents.limits import read_limited
 from kubectl_upgrade.model.errors import AccessError, ApiError
+from kubectl_upgrade.model.names import PLAN_REPAIR
 from kubectl_upgrade.model.text import encoding_of
 from kubectl_upgrade.world.exec_plugin import ExecPlugin, PluginError
 from kubectl_upgrade.world.kubeconfig import Kubeconfig
@@ -25,7 +26,10 @@ _LOGIN = "log in again, as for kubectl: kubectl auth whoami"
 _HTTPS = "like kubectl, this plugin only sends credentials over https: correct the server's address"
 _TOKEN = "the token may have expired: replace it with a new one"  # noqa: S105 - a message
 _PASSWORD = "correct the username and password in the kubeconfig"  # noqa: S105 - a message
-_CERTIFICATE = "the client certificate may have expired, or belong to another cluster: get a new kubeconfig"
+_CERTIFICATE = (
+    "the client certificate may have expired, or belong to another cluster: get a new kubeconfig; "
+    f"if admin.conf on the nodes has expired too: {PLAN_REPAIR}"
+)
 _KUBECONFIG = "correct this user in the kubeconfig, or choose another one: --kubeconfig FILE, --context NAME"
 
 

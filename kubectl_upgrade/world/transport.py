@@ -88,10 +88,8 @@ def connect(kubeconfig: Kubeconfig, certificate: bytes, options: KubernetesOptio
 
 
 def _tls(kubeconfig: Kubeconfig, certificate: bytes) -> ssl.SSLContext:
-    data, path = (kubeconfig.server.get(f"certificate-authority{suffix}") for suffix in ("-data", ""))
-    ca = b64decode(data) if data else read_limited(Path(path)) if path else None
     # without a CA in the kubeconfig, trust the system's CAs
-    context = ssl.create_default_context(cadata=None if ca is None else _certificates(ca))
+    context = ssl.create_default_context(cadata="\n".join(ca_certificates(kubeconfig)) or None)
     # accept what kubectl accepts: kubeadm's CAs lack extensions that newer versions of Python require
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
@@ -107,12 +105,16 @@ def _tls(kubeconfig: Kubeconfig, certificate: bytes) -> ssl.SSLContext:
     return context
 
 
-def _certificates(data: bytes) -> str:
-    """Return the certificates of a PEM file, without the comments between them: those may be in any encoding."""
+def ca_certificates(kubeconfig: Kubeconfig) -> list[str]:
+    """The kubeconfig's CA certificates in PEM, without the comments between them: those may be in any encoding."""
+    encoded, path = (kubeconfig.server.get(f"certificate-authority{suffix}") for suffix in ("-data", ""))
+    if not encoded and not path:
+        return []
+    data = b64decode(encoded) if encoded else read_limited(Path(str(path)))
     found = _CERTIFICATE.findall(data.decode(encoding_of(data), errors="replace"))
-    if not found:  # an empty string would mean the system's CAs
+    if not found:  # an empty list would mean the system's CAs
         raise ValueError("certificate-authority contains no certificate")
-    return "\n".join(found)
+    return found
 
 
 _PORTS = {"http": 80, "https": 443}

@@ -1,9 +1,8 @@
-"""Backups, trials and docs/recovery.md with real etcd binaries, in images that have no etcdutl."""
+"""Backups and trials with real etcd binaries, in images that have no etcdutl."""
 
 import pytest
 
 from kubectl_upgrade.model.tagged_lines import Tag
-from tests.e2e import recovery
 from tests.node import real_etcd
 from tests.node.manifests import manifest
 from tests.node.real_etcd import await_health, built, etcdctl, flags, member, peer_url
@@ -71,15 +70,14 @@ def write_key(machine, tag):
 
 
 @pytest.mark.parametrize("tag", ["3.5.21-0", "3.6.4-0"])
-def test_a_backup_is_restored_as_the_manual_says(node, tag):
+def test_a_backup_is_restored_with_its_own_etcdutl(node, tag):
     with running(node, tag):
         write_key(node, tag)
         done = node.act("backup-etcd", "v1.34.1")
         node.must(f"{etcdctl()} put key later")
     assert done.code == 0, done.text
-    restore = next(block.text for block in recovery.blocks() if "snapshot restore" in block.text)
-    node.must(f"BACKUP=0123-v1.34.1; CLUSTER=m1={peer_url()}; cp {BACKUP}/etcd.db /root/etcd.db; set -e\n{restore}")
-    node.must("rm -r /var/lib/etcd1 && mv /var/lib/etcd /var/lib/etcd1")
+    restore = f"--data-dir /var/lib/etcd1 --name m1 --initial-cluster m1={peer_url()} --initial-advertise-peer-urls"
+    node.must(f"rm -r /var/lib/etcd1 && {BACKUP}/etcdutl snapshot restore {BACKUP}/etcd.db {restore} {peer_url()}")
     with member(node, f"etcd {' '.join(flags())}"):
         await_health(node)
         assert node.must(f"{etcdctl()} get key --print-value-only") == "value\n"

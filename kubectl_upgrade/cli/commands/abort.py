@@ -9,7 +9,7 @@ import typer
 
 from kubectl_upgrade.cli.completion import nodes, runs
 from kubectl_upgrade.cli.connecting.connection import Connection, connected, who
-from kubectl_upgrade.cli.plan_file import load_plan
+from kubectl_upgrade.cli.repair.unfinished import upgrade_or_repair
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.engine.run_state.api_reachable import require_api_soon
@@ -49,8 +49,13 @@ def abort(
     from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 
     del yes
-    plan = load_plan(file) if file is not None else None
+    plan, repair = upgrade_or_repair(file, connection)
     world = connection.world()
+    if repair is not None:
+        from kubectl_upgrade.cli.repair.apply import end_repair
+
+        end_repair(world, repair, wanted)
+        return
     apply_options = ApplyOptions(who=who(), watch=PlainProgress(world.clock, verbose=False), stop=Stop())
 
     async def work() -> None:

@@ -15,7 +15,7 @@ from kubectl_upgrade.cli.after_apply import Outcome, reporting
 from kubectl_upgrade.cli.completion import runs, stages, workers
 from kubectl_upgrade.cli.connecting.connection import Connection, connected, who
 from kubectl_upgrade.cli.flags.apply import ApplyFlags, workload_names
-from kubectl_upgrade.cli.plan_file import STDIN, PlanOrDirectory, is_wave, load_plan, name_of
+from kubectl_upgrade.cli.plan_file import STDIN, PlanOrDirectory, is_wave, load_any_plan, name_of
 from kubectl_upgrade.cli.terminal.findings import print_check_results
 from kubectl_upgrade.cli.terminal.output import ProgressFlag, ProgressForm, notify
 from kubectl_upgrade.cli.terminal.signals import ask, wait_for
@@ -141,13 +141,18 @@ def apply(
 
 
 def _apply_file(file: Path, connection: Connection, flags: ApplyFlags, outcome: Outcome) -> None:
+    from kubectl_upgrade.cli.repair.apply import check_flags, run_repair
     from kubectl_upgrade.cli.terminal.progress import JsonProgress
     from kubectl_upgrade.planfile.plan import digest
+    from kubectl_upgrade.repair.plan import RepairPlan
     from kubectl_upgrade.world import RealClock
 
-    plan = load_plan(file)
+    plan = load_any_plan(file)
     outcome.digest = digest(plan)
-    flags.check(plan)
+    if isinstance(plan, RepairPlan):
+        check_flags(plan, flags)
+    else:
+        flags.check(plan)
     if flags.pinned and flags.pinned != digest(plan):
         with JsonProgress(RealClock()).begin_and_end(plan) if flags.progress is ProgressForm.JSON else nullcontext():
             raise PlanError(
@@ -161,6 +166,9 @@ def _apply_file(file: Path, connection: Connection, flags: ApplyFlags, outcome: 
     if world.context:
         notify(f"using context {world.context}")
     try:
+        if isinstance(plan, RepairPlan):
+            outcome.summary += run_repair(world, plan, connection, flags)
+            return
         history = _run(world, plan, flags, backups)
     except UpgradeError as error:
         if file != STDIN and error.resumable:

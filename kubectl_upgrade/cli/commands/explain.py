@@ -42,6 +42,7 @@ def explain(
     from kubectl_upgrade.checks import CHECKS
     from kubectl_upgrade.planfile.plan import DRAIN
     from kubectl_upgrade.planner.stages import STAGES
+    from kubectl_upgrade.repair.steps import STEPS as REPAIR_STEPS
     from kubectl_upgrade.steps import STEPS
 
     known = (*CHECKS, *STEPS, *STAGES)
@@ -56,6 +57,8 @@ def explain(
         lines = _step(name, STEPS[name])
     elif name in STAGES:
         lines = _stage(name, STAGES[name])
+    elif name in REPAIR_STEPS and output is Output.TEXT:
+        lines = _repair_step(name, REPAIR_STEPS[name].title)
     elif name == DRAIN and output is Output.TEXT:
         lines = _drain_waiver()
     else:
@@ -110,6 +113,14 @@ def _check(check: Check) -> Iterator[str]:
         )
     yield from _pair("stops", _when(check))
     yield from _pair("waive", _waive(check))
+
+
+def _repair_step(name: str, title: str) -> Iterator[str]:
+    """The comment at the top of the step's script describes it."""
+    from kubectl_upgrade import node
+
+    comment = node.bundle()[f"actions/{name}.sh"].decode().partition("\n\n")[0].splitlines()[1:]
+    yield from _head(name, "step of a repair", title, " ".join(line.lstrip("#") for line in comment))
 
 
 def _drain_waiver() -> Iterator[str]:

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import sys
 from pathlib import Path
-from shlex import quote
 from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
@@ -27,7 +25,8 @@ from kubectl_upgrade.cli.flags.planning import (
     requested_version,
     waivers_of,
 )
-from kubectl_upgrade.cli.plan_file import STDIN, replace_file, require_directory
+from kubectl_upgrade.cli.flags.repair import RepairFlags
+from kubectl_upgrade.cli.plan_file import output_file, print_next_commands, write_text
 from kubectl_upgrade.cli.terminal.findings import print_check_results
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.signals import wait_for
@@ -51,8 +50,11 @@ Surge: TypeAlias = Annotated[
 
 @connected
 @grouped("workers", WorkerFlags)
+@grouped("repairs", RepairFlags)
 def plan(
     *,
+    invocation: typer.Context,
+    repairs: RepairFlags,
     connection: Connection,
     workers: WorkerFlags,
     version: ToVersion = "",
@@ -164,6 +166,13 @@ def plan(
       kubectl upgrade-cp plan -o p.yaml \\
         --waive 'cgroup-v1=migration is planned@until=YYYY-MM-DD'
     """  # noqa: D301 - click needs the character \b
+    repairs.check(invocation, vars(connection))
+    if repairs.repair:
+        from kubectl_upgrade.cli.repair.plan import choices_of, plan_repair
+
+        choices = choices_of(repairs, workers.exclude or (), waive or [], waive_until, trial=not no_trial)
+        plan_repair(connection, repairs, choices, output_file(output))
+        return
     requested = requested_version(to, version)
     renews = reconfigure or renew_certificates
     if renews and (to or version):
@@ -193,10 +202,7 @@ def plan(
     )
     if options.same_version and (via or two_step):
         raise UsageError("--via and --two-step need a target version", fix="add --to VERSION")
-    if output == STDIN:  # `-` is stdout here
-        output = None
-    if output is not None:
-        require_directory(output)
+    output = output_file(output)
     world = connection.world()
     checked = wait_for(world, checked_upgrade(world, requested, options, probe_workers))
     from kubectl_upgrade.checks import blockers
@@ -242,20 +248,9 @@ def write_plan(made: Plan, file: Path | None = None, command: str = "plan", *, b
 
     text = write(made)
     blockers = blockers or int(_is_refused(made, text))
-    if file is None:
-        sys.stdout.write(text)
-        sys.stdout.flush()
-    else:
-        replace_file(file, text)
+    write_text(text, file)
     print_plan(made)
-    if file is not None:
-        notify(f"review it: kubectl upgrade-cp show {quote(str(file))}")
-        if not blockers:
-            notify(f"run it:    kubectl upgrade-cp apply {quote(str(file))}")
-    elif sys.stdout.isatty():
-        notify(f"to keep the plan, write it to a file: kubectl upgrade-cp {command} ... -o p.yaml")
-    elif not blockers:
-        notify("review the file, then: kubectl upgrade-cp apply FILE")
+    print_next_commands(file, command, blocked=bool(blockers))
     return blockers
 
 

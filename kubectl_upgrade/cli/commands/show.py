@@ -67,10 +67,12 @@ def show(
     For a directory, the first screen has each warning once, with its clusters. Plans that differ only in names are then
     reviewed as one group, and one digest covers all plans.
     """
-    from kubectl_upgrade.planfile.read import load_checked
     from kubectl_upgrade.planfile.targets import node_targets
+    from kubectl_upgrade.repair.plan import RepairPlan
+    from kubectl_upgrade.repair.plan_file import load_any
     from kubectl_upgrade.report.as_json import review_data
     from kubectl_upgrade.report.as_markdown import review_markdown
+    from kubectl_upgrade.report.repair_review import repair_review, repair_stages
     from kubectl_upgrade.report.review import review
     from kubectl_upgrade.report.stage_details import stages
 
@@ -82,17 +84,21 @@ def show(
         _show_wave(file, output, hooks, max_bytes, text=text)
         return
     data = plan_bytes(file)
-    plan = load_checked(data, name_of(file))
-    if node and node not in {target.name for target in node_targets(plan)}:
+    plan = load_any(data, name_of(file))
+    if isinstance(plan, RepairPlan):
+        names, screen, details = set(plan.nodes), repair_review(plan), list(repair_stages(plan, node))
+    else:
+        names, screen, details = {one.name for one in node_targets(plan)}, review(plan, data), list(stages(plan, node))
+    if node and node not in names:
         raise UsageError(f"--node: the plan has no node {node}", fix="`show` without --node lists all nodes")
-    screen, details = review(plan, data), list(stages(plan, node))
     if output is Output.MARKDOWN:
         typer.echo(review_markdown(screen, details, file.name, max_bytes), nl=False)
     elif output is not Output.TEXT:
         typer.echo(as_text(review_data(plan, screen, details), output.value), nl=False)
     else:
+        own_hooks = () if isinstance(plan, RepairPlan) else _hooks(plan, hooks, text=text)
         # a single write, because a plan for 5,000 workers has many lines
-        typer.echo("\n".join([review_text(screen, details, scripts=text), *_hooks(plan, hooks, text=text)]))
+        typer.echo("\n".join([review_text(screen, details, scripts=text), *own_hooks]))
     if text:
         _bundle(details)
 
@@ -183,6 +189,8 @@ def _bundle(details: list[StageReview]) -> None:
 
     steps = (step for stage in details for doing, _ in stage.parts for step in doing if step.action)
     actions = dict.fromkeys(f"actions/{step.action.split()[0]}.sh" for step in steps)
+    if "actions/renew-kubelet-certificate.sh" in actions:  # its other half runs on a control plane
+        actions["actions/issue-kubelet-certificates.sh"] = None
     shared = [path for path in node.bundle() if not path.startswith("actions/")]
     for path in [*actions, *shared]:
         typer.echo(f"\n===== {path} =====\n{node.bundle()[path].decode()}")

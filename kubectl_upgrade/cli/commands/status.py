@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from kubectl_upgrade.cli.connecting.connection import Connection, connected
-from kubectl_upgrade.cli.plan_file import is_wave, load_plan
+from kubectl_upgrade.cli.plan_file import is_wave
+from kubectl_upgrade.cli.repair.unfinished import upgrade_or_repair
 from kubectl_upgrade.cli.terminal.output import Output, as_text, for_display
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.engine.run_state.api_reachable import require_api_or_run
@@ -20,6 +21,7 @@ from kubectl_upgrade.engine.run_state.api_reachable import require_api_or_run
 if TYPE_CHECKING:
     from kubectl_upgrade.engine.status import FirstStep, NodeStatus, Status
     from kubectl_upgrade.planfile.plan import Plan
+    from kubectl_upgrade.repair.plan import RepairPlan
     from kubectl_upgrade.world import World
 
 _POLL_SECONDS = 5.0
@@ -51,19 +53,22 @@ def status(
 
         wave_status(file, connection, output, watch=watch)
         return
-    plan = load_plan(file) if file is not None else None
+    plan, repair = upgrade_or_repair(file, connection)
     world = connection.world()
-    wait_for(world, _show(world, plan, output, watch=watch))
+    wait_for(world, _show(world, plan, repair, output, watch=watch))
 
 
-async def _show(world: World, plan: Plan | None, output: Output, *, watch: bool) -> None:
-    if plan is None:
+async def _show(world: World, plan: Plan | None, repair: RepairPlan | None, output: Output, *, watch: bool) -> None:
+    if plan is None and repair is None:
         await require_api_or_run(world)
-    from kubectl_upgrade.engine.status import status_of
+    from kubectl_upgrade.engine.status import status_from_fences, status_of
 
     shown = ""
     while True:
-        found = await status_of(world, plan)
+        if repair is None:
+            found = await status_of(world, plan)
+        else:
+            found = await status_from_fences(world, [node.machine for node in repair.nodes.values()])
         text = _printed(found, output)
         if text != shown:
             separator = "\n" if shown and output is Output.TEXT else ""

@@ -16,6 +16,7 @@ from kubectl_upgrade.model.text import escape_for_terminal, several, some_of
 if TYPE_CHECKING:
     from kubectl_upgrade.cli.waves.directory import Member
     from kubectl_upgrade.planfile.plan import Plan
+    from kubectl_upgrade.repair.plan import RepairPlan
     from kubectl_upgrade.world import Json
 
 _PLAN_AGAIN = "fix the cause and plan again, or waive the check with `plan --waive`"
@@ -97,10 +98,10 @@ def _strict_errors(results: list[Json]) -> list[PlanError]:
 
 def _file(file: Path, allowed: frozenset[str]) -> tuple[Json, list[str]]:
     """The result as data and as lines of text."""
-    from kubectl_upgrade.planfile import schema
+    from kubectl_upgrade.repair.schema import validate_any
 
     data = plan_bytes(file)
-    plan = schema.validate(data, name_of(file))
+    plan = validate_any(data, name_of(file))
     result = _result(name_of(file), plan, data, allowed)
     return result, [f"{name_of(file)}: valid, {_versions(plan)}", f"digest {result['digest']}", *result["notes"]]
 
@@ -122,11 +123,16 @@ def _directory(directory: Path, allowed: frozenset[str]) -> tuple[Json, list[str
     return result, [*lines, f"{directory}: {several(len(plans), 'valid plan')}", f"digest {wave.digest}"]
 
 
-def _result(name: str, plan: Plan, data: bytes, allowed: frozenset[str]) -> Json:
+def _result(name: str, plan: Plan | RepairPlan, data: bytes, allowed: frozenset[str]) -> Json:
     from kubectl_upgrade.planfile.plan import digest
+    from kubectl_upgrade.repair.plan import RepairPlan
     from kubectl_upgrade.report.plan_warnings import warnings_of
+    from kubectl_upgrade.report.repair_review import repair_review
 
-    warnings = warnings_of(plan, data, datetime.now(UTC).date())
+    now = datetime.now(UTC)
+    warnings = (
+        repair_review(plan, now).warnings if isinstance(plan, RepairPlan) else warnings_of(plan, data, now.date())
+    )
     return {
         "file": name,
         "valid": True,
@@ -141,5 +147,5 @@ def _result(name: str, plan: Plan, data: bytes, allowed: frozenset[str]) -> Json
     }
 
 
-def _versions(plan: Plan) -> str:
+def _versions(plan: Plan | RepairPlan) -> str:
     return " -> ".join(map(str, plan.version_path))

@@ -107,14 +107,21 @@ _UNTIL = "@until="
 _FORCED = "no-upgrade-in-process"
 
 
-def waivers_of(words: list[str] | None, until: str, *, force: bool) -> tuple[Waiver, ...]:
-    """One waiver for each check. Raises UsageError for waivers that a plan cannot contain."""
+def waivers_of(words: list[str] | None, until: str, *, force: bool, only: str = "") -> tuple[Waiver, ...]:
+    """One waiver for each check. Raises UsageError for waivers that a plan cannot contain.
+
+    `only`: the one check that this kind of plan can waive.
+    """
     default = _day("--waive-until", until) if until else ""
     reasons = {_FORCED: "planned with --force"} if force else {}
     days = dict.fromkeys(reasons, default)
     for word in words or []:
         name, _, rest = word.partition("=")
         reason, sign, day = rest.rpartition(_UNTIL) if _UNTIL in rest else (rest, "", "")
+        if not only:
+            _require_waivable(name)
+        elif name != only:
+            raise UsageError(f"--waive: this plan cannot waive {name!r}", fix=f"only {only} can be waived")
         reasons[name] = _reason(word, name, reason)
         days[name] = _day(f"--waive {word!r}", day) if sign else default
     endless = [name for name, day in days.items() if not day]
@@ -130,7 +137,7 @@ def waivers_of(words: list[str] | None, until: str, *, force: bool) -> tuple[Wai
     return tuple(Waiver(check=name, reason=reason, until=days[name]) for name, reason in reasons.items())
 
 
-def _reason(word: str, name: str, reason: str) -> str:
+def _require_waivable(name: str) -> None:
     from kubectl_upgrade.checks import CHECKS
     from kubectl_upgrade.planfile.plan import DRAIN, DRAIN_WAIVER
 
@@ -146,6 +153,9 @@ def _reason(word: str, name: str, reason: str) -> str:
         why = f"there is no check {name!r}" if check is None else f"the check {name} cannot be waived"
         fix = f"did you mean {close[0]}?" if close else f"these checks can be waived: {', '.join(names)}"
         raise UsageError(f"--waive: {why}", fix=fix)
+
+
+def _reason(word: str, name: str, reason: str) -> str:
     if not reason.strip():
         raise UsageError(f"--waive {word!r} needs a reason", fix=f"--waive '{name}=REASON@until=YYYY-MM-DD'")
     if visible(reason) != reason:
@@ -256,7 +266,8 @@ class WorkerFlags:
             "--exclude",
             metavar="NODE|LABELS",
             autocompletion=nodes,
-            help="Do not upgrade these workers: a node name or a label selector; repeatable.",
+            help="Do not upgrade these workers: a node name or a label selector; repeatable. With --repair: a control "
+            "plane that is gone.",
             rich_help_panel=topics.WORKERS,
         ),
     ] = None

@@ -28,6 +28,7 @@ from kubectl_upgrade.model.text import duration, redacted, some_of
 if TYPE_CHECKING:
     from kubectl_upgrade.engine.run_state.events import Event, Watch
     from kubectl_upgrade.planfile.plan import Plan
+    from kubectl_upgrade.repair.plan import RepairPlan
     from kubectl_upgrade.world import Clock
 
 # a wait is printed after this time, and then repeated at this interval
@@ -142,7 +143,7 @@ class JsonProgress:
         self.write(_kebab(type(event).__name__), **place, **fields)
 
     @contextmanager
-    def begin_and_end(self, plan: Plan, *, rehearsal: bool = False) -> Iterator[None]:
+    def begin_and_end(self, plan: Plan | RepairPlan, *, rehearsal: bool = False) -> Iterator[None]:
         """Print `begins` as the first event and `ends` as the last one, whatever happens in between."""
         from kubectl_upgrade.planfile.plan import digest
 

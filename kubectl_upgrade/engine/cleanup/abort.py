@@ -30,7 +30,7 @@ from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import retry_api, run_limited
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Run, open_run, take_lock
 from kubectl_upgrade.model.errors import AccessError, StepError, StoppedError, UsageError
-from kubectl_upgrade.model.names import NAMESPACE
+from kubectl_upgrade.model.names import NAMESPACE, PLAN_REPAIR
 from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.read import load_unchecked
@@ -109,7 +109,8 @@ async def _end_foreign_run(
     found = await find_run(world, plan, wanted, without)
     if found.offline:
         raise AccessError(
-            "the API server is unavailable, but abort has to uncordon nodes", fix="repair it, then run abort again"
+            "the API server is unavailable, but abort has to uncordon nodes",
+            fix=f"repair it with `{PLAN_REPAIR}`, then run abort again",
         )
     await retry_api(world.clock, lambda: require_permissions(world.cluster, plan, ending=True))
     journal = await world.state.adopt(plan.cluster.uid, found.run, digest(plan))

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from kubectl_upgrade.engine.run_state.retry import retry_api, unanswered
 from kubectl_upgrade.model.errors import AccessError, ApiError
-from kubectl_upgrade.model.names import NAMESPACE
+from kubectl_upgrade.model.names import NAMESPACE, PLAN_REPAIR
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.world import World
 
@@ -43,5 +43,6 @@ def unknown_nodes(api: str, runs: int) -> AccessError:
     """The error for `status` without API or plan. `api` is why the API is down, `runs` the local unfinished runs."""
     return AccessError(
         f"{api}; this machine has {several(runs, 'unfinished run') if runs else 'no unfinished runs'}",
-        fix="pass the run's plan, so that its nodes can be queried directly: kubectl upgrade-cp status PLAN",
+        fix="pass the run's plan, so that its nodes can be queried directly: kubectl upgrade-cp status PLAN; "
+        f"if the control plane is down: {PLAN_REPAIR}",
     )

@@ -1,0 +1,58 @@
+"""The flags of `plan --repair`."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import dataclass
+from typing import Annotated
+
+import typer
+
+from kubectl_upgrade.cli import topics
+from kubectl_upgrade.model.errors import UsageError
+
+# the other parameters of `plan` that a repair uses
+_SHARED = frozenset({"repair", "restore", "host", "output", "exclude", "waive", "waive_until", "no_trial"})
+
+
+@dataclass(frozen=True, kw_only=True)
+class RepairFlags:
+    """The annotation of a field defines its flag."""
+
+    repair: Annotated[
+        bool,
+        typer.Option(
+            "--repair",
+            help="Diagnose the control plane over ssh, and plan its repair. Needs no API.",
+            rich_help_panel=topics.REPAIR,
+        ),
+    ] = False
+    host: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--host", metavar="ADDRESS", help="A node to start from; repeatable.", rich_help_panel=topics.REPAIR
+        ),
+    ] = None
+    restore: Annotated[
+        str | None,
+        typer.Option(
+            "--restore",
+            metavar="BACKUP|PATH",
+            help="Go back to this backup, or to a snapshot on a control plane.",
+            rich_help_panel=topics.REPAIR,
+        ),
+    ] = None
+
+    def check(self, context: typer.Context, connection: Collection[str]) -> None:
+        """Raise UsageError for a flag that would have no effect. `connection`: the names of the connection's flags."""
+        if not self.repair:
+            if self.host or self.restore is not None:
+                raise UsageError("--host and --restore apply only to a repair", fix="add --repair")
+            return
+        for parameter in context.command.params:
+            source = context.get_parameter_source(parameter.name or "")
+            if parameter.name not in {*_SHARED, *connection} and source and source.name == "COMMANDLINE":
+                raise UsageError(
+                    f"{parameter.opts[0]} cannot be combined with --repair",
+                    fix="repair the cluster first, then create another plan",
+                )

@@ -1,0 +1,1 @@
+"""What `plan`, `apply`, `status` and `abort` do for a repair."""

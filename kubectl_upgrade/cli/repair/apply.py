@@ -1,0 +1,83 @@
+"""`apply` and `abort` of a repair plan."""
+
+from __future__ import annotations
+
+from contextlib import nullcontext
+
+from kubectl_upgrade.cli.connecting.connection import Connection, who
+from kubectl_upgrade.cli.flags.apply import ApplyFlags
+from kubectl_upgrade.cli.repair.leads import from_kubeconfig
+from kubectl_upgrade.cli.repair.plan import print_findings, print_repair
+from kubectl_upgrade.cli.terminal.output import ProgressForm, notify
+from kubectl_upgrade.cli.terminal.progress import JsonProgress, PlainProgress
+from kubectl_upgrade.cli.terminal.signals import ask, wait_for
+from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Stop
+from kubectl_upgrade.model.errors import PreflightError, StoppedError, UpgradeError, UsageError
+from kubectl_upgrade.model.names import PLAN_REPAIR
+from kubectl_upgrade.model.text import duration
+from kubectl_upgrade.repair.apply import abort_repair, apply_repair
+from kubectl_upgrade.repair.diagnosis import Choices, diagnose
+from kubectl_upgrade.repair.discovery import Leads, discover
+from kubectl_upgrade.repair.drift import leads_of
+from kubectl_upgrade.repair.plan import HOP, RepairPlan
+from kubectl_upgrade.repair.summary import next_steps, repairs
+from kubectl_upgrade.world import World
+
+
+def check_flags(plan: RepairPlan, flags: ApplyFlags) -> None:
+    """Raise UsageError for a flag that does not fit a repair."""
+    if flags.campaign or flags.only or flags.ignored or flags.backup_to:
+        raise UsageError(
+            "--campaign, --only, --ignore-workload and --backup-to do not apply to a repair", fix="leave them out"
+        )
+    stages = [stage.stage for stage in plan.stages]
+    if flags.pause_after and flags.pause_after.removeprefix(f"{HOP}/") not in stages:
+        raise UsageError(f"the plan has no stage {flags.pause_after}", fix=f"its stages: {', '.join(stages)}")
+
+
+def run_repair(world: World, plan: RepairPlan, connection: Connection, flags: ApplyFlags) -> list[str]:
+    """Apply the plan with progress output. Prints the summary, and returns its lines."""
+    events = JsonProgress(world.clock, world.context) if flags.progress is ProgressForm.JSON else None
+    watch = events or PlainProgress(world.clock, verbose=flags.verbose)
+    options = ApplyOptions(who=who(), watch=watch, stop=Stop(), limits=Limits(pause_after=flags.pause_after))
+    with events.begin_and_end(plan) if events else nullcontext():
+        leads = leads_of(plan, from_kubeconfig(connection))
+        summary = wait_for(world, _perform(world, plan, leads, options, flags), options.stop)
+    for line in summary:
+        notify(line)
+    return summary
+
+
+async def _perform(world: World, plan: RepairPlan, leads: Leads, options: ApplyOptions, flags: ApplyFlags) -> list[str]:
+    if plan.blockers:
+        print_findings(plan.blockers)
+        raise PreflightError("the plan has blockers", f"fix them, then plan again: {PLAN_REPAIR}", resumable=False)
+    if not plan.stages:
+        return ["nothing to do: the control plane needed no repair when the plan was made"]
+    print_repair(plan)
+    if flags.confirm and await ask("Type `yes` to continue: ") != "yes":
+        raise StoppedError("not confirmed; nothing was changed", resumable=False)
+    began = world.clock.monotonic()
+    await apply_repair(world, plan, leads, options, take_over=flags.take_over)
+    done = f"Repaired {plan.cluster.name} in {duration(world.clock.monotonic() - began)}: {'; '.join(repairs(plan))}."
+    notify("all steps are done; inspecting the cluster again")
+    return [done, *next_steps(plan), await _what_remains(world, leads)]
+
+
+async def _what_remains(world: World, leads: Leads) -> str:
+    """Some faults, such as those of workers, can only be seen once the API works."""
+    try:
+        now = diagnose(await discover(world, leads), leads, Choices())
+    except UpgradeError as error:
+        return f"The cluster could not be inspected again: {error.message}. Try: {PLAN_REPAIR}"
+    print_findings(now.diagnosis)
+    if now.stages or now.blockers:
+        return f"The cluster has further faults (see above). Plan again now: {PLAN_REPAIR}"
+    return "The control plane needs no further repair."
+
+
+def end_repair(world: World, plan: RepairPlan, wanted: str) -> None:
+    """Abort this machine's repair, or the run `wanted`."""
+    options = ApplyOptions(who=who(), watch=PlainProgress(world.clock, verbose=False), stop=Stop(command="abort"))
+    wait_for(world, abort_repair(world, plan, options, wanted))
+    notify(f"the repair has ended. Control planes that it has stopped stay stopped until the next one: {PLAN_REPAIR}")

@@ -1,0 +1,93 @@
+"""`plan --repair`."""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from kubectl_upgrade.cli.connecting.connection import Connection
+from kubectl_upgrade.cli.flags.planning import waivers_of
+from kubectl_upgrade.cli.flags.repair import RepairFlags
+from kubectl_upgrade.cli.plan_file import print_next_commands, write_text
+from kubectl_upgrade.cli.repair.leads import from_kubeconfig, with_last_run
+from kubectl_upgrade.cli.terminal.findings import finding_lines
+from kubectl_upgrade.cli.terminal.output import notify
+from kubectl_upgrade.cli.terminal.signals import wait_for
+from kubectl_upgrade.model.errors import PreflightError, UsageError
+from kubectl_upgrade.model.text import several, some_of
+from kubectl_upgrade.planfile.plan import PreflightEntry
+from kubectl_upgrade.repair.diagnosis import Choices, diagnose
+from kubectl_upgrade.repair.discovery import discover
+from kubectl_upgrade.repair.plan import GONE, SNAPSHOT, GoneWaiver, RepairPlan
+from kubectl_upgrade.repair.plan_file import write_repair
+from kubectl_upgrade.report.repair_review import grouped_findings, repair_review
+
+
+def choices_of(flags: RepairFlags, exclude: Sequence[str], waive: list[str], until: str, *, trial: bool) -> Choices:
+    """Raises UsageError for a value that a repair plan cannot contain."""
+    if flags.restore is not None and not re.fullmatch(SNAPSHOT, flags.restore):
+        raise UsageError(
+            f"--restore {flags.restore!r} is neither the name of a backup nor a plain absolute path",
+            fix="give a name from /var/backups/upgrade-cp, such as 1a2b3c4d-v1.37.3; or copy your snapshot to a "
+            "control plane node and give its path there, such as /root/etcd.db",
+        )
+    waivers = waivers_of(waive, until, force=False, only=GONE)
+    return Choices(
+        restore=re.sub("/+", "/", flags.restore or ""),
+        excluded=frozenset(_split(exclude)),
+        waivers=tuple(GoneWaiver(check=GONE, reason=one.reason, until=one.until) for one in waivers),
+        trial=trial,
+    )
+
+
+def _split(values: Sequence[str]) -> tuple[str, ...]:
+    return tuple(word.strip() for value in values for word in value.split(","))
+
+
+def plan_repair(connection: Connection, flags: RepairFlags, choices: Choices, file: Path | None) -> None:
+    """Diagnose the cluster, and write the plan to the file or to stdout."""
+    hosts = _split(flags.host or ())
+    for host in hosts:
+        if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9.-]*|[0-9a-f]*:[0-9a-f]*:[0-9a-f:]*", host):
+            raise UsageError(
+                f"--host {host!r} is not an address or a host name",
+                fix="give the user with --ssh-user, and a port in your ssh configuration",
+            )
+    world = connection.world()
+    leads = replace(with_last_run(from_kubeconfig(connection)), hosts=hosts)
+    notify(f"inspecting the nodes of {leads.name} over ssh")
+    survey = wait_for(world, discover(world, leads, choices.restore))
+    plan = diagnose(survey, leads, choices)
+    notify(f"found {some_of([node.name for node in plan.control_planes])} and {several(len(survey.workers), 'worker')}")
+    print_findings(plan.diagnosis)
+    write_text(write_repair(plan), file)
+    if plan.blockers:
+        raise PreflightError(
+            f"{several(len(plan.blockers), 'blocker')} (see above), so the plan has no steps",
+            fix="do what each one says, then plan again",
+        )
+    if plan.stages:
+        print_repair(plan)
+        print_next_commands(file, "plan --repair", blocked=False)
+    else:
+        notify(
+            "nothing to repair. If kubectl still fails, check your network, or copy a new kubeconfig from "
+            f"/etc/kubernetes/admin.conf on {plan.control_planes[0].name}"
+        )
+
+
+def print_findings(entries: Sequence[PreflightEntry]) -> None:
+    """Print a diagnosis like the findings of checks."""
+    for line in finding_lines(grouped_findings(entries), "", sys.stderr, worst_last=sys.stderr.isatty()):
+        print(line, file=sys.stderr)
+
+
+def print_repair(plan: RepairPlan) -> None:
+    """Print what the plan does and what it loses."""
+    review = repair_review(plan)
+    notify(f"{review.title}: {review.summary['Repair']}\ndigest {review.digest}")
+    for warning in review.warnings:
+        notify(f"warning: {warning}")

@@ -1,0 +1,31 @@
+"""Finds the plan that `status` and `abort` are about. This imports the repair's code only if there is a repair."""
+
+from __future__ import annotations
+
+import asyncio
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from kubectl_upgrade.cli.connecting.connection import Connection
+from kubectl_upgrade.cli.plan_file import load_any_plan
+from kubectl_upgrade.model.names import REPAIR_RUN_SUFFIX
+
+if TYPE_CHECKING:
+    from kubectl_upgrade.planfile.plan import Plan
+    from kubectl_upgrade.repair.plan import RepairPlan
+
+
+def upgrade_or_repair(file: Path | None, connection: Connection) -> tuple[Plan | None, RepairPlan | None]:
+    """The plan in the file. Without a file, this machine's unfinished repair, which has suspended any other run."""
+    from kubectl_upgrade.world.state import DirectoryState, default_root
+
+    if file is not None:
+        from kubectl_upgrade.repair.plan import RepairPlan
+
+        plan = load_any_plan(file)
+        return (None, plan) if isinstance(plan, RepairPlan) else (plan, None)
+    if not any(one.run.endswith(REPAIR_RUN_SUFFIX) for one in asyncio.run(DirectoryState(default_root()).unfinished())):
+        return None, None
+    from kubectl_upgrade.cli.repair.leads import unfinished_plan
+
+    return None, unfinished_plan(connection)

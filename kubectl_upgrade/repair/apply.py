@@ -1,0 +1,157 @@
+"""Starts, resumes, takes over and aborts a repair."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from hashlib import sha256
+
+from kubectl_upgrade.engine.run_state.history import History
+from kubectl_upgrade.engine.run_state.retry import run_limited
+from kubectl_upgrade.engine.run_state.run import ApplyOptions
+from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.model.errors import PlanError, StoppedError, UpgradeError, UsageError
+from kubectl_upgrade.model.names import PLAN_REPAIR, REPAIR_RUN_SUFFIX
+from kubectl_upgrade.model.records import RunRecord
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.planfile.plan import digest
+from kubectl_upgrade.planfile.read import document_of
+from kubectl_upgrade.repair.discovery import Leads
+from kubectl_upgrade.repair.drift import leads_of, require_same_diagnosis
+from kubectl_upgrade.repair.plan import RepairPlan
+from kubectl_upgrade.repair.plan_file import repair_plan, write_repair
+from kubectl_upgrade.repair.run import RepairRun
+from kubectl_upgrade.repair.stages import Stages
+from kubectl_upgrade.world import World
+
+
+async def apply_repair(
+    world: World, plan: RepairPlan, leads: Leads, options: ApplyOptions, *, take_over: str = ""
+) -> None:
+    """Run what is left of the plan. After an error, the fences stay only if the cluster has been changed."""
+    leads = leads_of(plan, leads)
+    options.stop.begun = True
+    run = await (_take_over(world, plan, options, take_over) if take_over else _resume(world, plan, options))
+    if run is None or digest(run.plan) != digest(plan):
+        unfinished = run
+        try:
+            await require_same_diagnosis(world, plan, leads)
+            if unfinished:
+                unfinished.note(f"ending the unfinished repair {unfinished.fence.run[:8]}, which has another plan")
+                await unfinished.end(unfinished.history.ending or "aborted")
+        finally:
+            if unfinished:
+                await unfinished.history.journal.close()
+        start = sha256(f"{options.who} {world.clock.now()}".encode()).hexdigest()[:8]
+        await _in_journal(await _open(world, plan, options, start + _run_suffix(plan)), _execute)
+    else:
+        await _in_journal(run, lambda resumed: _continue(resumed, leads))
+
+
+async def abort_repair(world: World, plan: RepairPlan, options: ApplyOptions, wanted: str = "") -> None:
+    """Remove a repair's fences. Control planes that it has stopped stay stopped, because only a repair can start them
+    safely. `wanted`: a run that another machine has started.
+    """
+    run = await (_take_over(world, plan, options, wanted) if wanted else _resume(world, plan, options))
+    if run is None:
+        raise UsageError(
+            "this machine has no unfinished repair of this cluster",
+            fix="`kubectl upgrade-cp status PLAN` shows whether another machine has started one",
+        )
+    await _in_journal(run, lambda ending: ending.end(ending.history.ending or "aborted"))
+
+
+def stored_plan(text: str) -> RepairPlan:
+    """The plan in a repair's journal."""
+    return repair_plan(document_of(text.encode(), "the run's plan"), "the run's plan", checked=False)
+
+
+def _run_suffix(plan: RepairPlan) -> str:
+    """The run's ID contains the plan's digest, so that a fence alone shows which plan is running."""
+    return digest(plan)[-12:] + REPAIR_RUN_SUFFIX
+
+
+async def _open(world: World, plan: RepairPlan, options: ApplyOptions, run_id: str) -> RepairRun:
+    journal = await world.state.adopt(plan.cluster.uid, run_id, digest(plan))
+    return RepairRun(world, plan, await History.load(journal, world.clock), options)
+
+
+async def _resume(world: World, plan: RepairPlan, options: ApplyOptions) -> RepairRun | None:
+    """Open this machine's unfinished repair of the cluster, with the plan that it was started with."""
+    journal = await world.state.resume(plan.cluster.uid)
+    if journal is None:
+        return None
+    history = await History.load(journal, world.clock)
+    if journal.digest != digest(plan) and not history.plan:  # it was killed before it had fenced a node
+        await journal.close()
+        return None
+    return RepairRun(world, plan if journal.digest == digest(plan) else stored_plan(history.plan), history, options)
+
+
+async def _take_over(world: World, plan: RepairPlan, options: ApplyOptions, wanted: str) -> RepairRun:
+    hosts = await probe_hosts(world.nodes, [node.machine for node in plan.nodes.values()], ["run"])
+    records = [host.run for host in hosts.values() if not isinstance(host, Unknown) and isinstance(host.run, RunRecord)]
+    fences = [one for one in records if one.run.startswith(wanted) and one.run.endswith(REPAIR_RUN_SUFFIX)]
+    if len({fence.run for fence in fences}) != 1:
+        raise UsageError(
+            f"the reachable nodes are not held by a repair {wanted}", fix="see `kubectl upgrade-cp status PLAN`"
+        )
+    if options.stop.command == "apply" and not fences[0].run.endswith(_run_suffix(plan)):
+        raise PlanError(
+            f"the repair {wanted} was started with another plan",
+            fix=f"pass that plan, or end the repair first: kubectl upgrade-cp abort --run {wanted} PLAN",
+        )
+    run = await _open(world, plan, options, fences[0].run)
+    await run.history.record("takes-over", str(1 + max(run.history.epoch, *(fence.epoch for fence in fences))))
+    return run
+
+
+async def _in_journal(run: RepairRun, work: Callable[[RepairRun], Awaitable[None]]) -> None:
+    history, cluster = run.history, run.plan.cluster
+    try:
+        await history.record("apply-begins", run.options.who)
+        if not history.digest:
+            about = {"cluster": cluster.name, "to": str(cluster.version)}
+            await history.record("run-begins", digest(run.plan), plan=write_repair(run.plan), **about)
+        await work(run)
+    except UpgradeError as error:
+        with suppress(UpgradeError):  # the first error matters more
+            how = "stopped" if isinstance(error, StoppedError) else "failed"
+            await history.record("apply-ends", how, message=str(error), fix=error.fix)
+        raise
+    finally:
+        await history.journal.close()
+
+
+async def _continue(run: RepairRun, leads: Leads) -> None:
+    run.note(f"continuing the repair {run.fence.run[:8]}")
+    if not (ending := run.history.ending):
+        await run_limited(run.read, run.plan.control_planes)
+        # All control planes are fenced before the first step. One that is not has lost its records, so steps that it
+        # has done would run again.
+        if not run.has_changed() or all(record.run == run.fence.run for record in run.records.values()):
+            await _execute(run, leads)
+            return
+    await run.end(ending or "aborted")
+    if ending != "done":
+        fix = f"to see whether anything still needs a repair: {PLAN_REPAIR}"
+        raise StoppedError("this repair was already ending, and has now ended", fix, resumable=False)
+
+
+async def _execute(run: RepairRun, leads: Leads | None = None) -> None:
+    """`leads`: the diagnosis has not been repeated yet."""
+    nodes = run.plan.control_planes
+    try:
+        await run_limited(run.upload, nodes)
+        for node in nodes:  # in a fixed order, so that one of two clients gets them all
+            await run.raise_fence(node)
+        await run_limited(run.await_idle, nodes)
+        if leads and not run.has_changed():
+            await require_same_diagnosis(run.world, run.plan, leads)
+        await Stages(run).run_all()
+    except UpgradeError:
+        if not run.changed and not run.has_changed():
+            with suppress(UpgradeError):
+                await run.end("")
+        raise
+    await run.end("done")

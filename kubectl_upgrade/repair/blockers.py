@@ -1,0 +1,112 @@
+"""Faults that no plan can repair. Each finding says what the operator has to do."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from fnmatch import fnmatch
+
+from kubectl_upgrade.checks import Result
+from kubectl_upgrade.model.text import duration, some_of
+from kubectl_upgrade.planfile.plan import PreflightEntry
+from kubectl_upgrade.repair.discovery import Leads, Survey
+from kubectl_upgrade.repair.findings import finding, timestamp
+from kubectl_upgrade.repair.node_state import NodeState
+from kubectl_upgrade.repair.plan import EtcdRepair
+
+_MIB = 1 << 20
+# etcd cannot start without space for its next log file, which has 64 MB
+_FULL = 128 * _MIB
+# kubeadm backdates a new certificate by this much
+MAX_CLOCK_OFFSET = 300
+
+
+def wrong_cluster(survey: Survey, leads: Leads) -> Iterator[PreflightEntry]:
+    """The CA alone is no proof where several clusters share one."""
+    nodes, fix = survey.control_planes, "name a control plane of this cluster with --host ADDRESS"
+    found = some_of([node.name for node in nodes])
+    if len({node.services.service_account_key for node in nodes}) > 1:
+        message = f"{found} have different service account keys, so they are not one cluster"
+        yield finding("blocker", "cluster-identity", "", message, fix)
+    names = [name for node in nodes for one in node.certificates.certificates for name in one.names]
+    if leads.server_name and names and not any(fnmatch(leads.server_name, name.lower()) for name in names):
+        message = f"the API servers on {found} have the kubeconfig's CA, but no certificate for {leads.server_name}"
+        yield finding("blocker", "cluster-identity", "", message, f"{fix}, or correct the server in the kubeconfig")
+
+
+def wrong_clock(node: NodeState, result: Result) -> Iterator[PreflightEntry]:
+    """A wrong clock makes valid certificates look expired."""
+    if abs(node.clock_offset) > MAX_CLOCK_OFFSET:
+        direction = "ahead of" if node.clock_offset > 0 else "behind"
+        message = f"its clock is {duration(abs(node.clock_offset))} {direction} this machine's"
+        yield finding(result, "node-clock", node.name, message, "correct the wrong clock: timedatectl set-ntp true")
+
+
+def broken_machine(node: NodeState) -> Iterator[PreflightEntry]:
+    """What keeps a control plane from running, whatever its certificates and data."""
+    name, services = node.name, node.services
+    yield from wrong_clock(node, "blocker")
+    if full := [directory for free, directory in services.free.values() if free < _FULL]:
+        fix = "free up space, for example with journalctl --vacuum-size=100M; never delete etcd's files"
+        yield finding("blocker", "free-space", name, f"the disk is full at {some_of(full)}", fix)
+    if services.runtime_down:
+        fix = "start the container runtime, for example with systemctl start containerd"
+        yield finding("blocker", "container-runtime", name, f"nothing listens on {services.runtime_down}", fix)
+    elif services.kubelet == "activating" and not node.expired():
+        fix = "see journalctl -u kubelet -n 50, and docs/recovery.md"
+        yield finding("blocker", "kubelet-stopped", name, "the kubelet crash-loops with a valid certificate", fix)
+    if services.missing:
+        fix = "restore it from a backup as docs/recovery.md describes"
+        yield finding("blocker", "static-pods", name, f"a manifest is missing: {some_of(services.missing)}", fix)
+    for ca in node.certificates.authorities:
+        if ca.ends < node.certificates.now:
+            fix = "replace it: https://kubernetes.io/docs/tasks/tls/manual-rotation-of-ca-certificates/"
+            message = f"the CA certificate {ca.name}.crt expired at {timestamp(ca.ends)}"
+            yield finding("blocker", "certificate-authority", name, message, fix)
+
+
+def external_ca(node: NodeState, needed: set[str]) -> Iterator[PreflightEntry]:
+    """The node has to sign certificates with these CAs."""
+    for ca in sorted(needed - {ca.name for ca in node.certificates.authorities if ca.key}):
+        fix = "sign new certificates with your external CA; `kubeadm certs generate-csr` writes the requests"
+        message = f"expired certificates cannot be renewed, because {ca}.key is not on this node"
+        yield finding("blocker", "certificate-authority", node.name, message, fix)
+
+
+def cannot_replace_data(survey: Survey, etcd: EtcdRepair, size: int) -> Iterator[PreflightEntry]:
+    """The nodes that get new etcd data need space for it. `size`: of the database, in bytes."""
+    sources = {copy.node for copy in etcd.restore.copies} if etcd.restore else set()
+    for node in survey.control_planes:
+        if node.etcd is None or not (etcd.restore or node.name in etcd.rejoin):
+            continue
+        if node.etcd.unsupported:
+            message = f"the data of an etcd that runs with {some_of(node.etcd.unsupported)} cannot be replaced"
+            yield finding("blocker", "static-pods", node.name, message, "remove the flag, or repair etcd by hand")
+        needs = {"data": size + 256 * _MIB, "work": 2 * size + 640 * _MIB if node.name in sources else 0}
+        for purpose, (free, directory) in node.services.free.items():
+            if free < needs.get(purpose, 0):
+                message = f"the repair needs {needs[purpose] // _MIB} MiB in {directory}, but {free // _MIB} are free"
+                yield finding("blocker", "free-space", node.name, message, "free up space there")
+
+
+def unexplained(node: NodeState) -> Iterator[PreflightEntry]:
+    """What is down although certificates and a stacked etcd are fine."""
+    name, services = node.name, node.services
+    if services.kubelet != "active":
+        yield stopped_kubelet(node)
+    elif not node.serves:
+        cause = services.stopped.get("kube-apiserver") or services.readyz
+        fix = "read its log in /var/log/pods, and correct its manifest" + ("" if node.etcd else " or the external etcd")
+        yield finding("blocker", "static-pods", name, f"kube-apiserver is not ready: {cause}", fix)
+    else:
+        for component, error in services.stopped.items():
+            fix = "after an outage, the kubelet starts it within five minutes; otherwise read its log in /var/log/pods"
+            yield finding("warn", "static-pods", name, f"{component} is not running: {error}", fix)
+    if services.endpoint_down:
+        message = f"its API server is ready, but the cluster's endpoint is not: {services.endpoint_down}"
+        yield finding("blocker", "load-balancer", name, message, "repair the load balancer, virtual IP or DNS record")
+
+
+def stopped_kubelet(node: NodeState) -> PreflightEntry:
+    """Somebody may have stopped it on purpose, and starting it may be all that is needed."""
+    fix = "run systemctl start kubelet on the node"
+    return finding("blocker", "kubelet-stopped", node.name, f"the kubelet is {node.services.kubelet}", fix)

@@ -1,0 +1,48 @@
+"""The findings of a diagnosis, and the checks that they belong to."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from typing import Literal, TypeAlias
+
+from kubectl_upgrade.checks import Result
+from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.planfile.plan import PreflightEntry
+from kubectl_upgrade.repair.node_state import is_node_name
+
+# docs/recovery.md describes each one
+Check: TypeAlias = Literal[
+    "cluster-identity",
+    "node-clock",
+    "free-space",
+    "container-runtime",
+    "kubelet-stopped",
+    "static-pods",
+    "load-balancer",
+    "certificate-authority",
+    "expired-certificates",
+    "control-plane-gone",
+    "unreachable-node",
+    "etcd-member",
+    "etcd-quorum",
+    "etcd-space",
+    "restore-source",
+    "unfinished-run",
+]
+
+
+def finding(result: Result, check: Check, node: str, message: str, fix: str = "") -> PreflightEntry:
+    """A finding as a plan contains it. `node` is empty if it is about the whole cluster."""
+    where = node if is_node_name(node) else None
+    return PreflightEntry(check=check, result=result, node=where, message=visible(message), fix=visible(fix))
+
+
+def line_of(entry: PreflightEntry) -> str:
+    """A finding as one line of an error message."""
+    where = f"{entry.node}: " if entry.node else ""
+    return f"{entry.check}: {where}{entry.message}" + (f" ({entry.fix})" if entry.fix else "")
+
+
+def timestamp(seconds: int) -> str:
+    """A node's time in the format of a plan."""
+    return f"{datetime.fromtimestamp(min(max(seconds, 0), 2**35), UTC):%Y-%m-%dT%H:%M:%SZ}"

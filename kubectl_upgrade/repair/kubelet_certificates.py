@@ -1,0 +1,77 @@
+"""Carries new kubelet certificates from a control plane to the workers. Their keys are never stored on this machine."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from dataclasses import dataclass, field
+
+from kubectl_upgrade.engine.on_nodes.actions import StillRuns
+from kubectl_upgrade.model.errors import NodeUnreachableError, StepError
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.planfile.ids import StepId
+from kubectl_upgrade.repair.node_state import observe
+from kubectl_upgrade.repair.run import RepairRun
+from kubectl_upgrade.steps.base import Action
+
+ISSUE = Action("issue-kubelet-certificates", (), 600)
+
+
+@dataclass(slots=True)
+class KubeletCertificates:
+    """A node runs one action at a time, so the workers that are waiting get their certificates from the same one."""
+
+    run: RepairRun
+    _waiting: set[str] = field(default_factory=set)
+    _issued: dict[str, bytes] = field(default_factory=dict)
+    _turn: asyncio.Lock = field(default_factory=asyncio.Lock)
+
+    async def renew(self, step_id: StepId, action: Action) -> str:
+        """Run the step on a worker, unless its kubelet has a valid certificate again."""
+        run, name = self.run, step_id.target
+        node = run.plan.nodes[name]
+        await run.upload(node)
+        await run.raise_fence(node)
+        await run.await_idle(node)
+        if (output := await run.earlier_output(step_id)) is not None:
+            return output
+        if run.attempt(step_id) is None:
+            state = await observe(run.world, node.machine, frozenset({run.plan.cluster.ca_hash}))
+            if isinstance(state, Unknown):
+                raise StepError(f"{step_id}: {state.reason}", fix="run apply again")
+            if not state.expired():
+                run.note(f"{name}: the kubelet has a valid certificate again, so it was left alone")
+                return ""
+        return (await self._exchange(step_id, action, await self._certificate(step_id)))[0]
+
+    async def _certificate(self, step_id: StepId) -> bytes:
+        name, issuer = step_id.target, self.run.plan.control_planes[0]
+        self._waiting.add(name)
+        async with self._turn:
+            if name not in self._issued:
+                await self.run.await_idle(issuer)
+                names, self._waiting = sorted({name, *self._waiting}), set()
+                issue = StepId(step_id.hop, step_id.stage, issuer.name, ISSUE.name)
+                _, reply = await self._exchange(issue, ISSUE, "".join(f"{one}\n" for one in names).encode())
+                for line in reply.splitlines(keepends=True):
+                    worker, _, certificate = line.partition(b" ")
+                    self._issued[worker.decode(errors="replace")] = certificate
+        if name not in self._issued:
+            raise StepError(f"{step_id}: no certificate has arrived from {issuer.name}", fix="run apply again")
+        return self._issued.pop(name)
+
+    async def _exchange(self, step_id: StepId, action: Action, message: bytes) -> tuple[str, bytes]:
+        """Run an action that waits for one message. Returns its output and its reply."""
+        run, replies = self.run, [b""]
+
+        async def send(still_runs: StillRuns) -> None:
+            while True:
+                with suppress(NodeUnreachableError):
+                    reply = await run.world.nodes.ask(run.plan.nodes[step_id.target].machine, run.fence, message)
+                    if reply is not None:
+                        replies.append(reply)
+                        return
+                if not await still_runs():
+                    return
+
+        return await run.act(step_id, action, send), replies[-1]

@@ -1,0 +1,257 @@
+"""What a repair observes on one node, from the facts repair-node, repair-etcd and repair-snapshot."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import get_args
+from urllib.parse import urlsplit
+
+from kubectl_upgrade.facts.hosts.certificates import certificates
+from kubectl_upgrade.facts.hosts.lines import Lines, parser, read
+from kubectl_upgrade.facts.hosts.machine import identity
+from kubectl_upgrade.facts.hosts.runs import backups, run
+from kubectl_upgrade.model.certificates import Certificates
+from kubectl_upgrade.model.errors import AccessError
+from kubectl_upgrade.model.records import Backup
+from kubectl_upgrade.model.types import NodeName
+from kubectl_upgrade.model.unknown import Maybe, Unknown
+from kubectl_upgrade.model.versions import Version, image_version
+from kubectl_upgrade.repair.steps import source_argument
+from kubectl_upgrade.world import Machine, World
+from kubectl_upgrade.world.ssh_errors import UNKNOWN_HOST_KEY
+
+_NODE_NAME = re.compile(get_args(NodeName)[1].regex)
+_ALARMS = {1: "NOSPACE", 2: "CORRUPT"}
+# a certificate that expires this soon would not last through the repair
+_MARGIN_SECONDS = 3600
+
+
+@dataclass(frozen=True, slots=True)
+class Member:
+    """An entry in etcd's member list."""
+
+    id: str
+    learner: bool
+    peer_url: str
+    name: str
+
+    @property
+    def machine(self) -> Machine:
+        host = urlsplit(self.peer_url).hostname or ""
+        return Machine(self.name if is_node_name(self.name) else host, host)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Data:
+    """A database or snapshot whose first pages are readable."""
+
+    revision: int
+    size: int
+    written: int
+    members: tuple[Member, ...]
+    fingerprint: str | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Etcd:
+    """A node's stacked etcd member."""
+
+    peer_url: str
+    endpoint: str
+    data: Data | None
+    """None if the database is missing or unreadable, or if the member has founded an empty cluster"""
+    running: bool
+    empty: bool
+    quorum: bool
+    leader: bool
+    cluster_id: int
+    alarms: frozenset[tuple[str, str]]
+    """each with the ID of its member"""
+    error: str
+    listening: tuple[str, ...]
+    """the peer URLs that accept connections from this node"""
+    initial_members: tuple[Member, ...]
+    """from the manifest, so possibly outdated, and without IDs"""
+    unsupported: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Services:
+    """A node's kubelet, runtime, disks and Kubernetes components."""
+
+    kubelet: str
+    """its state in systemd"""
+    held: bool
+    """an unfinished repair keeps the kubelet stopped"""
+    manifests: str
+    """empty on a worker"""
+    service_account_key: str
+    address: str
+    version: Version | None
+    free: Mapping[str, tuple[int, str]]
+    """`work`, `kubelet` or `data` → free bytes, and the directory"""
+    runtime_down: str
+    missing: tuple[str, ...]
+    stopped: Mapping[str, str]
+    """component → its last error"""
+    readyz: str
+    endpoint_down: str
+    nodes: Mapping[Machine, str]
+    """each Node with its role, if this API server lists them"""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NodeState:
+    """A node that has proved that it belongs to the cluster."""
+
+    machine: Machine
+    ca_hash: str
+    clock_offset: int
+    """how many seconds its clock is ahead of this machine's, at least"""
+    certificates: Certificates
+    services: Services
+    etcd: Etcd | None
+    run: str
+    """the run that has fenced it"""
+    backups: tuple[Backup, ...] = ()
+    snapshot: Maybe[Data | None] = None
+
+    @property
+    def name(self) -> str:
+        return self.machine.name
+
+    @property
+    def is_control_plane(self) -> bool:
+        return bool(self.services.manifests)
+
+    @property
+    def data(self) -> Data | None:
+        return self.etcd.data if self.etcd else None
+
+    @property
+    def serves(self) -> bool:
+        return self.services.readyz == "ok" and not (self.etcd and self.etcd.empty)
+
+    def expired(self) -> dict[str, int]:
+        """Name → expiry time of each certificate that has expired, or is about to."""
+        now = self.certificates.now
+        # a kubelet rotates even a short-lived certificate by itself, as long as that is valid
+        return {
+            c.name: c.ends
+            for c in self.certificates.certificates
+            if c.ends < now + (_MARGIN_SECONDS if c.authority else 0)
+        }
+
+
+def is_node_name(text: str) -> bool:
+    """Whether a plan may contain this as the name of a node."""
+    return _NODE_NAME.fullmatch(text) is not None
+
+
+async def observe(world: World, machine: Machine, ca_hashes: frozenset[str], snapshot: str = "") -> Maybe[NodeState]:
+    """Inspect a machine. The result has the node's own name, and is Unknown unless it trusts one of these CAs."""
+    facts = ["certificates", "identity", "run", "repair-etcd", "repair-node", "backups"]
+    facts += [f"repair-snapshot {source_argument(snapshot)}"] if snapshot else []
+    before = int(world.clock.now().timestamp())
+    try:
+        outputs = await world.nodes.probe(machine, facts)
+    except AccessError as error:
+        hint = f"; log in once to confirm its key: ssh {machine.address}" if UNKNOWN_HOST_KEY in error.message else ""
+        return Unknown(error.message + hint)
+    after = int(world.clock.now().timestamp())
+    who, found = identity(outputs["identity"]), certificates(outputs["certificates"])
+    if isinstance(who, Unknown):
+        return Unknown(f"{machine.address} cannot be identified: {who.reason}")
+    name, trusted = who.user.removeprefix("system:node:"), [one for one in who.authorities if one in ca_hashes]
+    if not trusted or not is_node_name(name):
+        return Unknown(f"{machine.address} is not a node of this cluster: its kubelet has another CA or identity")
+    services, member = read(outputs["repair-node"], _services), etcd(outputs["repair-etcd"])
+    if isinstance(found, Unknown) or isinstance(services, Unknown) or isinstance(member, Unknown):
+        reasons = (fact.reason for fact in (found, services, member) if isinstance(fact, Unknown))
+        return Unknown(f"{name} cannot be inspected: {'; '.join(reasons)}")
+    record, saved = run(outputs["run"]), backups(outputs["backups"])
+    return NodeState(
+        machine=Machine(name, machine.address),
+        ca_hash=trusted[0],
+        clock_offset=found.now - min(max(found.now, before), after),
+        certificates=found,
+        services=services,
+        etcd=member,
+        run="" if isinstance(record, Unknown) else record.run,
+        backups=() if isinstance(saved, Unknown) else tuple(one for one in saved if one.complete),
+        snapshot=read(outputs["repair-snapshot"], _data) if snapshot else None,
+    )
+
+
+def _first(lines: Lines, key: str) -> str:
+    return next(iter(lines.all(key)), "")
+
+
+def _services(lines: Lines) -> Services:
+    free = (line.split(" ", 2) for line in lines.all("free"))
+    nodes = (words for words in map(str.split, lines.all("node")) if words[2:])
+    return Services(
+        kubelet=lines.one("kubelet"),
+        held=bool(lines.all("held")),
+        manifests=_first(lines, "manifests"),
+        service_account_key=_first(lines, "service-account-key"),
+        address=_first(lines, "address"),
+        version=image_version(_first(lines, "image")),
+        free={purpose: (int(kib) * 1024, directory) for purpose, kib, directory in free},
+        runtime_down=_first(lines, "runtime-down"),
+        missing=lines.all("missing"),
+        stopped=dict(line.partition(" ")[::2] for line in lines.all("stopped")),
+        readyz=_first(lines, "readyz"),
+        endpoint_down=_first(lines, "endpoint-down"),
+        nodes={Machine(name, address): role for name, role, address in nodes},
+    )
+
+
+def _member(line: str) -> Member:
+    member_id, learner, url, name = line.split(" ")
+    if not urlsplit(url).hostname:
+        raise ValueError(f"{url!r} is not a peer URL")
+    return Member(f"{int(member_id, 16):x}", learner == "true", url, name)
+
+
+def _data(lines: Lines) -> Data | None:
+    status = json.loads(_first(lines, "status") or '[{"Status": {"header": {}}}]')[0]["Status"]
+    revision = int(status["header"].get("revision") or _first(lines, "revision") or 0)
+    if not revision or lines.all("empty"):
+        return None
+    return Data(
+        revision=revision,
+        size=int(status.get("dbSize") or lines.one("bytes")),
+        written=int(_first(lines, "written") or 0),
+        members=tuple(sorted(map(_member, lines.all("member")), key=lambda member: member.id)),
+        fingerprint=_first(lines, "fingerprint") or None,
+    )
+
+
+@parser
+def etcd(lines: Lines) -> Etcd | None:
+    """A node's member; None on a worker, or with an external etcd."""
+    if not lines.all("peer-url"):
+        return None
+    status = json.loads(lines.one("status"))[0]["Status"] if lines.all("status") else {"header": {}}
+    alarms = json.loads(_first(lines, "alarms") or "{}").get("alarms") or ()
+    client = urlsplit(lines.one("client-url"))
+    initial = (line.partition("=") for line in lines.all("initial-member"))
+    return Etcd(
+        peer_url=lines.one("peer-url"),
+        endpoint=f"{client.hostname}:{client.port}",
+        data=_data(lines),
+        running=bool(lines.all("running")),
+        empty=bool(lines.all("empty")),
+        quorum=bool(lines.all("alarms")) and not lines.all("empty"),
+        leader=status.get("leader", 0) == status["header"].get("member_id"),
+        cluster_id=status["header"].get("cluster_id", 0),
+        alarms=frozenset((_ALARMS[one["alarm"]], f"{one.get('memberID', 0):x}") for one in alarms),
+        error=_first(lines, "error"),
+        listening=lines.all("listening"),
+        initial_members=tuple(_member(f"0 false {url} {name}") for name, _, url in initial),
+        unsupported=lines.all("unsupported"),
+    )

@@ -1,0 +1,114 @@
+"""Runs the stages of a repair, and skips the steps that the nodes have recorded as done."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, field
+from functools import partial
+
+from kubectl_upgrade.engine.run_state.events import StageBegins, StepBegins, StepEnds, TargetBegins, TargetEnds
+from kubectl_upgrade.engine.run_state.retry import run_limited
+from kubectl_upgrade.model.errors import StepError, StoppedError, UpgradeError
+from kubectl_upgrade.model.tagged_lines import Tag, tagged
+from kubectl_upgrade.planfile.ids import StepId, TargetId
+from kubectl_upgrade.repair.drift import require_no_quorum
+from kubectl_upgrade.repair.kubelet_certificates import KubeletCertificates
+from kubectl_upgrade.repair.order import targets_of
+from kubectl_upgrade.repair.plan import HOP, RepairStage
+from kubectl_upgrade.repair.run import RepairRun
+from kubectl_upgrade.repair.steps import STEPS, Call, action_of
+from kubectl_upgrade.steps.base import Action
+
+
+@dataclass(slots=True)
+class Stages:
+    """The stages of one apply."""
+
+    run: RepairRun
+    source: str = ""
+    revisions: dict[StepId, int] = field(default_factory=dict)
+    """what the copies and the stopped members have reported"""
+
+    async def run_all(self) -> None:
+        run, restore = self.run, self.run.plan.restore
+        for index, stage in enumerate(run.plan.stages):
+            begun = run.has_changed(index)
+            if stage.stage == "stop" and restore and not restore.despite_quorum and not begun:
+                await require_no_quorum(run.world, run.plan)
+            targets = targets_of(run.plan, stage, self.source)
+            run.options.watch(StageBegins(HOP, stage.stage, targets))
+            act = KubeletCertificates(run).renew if stage.stage == "kubelets" else run.act
+            work = partial(self._target, stage, act, begun=begun)
+            for group in [targets] if stage.parallel else zip(targets):
+                await run_limited(work, group)
+            if stage.stage == "copy":
+                await self._choose_source()
+            if run.options.limits.pause_after in {stage.stage, f"{HOP}/{stage.stage}"}:
+                raise StoppedError(f"paused after the stage {stage.stage}", fix="run apply again to continue")
+
+    async def _choose_source(self) -> None:
+        copies = {step.target: revision for step, revision in self.revisions.items() if step.stage == "copy"}
+        if not copies:
+            raise StepError(
+                "none of the copies is usable, for the reasons above; etcd was not changed",
+                fix="choose other data: kubectl upgrade-cp plan --repair --restore BACKUP-OR-PATH -o FILE",
+                resumable=False,
+            )
+        self.source = max(sorted(copies), key=copies.__getitem__)
+        self.run.note(f"the newest intact copy is on {self.source}, at revision {copies[self.source]}")
+        await self.run.history.record("restore-source", self.source)
+
+    async def _target(
+        self, stage: RepairStage, act: Callable[[StepId, Action], Awaitable[str]], name: str, *, begun: bool
+    ) -> None:
+        """`begun`: an earlier apply has reached this stage or a later one, and has changed something there."""
+        run, subject = self.run, str(TargetId(HOP, stage.stage, name))
+        is_new = subject not in run.history.targets_done
+        run.options.watch(TargetBegins(HOP, stage.stage, name))
+        if is_new:
+            await run.history.record("target-begins", subject)
+        for step in stage.steps:
+            step_id = StepId(HOP, stage.stage, name, step)
+            # until something has changed, copies and trials are repeated, because they may be outdated
+            output = await run.earlier_output(step_id) if begun else None
+            if output is None:
+                call = Call(run.plan, name, self.source, max(self.revisions.values(), default=0), run.fence.run[:8])
+                output = await self._step(step_id, partial(act, step_id, action_of(step, call)))
+            else:
+                run.options.watch(StepEnds(step_id, "already", 0))
+                if str(step_id) not in run.history.steps_done:
+                    await run.history.record("step-begins", step_id)
+                    await self._record_done(step_id, output, 0, already=True)
+            for text in filter(str.isdecimal, Tag.REVISION.texts(output.splitlines())):
+                self.revisions[step_id] = int(text)
+        if is_new:
+            await run.history.record("target-done", subject, between=0)
+        run.options.watch(TargetEnds(HOP, stage.stage, name, "done"))
+
+    async def _step(self, step_id: StepId, act: Callable[[], Awaitable[str]]) -> str:
+        run, clock, step = self.run, self.run.world.clock, STEPS[step_id.step]
+        if run.options.stop.reason:
+            raise StoppedError(f"{step_id}: {run.options.stop.reason}", fix="run apply again to continue")
+        run.options.watch(StepBegins(step_id, step.title))
+        await run.history.record("step-begins", step_id)
+        run.changed |= step.changes
+        began = clock.monotonic()
+        try:
+            output = await act()
+        except UpgradeError as error:
+            seconds = clock.monotonic() - began
+            if isinstance(error, StepError) and not run.changed and not run.has_changed():
+                error.fix = "the cluster was not changed; fix the cause, then run apply again"
+            run.options.watch(StepEnds(step_id, "failed", seconds))
+            run.options.watch(TargetEnds(HOP, step_id.stage, step_id.target, "failed"))
+            await run.history.record("step-failed", step_id, seconds=round(seconds, 3), message=str(error))
+            raise
+        run.options.watch(StepEnds(step_id, "done", clock.monotonic() - began))
+        await self._record_done(step_id, output, clock.monotonic() - began, already=False)
+        return output
+
+    async def _record_done(self, step_id: StepId, output: str, seconds: float, *, already: bool) -> None:
+        lines = tagged(output.splitlines(), Tag.WARNING, Tag.TRIED, Tag.NOT_SAVED)
+        for line in lines:
+            self.run.note(f"{step_id.target}: {line}")
+        await self.run.history.record("step-done", step_id, seconds=round(seconds, 3), already=already, told=lines)

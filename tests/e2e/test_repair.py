@@ -1,0 +1,141 @@
+"""One disaster after another on the same cluster, each repaired by a plan. The tests run in this order."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from tests.e2e.disturbed_upgrade import assert_clean
+from tests.e2e.operator import FROM, TO, WAIVER
+from tests.e2e.repairs import SECRETS, Repairer
+from tests.lab import disasters, faults
+from tests.lab.lab import Lab
+from tests.lab.spec import Spec
+from tests.lab.until import until
+from tests.lab.versions import Version
+from tests.support.lab_clusters import SOURCE
+from tests.support.output import lines_with
+
+pytestmark = pytest.mark.full
+GONE = ("--waive", "control-plane-gone=it is switched off@until=2999-12-31")
+
+
+@pytest.fixture(scope="module")
+def repair(tmp_path_factory):
+    lab = Lab(Spec(control_planes=3, workers=1, version=Version.parse(FROM), also=(Version.parse(TO),), source=SOURCE))
+    with lab.hold("the repairs of a control plane"):
+        lab.up()
+        yield Repairer(lab, tmp_path_factory.mktemp("repair"))
+        lab.down()
+
+
+def test_a_healthy_cluster_needs_no_steps(repair):
+    repair.operator.run("plan", "--repair", "-o", repair.file)
+    assert "stages: []" in Path(repair.file).read_text()
+
+
+def test_expired_certificates(repair):
+    last = repair.write()
+    disasters.expire_certificates(repair.lab, reboot={"cp1", "cp2", "w1"})
+    assert "--repair" in repair.operator.run("check", code=6).stderr
+    repair.plan()
+    assert "--repair" in repair.timed_apply("certificates").splitlines()[-1]
+    assert lines_with(repair.plan(), "expired-certificates", "w1")
+    repair.apply()
+    repair.assert_healthy(last)
+
+
+@pytest.mark.parametrize(("node", "damage"), [("cp2", "log"), ("cp1", "wiped")])
+def test_one_broken_member(repair, node, damage):
+    last = repair.write()
+    disasters.damage_etcd(repair.lab, **{node: damage})
+    assert lines_with(repair.plan(host="cp3"), "etcd-member", node)
+    repair.apply()
+    repair.assert_healthy(last)
+
+
+def test_lost_quorum_with_a_running_survivor(repair):
+    last, revision = repair.write(), repair.revision()
+    disasters.damage_etcd(repair.lab, cp2="database", cp3="database")
+    repair.plan()
+    repair.timed_apply("quorum")
+    repair.assert_healthy(last)
+    assert repair.revision() > revision
+    repair.apply(code=3)
+    assert_clean(repair.lab)
+
+
+def test_a_stopped_survivor_and_two_power_cuts(repair):
+    last = repair.write()
+    disasters.damage_etcd(repair.lab, cp1="database", cp3="database")
+    repair.lab.run("cp2", "systemctl stop kubelet; pkill -KILL -x etcd")
+    repair.plan(host="cp2")
+    with repair.never_two_clusters():
+        repair.interrupt("cp2")
+        assert lines_with(repair.operator.run("status").stdout, "cp2", "restore-etcd", "interrupted")
+        repair.interrupt("cp1")
+        repair.apply()
+    repair.assert_healthy(last)
+    assert json.loads(repair.operator.run("report", "-o", "json").stdout)["state"] == "done"
+
+
+def test_two_restores_of_a_backup_during_an_unfinished_upgrade(repair, tmp_path):
+    lab, before = repair.lab, repair.write()
+    lab.wait_settled()
+    upgrade = repair.operator.plan(tmp_path / "upgrade.yaml", "--no-trial", *WAIVER)
+    repair.operator.run("apply", str(upgrade), "--yes", "--pause-after", "backup", code=8)
+    backup = lab.run("cp1", f"ls /var/backups/upgrade-cp | grep {TO}").out.strip()
+    for _ in range(2):
+        after, revision, ids = repair.write(), repair.revision(), repair.cluster_ids(["cp1"])
+        # kube-proxy watches Services, and no event tells it that the restore has removed this one
+        service = {"metadata": {"name": "after-backup"}, "spec": {"ports": [{"port": 80}]}}
+        lab.api.must("POST", "/api/v1/namespaces/default/services", service)
+        until("kube-proxy's rule", 120, lambda: "" if _proxy_rule(lab) else "no rule", every=2)
+        repair.plan("--restore", backup)
+        repair.apply()
+        repair.assert_healthy(before)
+        assert after not in repair.written()
+        assert (repair.revision() > revision, repair.cluster_ids(["cp1"]) != ids) == (True, True)
+        _, event = lab.api.ask("GET", f"{SECRETS}?watch=1&timeoutSeconds=3&resourceVersion={revision}")
+        assert event["object"]["code"] == 410
+        until("kube-proxy to list again", 180, lambda: _proxy_rule(lab), every=2)
+    repair.operator.run("abort")
+    assert_clean(lab)
+
+
+def _proxy_rule(lab):
+    return lab.run("w1", "iptables-save | grep after-backup || true").out.strip()
+
+
+def test_a_full_database(repair):
+    disasters.add_flag(repair.lab, "etcd", "--quota-backend-bytes=33554432")
+    last = repair.write()
+    disasters.fill_etcd(repair.lab)
+    assert "NOSPACE" in repair.plan()
+    repair.apply()
+    repair.assert_healthy(last)
+    for node in repair.lab.spec.control_plane_nodes:
+        repair.lab.run(node.name, "sed -i /--quota-backend-bytes/d /etc/kubernetes/manifests/etcd.yaml")
+        faults.reboot(repair.lab, node.name)
+    repair.lab.wait_ready()
+
+
+def test_a_control_plane_that_is_gone_is_replaced(repair):
+    lab, last = repair.lab, repair.write()
+    lab.run("cp3", "systemctl disable --now kubelet; rm -r /etc/kubernetes/* /var/lib/etcd/* /var/lib/kubelet/pki")
+    with faults.powered_off(lab, "cp3"):
+        assert lines_with(repair.plan(code=4), "--exclude cp3")
+        repair.plan("--exclude", "cp3", *GONE)
+        (line,) = lines_with(repair.apply(), "kubeadm token create")
+        assert lab.api.ask("GET", "/api/v1/nodes/cp3")[0] == 404
+    join = lab.run("cp1", line[line.index("kubeadm token") :]).out.strip()
+    lab.run("cp3", f"systemctl enable kubelet; {join} --ignore-preflight-errors=all", limit=400)
+    repair.assert_healthy(last)
+
+
+def test_the_repaired_cluster_can_be_upgraded(repair, tmp_path):
+    repair.lab.wait_settled()
+    repair.operator.run("apply", str(repair.operator.plan(tmp_path / "upgrade.yaml", *WAIVER)), "--yes")
+    nodes = repair.lab.api.get("/api/v1/nodes")["items"]
+    assert {node["status"]["nodeInfo"]["kubeletVersion"] for node in nodes} == {TO}
+    assert_clean(repair.lab)

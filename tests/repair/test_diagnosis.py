@@ -1,0 +1,99 @@
+"""What `plan --repair` finds, and which repair it chooses."""
+
+from dataclasses import replace
+
+import pytest
+
+from kubectl_upgrade.model.errors import AccessError
+from kubectl_upgrade.repair.findings import line_of
+from kubectl_upgrade.repair.summary import repairs
+from kubectl_upgrade.simulation.identity import certificate
+from tests.repair.matrix import EMPTY, SCENARIOS
+from tests.repair.model import BACKUP, NOW, YEAR, Cluster
+from tests.repair.world import VIRTUAL_IP, WAIVERS, Site
+from tests.support import golden
+
+ALL = "cp1 cp2 cp3"
+EXCLUDED = {"excluded": {"cp3"}, "waivers": WAIVERS}
+
+
+def edited(old, new, **fields):
+    return Cluster().change("cp2", edits={old: new}, **fields)
+
+
+BLOCKED = {
+    "wrong clock": (edited("now 17", "now 18"), {}, "node-clock"),
+    "full disk": (edited("data 8000000", "data 0", damage="pages"), {}, "free-space"),
+    "no space for new data": (edited("data 8000000", "data 200000", damage="pages"), {}, "free-space"),
+    "stopped runtime": (edited("readyz", "runtime-down unix:///run/crio.sock\nreadyz"), {}, "container-runtime"),
+    "dead load balancer": (edited("readyz", "endpoint-down https://lb: refused\nreadyz"), {}, "load-balancer"),
+    "broken API server": (edited("readyz ok", "stopped kube-apiserver unknown flag"), {}, "static-pods"),
+    "separate log": (edited("peer-url", "unsupported --wal-dir\npeer-url", damage="pages"), {}, "static-pods"),
+    "expired CA": (edited(certificate(0, NOW + 9 * YEAR), certificate(0, NOW - 1)), {}, "certificate-authority"),
+    "external CA": (edited("ca yes", "ca no", expired=True), {}, "certificate-authority"),
+    "shared CA": (edited("key 5a", "key 6b"), {}, "cluster-identity"),
+    "stopped kubelets": (Cluster().change("cp1 cp2", stopped=True), {}, "kubelet-stopped"),
+    "partition": (Cluster().change(ALL, isolated=True), {}, "etcd-member"),
+    "one isolated member": (Cluster().change("cp3", isolated=True), {}, "etcd-member"),
+    "unreachable": (Cluster().change("cp3", up=False), {}, "control-plane-gone"),
+    "no waiver": (Cluster().change("cp3", up=False), {"excluded": {"cp3"}}, "control-plane-gone"),
+    "only ssh is down": (Cluster().change("cp3", ssh=False), EXCLUDED, "control-plane-gone"),
+    "excluded but alive": (Cluster(), EXCLUDED, "control-plane-gone"),
+    "no data": (Cluster().change(ALL, damage="header"), {}, "etcd-quorum"),
+    "only an empty cluster": (Cluster(1).change("cp1", data=EMPTY), {}, "etcd-quorum"),
+    "two clusters": (Cluster().change("cp1", data=replace(EMPTY, objects={"first"})), {}, "etcd-quorum"),
+    "no majority": (Cluster().change(ALL, alarms={(2, "0")}), {}, "etcd-quorum"),
+    "no such backup": (Cluster().change(ALL, backup=None), {"restore": BACKUP}, "restore-source"),
+    "newer backup": (edited("api:v1.36", "api:v1.37"), {"restore": BACKUP}, "restore-source"),
+    "external etcd": (Cluster().change(ALL, edits={"peer-url": "-"}), {"restore": BACKUP}, "restore-source"),
+}
+
+
+@pytest.mark.parametrize("case", BLOCKED)
+async def test_what_cannot_be_repaired_blocks(case):
+    cluster, choices, check = BLOCKED[case]
+    plan = await Site(cluster).plan(**choices)
+    assert ({entry.check for entry in plan.blockers}, plan.stages) == ({check}, ())
+    golden.check(line_of(plan.blockers[0]))
+
+
+@pytest.mark.parametrize("scenario", SCENARIOS)
+async def test_the_repair_that_loses_least(scenario):
+    build, choices = SCENARIOS[scenario]
+    plan = await Site(build()).plan(**choices)
+    assert bool(plan.restore) == (scenario in {"quorum", "two-gone", "expired-quorum", "backup", "single"})
+    golden.check("\n".join([*map(line_of, plan.diagnosis), *repairs(plan)]))
+
+
+@pytest.mark.parametrize("edits", [{}, {"peer-url": "external"}])
+async def test_a_healthy_cluster_has_no_steps(edits):
+    plan = await Site(Cluster().change(ALL, edits=edits)).plan()
+    assert (plan.diagnosis, plan.stages) == ((), ())
+
+
+@pytest.mark.parametrize("lead", [{"hosts": ("192.0.2.13",)}, {"hosts": (VIRTUAL_IP,)}, {"server": VIRTUAL_IP}])
+async def test_one_host_leads_to_all_control_planes_and_a_virtual_ip_is_not_pinned(lead):
+    site = Site(Cluster().change(ALL, expired=True))
+    expected = site.leads.control_planes
+    site.leads = replace(site.leads, control_planes=(), workers=(), **lead)
+    assert tuple(node.machine for node in (await site.plan()).control_planes) == expected
+
+
+async def test_the_nodes_of_another_cluster_are_not_used():
+    with golden.raises(AccessError, "192.0.2.11"):
+        await Site(Cluster(1).change("cp1", ca="sha256:other")).plan()
+
+
+async def test_a_member_that_stopped_long_ago_is_no_fallback():
+    plan = await Site(Cluster().change("cp1 cp2", damage="pages").change("cp3", revision=9000)).plan()
+    assert [copy.node for copy in plan.restore.copies] == ["cp1", "cp2"]
+
+
+async def test_certificates_are_renewed_despite_a_dead_node():
+    plan = await Site(Cluster().change(ALL, expired=True).change("cp3", up=False)).plan()
+    assert (plan.renewal.together, plan.etcd) == (("cp1", "cp2"), None)
+
+
+async def test_the_leader_is_defragmented_last():
+    plan = await Site(SCENARIOS["full"][0]()).plan()
+    assert next(stage.targets for stage in plan.stages if stage.stage == "defragment") == ("cp2", "cp3", "cp1")
