@@ -244,3 +244,12 @@ async def test_a_worker_that_others_upgrade_past_the_target_is_skipped_when_its_
     when_step_begins(operator, "w1", "replace-kubelet", lambda: _upgrade_past_target(operator))
     await operator.apply(await operator.plan(options=options()))
     await _assert_clean(operator)
+
+
+async def test_a_cluster_with_an_old_kubelet_package_is_not_called_upgraded():
+    operator = Operator(sample(control_planes=1, workers=1))
+    kill = Fault(kind="client-kill", call="nodes.start", node="w1", action="apt-install-kubelet", moment="before")
+    plan = await operator.plan_and_crash(kill)
+    await operator.abort()
+    with pytest.raises(PlanError, match=r"cluster\.from"):
+        await operator.apply(plan)

@@ -181,7 +181,8 @@ async def _finish_apply(scenario: Scenario, apply: Coroutine[Any, Any, History],
     except PlanError as error:
         scenario.outcome.stops.append(f"PlanError: {error.message}")
         scenario.stale = True
-        return await _at_target(scenario, plan) and not await _lock_holder(scenario)
+        # an operator who is told to create a new plan does so, even if every kubelet has the new version
+        return "stale" not in error.message and await _at_target(scenario, plan) and not await _lock_holder(scenario)
     except UpgradeError as error:
         _check_claims(scenario, error, before)
         if "--ignore-workload" in error.fix:  # every fault here passes by itself, and none harms a workload

@@ -98,6 +98,8 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
         )
     if drifts.refused:
         versions = {facts.kubeadm_config.kubernetes_version, *(node.kubelet for node in facts.linux)}
+        # an aborted run may have replaced a kubelet, but not yet its package
+        versions |= {version for node in facts.linux for version in facts.programs(node)}
         if not begun and versions == {plan.cluster.to} and not plan.is_maintenance:
             raise PlanError(f"the cluster is already at {plan.cluster.to}", fix="this plan has nothing left to do")
         again = "create a new plan" + (" with `kubectl upgrade-cp rollback -o FILE`" if plan.is_rollback else "")
