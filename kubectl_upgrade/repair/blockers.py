@@ -46,7 +46,7 @@ def broken_machine(node: NodeState) -> Iterator[PreflightEntry]:
     name, services = node.name, node.services
     yield from wrong_clock(node, "blocker")
     if full := [directory for free, directory in services.free.values() if free < _FULL]:
-        fix = "free up space, for example with journalctl --vacuum-size=100M; never delete etcd's files"
+        fix = "free up space without deleting etcd's files, then run systemctl restart kubelet"
         yield finding("blocker", "free-space", name, f"the disk is full at {some_of(full)}", fix)
     if services.runtime_down:
         fix = "start the container runtime, for example with systemctl start containerd"

@@ -6,7 +6,6 @@ import asyncio
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
-from ipaddress import ip_address
 
 from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.facts.nodes import read_nodes
@@ -14,6 +13,7 @@ from kubectl_upgrade.model.errors import AccessError, UpgradeError
 from kubectl_upgrade.model.text import natural
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.repair.node_state import Data, Member, NodeState, observe
+from kubectl_upgrade.repair.plan import is_node_address
 from kubectl_upgrade.world import Machine, World
 
 _API_SECONDS = 2
@@ -58,7 +58,7 @@ class Survey:
     def listed(self, role: str) -> list[Machine]:
         """The Nodes with this role, if any API server works."""
         lists = (node.services.nodes for node in self.control_planes if node.serves and node.services.nodes)
-        return [machine for machine, has in next(lists, {}).items() if has == role and _is_address(machine.address)]
+        return [machine for machine, has in next(lists, {}).items() if has == role and is_node_address(machine.address)]
 
     @property
     def members(self) -> tuple[Member, ...]:
@@ -108,7 +108,7 @@ async def discover(world: World, leads: Leads, snapshot: str = "", *, workers: b
         )
     if workers:
         remembered = leads.workers if survey.remembered and not survey.listed("control-plane") else ()
-        await search.follow([*survey.listed("worker"), *remembered])
+        await run_limited(search.worker, [*survey.listed("worker"), *remembered])
     return survey
 
 
@@ -145,6 +145,14 @@ class _Search:
         while new := [one for one in dict.fromkeys((*wanted, *self.survey.absent())) if one not in self.tried]:
             await run_limited(visit, new)
 
+    async def worker(self, machine: Machine) -> None:
+        """A worker is not trusted to say which node it is: it could claim another's certificate, or the newest data."""
+        node = None if machine.name in self.survey.nodes else await self._observe(machine)
+        if node and (node.name != machine.name or node.is_control_plane):
+            self.survey.failures[machine] = f"the machine at {machine.address} is not the worker {machine.name}"
+        elif node:
+            self._add([node])
+
     async def _observe(self, machine: Machine) -> NodeState | None:
         self.tried.add(machine)
         node = await observe(self.world, machine, self.leads.ca_hashes, self.snapshot)
@@ -155,14 +163,7 @@ class _Search:
 
     def _add(self, nodes: Iterable[NodeState]) -> None:
         for node in nodes:
-            if _is_address(node.machine.address):
+            if is_node_address(node.machine.address):
                 self.survey.nodes.setdefault(node.name, node)
             else:
                 self.survey.failures[node.machine] = f"a plan needs the IP address of {node.name}: pass it with --host"
-
-
-def _is_address(host: str) -> bool:
-    try:
-        return str(ip_address(host)) == host
-    except ValueError:
-        return False

@@ -194,4 +194,4 @@ def _fault(node: NodeState, member: Etcd) -> str:
         return "etcd's database is missing or unreadable"
     if member.running:
         return "etcd is running, but is not a voting member of the cluster"
-    return f"etcd is not running: {member.error or 'it has no log'}"
+    return f"etcd is not running: {member.error or 'its log shows no error'}"

@@ -11,6 +11,7 @@ from kubectl_upgrade.model.errors import NodeUnreachableError, StepError
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.repair.node_state import observe
+from kubectl_upgrade.repair.plan import RepairNode
 from kubectl_upgrade.repair.run import RepairRun
 from kubectl_upgrade.steps.base import Action
 
@@ -44,20 +45,30 @@ class KubeletCertificates:
                 return ""
         return (await self._exchange(step_id, action, await self._certificate(step_id)))[0]
 
+    def _issuer(self) -> RepairNode:
+        """A control plane whose API server is running."""
+        plan = self.run.plan
+        return min(plan.control_planes, key=lambda node: bool(plan.renewal and node.name in plan.renewal.keep_stopped))
+
     async def _certificate(self, step_id: StepId) -> bytes:
-        name, issuer = step_id.target, self.run.plan.control_planes[0]
+        name, issuer = step_id.target, self._issuer()
         self._waiting.add(name)
         async with self._turn:
             if name not in self._issued:
                 await self.run.await_idle(issuer)
                 names, self._waiting = sorted({name, *self._waiting}), set()
                 issue = StepId(step_id.hop, step_id.stage, issuer.name, ISSUE.name)
-                _, reply = await self._exchange(issue, ISSUE, "".join(f"{one}\n" for one in names).encode())
+                message = "".join(f"{one} {self.run.plan.nodes[one].address}\n" for one in names)
+                _, reply = await self._exchange(issue, ISSUE, message.encode())
                 for line in reply.splitlines(keepends=True):
                     worker, _, certificate = line.partition(b" ")
                     self._issued[worker.decode(errors="replace")] = certificate
         if name not in self._issued:
-            raise StepError(f"{step_id}: no certificate has arrived from {issuer.name}", fix="run apply again")
+            raise StepError(
+                f"{step_id}: {issuer.name} has sent no certificate",
+                fix=f"if `kubectl get node {name} -o wide` shows the address in the plan, run apply again; "
+                "otherwise, plan again",
+            )
         return self._issued.pop(name)
 
     async def _exchange(self, step_id: StepId, action: Action, message: bytes) -> tuple[str, bytes]:

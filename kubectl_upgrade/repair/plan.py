@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from ipaddress import ip_address
 from typing import Annotated, ClassVar, Literal
 from uuid import UUID
 
@@ -43,6 +44,16 @@ class RepairCluster:
     @property
     def to(self) -> Version:
         return self.version
+
+
+def is_node_address(host: str) -> bool:
+    """Whether this is an IP address that cannot direct ssh to the operator's own machine."""
+    try:
+        address = ip_address(host)
+    except ValueError:
+        return False
+    local = address.is_loopback or address.is_unspecified or address.is_link_local
+    return str(address) == host and not local and not getattr(address, "ipv4_mapped", None)
 
 
 def state_key(ca_hash: str) -> str:

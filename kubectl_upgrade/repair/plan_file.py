@@ -11,7 +11,7 @@ from kubectl_upgrade.documents.yaml_writer import write_yaml
 from kubectl_upgrade.planfile.plan import REPAIR_KIND, Plan
 from kubectl_upgrade.planfile.read import checked_plan, document_of, refuse, unchecked_plan
 from kubectl_upgrade.repair.order import stages_for
-from kubectl_upgrade.repair.plan import GONE, MEMBERS, EtcdRepair, Renewal, RepairPlan
+from kubectl_upgrade.repair.plan import GONE, MEMBERS, EtcdRepair, Renewal, RepairPlan, is_node_address
 
 _HEADER = """\
 # A repair of the control plane. `apply` repeats the diagnosis, and runs the stages only if it leads to the same repair.
@@ -49,6 +49,9 @@ def _violations(plan: RepairPlan) -> Iterator[Problem]:
     nodes = (*plan.control_planes, *plan.workers)
     if len(plan.nodes) != len(nodes) or len({node.address for node in nodes}) != len(nodes):
         yield Problem(("controlPlanes",), "two nodes have the same name or address")
+    for node in nodes:
+        if not is_node_address(node.address):
+            yield Problem(("controlPlanes",), f"{node.address} cannot be the address of {node.name}")
     renewal, etcd = plan.renewal or Renewal(), plan.etcd or EtcdRepair()
     named = {*renewal.together, *renewal.in_turn, *renewal.keep_stopped, *etcd.healthy, *etcd.rejoin}
     named |= {copy.node for copy in etcd.restore.copies} if etcd.restore else set()

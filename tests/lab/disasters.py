@@ -14,7 +14,7 @@ DAMAGE = {
     "log": "for wal in /var/lib/etcd/member/wal/*.wal; do dd if=/dev/urandom of=$wal count=8 conv=notrunc; done",
     "wiped": "rm -r /var/lib/etcd/member",
 }
-_BACKDATE = "openssl x509 -CA /etc/kubernetes/pki/ca.crt -CAkey /etc/kubernetes/pki/ca.key -days -1"
+_BACKDATE = "openssl x509 -req -CA /etc/kubernetes/pki/ca.crt -CAkey /etc/kubernetes/pki/ca.key -days -1"
 _KUBELET = "/var/lib/kubelet/pki/kubelet-client-current.pem"
 _SHORT_LIVED = """
 printf '%s\\n' 'apiVersion: kubeadm.k8s.io/v1beta4' 'kind: ClusterConfiguration' 'certificateValidityPeriod: 1s' \
@@ -38,8 +38,8 @@ def expire_certificates(lab, reboot):
     """Let all certificates except the CAs expire. The nodes in `reboot` then start no static pods."""
 
     def expire(node):
-        current = lab.run(node.name, f"openssl x509 -in {_KUBELET}").out
-        expired = lab.run("cp1", f"echo '{current}' | {_BACKDATE}").out
+        request = lab.run(node.name, f"openssl x509 -x509toreq -in {_KUBELET} -key {_KUBELET}").out
+        expired = lab.run("cp1", f"echo '{request}' | {_BACKDATE}").out
         lab.run(node.name, f"key=$(openssl pkey -in {_KUBELET}) && printf '%s\\n' '{expired}' \"$key\" >{_KUBELET}")
         if node in lab.spec.control_plane_nodes:
             lab.run(node.name, _SHORT_LIVED)

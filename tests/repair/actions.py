@@ -44,7 +44,7 @@ class Actions:
             raise ActionFailedError("the client has sent nothing") from None
 
     async def issue_kubelet_certificates(self):
-        self.unit.reply = b"".join(b"%s key-of-%s\n" % (name, name) for name in (await self._message()).split())
+        self.unit.reply = b"".join(b"%s key-of-%s\n" % (name, name) for name in (await self._message()).split()[::2])
 
     async def renew_kubelet_certificate(self, name):
         require(await self._message() == f"key-of-{name}\n".encode(), "another node's certificate")

@@ -62,8 +62,9 @@ def test_show_and_validate():
         ("source: members", "source: /tmp/x;reboot"),
         ("address: 192.0.2.11", "address: 192.0.2.12"),
         ("node: cp2, revision", "node: w1, revision"),
+        ("address: 192.0.2.11", "address: 127.0.0.1"),
     ],
-    ids=range(8),
+    ids=range(9),
 )
 def test_unsafe_edits_are_refused(old, new):
     assert old in EXAMPLE.read_text()

@@ -84,6 +84,18 @@ async def test_the_nodes_of_another_cluster_are_not_used():
         await Site(Cluster(1).change("cp1", ca="sha256:other")).plan()
 
 
+@pytest.mark.parametrize(
+    "claim",
+    [
+        {"kubelet activating": "kubelet activating\nmanifests sha256:0"},
+        {certificate(0, 1, "system:node:w1"): certificate(0, 1, "system:node:w2")},
+    ],
+)
+async def test_a_worker_cannot_pose_as_another_node(claim):
+    plan = await Site(Cluster().change("w1", expired=True, edits=claim)).plan()
+    assert ([*plan.nodes], [entry.check for entry in plan.diagnosis]) == (ALL.split(), ["unreachable-node"])
+
+
 async def test_a_member_that_stopped_long_ago_is_no_fallback():
     plan = await Site(Cluster().change("cp1 cp2", damage="pages").change("cp3", revision=9000)).plan()
     assert [copy.node for copy in plan.restore.copies] == ["cp1", "cp2"]

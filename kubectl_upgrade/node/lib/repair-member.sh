@@ -10,10 +10,7 @@ kubelet_hold=/etc/systemd/system/kubelet.service.d/99-upgrade-cp-repair.conf
 read_etcd_manifest() {
     peer_url=$(manifest_flag etcd initial-advertise-peer-urls)
     member_name=$(manifest_flag etcd name)
-    data_dir=$(static_pod "$etcd_manifest" etcd | awk -v path="$(manifest_flag etcd data-dir)/" '
-        $1 == "mount" { sub(/\/$/, "", $4); if (index(path, $4 "/") == 1 && length($4) > longest) { volume = $2; longest = length($4) } }
-        $1 == "volume" && $2 == volume { path = $4 substr(path, longest + 1); sub(/\/+$/, "", path); print path }
-    ')
+    data_dir=$(host_path etcd "$(manifest_flag etcd data-dir)")
     member_dir=$data_dir/member
     # An earlier repair was interrupted between renaming the old data and the new data.
     if [ -e "$kubelet_hold" ] && [ ! -e "$member_dir" ]; then
@@ -79,5 +76,5 @@ last_error() {
 
 # Like fatal_line, without the time and stack trace of etcd's JSON.
 error_summary() {
-    fatal_line | sed 's/^{"level".*"msg"://; s/,"stacktrace".*//' | cut -c 1-300
+    grep -av '^{"level":"info"' | fatal_line | sed 's/^{"level".*"msg"://; s/,"stacktrace".*//' | cut -c 1-300
 }
