@@ -46,7 +46,8 @@ def broken_machine(node: NodeState) -> Iterator[PreflightEntry]:
     name, services = node.name, node.services
     yield from wrong_clock(node, "blocker")
     if full := [directory for free, directory in services.free.values() if free < _FULL]:
-        fix = "free up space without deleting etcd's files, then run systemctl restart kubelet"
+        fix = "free up space without deleting etcd's files"
+        fix += ", then run systemctl restart kubelet" if not node.etcd or node.etcd.can_start else ""
         yield finding("blocker", "free-space", name, f"the disk is full at {some_of(full)}", fix)
     if services.runtime_down:
         fix = "start the container runtime, for example with systemctl start containerd"
@@ -64,6 +65,28 @@ def broken_machine(node: NodeState) -> Iterator[PreflightEntry]:
             yield finding("blocker", "certificate-authority", name, message, fix)
 
 
+def must_not_start(node: NodeState) -> Iterator[PreflightEntry]:
+    """Fixing another blocker could start a member that has lost its data."""
+    if node.etcd and not node.etcd.can_start and not node.services.held:
+        message = "etcd has no usable data, and would form an empty cluster if it started"
+        fix = "before you fix anything else, run systemctl stop kubelet on the node, and leave it stopped"
+        yield finding("blocker", "etcd-member", node.name, message, fix)
+
+
+def too_old_to_join(survey: Survey, etcd: EtcdRepair) -> Iterator[PreflightEntry]:
+    """After an interrupted upgrade, members differ. etcd adopts the lowest version of those that remain."""
+    members = {node.name: node.etcd for node in survey.control_planes if node.etcd}
+    if etcd.restore:
+        first = max((members[copy.node] for copy in etcd.restore.copies), key=lambda member: member.minor)
+    else:
+        first = min((members[name] for name in etcd.healthy), key=lambda member: member.minor)
+    for name, member in members.items():
+        if 0 < member.minor < first.minor:
+            message = f"etcd {member.tag} cannot join a cluster of etcd {first.tag}"
+            fix = f"set the image tag {first.tag} in /etc/kubernetes/manifests/etcd.yaml on the node"
+            yield finding("blocker", "static-pods", name, message, fix)
+
+
 def external_ca(node: NodeState, needed: set[str]) -> Iterator[PreflightEntry]:
     """The node has to sign certificates with these CAs."""
     for ca in sorted(needed - {ca.name for ca in node.certificates.authorities if ca.key}):
@@ -73,15 +96,18 @@ def external_ca(node: NodeState, needed: set[str]) -> Iterator[PreflightEntry]:
 
 
 def cannot_replace_data(survey: Survey, etcd: EtcdRepair, size: int) -> Iterator[PreflightEntry]:
-    """The nodes that get new etcd data need space for it. `size`: of the database, in bytes."""
+    """Nodes need space for the new data, its copies and the backup. `size`: of the database, in bytes."""
     sources = {copy.node for copy in etcd.restore.copies} if etcd.restore else set()
     for node in survey.control_planes:
-        if node.etcd is None or not (etcd.restore or node.name in etcd.rejoin):
-            continue
-        if node.etcd.unsupported:
+        replaced = bool(etcd.restore) or node.name in etcd.rejoin
+        if replaced and node.etcd and node.etcd.unsupported:
             message = f"the data of an etcd that runs with {some_of(node.etcd.unsupported)} cannot be replaced"
             yield finding("blocker", "static-pods", node.name, message, "remove the flag, or repair etcd by hand")
-        needs = {"data": size + 256 * _MIB, "work": 2 * size + 640 * _MIB if node.name in sources else 0}
+        needs = {
+            "data": size + 256 * _MIB if replaced else 0,
+            "work": 2 * size + 640 * _MIB if node.name in sources else 0,
+            "backups": 2 * size + 128 * _MIB if node.name in etcd.healthy[:1] else 0,
+        }
         for purpose, (free, directory) in node.services.free.items():
             if free < needs.get(purpose, 0):
                 message = f"the repair needs {needs[purpose] // _MIB} MiB in {directory}, but {free // _MIB} are free"
@@ -101,6 +127,9 @@ def unexplained(node: NodeState) -> Iterator[PreflightEntry]:
         for component, error in services.stopped.items():
             fix = "after an outage, the kubelet starts it within five minutes; otherwise read its log in /var/log/pods"
             yield finding("warn", "static-pods", name, f"{component} is not running: {error}", fix)
+    for component in services.outdated:
+        message = f"{component} was started before its kubeconfig changed, so it may still use an expired certificate"
+        yield finding("warn", "static-pods", name, message, f"restart it: pkill -x {component[:15]}")
     if services.endpoint_down:
         message = f"its API server is ready, but the cluster's endpoint is not: {services.endpoint_down}"
         yield finding("blocker", "load-balancer", name, message, "repair the load balancer, virtual IP or DNS record")

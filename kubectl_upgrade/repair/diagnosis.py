@@ -44,6 +44,7 @@ def diagnose(survey: Survey, leads: Leads, choices: Choices) -> RepairPlan:
     findings = [*blockers.wrong_cluster(survey, leads), *(one for n in nodes for one in blockers.broken_machine(n))]
     plan = _empty_plan(survey, leads, choices)
     if findings:  # any other symptom may be their consequence
+        findings += (one for node in nodes for one in blockers.must_not_start(node))
         return replace(plan, diagnosis=tuple(findings))
     renewal = _renewal(nodes, findings)
     etcd = _etcd(survey, choices, findings, renews=renewal is not None)
@@ -105,7 +106,7 @@ def _renewal(nodes: list[NodeState], findings: list[PreflightEntry]) -> Renewal 
         together=tuple(node.name for node in expired if not node.serves),
         in_turn=tuple(node.name for node in expired if node.serves),
         kubelets=tuple(node.name for node in expired if {"kubelet", "kubelet.conf"} & node.expired().keys()),
-        keep_stopped=tuple(node.name for node in expired if node.etcd and (node.services.held or not node.data)),
+        keep_stopped=tuple(n.name for n in expired if n.etcd and (n.services.held or not n.etcd.can_start)),
     )
 
 
@@ -128,12 +129,13 @@ def _etcd(survey: Survey, choices: Choices, findings: list[PreflightEntry], *, r
 
 def _absent(survey: Survey, choices: Choices) -> Iterator[PreflightEntry]:
     """Unreachable does not mean dead, so only the operator can declare a control plane gone."""
-    listening = {url for node in survey.control_planes if node.etcd for url in node.etcd.listening}
-    alive = {w for m in survey.members if m.peer_url in listening for w in (m.machine.name, m.machine.address)}
     absent = survey.absent()
     for machine in absent:
         name, reason = machine.name, survey.failures.get(machine, "the machine is no longer a control plane")
-        if alive & {name, machine.address}:
+        if machine in survey.damaged:
+            fix = "restore its files as docs/recovery.md describes, or switch the machine off"
+            yield finding("blocker", "control-plane-gone", name, reason, fix)
+        elif survey.listening & survey.hosts_of(machine):
             fix = "its etcd member is running, so restore ssh access to it, or switch the machine off"
             yield finding("blocker", "control-plane-gone", name, reason, fix)
         elif name in choices.excluded and choices.waivers:

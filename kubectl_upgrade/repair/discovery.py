@@ -8,13 +8,15 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.engine.run_state.retry import run_limited
+from kubectl_upgrade.facts.hosts.lines import Lines
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model.errors import AccessError, UpgradeError
 from kubectl_upgrade.model.text import natural
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.repair.node_state import Data, Member, NodeState, observe
+from kubectl_upgrade.repair.node_state import Damaged, Data, Member, NodeState, observe
 from kubectl_upgrade.repair.plan import is_node_address
 from kubectl_upgrade.world import Machine, World
+from kubectl_upgrade.world.bundle import ARGUMENT
 
 _API_SECONDS = 2
 
@@ -46,6 +48,15 @@ class Survey:
     """why each of the other machines could not be inspected"""
     remembered: tuple[Machine, ...] = ()
     """the control planes of an earlier plan"""
+    damaged: set[Machine] = field(default_factory=set)
+    """the failures that did answer"""
+    listening: set[str] = field(default_factory=set)
+    """the addresses of absent control planes at which etcd is running"""
+
+    @property
+    def knows_peers(self) -> bool:
+        """Has any node been found that knows the other control planes?"""
+        return bool(self.members or self.listed("control-plane"))
 
     @property
     def control_planes(self) -> list[NodeState]:
@@ -82,6 +93,10 @@ class Survey:
                 seen |= {machine.name, machine.address}
         return absent
 
+    def hosts_of(self, machine: Machine) -> set[str]:
+        """etcd may use another network than ssh."""
+        return {machine.address, *(one.machine.address for one in self.members if one.name == machine.name)}
+
     def _possible_members(self) -> Iterator[Member]:
         for node in self.control_planes:
             yield from node.snapshot.members if isinstance(node.snapshot, Data) else ()
@@ -97,15 +112,16 @@ async def discover(world: World, leads: Leads, snapshot: str = "", *, workers: b
     if not survey.control_planes or any(node.machine in leads.control_planes for node in survey.control_planes):
         survey.remembered = leads.control_planes
         await search.follow(leads.control_planes)
-    if not survey.control_planes:
+    if not survey.knows_peers:
         await search.follow(await _from_api(world))
-    if not survey.control_planes and leads.server:
+    if not survey.knows_peers and leads.server:
         await search.from_hosts([leads.server])
     if not survey.control_planes:
         raise AccessError(
             "\n  ".join((f"found no control plane node of {leads.name} over ssh", *survey.failures.values())),
             fix="name one, or several: kubectl upgrade-cp plan --repair --host ADDRESS -o FILE",
         )
+    await run_limited(search.probe_absent_from, survey.control_planes)
     if workers:
         remembered = leads.workers if survey.remembered and not survey.listed("control-plane") else ()
         await run_limited(search.worker, [*survey.listed("worker"), *remembered])
@@ -145,6 +161,13 @@ class _Search:
         while new := [one for one in dict.fromkeys((*wanted, *self.survey.absent())) if one not in self.tried]:
             await run_limited(visit, new)
 
+    async def probe_absent_from(self, node: NodeState) -> None:
+        """A node that ssh cannot reach may still run its etcd member."""
+        hosts = [host for one in self.survey.absent() for host in self.survey.hosts_of(one) if ARGUMENT.fullmatch(host)]
+        if hosts and node.etcd:
+            outputs = await self.world.nodes.probe(node.machine, [" ".join(("repair-peers", *hosts))])
+            self.survey.listening.update(Lines(outputs["repair-peers"].text).all("listening"))
+
     async def worker(self, machine: Machine) -> None:
         """A worker is not trusted to say which node it is: it could claim another's certificate, or the newest data."""
         node = None if machine.name in self.survey.nodes else await self._observe(machine)
@@ -158,6 +181,7 @@ class _Search:
         node = await observe(self.world, machine, self.leads.ca_hashes, self.snapshot)
         if isinstance(node, Unknown):
             self.survey.failures[machine] = node.reason
+            self.survey.damaged.update([machine] if isinstance(node, Damaged) else [])
             return None
         return node
 

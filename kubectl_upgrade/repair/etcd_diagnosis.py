@@ -9,7 +9,7 @@ from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import image_version
 from kubectl_upgrade.planfile.plan import PreflightEntry
-from kubectl_upgrade.repair.blockers import cannot_replace_data, stopped_kubelet
+from kubectl_upgrade.repair.blockers import cannot_replace_data, stopped_kubelet, too_old_to_join
 from kubectl_upgrade.repair.discovery import Survey
 from kubectl_upgrade.repair.findings import Check, finding, timestamp
 from kubectl_upgrade.repair.node_state import Data, Etcd, NodeState
@@ -74,11 +74,12 @@ class EtcdDiagnosis:
                 self.findings.append(finding("warn", "etcd-member", node.name, _fault(node, node.etcd)))
         readable = {name: member.data for name, member in self.members.items() if member.data}
         if not readable:
-            self._block("etcd-quorum", "no etcd member has the cluster's data any more", self._backups())
+            fix = f"if there are other control planes, name them with --host; otherwise {self._backups()}"
+            self._block("etcd-quorum", f"the cluster's etcd data is lost on {some_of([*self.members])}", fix)
             return None
         newest = max(data.revision for data in readable.values())
         copies = {name: data for name, data in readable.items() if newest - data.revision <= _STALE_REVISIONS}
-        fix = f"the plan restores it from the data on {some_of([*copies])}"
+        fix = "the plan restores it from the newest intact data"
         self.findings.append(finding("warn", "etcd-quorum", "", "etcd has lost its quorum", fix))
         written = max(data.written for data in copies.values())
         if any(backup.made > written for node in self.survey.control_planes for backup in node.backups):
@@ -108,15 +109,21 @@ class EtcdDiagnosis:
         return self._restore(source, copies, gone, trial=trial)
 
     def _restore(self, source: str, copies: dict[str, Data], gone: tuple[str, ...], *, trial: bool) -> EtcdRepair:
+        # any member can join the cluster of the oldest etcd
+        lowest = min(member.minor for member in self.members.values())
+        oldest = {name: data for name, data in copies.items() if self.members[name].minor == lowest}
+        needed = max(data.revision for data in copies.values()) if source == MEMBERS else 0
+        copies = oldest if any(data.revision >= needed for data in oldest.values()) else copies
         listed = tuple(
             DataCopy(node=name, revision=data.revision, written=timestamp(data.written), fingerprint=data.fingerprint)
             for name, data in copies.items()
         )
-        restore = Restore(source=source, copies=listed, trial=trial, despite_quorum=self.has_quorum)
+        restore = Restore(source=source, copies=listed, trial=trial, despite_quorum=not self.needs_restore)
         return self._completed(EtcdRepair(restore=restore, gone=gone), copies.values())
 
     def _completed(self, repair: EtcdRepair, data: Iterable[Data]) -> EtcdRepair:
         self.findings += cannot_replace_data(self.survey, repair, max((one.size for one in data), default=0))
+        self.findings += too_old_to_join(self.survey, repair)
         return replace(repair, members=tuple(member.id for member in self.survey.members))
 
     def _is_one_cluster(self, alarms: set[tuple[str, str]], healthy: set[str]) -> bool:
@@ -180,7 +187,7 @@ class EtcdDiagnosis:
 
 def _is_viable(node: NodeState) -> bool:
     """Does the member have data, and either run or have a reason not to that has nothing to do with its data?"""
-    if node.etcd is None or node.data is None or node.services.held:
+    if node.etcd is None or not node.etcd.can_start or node.services.held:
         return False
     return node.etcd.running or node.services.kubelet != "active" or bool(node.expired())
 
@@ -192,6 +199,8 @@ def _fault(node: NodeState, member: Etcd) -> str:
         return "etcd has started without its data, and has formed an empty cluster of its own"
     if member.data is None:
         return "etcd's database is missing or unreadable"
+    if not member.has_log:
+        return "etcd's write-ahead log is missing"
     if member.running:
         return "etcd is running, but is not a voting member of the cluster"
     return f"etcd is not running: {member.error or 'its log shows no error'}"

@@ -15,6 +15,7 @@ from kubectl_upgrade.facts.hosts.machine import identity
 from kubectl_upgrade.facts.hosts.runs import backups, run
 from kubectl_upgrade.model.certificates import Certificates
 from kubectl_upgrade.model.errors import AccessError
+from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.model.records import Backup
 from kubectl_upgrade.model.types import NodeName
 from kubectl_upgrade.model.unknown import Maybe, Unknown
@@ -71,11 +72,27 @@ class Etcd:
     alarms: frozenset[tuple[str, str]]
     """each with the ID of its member"""
     error: str
-    listening: tuple[str, ...]
-    """the peer URLs that accept connections from this node"""
+    tag: str
+    """of its image"""
+    has_log: bool
     initial_members: tuple[Member, ...]
     """from the manifest, so possibly outdated, and without IDs"""
     unsupported: tuple[str, ...]
+
+    @property
+    def can_start(self) -> bool:
+        """Without its database or its write-ahead log, a member that starts founds a new cluster."""
+        return self.data is not None and self.has_log
+
+    @property
+    def minor(self) -> int:
+        """6 for etcd 3.6; 0 if the tag does not say."""
+        version = etcd_version(self.tag)
+        return version.minor if version else 0
+
+
+class Damaged(Unknown):
+    """A machine that answers and could start an etcd member, but cannot be identified or inspected."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -92,11 +109,13 @@ class Services:
     address: str
     version: Version | None
     free: Mapping[str, tuple[int, str]]
-    """`work`, `kubelet` or `data` → free bytes, and the directory"""
+    """`work`, `kubelet`, `backups` or `data` → free bytes, and the directory"""
     runtime_down: str
     missing: tuple[str, ...]
     stopped: Mapping[str, str]
     """component → its last error"""
+    outdated: tuple[str, ...]
+    """the components that were started before their kubeconfig last changed"""
     readyz: str
     endpoint_down: str
     nodes: Mapping[Machine, str]
@@ -163,15 +182,16 @@ async def observe(world: World, machine: Machine, ca_hashes: frozenset[str], sna
         return Unknown(error.message + hint)
     after = int(world.clock.now().timestamp())
     who, found = identity(outputs["identity"]), certificates(outputs["certificates"])
+    services, member = read(outputs["repair-node"], _services), etcd(outputs["repair-etcd"])
+    failure = Unknown if member is None else Damaged
     if isinstance(who, Unknown):
-        return Unknown(f"{machine.address} cannot be identified: {who.reason}")
+        return failure(f"{machine.address} cannot be identified: {who.reason}")
     name, trusted = who.user.removeprefix("system:node:"), [one for one in who.authorities if one in ca_hashes]
     if not trusted or not is_node_name(name):
         return Unknown(f"{machine.address} is not a node of this cluster: its kubelet has another CA or identity")
-    services, member = read(outputs["repair-node"], _services), etcd(outputs["repair-etcd"])
     if isinstance(found, Unknown) or isinstance(services, Unknown) or isinstance(member, Unknown):
         reasons = (fact.reason for fact in (found, services, member) if isinstance(fact, Unknown))
-        return Unknown(f"{name} cannot be inspected: {'; '.join(reasons)}")
+        return failure(f"{name} cannot be inspected: {'; '.join(reasons)}")
     record, saved = run(outputs["run"]), backups(outputs["backups"])
     return NodeState(
         machine=Machine(name, machine.address),
@@ -204,6 +224,7 @@ def _services(lines: Lines) -> Services:
         runtime_down=_first(lines, "runtime-down"),
         missing=lines.all("missing"),
         stopped=dict(line.partition(" ")[::2] for line in lines.all("stopped")),
+        outdated=lines.all("outdated"),
         readyz=_first(lines, "readyz"),
         endpoint_down=_first(lines, "endpoint-down"),
         nodes={Machine(name, address): role for name, role, address in nodes},
@@ -251,7 +272,8 @@ def etcd(lines: Lines) -> Etcd | None:
         cluster_id=status["header"].get("cluster_id", 0),
         alarms=frozenset((_ALARMS[one["alarm"]], f"{one.get('memberID', 0):x}") for one in alarms),
         error=_first(lines, "error"),
-        listening=lines.all("listening"),
+        tag=_first(lines, "tag"),
+        has_log=not lines.all("no-log"),
         initial_members=tuple(_member(f"0 false {url} {name}") for name, _, url in initial),
         unsupported=lines.all("unsupported"),
     )

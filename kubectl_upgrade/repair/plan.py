@@ -110,7 +110,7 @@ class Restore:
     copies: Annotated[tuple[DataCopy, ...], Size(1, 99)]
     trial: bool = True
     despite_quorum: bool = False
-    """etcd was working when the plan was made"""
+    """when the plan was made, etcd was working or could have recovered without a restore"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

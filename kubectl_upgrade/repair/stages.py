@@ -8,13 +8,14 @@ from functools import partial
 
 from kubectl_upgrade.engine.run_state.events import StageBegins, StepBegins, StepEnds, TargetBegins, TargetEnds
 from kubectl_upgrade.engine.run_state.retry import run_limited
-from kubectl_upgrade.model.errors import StepError, StoppedError, UpgradeError
+from kubectl_upgrade.model.errors import PlanError, StepError, StoppedError, UpgradeError
+from kubectl_upgrade.model.names import PLAN_REPAIR
 from kubectl_upgrade.model.tagged_lines import Tag, tagged
 from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.repair.drift import require_no_quorum
 from kubectl_upgrade.repair.kubelet_certificates import KubeletCertificates
 from kubectl_upgrade.repair.order import targets_of
-from kubectl_upgrade.repair.plan import HOP, RepairStage
+from kubectl_upgrade.repair.plan import HOP, MEMBERS, RepairStage, Restore
 from kubectl_upgrade.repair.run import RepairRun
 from kubectl_upgrade.repair.steps import STEPS, Call, action_of
 from kubectl_upgrade.steps.base import Action
@@ -27,7 +28,8 @@ class Stages:
     run: RepairRun
     source: str = ""
     revisions: dict[StepId, int] = field(default_factory=dict)
-    """what the copies and the stopped members have reported"""
+    """of each copy, and of each stopped member's database"""
+    highest_revision: int = 0
 
     async def run_all(self) -> None:
         run, restore = self.run, self.run.plan.restore
@@ -35,6 +37,8 @@ class Stages:
             begun = run.has_changed(index)
             if stage.stage == "stop" and restore and not restore.despite_quorum and not begun:
                 await require_no_quorum(run.world, run.plan)
+            if stage.stage == "restore" and restore and restore.source == MEMBERS:
+                self._require_no_later_writes(restore)
             targets = targets_of(run.plan, stage, self.source)
             run.options.watch(StageBegins(HOP, stage.stage, targets))
             act = KubeletCertificates(run).renew if stage.stage == "kubelets" else run.act
@@ -58,6 +62,17 @@ class Stages:
         self.run.note(f"the newest intact copy is on {self.source}, at revision {copies[self.source]}")
         await self.run.history.record("restore-source", self.source)
 
+    def _require_no_later_writes(self, restore: Restore) -> None:
+        """If stopping the members was interrupted, the remaining ones may have had quorum for a while."""
+        copied = max(revision for step, revision in self.revisions.items() if step.stage == "copy")
+        known = max(copied, *(copy.revision for copy in restore.copies))
+        for step, revision in self.revisions.items():
+            if revision > known:
+                raise PlanError(
+                    f"etcd on {step.target} has accepted writes since the data was copied, so it was not restored",
+                    fix=f"the control plane stays stopped until you apply a new plan: {PLAN_REPAIR}",
+                )
+
     async def _target(
         self, stage: RepairStage, act: Callable[[StepId, Action], Awaitable[str]], name: str, *, begun: bool
     ) -> None:
@@ -72,7 +87,7 @@ class Stages:
             # until something has changed, copies and trials are repeated, because they may be outdated
             output = await run.earlier_output(step_id) if begun else None
             if output is None:
-                call = Call(run.plan, name, self.source, max(self.revisions.values(), default=0), run.fence.run[:8])
+                call = Call(run.plan, name, self.source, self.highest_revision, run.fence.run[:8])
                 output = await self._step(step_id, partial(act, step_id, action_of(step, call)))
             else:
                 run.options.watch(StepEnds(step_id, "already", 0))
@@ -80,7 +95,8 @@ class Stages:
                     await run.history.record("step-begins", step_id)
                     await self._record_done(step_id, output, 0, already=True)
             for text in filter(str.isdecimal, Tag.REVISION.texts(output.splitlines())):
-                self.revisions[step_id] = int(text)
+                self.revisions.setdefault(step_id, int(text))
+                self.highest_revision = max(self.highest_revision, int(text))
         if is_new:
             await run.history.record("target-done", subject, between=0)
         run.options.watch(TargetEnds(HOP, stage.stage, name, "done"))

@@ -62,7 +62,8 @@ def _loss(restore: Restore, now: datetime) -> PlanWarning:
         for copy in restore.copies
     )
     if restore.source == MEMBERS:
-        return PlanWarning("objects-lost", "Writes that the surviving etcd data has not received are lost", copies)
+        text = "Writes that no surviving etcd member has applied are lost, which can include the last ones"
+        return PlanWarning("objects-lost", text, copies)
     text = (
         f"Every change since {restore.source} was taken is lost. Deleted objects come back, Jobs can run again, and "
         "volumes, load balancers and credentials may no longer match their objects"

@@ -10,7 +10,7 @@ waivers:
 diagnosis:
 - {check: control-plane-gone, result: waived, node: cp3, message: "ssh to 192.0.2.13: no route to host", fix: the plan removes it from the cluster}
 - {check: etcd-member, result: warn, node: cp1, message: "etcd's database is missing or unreadable"}
-- {check: etcd-quorum, result: warn, message: etcd has lost its quorum, fix: the plan restores it from the data on cp2}
+- {check: etcd-quorum, result: warn, message: etcd has lost its quorum, fix: the plan restores it from the newest intact data}
 etcd:
   gone: [cp3]
   restore:

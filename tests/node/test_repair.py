@@ -62,7 +62,7 @@ def test_a_stopped_member_is_read_and_restored_twice(node):
     node.must(f"{{ echo; seq -f 'put key%g {'x' * 3000}' 120; echo; echo; }} | {etcdctl()} txn")
     for restores in (1, 2):
         before = observed(node)
-        (highest,) = act(node, "stop-control-plane", "always")
+        highest, _ = act(node, "stop-control-plane", "always")
         stopped = observed(node)
         assert (before.quorum, stopped.running) == (True, False)
         assert (stopped.data.revision, stopped.data.members) == (before.data.revision, before.data.members)
@@ -91,8 +91,9 @@ def test_damaged_data(node):
     node.write("/fact", scripts.fact("repair-snapshot"))
     assert act(node, "copy-etcd-data", "file=/own.db", node.must("sh /fact file=/own.db").split()[-1]) == []
     assert node.run("chmod 666 /own.db; sh /fact file=/own.db").code == 1
-    revision = act(node, "stop-control-plane", "always")
+    revision = act(node, "stop-control-plane", "always")[:1]
     node.must(f"rm {DATA}/member/wal/*")
+    assert not observed(node).can_start
     assert act(node, "copy-etcd-data", "member") == revision
     node.must(f"truncate -s 9000 {DATA}/member/snap/db")
     assert (observed(node).data, act(node, "copy-etcd-data", "member")) == (None, [])

@@ -72,7 +72,7 @@ class Actions:
         node.held = True
         await self.durable()
         revision = node.data.revision if node.data and node.data.damage != "header" else 0
-        self.unit.output += f"etcd-revision {max(revision, node.recorded_revision)}\n"
+        self.unit.output += f"etcd-revision {revision}\netcd-revision {node.recorded_revision}\n"
 
     async def _start_with(self, data):
         node = self.node

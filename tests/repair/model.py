@@ -135,6 +135,7 @@ class Cluster:
             "repair-etcd": lambda: self._etcd(node) if node.control_plane else [],
             "repair-snapshot": lambda: [*self._data(node.backup, 86400), f"fingerprint {CA}"] if node.backup else [],
             "backups": lambda: [f"backup {BACKUP} {NOW - 86400} 9 yes api:v1.36.1 -"] if node.backup else [],
+            "repair-peers": lambda: [f"listening {one.address}" for one in self.nodes.values() if one.runs_etcd],
             "last-output": list,
         }
         text = "\n".join(scripts[name]())
@@ -164,12 +165,10 @@ class Cluster:
             yield f"member {member} {str(learner).lower()} https://{self.nodes[name].address}:2380 {name}"
 
     def _etcd(self, node):
-        yield from (f"peer-url https://{node.address}:2380", f"client-url https://{node.address}:2379")
+        yield from (f"peer-url https://{node.address}:2380", f"client-url https://{node.address}:2379", "tag 3.6.5-0")
         data = node.data or (node.old_data[-1] if node.held and node.old_data else None)
         if data and data.damage != "header":
             yield from self._data(data, 600)
-            peers = (self.nodes[name] for _, name, _ in data.members)
-            yield from (f"listening https://{peer.address}:2380" for peer in peers if peer.runs_etcd)
         if not node.runs_etcd:
             yield "error panic: freepages: failed to get all reachable pages"
             return

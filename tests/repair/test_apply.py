@@ -97,6 +97,22 @@ async def test_the_newest_intact_copy_is_restored():
     assert ("restore-etcd", "cp4") in site.started
 
 
+async def test_writes_since_the_copy_are_not_discarded():
+    site, plan = await planned("quorum")
+    later = {"damage": "", "revision": 50_009, "stopped": True}
+    site.on_point = lambda point: point == "action stop-control-plane cp1" and site.cluster.change("cp1", **later)
+    with golden.raises(PlanError, "cp1"):
+        await site.apply(plan)
+    await site.apply(await site.plan())
+    assert [node for action, node in site.started if action == "restore-etcd"] == ["cp1"]
+
+
+async def test_a_chosen_restore_continues_when_new_certificates_bring_quorum_back():
+    site = Site(Cluster().change("cp1 cp2 cp3", expired=True))
+    await site.apply(await site.plan(restore=BACKUP))
+    assert site.cluster.nodes["cp2"].data.objects == {"first"}
+
+
 async def test_an_edited_plan_cannot_remove_a_healthy_member():
     site, plan = await planned("member")
     with golden.raises(PlanError, "removeMembers"):

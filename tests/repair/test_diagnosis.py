@@ -39,6 +39,17 @@ BLOCKED = {
     "no waiver": (Cluster().change("cp3", up=False), {"excluded": {"cp3"}}, "control-plane-gone"),
     "only ssh is down": (Cluster().change("cp3", ssh=False), EXCLUDED, "control-plane-gone"),
     "excluded but alive": (Cluster(), EXCLUDED, "control-plane-gone"),
+    "alive, but not identified": (
+        Cluster().change("cp3", stopped=True, edits={"kubelet M": "-"}),
+        EXCLUDED,
+        "control-plane-gone",
+    ),
+    "a quorum that only ssh cannot reach": (
+        Cluster().change("cp1", damage="header").change("cp2 cp3", ssh=False),
+        {"restore": BACKUP, "excluded": {"cp2", "cp3"}, "waivers": WAIVERS},
+        "control-plane-gone",
+    ),
+    "too old to join": (edited("tag 3.6", "tag 3.5", damage="pages"), {}, "static-pods"),
     "no data": (Cluster().change(ALL, damage="header"), {}, "etcd-quorum"),
     "only an empty cluster": (Cluster(1).change("cp1", data=EMPTY), {}, "etcd-quorum"),
     "two clusters": (Cluster().change("cp1", data=replace(EMPTY, objects={"first"})), {}, "etcd-quorum"),
@@ -94,6 +105,24 @@ async def test_the_nodes_of_another_cluster_are_not_used():
 async def test_a_worker_cannot_pose_as_another_node(claim):
     plan = await Site(Cluster().change("w1", expired=True, edits=claim)).plan()
     assert ([*plan.nodes], [entry.check for entry in plan.diagnosis]) == (ALL.split(), ["unreachable-node"])
+
+
+async def test_a_host_without_data_does_not_end_the_search():
+    site = Site(Cluster().change("cp1", data=EMPTY))
+    site.leads = replace(site.leads, control_planes=(), hosts=("192.0.2.11",), server=VIRTUAL_IP)
+    assert (await site.plan()).etcd.rejoin == ("cp1",)
+
+
+async def test_a_half_upgraded_etcd_is_restored_on_an_old_member():
+    plan = await Site(edited("tag 3.6", "tag 3.7")).plan(restore=BACKUP)
+    assert [copy.node for copy in plan.restore.copies] == ["cp1", "cp3"]
+
+
+async def test_a_member_that_would_found_a_cluster_stays_stopped():
+    plan = await Site(edited("bytes", "no-log yes\nbytes", expired=True)).plan()
+    assert plan.renewal.keep_stopped == ("cp2",)
+    plan = await Site(edited("data 8000000", "data 0", data=None)).plan()
+    assert ["systemctl stop" in entry.fix for entry in plan.blockers if "kubelet" in entry.fix] == [True]
 
 
 async def test_a_member_that_stopped_long_ago_is_no_fallback():

@@ -158,9 +158,11 @@ save_files() {
     rm -r "$partial/objects"
     # tar saves a symbolic link, not the files behind it.
     for file in "$manifests/etcd.yaml" "$manifests/kube-apiserver.yaml" "$pki/ca.crt"; do
-        [ ! -e "$file" ] || tar --list --file "$partial/kubernetes.tar" "${file#/}" >/dev/null 2>&1 ||
-            fail "${file#/} is not in the backup, because a directory in its path is a symbolic link" \
-                "replace the link by the directory or a bind mount, or remove backup-etcd from the plan"
+        [ ! -e "$file" ] || tar --list --file "$partial/kubernetes.tar" "${file#/}" >/dev/null 2>&1 && continue
+        why="because a directory in its path is a symbolic link"
+        # Only a rollback depends on these files.
+        [ -n "$id" ] || fail "${file#/} is not in the backup, $why" "replace the link by the directory or a bind mount, or remove backup-etcd from the plan"
+        report_not_saved "$file, $why"
     done
 }
 

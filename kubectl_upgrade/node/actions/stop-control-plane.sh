@@ -1,6 +1,6 @@
 #!/bin/sh
 # Stop the kubelet, etcd and the other components, and keep them stopped through a reboot. Other containers keep running.
-# With `if-broken`, refuse if the etcd member is healthy. Reports the highest revision that this node knows of.
+# With `if-broken`, refuse if the etcd member is healthy. Reports its database's revision, and then that of the last restore.
 
 . "${0%/*}/../lib/action.sh"
 include repair-data
@@ -37,4 +37,5 @@ HOLD
 { systemctl daemon-reload && systemctl stop kubelet; } || fail "cannot stop the kubelet" "$fix_error_above"
 pod_logs=$(find_pod_logs)
 retry_for 60 0.5 stop_components || fail "etcd or the API server is still running after 60 s" "reboot this node, then apply again"
-report_revision "$({ echo 0; database_revision "$member_dir/snap/db"; cat "$repair_records/revision" 2>/dev/null; } | sort -n | tail -n 1)"
+report_revision "$(database_revision "$member_dir/snap/db" || echo 0)"
+report_revision "$(cat "$repair_records/revision" 2>/dev/null || echo 0)"

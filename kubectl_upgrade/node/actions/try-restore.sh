@@ -77,9 +77,9 @@ list_names() {
 
 require_this_cluster() {
     pem_certificates <"$(certificates_directory)/ca.crt" >"$trial_dir/ca"
-    if ! trial_curl --retry 6 --fail --output /dev/null "$url$config_maps/kubeadm-config" ||
+    if ! trial_etcdctl get --prefix --keys-only "$(registry_prefix)/clusterrolebindings/kubeadm:" | grep -q . ||
         ! trial_curl --retry 6 "$url$config_maps/kube-root-ca.crt" | sed 's/\\[rn]//g' | grep -Fqf "$trial_dir/ca"; then
-        fail "the data is not from this cluster: it has another CA, or no kubeadm-config" "choose another snapshot with plan --repair --restore. Nothing was stopped"
+        fail "the data is not from this cluster: it has another CA, or none of the objects that kubeadm creates" "choose another snapshot with plan --repair --restore. Nothing was stopped"
     fi
 }
 

@@ -6,11 +6,13 @@ include repair-member
 read_etcd_manifest || die "$etcd_manifest does not specify etcd's name, peer URL and data directory"
 echo "peer-url ${peer_url%%,*}"
 echo "client-url $(manifest_flag etcd advertise-client-urls | cut -d , -f 1)"
+echo "tag $(manifest_tag etcd)"
 manifest_flag etcd initial-cluster | tr ',' '\n' | sed 's/^/initial-member /'
 manifest_value etcd word | grep -E '^--(wal-dir|config-file|force-new-cluster)' | grep -v '=false$' | sed 's/=.*//; s/^/unsupported /'
 
 if database=$(read_database "$member_dir/snap/db"); then
     echo "$database" | grep '^revision '
+    ls "$member_dir"/wal/*.wal >/dev/null 2>&1 || echo "no-log yes"
     echo "bytes $(stat -c %s "$member_dir/snap/db")"
     echo "written $({ stat -c %Y "$member_dir"/wal/*.wal 2>/dev/null || stat -c %Y "$member_dir/snap/db"; } | sort -n | tail -n 1)"
 fi
@@ -26,4 +28,3 @@ fi
 # A member that crash-loops has exited again by now.
 if [ -n "$member" ] && [ -e "$member/exe" ]; then echo "running yes"; else echo "error $(last_error etcd)"; fi
 echo "$members"
-echo "$members" | listening_peers | sed 's/^/listening /'

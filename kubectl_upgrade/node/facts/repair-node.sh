@@ -10,6 +10,13 @@ print_free() {
     echo "free $1 $(free_kib "$directory") $directory"
 }
 
+# is_older_than PID FILE: did the process start before the file was last modified? /proc counts in hundredths of a second.
+is_older_than() {
+    local ticks
+    ticks=$(process_start "$1")
+    [ -n "$ticks" ] && [ -e "$2" ] && [ $(($(date +%s) - $(seconds_since_boot) + ticks / 100 + 5)) -lt "$(stat -L -c %Y "$2")" ]
+}
+
 echo "kubelet $(kubelet_property ActiveState)"
 [ ! -e "$kubelet_hold" ] || echo "held yes"
 [ -n "$(local_components)" ] || [ -e "$(certificates_directory)/apiserver.crt" ] || exit 0
@@ -19,6 +26,7 @@ echo "manifests sha256:$(for component in $(local_components); do cat "$manifest
 echo "address $(manifest_flag kube-apiserver advertise-address)"
 echo "image $(manifest_image kube-apiserver)"
 print_free work /var/lib/upgrade-cp
+print_free backups /var/backups/upgrade-cp
 print_free kubelet /var/lib/kubelet
 ! read_etcd_manifest || print_free data "$data_dir"
 socket=$(runtime_endpoint)
@@ -28,7 +36,9 @@ curl -q --silent --max-time 1 --output /dev/null --unix-socket "${socket#unix://
 pod_logs=$(find_pod_logs)
 for component in $kubernetes_components; do
     [ -e "$manifests/$component.yaml" ] || echo "missing $manifests/$component.yaml"
-    [ -n "$(pids_of "$component")" ] || echo "stopped $component $(last_error "$component")"
+    running=$(pids_of "$component" | head -n 1)
+    [ -n "$running" ] || echo "stopped $component $(last_error "$component")"
+    [ -z "$running" ] || ! is_older_than "$running" "/etc/kubernetes/${component#kube-}.conf" || echo "outdated $component"
 done
 # Only a stacked etcd has these certificates.
 [ -e "$etcd_manifest" ] || [ ! -e "${etcd_ca%/*}/ca.key" ] || [ ! -e "$etcd_cert" ] ||

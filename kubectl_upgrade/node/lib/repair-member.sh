@@ -41,9 +41,13 @@ registry_prefix() {
     echo "/${prefix:-registry}"
 }
 
-# Has this member started without its data, and founded a new cluster? Every kubeadm cluster has kubeadm-config.
+# Has this member started without its data, and founded a new cluster? kubeadm creates both of these objects, and an
+# operator may have deleted one of them.
 member_is_empty() {
-    etcdctl 4 get --consistency s --count-only -w fields "$(registry_prefix)/configmaps/kube-system/kubeadm-config" | grep -qx '"Count" : 0'
+    local key
+    for key in configmaps/kube-system/kubeadm-config clusterrolebindings/kubeadm:kubelet-bootstrap; do
+        etcdctl 4 get --consistency s --count-only -w fields "$(registry_prefix)/$key" | grep -qx '"Count" : 0' || return 1
+    done
 }
 
 # Print the members like read_database. This needs quorum.
