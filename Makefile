@@ -56,6 +56,7 @@ lint: dev  ## Run ruff, mypy, import-linter and shellcheck
 lab-cache: dev  ## Build the binaries, packages and images for real test clusters (root, Go, micromamba; 20 minutes or more)
 	$(LAB) build --version v1.36.3 --also v1.37.3 --source v1.37 --layout typical
 	$(LAB) build --version v1.33.4 --also v1.34.3
+	$(LAB).containerd_releases
 
 e2e: dev  ## Upgrade a typical 3 + 3 cluster with injected faults, then upgrade v1.33 to v1.34 and roll back (root)
 	$(BIN)/pytest -m lab tests/e2e --ignore tests/e2e/test_releases.py

@@ -42,6 +42,7 @@ nav:
   - Rollback and backups: rollback.md
   - Disaster recovery: recovery.md
   - Maintenance: maintenance.md
+  - Upgrading containerd: containerd.md
   - Installation, access, settings: access.md
   - Packages and binaries: packages.md
   - Add-ons and removed APIs: add-ons.md

@@ -36,6 +36,7 @@ from kubectl_upgrade.planner.backups import backups_of, choose_backups, target_o
 from kubectl_upgrade.planner.check_context import context_of_options
 from kubectl_upgrade.planner.choose_etcd import etcd_candidates, etcd_images
 from kubectl_upgrade.planner.choose_target import choose_stops, choose_target, newest_minor_to_ask_for, offers_of
+from kubectl_upgrade.planner.containerd import with_containerd_release
 from kubectl_upgrade.planner.inventory import leader_first
 from kubectl_upgrade.planner.maintenance import version_to_stay_at
 from kubectl_upgrade.planner.make_plan import is_reachable, make_plan
@@ -71,6 +72,7 @@ async def check_upgrade(
 
 async def check_gathered(world: World, facts: Facts, requested: RequestedVersion, options: Options) -> CheckedUpgrade:
     """The second half of `check_upgrade`, for the facts from `gather_for_upgrade`."""
+    options = with_containerd_release(options, facts)
     choice = choose_target(facts, offers_of(facts), requested)
     intermediate_error = None
     try:
@@ -109,7 +111,9 @@ def _maintenance_questions(options: Options) -> Iterator[str]:
     if options.maintenance:
         yield "etcd-services"
     if options.maintenance and options.maintenance.updates:
-        yield updates_question(options.maintenance.updates)
+        yield updates_question(options.maintenance.updates) + (" except-containerd" if options.containerd else "")
+    if options.containerd:
+        yield f"containerd {options.containerd.version}"
     if options.maintenance and options.maintenance.reboots:
         yield "reboot"
     if options.reconfigure:
@@ -144,6 +148,7 @@ async def _with_surge(
 
 async def _check_maintenance(world: World, options: Options, probe_workers: ProbeWorkers) -> CheckedUpgrade:
     facts = await _gather_for_maintenance(world, options, probe_workers)
+    options = with_containerd_release(options, facts)
     target = version_to_stay_at(facts)
     facts = await ask_for_images(world, facts, snapshot_images(facts, target))
     context = context_of_options(options, facts, target)
@@ -238,6 +243,7 @@ async def gather_for_upgrade(
         *images_question(images),
         *configured_paths_question(config),
         *_maintenance_questions(options),
+        *(() if options.containerd else ("containerd",)),
         *also,
     )
     # without a target, pods are also read on nodes that the upgrade alone would not drain

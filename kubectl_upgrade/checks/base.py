@@ -74,6 +74,8 @@ class Check:
     """it runs only for plans that install operating system updates"""
     only_reboots: bool = False
     """it runs only for plans that reboot nodes"""
+    only_containerd: bool = False
+    """it runs only for plans that change containerd"""
     reconfigures: bool = False
     """with `only_upgrades`: a reconfiguration runs it, too"""
     judge: Judge = field(init=False)
@@ -85,7 +87,7 @@ class Check:
 
     def concerns(self, context: CheckContext) -> bool:
         """Whether this check applies to the plan."""
-        if self.only_planning and not context.planning:
+        if (self.only_planning and not context.planning) or (self.only_containerd and not context.containerd):
             return False
         if (self.only_updates and not context.updates) or (self.only_reboots and not context.reboots):
             return False
@@ -167,6 +169,8 @@ class CheckContext:
     """which operating system updates the plan installs; empty for none"""
     reboots: bool = False
     """the plan reboots all nodes, or those that need it"""
+    containerd: str = ""
+    """the version of containerd that the plan installs; only a minor version if no patch version could be chosen"""
 
     @property
     def regenerates_kubelet_config(self) -> bool:

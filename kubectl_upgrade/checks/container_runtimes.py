@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
 from kubectl_upgrade.model.configuration import KubeletSettings
+from kubectl_upgrade.model.containerd import SUGGESTED_PLAN, containerd_version, is_exact
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.unknown import Maybe
@@ -89,7 +90,7 @@ def _path(socket: str) -> str:
 def container_runtime(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """The nodes' container runtimes support the target version.
 
-    An upgrade does not change the container runtime. containerd 1.x cannot report its cgroup driver to the kubelet,
+    Only `--containerd` changes the container runtime. containerd 1.x cannot report its cgroup driver to the kubelet,
     which a later Kubernetes minor requires, so it gets a warning. Other findings are only informational: containerd's
     maintainers recommend the versions that they test, and others work too. The check add-ons covers CRI-O.
     """
@@ -97,7 +98,8 @@ def container_runtime(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     is_patch = context.target.line == facts.kubeadm_config.kubernetes_version.line
     runtimes: dict[str, list[str]] = {}
     for node in facts.linux:
-        runtimes.setdefault(node.runtime, []).append(node.name)
+        changes = is_exact(context.containerd) and containerd_version(node.runtime)
+        runtimes.setdefault(f"containerd://{context.containerd}" if changes else node.runtime, []).append(node.name)
     for runtime, names in runtimes.items():
         found = None if rules is None or is_patch else _unsuitable(runtime, rules)
         if found:
@@ -106,24 +108,23 @@ def container_runtime(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 def _unsuitable(runtime: str, rules: Rules) -> tuple[Level, str, str] | None:
     """Level, message and fix; None when the runtime is fine."""
-    # Debian reports 1.6.20~ds1
-    match = re.match(r"containerd://v?([0-9]+\.[0-9]+\.[0-9]+)", runtime)
-    if match is None:
+    running = containerd_version(runtime)
+    if running is None:
         # there are no rules for other runtimes
         known = re.match(r"(?!containerd:)[a-z0-9-]+://", runtime)
         return None if known else (Level.INFO, f"unknown container runtime: the Node reports {runtime!r}", "")
-    version = Version.parse(match[1])
+    version = Version.parse(running)
     losing, recommended = rules.containerd.losing, rules.containerd.recommended
     if losing and version < losing.below:
         message = f"containerd {version.bare} works with v{rules.minor}; a later minor will need {losing.below.bare}"
-        return Level.WARN, message, f"move to containerd {losing.below.bare} or later before that; {losing.source}"
+        return Level.WARN, message, f"move to it before that, with `{SUGGESTED_PLAN}`; {losing.source}"
     if recommended and not _recommended(version, recommended):
         wanted = ", ".join(f"{line.minimum.bare}+" for line in recommended.lines)
         message = f"containerd {version.bare} is not a recommended version for v{rules.minor}"
         reasons = "".join(
             f": {line.why}" for line in recommended.lines if line.why and line.minimum.line == version.line
         )
-        return Level.INFO, message + reasons, f"use {wanted}; {recommended.source}"
+        return Level.INFO, message + reasons, f"use {wanted}, with `plan --containerd VERSION`; {recommended.source}"
     return None
 
 

@@ -7,6 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, systems
+from kubectl_upgrade.checks.cgroup_advice import cgroup_advice
 from kubectl_upgrade.checks.kubelets import next_setting
 from kubectl_upgrade.model.clocks import TOKEN_SECONDS, ClockOffset, agreed_offset, skew
 from kubectl_upgrade.model.etcd import Etcd
@@ -215,14 +216,11 @@ def cgroup_v1(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             continue
         setting = next_setting(host, context, "failCgroupV1", facts.fail_cgroup_v1)
         starts = setting.value == "false"
+        advice = cgroup_advice(host.host.cgroup_v1)
         if starts:
-            fix = (
-                f"migrate the node to cgroup v2, or waive this check: failCgroupV1 is already false in {setting.source}"
-            )
+            fix = f"{advice}, or waive this check: failCgroupV1 is already false in {setting.source}"
         else:
-            fix = (
-                f"migrate the node to cgroup v2, or set failCgroupV1 to false in {setting.source} and waive this check"
-            )
+            fix = f"{advice}, or set failCgroupV1 to false in {setting.source} and waive this check"
         message = f"runs on cgroup v1, which kubelet {context.target.line} refuses"
         yield Finding(Level.BLOCKER, message, name, fix, waivable=starts)
 

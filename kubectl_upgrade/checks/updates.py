@@ -63,7 +63,8 @@ def _findings(found: Updates, context: CheckContext) -> Iterator[tuple[Level, st
         yield Level.BLOCKER, message, "plan without --os-updates: this kind of system is updated as a whole image"
         return
     for why in found.refused:
-        yield Level.BLOCKER, why, "update that package manually on the node, or hold it to keep its current version"
+        how = "add --containerd VERSION" if why.startswith("containerd") else "update that package manually on the node"
+        yield Level.BLOCKER, why, f"{how}, or hold it to keep its current version"
     if found.release_locked:
         message = "Amazon Linux locks its repositories to the installed release, so dnf finds no updates"
         yield Level.WARN, message, "write the release that you want, or `latest`, to /etc/dnf/vars/releasever"

@@ -142,6 +142,11 @@ SETTINGS = {
         _matching(_BINARIES_URL, "an https:// or file:/// URL with {version} in its path, and without credentials"),
         "https://dl.k8s.io/release/v{version}/bin/linux/{arch}",
     ),
+    "containerdUrl": Setting(
+        "where nodes download the tarball of containerd, unless they have /etc/upgrade-cp/containerd",
+        _matching(_BINARIES_URL, "an https:// or file:/// URL with {version} in its path, and without credentials"),
+        "https://github.com/containerd/containerd/releases/download/v{version}/containerd-{version}-linux-{arch}.tar.gz",
+    ),
     "hooks": Setting(
         "directory of your own scripts that run around each drain and hop, and when apply ends",
         _path,

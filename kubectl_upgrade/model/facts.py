@@ -16,6 +16,7 @@ from kubectl_upgrade.model.configuration import (
     Rendered,
     Settings,
 )
+from kubectl_upgrade.model.containerd import Containerd
 from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.etcd import Etcd, EtcdEndpoint, EtcdService, etcd_version
 from kubectl_upgrade.model.inventory import ReplacedObjects
@@ -185,6 +186,7 @@ class HostFacts:
     """those in the requested backup"""
     updates: Maybe[Updates] = NOT_ASKED
     reboot: Maybe[Reboot] = NOT_ASKED
+    containerd: Maybe[Containerd] = NOT_ASKED
     pod_test: Maybe[PodTest] = NOT_ASKED
 
     @property

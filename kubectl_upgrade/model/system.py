@@ -17,6 +17,20 @@ BACKUPS_FOLDER = "/var/backups/upgrade-cp"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class CgroupV1:
+    """What determines how a node with cgroup v1 can move to cgroup v2."""
+
+    kernel: str
+    systemd: int
+    """its version; 0 if it is not known"""
+    container: bool = False
+    arguments: tuple[str, ...] = ()
+    """the kernel arguments that select cgroup v1"""
+    boot_tool: str = ""
+    """`grubby` or `update-grub`, if the node has one"""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Host:
     """Operating system and ssh host key of a node (host.sh)."""
 
@@ -27,6 +41,7 @@ class Host:
     cgroup: Literal["v1", "v2"]
     host_key: str
     """SHA256 fingerprint of the ed25519 host key; of the first host key if there is no such one"""
+    cgroup_v1: CgroupV1 | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

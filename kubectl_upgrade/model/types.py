@@ -74,6 +74,10 @@ MinorLine = Annotated[str, Pattern(r"v1\.(0|[1-9][0-9]{0,3})|none", "a minor ver
 EtcdVersion = Annotated[
     str, Pattern(r"[0-9]{1,3}\.[0-9]{1,3}\.[0-9]{1,3}|external", "an etcd version such as 3.6.5, or external")
 ]
+CONTAINERD_MINOR = r"(1\.[67]|2\.(0|[1-9][0-9]{0,3}))"
+ContainerdVersion = Annotated[
+    str, Pattern(rf"{CONTAINERD_MINOR}\.(0|[1-9][0-9]{{0,3}})", "a containerd version from 1.6 on, such as 2.3.8")
+]
 Endpoint = Annotated[str, Pattern(r"[A-Za-z0-9\[][A-Za-z0-9.:\[\]-]{0,259}", "host:port")]
 ImageRepository = Annotated[str, Pattern(r"[a-z0-9]([a-z0-9._/:-]{0,198}[a-z0-9])?", "an image repository")]
 ImageTag = Annotated[str, Pattern(r"[A-Za-z0-9_][A-Za-z0-9._-]{0,127}", "an image tag, or none")]

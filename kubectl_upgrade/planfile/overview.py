@@ -15,6 +15,7 @@ from kubectl_upgrade.planfile.targets import left_behind, node_targets, stages_o
 from kubectl_upgrade.rules import images_with
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import TryControlPlane
+from kubectl_upgrade.steps.containerd import InstallContainerd
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.etcd import BackupEtcd
 from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
@@ -114,6 +115,8 @@ def _maintenance(plan: Plan) -> Iterator[str]:
     for take in dict.fromkeys(step.take for step in plan.steps_of(InstallUpdates)):
         where = _coverage(plan, InstallUpdates, nodes=nodes)
         yield f"installs {take} operating system updates{where}, which cannot be undone"
+    for version in dict.fromkeys(step.containerd for step in plan.steps_of(InstallContainerd)):
+        yield f"installs containerd {version}{_coverage(plan, InstallContainerd, nodes=nodes)}, which needs a reboot"
     for when in dict.fromkeys(step.when for step in plan.steps_of(RebootNode)):
         where = _coverage(plan, RebootNode, nodes=nodes)
         yield f"reboots the nodes that need it{where}" if when == "needed" else f"reboots{where or ' every node'}"

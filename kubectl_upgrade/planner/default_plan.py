@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from dataclasses import fields, replace
 from typing import Any, NamedTuple
 
+from kubectl_upgrade.model.containerd import ContainerdRelease
 from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PoolTargets
@@ -26,6 +27,7 @@ from kubectl_upgrade.planner.renewal import Renewal, RenewalOrder
 from kubectl_upgrade.planner.rollback import RollbackOrder
 from kubectl_upgrade.rules import images_with, rules_between
 from kubectl_upgrade.steps.binaries import PullImages
+from kubectl_upgrade.steps.containerd import FetchContainerd
 from kubectl_upgrade.steps.control_plane import ReplaceControlPlane, ReplaceStaticPods, RestoreControlPlane
 from kubectl_upgrade.steps.emulation import EmulateVersion, UpgradeAddOns
 from kubectl_upgrade.steps.etcd import AllowEtcdDowngrade
@@ -155,7 +157,12 @@ def _maintenance(plan: Plan) -> Maintenance | None:
     updates, reboots = plan.steps_of(InstallUpdates), plan.steps_of(RebootNode)
     if not updates and not reboots:
         return None
-    return Maintenance(updates=updates[0].take if updates else None, reboot=reboots[0].when if reboots else "never")
+    releases = (ContainerdRelease(step.containerd, step.checksums) for step in plan.steps_of(FetchContainerd))
+    return Maintenance(
+        updates=updates[0].take if updates else None,
+        reboot=reboots[0].when if reboots else "never",
+        containerd=next(releases, None),
+    )
 
 
 def _etcd_tag(members: list[str], older: Version, newer: Version) -> str:

@@ -16,6 +16,7 @@ from kubectl_upgrade.planner.base_order import BaseOrder, at_once, marked
 from kubectl_upgrade.planner.inventory import component_version
 from kubectl_upgrade.planner.options import Maintenance
 from kubectl_upgrade.steps.base import Step
+from kubectl_upgrade.steps.containerd import FetchContainerd, InstallContainerd, KeepOpenFileLimit, TryContainerd
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.maintenance import FetchUpdates, InstallUpdates, RebootNode, WaitMachine
 from kubectl_upgrade.steps.waits import WaitControlPlane, WaitEtcd
@@ -83,7 +84,7 @@ def with_maintenance(hops: tuple[Hop, ...], maintenance: Maintenance, nodes: int
     """
     seen: set[str] = set()
     for number, hop in enumerate(hops):
-        stages = [_fetching(maintenance, nodes)] if maintenance.updates and not number else []
+        stages = [] if number else list(_preparing(maintenance, nodes))
         here: set[str] = set()
         for stage in hop.stages:
             if stage.steps_of(DrainNode) and not _names(stage) <= seen:
@@ -102,16 +103,29 @@ def _names(stage: Stage) -> set[str]:
     return set(stage.targets) if isinstance(stage.targets, tuple) else set()
 
 
-def _fetching(maintenance: Maintenance, nodes: int) -> Stage:
-    steps = planned(FetchUpdates(take=maintenance.updates)) if maintenance.updates else ()
-    return Stage(stage="prepare-updates", targets="all", parallel=True, at_once=at_once(nodes), steps=steps)
+def _preparing(maintenance: Maintenance, nodes: int) -> Iterator[Stage]:
+    def stage(name: str, *steps: Step) -> Stage:
+        return Stage(stage=name, targets="all", parallel=True, at_once=at_once(nodes), steps=planned(*steps))
+
+    release = maintenance.containerd
+    if maintenance.updates:
+        yield stage("prepare-updates", FetchUpdates(take=maintenance.updates, except_containerd=bool(release)))
+    if release:
+        fetch = FetchContainerd(containerd=release.version, checksums=release.checksums)
+        yield stage("prepare-containerd", fetch, TryContainerd(containerd=release.version))
 
 
-def _steps(maintenance: Maintenance) -> tuple[Step, ...]:
+def _steps(maintenance: Maintenance) -> Iterator[Step]:
     """The steps for a drained node."""
-    install = (InstallUpdates(take=maintenance.updates),) if maintenance.updates else ()
-    reboot = () if maintenance.reboot == "never" else (RebootNode(when=maintenance.reboot),)
-    return (*install, *reboot, WaitMachine())
+    release = maintenance.containerd
+    if maintenance.updates:
+        yield InstallUpdates(take=maintenance.updates, except_containerd=bool(release))
+    if release:
+        yield KeepOpenFileLimit(containerd=release.version)
+        yield InstallContainerd(containerd=release.version)
+    if maintenance.reboot != "never":
+        yield RebootNode(when=maintenance.reboot)
+    yield WaitMachine(containerd=release.version if release else None)
 
 
 def _maintained(stage: Stage, maintenance: Maintenance, members: int) -> Iterator[PlannedStep]:

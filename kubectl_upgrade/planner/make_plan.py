@@ -28,6 +28,7 @@ from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PlanCluster, Preflig
 from kubectl_upgrade.planfile.read import MADE_BY
 from kubectl_upgrade.planner.base_order import BaseOrder
 from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags
+from kubectl_upgrade.planner.containerd import needs_nothing
 from kubectl_upgrade.planner.hooks import with_hooks
 from kubectl_upgrade.planner.hops import hops_of, require_two_steps, unchosen_minors, way_to
 from kubectl_upgrade.planner.inventory import (
@@ -55,7 +56,7 @@ from kubectl_upgrade.rules.replacements import needed_replacements
 from kubectl_upgrade.steps.draining.drain import DrainNode
 
 # If one of these checks blocks, the target is unreachable and the plan has no hops.
-_TARGET_CHECKS = frozenset({"known-minor", "upgrade-path", "versions-at-most-target"})
+_TARGET_CHECKS = frozenset({"known-minor", "upgrade-path", "versions-at-most-target", "containerd-offered"})
 
 OrderKind = TypeVar("OrderKind", bound=BaseOrder)
 
@@ -144,6 +145,8 @@ def _reviewed_configuration(facts: Facts) -> ReviewedConfiguration:
 def _maintained(basis: Basis, target: Version, hops: tuple[Hop, ...]) -> tuple[Hop, ...]:
     """Add the maintenance to the upgrade's hops. If there are none, add a hop for it."""
     facts, maintenance = basis.facts, basis.options.maintenance
+    if not basis.pools and all(needs_nothing(node, facts, basis.options) for node in facts.control_planes):
+        return hops
     if not hops:
         order = order_of(MaintenanceOrder, (target, target), facts, basis.check_results, basis.options)
         hops = (Hop(from_=target, to=target, stages=order.maintenance_stages(basis.control_planes, basis.pools)),)

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal
 
+from kubectl_upgrade.model.containerd import ContainerdRelease
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.model.window import Window
 
@@ -50,6 +51,7 @@ class Maintenance:
     updates: Take | None = None
     """None: install none"""
     reboot: When | Literal["never"] = "needed"
+    containerd: ContainerdRelease | None = None
 
     @property
     def reboots(self) -> bool:
@@ -97,6 +99,11 @@ class Options:
     def renews(self) -> bool:
         """Does kubeadm regenerate files without an upgrade? No node is drained for that."""
         return self.reconfigure or self.renew_certificates
+
+    @property
+    def containerd(self) -> ContainerdRelease | None:
+        """The containerd that the plan installs, if any."""
+        return self.maintenance.containerd if self.maintenance else None
 
     @property
     def waived(self) -> frozenset[str]:

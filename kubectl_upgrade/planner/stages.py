@@ -6,6 +6,7 @@ from __future__ import annotations
 STAGES = {
     "pod-baseline": "Every worker runs a test pod, to record what works before the first change.",
     "prepare-updates": "Every node downloads operating system updates. Nothing changes yet.",
+    "prepare-containerd": "Every node downloads containerd, and tests it with its configuration. Nothing changes yet.",
     "prepare": "Every node downloads packages and pulls images. Nothing changes yet.",
     "prepare-etcd": "Control planes pull the image of a newer etcd patch release, which the next minor version "
     "requires.",

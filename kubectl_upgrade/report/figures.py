@@ -32,6 +32,7 @@ _PREPARE = frozenset(
     {
         *("fetch-packages", "fetch-updates", "pull-images", "pull-etcd", "backup-etcd"),
         *("try-control-plane", "forecast-drains", "try-kubelet", "take-pod-baseline"),
+        *("fetch-containerd", "try-containerd"),
     }
 )
 

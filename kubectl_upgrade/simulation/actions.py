@@ -15,7 +15,16 @@ from kubectl_upgrade.model.kept_settings import RESTORABLE
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.node import bundle
-from kubectl_upgrade.simulation import backups, kubeadm, maintenance, one_restart, packages, pod_test, rollback
+from kubectl_upgrade.simulation import (
+    backups,
+    containerd,
+    kubeadm,
+    maintenance,
+    one_restart,
+    packages,
+    pod_test,
+    rollback,
+)
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.facts import RECORDED, observe
@@ -162,8 +171,10 @@ ACTIONS: Mapping[str, tuple[Model, tuple[str, ...]]] = {
     "allow-etcd-downgrade": (rollback.allow_etcd_downgrade, (r"3\.[0-9]{1,3}",)),
     "backup-etcd": (backups.backup_etcd, (_VERSION,)),
     "clean-kubelet-flags": (clean_kubelet_flags, ("pod-infra-container-image",)),
+    "fetch-containerd": (containerd.fetch_containerd, (_BARE,)),
     "fetch-updates": (maintenance.fetch_updates, ("security|all",)),
     "forecast-drains": (forecast_drains, (_VERSION,)),
+    "install-containerd": (containerd.install_containerd, (_BARE,)),
     "install-updates": (maintenance.install_updates, ("security|all",)),
     "keep-dns-resources": (kubeadm.keep_dns_resources, ()),
     "kubeadm-apply": (kubeadm.apply, (_VERSION, _PATCHES, _ERRORS)),
@@ -196,6 +207,8 @@ ACTIONS: Mapping[str, tuple[Model, tuple[str, ...]]] = {
 # action → the pattern of optional arguments at the end
 _OPTIONAL = {
     "backup-etcd": r"[0-9a-f]{8}|[1-9][0-9]?",
+    "fetch-containerd": r"sha256:[0-9a-f]{64}",
+    **dict.fromkeys(("fetch-updates", "install-updates"), "except-containerd"),
     "pull-images": rf"(etcd|dns)-repository={_REPOSITORY}|dns-tag=[A-Za-z0-9_.-]+|(dns|proxy)=disabled",
     "keep-dns-resources": RESTORABLE,
     "kubeadm-apply": rf"{_PINS}|preflight=done",
@@ -233,7 +246,7 @@ def model_of(action: str, args: Sequence[str], models: Mapping[str, tuple[Model,
     if not fit:
         raise UnplannedError(f"{action} does not take the arguments {' '.join(map(repr, args))}")
     for arg in args:
-        if re.fullmatch(rf"v?{_BARE}", arg):
+        if re.fullmatch(rf"v?{_BARE}", arg) and not action.endswith("-containerd"):
             release(Version.parse(arg))
     return model
 

@@ -6,7 +6,7 @@ import json
 from base64 import b64encode
 from collections.abc import Callable, Sequence
 
-from kubectl_upgrade.simulation import control_plane_facts, identity, objects, packages, pod_test
+from kubectl_upgrade.simulation import containerd, control_plane_facts, identity, objects, packages, pod_test
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.control_plane_facts import NotObservedError
 from kubectl_upgrade.simulation.faults import UnplannedError
@@ -227,6 +227,10 @@ def _yes(true: bool) -> str:  # noqa: FBT001 - it is what is written
     return "yes" if true else "no"
 
 
+def _reboot(_: ModelCluster, node: Node) -> list[str]:
+    return ["boot 400000 60000", *(["needed containerd was replaced"] if node.old_shims_boot == node.boot_id else ())]
+
+
 def _encoded(data: object) -> str:
     return b64encode(json.dumps(data, separators=(",", ":")).encode()).decode()
 
@@ -266,9 +270,10 @@ FACTS: dict[str, Callable[..., list[str]]] = {
     "saved-config-maps": _saved_config_maps,
     "pod-test": pod_test.fact,
     "updates": packages.updates_fact,
-    "reboot": lambda _, __: ["boot 400000 60000"],
+    "reboot": _reboot,
+    "containerd": containerd.fact,
 }
-_WITH_ARGUMENTS = frozenset({"images", "offers", "configured-paths", "saved-config-maps", "updates"})
+_WITH_ARGUMENTS = frozenset({"images", "offers", "configured-paths", "saved-config-maps", "updates", "containerd"})
 # facts that traces of actions omit: diagnostics, those for a single wait or check, and those about an external etcd
 _NOT_RECORDED = frozenset(
     {
@@ -296,6 +301,7 @@ _NOT_RECORDED = frozenset(
         "pod-test",
         "updates",
         "reboot",
+        "containerd",
     }
 )
 RECORDED = tuple(name for name in FACTS if name not in _NOT_RECORDED)

@@ -10,7 +10,7 @@ from kubectl_upgrade.simulation.quorum import require_quorum
 from kubectl_upgrade.simulation.restarts import reboot
 
 
-async def fetch_updates(action: Action, take: str) -> None:
+async def fetch_updates(action: Action, *take: str) -> None:
     """Download what the package sources offer."""
     del take
     node = action.node
@@ -23,7 +23,7 @@ async def fetch_updates(action: Action, take: str) -> None:
             action.log(Tag.HELD.line(update))
 
 
-async def install_updates(action: Action, take: str) -> None:
+async def install_updates(action: Action, *take: str) -> None:
     """Install what was fetched, also a new kernel. It runs after the next boot."""
     del take
     node = action.node
@@ -44,7 +44,7 @@ async def reboot_node(action: Action, when: str) -> None:
         action.log(Tag.KERNEL.line(f"{node.kernel_before} {node.kernel}"))
         action.log(Tag.DOWNTIME.line("60"))
         return
-    if when == "needed" and node.next_kernel == node.kernel:
+    if when == "needed" and node.next_kernel == node.kernel and node.old_shims_boot != node.boot_id:
         action.log("no reboot is needed")
         return
     async with action.phase("reboot"):

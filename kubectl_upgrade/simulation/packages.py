@@ -162,7 +162,7 @@ def _offered(cluster: ModelCluster, node: Node, line: str) -> list[str]:
     return [f"offered {version}-{DEB_REVISION}" for version in sorted(bare)]
 
 
-def updates_fact(_: ModelCluster, node: Node, take: str) -> list[str]:
+def updates_fact(_: ModelCluster, node: Node, take: str, *_except: str) -> list[str]:
     """The operating system updates that are available."""
     if take not in {"security", "all"}:
         raise UnplannedError(f"updates does not take {take}")

@@ -11,13 +11,15 @@ from kubectl_upgrade.facts.pods import is_ready
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.apiserver import Apiserver
 from kubectl_upgrade.model.clocks import TOKEN_SECONDS, ClockOffset, agreed_offset, skew
+from kubectl_upgrade.model.containerd import containerd_version
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
+from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.system import Boot, Reboot
 from kubectl_upgrade.model.tagged_lines import Tag, tagged
 from kubectl_upgrade.model.text import several, some_of
-from kubectl_upgrade.model.types import Seconds
+from kubectl_upgrade.model.types import ContainerdVersion, Seconds
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.api_objects import read_node
 from kubectl_upgrade.steps.base import SHOWN, Action, NodeTarget, Step, StepContext, machine, step
@@ -39,9 +41,11 @@ class FetchUpdates(Step):
 
     take: Take
     """`security` updates, or `all`"""
+    except_containerd: bool = False
+    """leave containerd out, because install-containerd changes it"""
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
-        return Action(self.NAME, (self.take,), 1800)
+        return Action(self.NAME, _arguments(self), 1800)
 
     async def run(self, context: StepContext) -> None:
         for line in tagged((await context.act()).splitlines(), Tag.UPDATE, Tag.HELD):
@@ -56,9 +60,15 @@ class InstallUpdates(Step):
 
     take: Take
     """as in fetch-updates"""
+    except_containerd: bool = False
+    """as in fetch-updates"""
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
-        return Action(self.NAME, (self.take,), 3600)
+        return Action(self.NAME, _arguments(self), 3600)
+
+
+def _arguments(updates: FetchUpdates | InstallUpdates) -> tuple[str, ...]:
+    return (updates.take, "except-containerd") if updates.except_containerd else (updates.take,)
 
 
 @step("reboot", undo="not possible")
@@ -68,7 +78,7 @@ class RebootNode(Step):
     """
 
     when: When
-    """`always`, or `needed`: only if there is a new kernel, or a core library or service was updated"""
+    """`always`, or `needed`: only if there is a new kernel or containerd, or a core library or service was updated"""
     timeout_seconds: Seconds = field(default=900, metadata=SHOWN)
     """how long to wait for the node to become reachable again"""
 
@@ -101,6 +111,8 @@ class WaitMachine(Step):
     """
 
     timeout_seconds: Seconds = field(default=300, metadata=SHOWN)
+    containerd: ContainerdVersion | None = None
+    """the version that the Node must report, if its container runtime is containerd"""
 
     async def run(self, context: StepContext) -> None:
         name = context.node.name
@@ -111,8 +123,8 @@ class WaitMachine(Step):
             if isinstance(boot, Unknown):
                 return boot.reason
             node = node_object(await read_node(context))
-            if node.boot_id != boot.id or not node.ready:
-                return "the Node has not become Ready since its last boot"
+            if outdated := self._outdated(node, boot):
+                return outdated
             apiserver = host.apiserver if isinstance(host, HostFacts) else None
             if isinstance(context.node, ControlPlane) and not (isinstance(apiserver, Apiserver) and apiserver.ready):
                 return "its API server is not ready"
@@ -125,6 +137,13 @@ class WaitMachine(Step):
 
         await context.until(f"{name} to recover", self.timeout_seconds, missing)
         await self._report_reboot(context)
+
+    def _outdated(self, node: NodeObject, boot: Boot) -> str | None:
+        if node.boot_id != boot.id or not node.ready:
+            return "the Node has not become Ready since its last boot"
+        if self.containerd and containerd_version(node.runtime) not in {None, self.containerd}:
+            return f"the Node reports {node.runtime} instead of containerd {self.containerd}"
+        return None
 
     async def _report_reboot(self, context: StepContext) -> None:
         host = (await probe_hosts(context.nodes, [machine(context.node)], self.READS[2:]))[context.node.name]

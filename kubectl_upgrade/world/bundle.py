@@ -15,6 +15,8 @@ from kubectl_upgrade import node
 ARGUMENT = re.compile(r"[A-Za-z0-9][A-Za-z0-9._,:=+/-]{0,255}")
 # the line of lib/binary-location.sh that takes the setting binariesUrl
 _NO_BINARIES_URL = "binaries_url_setting=''"
+# and the line of lib/containerd-service.sh for containerdUrl
+_NO_CONTAINERD_URL = "containerd_url_setting=''"
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,12 +26,17 @@ class Bundle:
     files: Mapping[str, bytes]
     binaries_url: str = ""
     """where nodes download plain binaries from, unless they have their own URL configured"""
+    containerd_url: str = ""
+    """the same for the tarball of containerd"""
 
     @classmethod
-    def ours(cls, binaries_url: str = "") -> Bundle:
+    def ours(cls, binaries_url: str = "", containerd_url: str = "") -> Bundle:
         """The bundle of this version of the tool. A run installs and removes it."""
-        files = {path: _configured(text.decode(), binaries_url).encode() for path, text in node.bundle().items()}
-        return cls(files, binaries_url)
+        files = {
+            path: _configured(text.decode(), binaries_url, containerd_url).encode()
+            for path, text in node.bundle().items()
+        }
+        return cls(files, binaries_url, containerd_url)
 
     @classmethod
     def lasting(cls) -> Bundle:
@@ -57,22 +64,23 @@ class Bundle:
         return _program("install.sh", [*lines, "commit stays" if persistent else "commit"])
 
 
-def probe(facts: Sequence[str], binaries_url: str = "") -> bytes:
+def probe(facts: Sequence[str], binaries_url: str = "", containerd_url: str = "") -> bytes:
     """A script that runs these facts on a node, and prints `NAME BASE64` for each.
 
     Raises ValueError for an argument that is not allowed, because arguments become part of the script.
     """
-    return _program("probe.sh", [_fact_line(binaries_url, *fact.split(" ")) for fact in facts])
+    return _program("probe.sh", [_fact_line(binaries_url, containerd_url, *fact.split(" ")) for fact in facts])
 
 
-def _fact_line(binaries_url: str, name: str, *arguments: str) -> str:
+def _fact_line(binaries_url: str, containerd_url: str, name: str, *arguments: str) -> str:
     for argument in arguments:
         if not ARGUMENT.fullmatch(argument):
             raise ValueError(f"{argument!r} is not allowed as an argument of the fact {name}")
-    return " ".join(("fact", name, quote(_configured(node.fact(name), binaries_url)), *arguments))
+    return " ".join(("fact", name, quote(_configured(node.fact(name), binaries_url, containerd_url)), *arguments))
 
 
-def _configured(script: str, binaries_url: str) -> str:
+def _configured(script: str, binaries_url: str, containerd_url: str) -> str:
+    script = script.replace(_NO_CONTAINERD_URL, f"containerd_url_setting={quote(containerd_url)}")
     return script.replace(_NO_BINARIES_URL, f"binaries_url_setting={quote(binaries_url)}")
 
 

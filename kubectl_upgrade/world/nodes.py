@@ -63,7 +63,7 @@ class SshNodes(Nodes):
     async def probe(self, machine: Machine, facts: Sequence[str]) -> Mapping[str, FactOutput]:
         # probe.sh gives each fact 30 seconds, and 5 to die
         words = [self._helper_file, "look", *" / ".join(facts).split(" ")] if self._installed else []
-        program = b"" if self._installed else probe(facts, self._bundle.binaries_url)
+        program = b"" if self._installed else probe(facts, self._bundle.binaries_url, self._bundle.containerd_url)
         answer = await self._call(machine, "gathering facts", words, program, 20 + 35 * len(facts))
         try:
             found = dict(_parse_fact(line) for line in answer.stdout.splitlines() if line.startswith(_MARK))

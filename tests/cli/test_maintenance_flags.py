@@ -7,9 +7,10 @@ from pathlib import Path
 import pytest
 
 from kubectl_upgrade.cli.app import as_pflag
-from kubectl_upgrade.cli.flags.maintenance import OsUpdates, Reboot, maintenance_of, only_maintains
+from kubectl_upgrade.cli.flags.maintenance import OsUpdates, Reboot, maintenance_of, only_maintains, with_containerd
+from kubectl_upgrade.model.containerd import ContainerdRelease
 from kubectl_upgrade.model.errors import UsageError
-from kubectl_upgrade.planner.options import Maintenance
+from kubectl_upgrade.planner.options import Maintenance, Options
 from tests.support import golden
 
 
@@ -55,3 +56,21 @@ def test_without_a_version_only_flags_keep_kubernetes_where_it_is(settings: Path
 def test_a_flag_that_would_do_nothing_is_refused() -> None:
     with golden.raises(UsageError, "--reboot"):
         maintenance_of(None, Reboot.NEVER)
+
+
+@pytest.mark.parametrize("to", ["", "v1.37"])
+def test_containerd_upgrades_kubernetes_only_with_a_version(to: str) -> None:
+    options = with_containerd(Options(), "v2.3", None, version=to)
+    assert (options.containerd, options.same_version) == (ContainerdRelease("2.3"), not to)
+
+
+@pytest.mark.parametrize("text", ["", "2", "1.37.3", "2.3.8-1"])
+def test_containerd_needs_one_of_its_versions(text: str) -> None:
+    with golden.raises(UsageError, "--containerd"):
+        with_containerd(Options(), text, None, version="")
+
+
+def test_containerd_needs_a_reboot() -> None:
+    options = Options(maintenance=maintenance_of(OsUpdates.ALL, Reboot.NEVER))
+    with golden.raises(UsageError, "--containerd"):
+        with_containerd(options, "2.3", Reboot.NEVER, version="")

@@ -40,11 +40,11 @@ version = 3
 """
 
 
-def containerd(cache: Cache) -> Path:
+def containerd(cache: Cache, module: Path = CONTAINERD_MODULE) -> Path:
     """Build containerd, ctr and the shim."""
-    version = minors.source_version_in(CONTAINERD_MODULE / "go.mod", CONTAINERD)
+    version = minors.source_version_in(module / "go.mod", CONTAINERD)
     linker = f"{minors.STRIPPED} -X {CONTAINERD}/version.Version={version.removeprefix('v')}"
-    return minors.tools(cache, f"containerd-{version}", CONTAINERD_MODULE, linker)
+    return minors.tools(cache, f"containerd-{version}", module, linker)
 
 
 def root_file_system(cache: Cache, debian: Path) -> Path:

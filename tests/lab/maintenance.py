@@ -31,7 +31,7 @@ def offer_updates(lab: Lab) -> None:
     for version in (OLD, NEW):
         for name in (FIRMWARE, HELD):
             _build(folder, name, version)
-    update = _publish(folder)
+    update = publish(folder)
     install = f"apt-get -q install -y {FIRMWARE}={OLD} {HELD}={OLD} && apt-mark hold {HELD}"
     for node in lab.nodes:
         lab.run(node.name, f"{update} && {install}")
@@ -41,10 +41,10 @@ def offer_kernel(lab: Lab, node: str) -> None:
     """Publish a newer kernel for a virtual machine, in a security suite."""
     folder = lab.place.www / "kernel"
     shutil.copytree(virtual_machine.newer_kernel(lab.cache), folder)
-    lab.run(node, _publish(folder), limit=virtual_machine.LIMIT)
+    lab.run(node, publish(folder), limit=virtual_machine.LIMIT)
 
 
-def _publish(folder: Path) -> str:
+def publish(folder: Path) -> str:
     """Publish packages as a security suite. Returns the command that makes a node use it."""
     (folder / "Packages").write_text(run(["apt-ftparchive", "packages", "."], cwd=folder).out)
     options = ["-o", f"APT::FTPArchive::Release::Suite={SUITE}"]

@@ -1,17 +1,13 @@
 """Mounting images with each real containerd that the lab has. `ctr images mount` fails in 2.2.0 and 2.2.1."""
 
-import hashlib
-import io
-import json
-import tarfile
-
 import pytest
 
 from tests.lab.place import Place
 from tests.support.node.machine import KEEP
+from tests.support.node.oci import oci_archive
 
 CACHE = Place.default().cache
-PATTERNS = {"debian": "rootfs-*/usr/bin/ctr", "2.x": "containerd*/ctr"}
+PATTERNS = {"debian": "rootfs-*/usr/bin/ctr", "2.x": "containerd-v2.2.*/ctr"}
 CTR = "env CONTAINERD_SUPPRESS_DEPRECATION_WARNINGS=true ctr --namespace k8s.io"
 IMAGE = "registry.k8s.io/etcd:3.6.4-0"
 START = """
@@ -30,40 +26,6 @@ LAYERS = [
 FILES = ["./changed:second", "./opt/etcd/bin/etcd:first"]
 
 
-def archive(files):
-    data = io.BytesIO()
-    with tarfile.open(fileobj=data, mode="w") as tar:
-        for name, content in files.items():
-            entry = tarfile.TarInfo(name)
-            entry.size, entry.mode = len(content), 0o755
-            tar.addfile(entry, io.BytesIO(content))
-    return data.getvalue()
-
-
-def oci_archive(platforms):
-    """An image with these layers for each `OS/ARCHITECTURE`."""
-    files = {"oci-layout": b'{"imageLayoutVersion": "1.0.0"}'}
-
-    def blob(kind, content):
-        data = content if isinstance(content, bytes) else json.dumps(content).encode()
-        digest = hashlib.sha256(data).hexdigest()
-        files[f"blobs/sha256/{digest}"] = data
-        return {"mediaType": f"application/vnd.oci.image.{kind}", "digest": f"sha256:{digest}", "size": len(data)}
-
-    def manifest(name, contents):
-        platform = dict(zip(("os", "architecture"), name.split("/"), strict=True))
-        layers = [blob("layer.v1.tar", archive({k: v.encode() for k, v in one.items()})) for one in contents]
-        rootfs = {"type": "layers", "diff_ids": [layer["digest"] for layer in layers]}
-        config = blob("config.v1+json", platform | {"rootfs": rootfs})
-        return blob("manifest.v1+json", {"schemaVersion": 2, "config": config, "layers": layers}) | {
-            "platform": platform
-        }
-
-    index = blob("index.v1+json", {"schemaVersion": 2, "manifests": [manifest(*one) for one in platforms.items()]})
-    index["annotations"] = {"io.containerd.image.name": IMAGE}
-    return archive(files | {"index.json": json.dumps({"schemaVersion": 2, "manifests": [index]}).encode()})
-
-
 @pytest.fixture(params=PATTERNS)
 def node(bare, request):
     found = sorted(CACHE.glob(PATTERNS[request.param]))
@@ -77,7 +39,7 @@ def node(bare, request):
 
 
 def load(machine, platforms, flags=""):
-    machine.file("/image.tar").write_bytes(oci_archive(platforms))
+    machine.file("/image.tar").write_bytes(oci_archive(platforms, IMAGE))
     machine.must(f"{CTR} images import --all-platforms {flags} /image.tar")
 
 

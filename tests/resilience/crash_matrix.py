@@ -26,6 +26,7 @@ from kubectl_upgrade.simulation.faults import ClientKilled, Fault, Point
 from kubectl_upgrade.simulation.restarts import cut, reboot
 from kubectl_upgrade.simulation.state import Folder
 from tests.resilience.world import (
+    CONTAINERD,
     MAINTENANCE,
     ONE_MINOR_BACK,
     TO,
@@ -249,6 +250,7 @@ def main(words: Sequence[str]) -> int:
     ]
     # most steps of a maintenance are its own
     chosen += [case for count in (3, 1) for case in cases(count, MAINTENANCE)][:: args.every]
+    chosen += [case for count in (3, 1) for case in cases(count, CONTAINERD)][:: args.every]
     if args.only:
         chosen = [case for case in chosen if str(case) == args.only]
     with ProcessPoolExecutor(os.cpu_count()) as pool:

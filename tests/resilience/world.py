@@ -6,6 +6,7 @@ import json
 from dataclasses import replace
 from typing import Any
 
+from kubectl_upgrade.model.containerd import ContainerdRelease
 from kubectl_upgrade.model.names import BASELINE_NAME
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.planfile.plan import Plan
@@ -24,6 +25,12 @@ TWO_MINORS_ON = Version.parse("v1.36.3")
 ONE_MINOR_BACK = Version.parse("v1.34.4")
 # no version: Kubernetes stays as it is, and the nodes are maintained
 MAINTENANCE = Version.parse("v0.0.0")
+# the same, and the nodes move to another containerd
+CONTAINERD = Version.parse("v0.0.1")
+_MAINTENANCE = {
+    MAINTENANCE: Maintenance(updates="security"),
+    CONTAINERD: Maintenance(containerd=ContainerdRelease("2.3")),
+}
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases"
 PREFIX = "upgrade-cp"
 
@@ -36,8 +43,8 @@ async def plan_for(operator: Operator, to: Version) -> Plan:
         await operator.apply(await operator.plan())
         operator.model.trace.clear()
         return (await plan_rollback(operator.world(), options)).plan
-    if to == MAINTENANCE:
-        options = replace(options, maintenance=Maintenance(updates="security"), same_version=True)
+    if to in _MAINTENANCE:
+        options = replace(options, maintenance=_MAINTENANCE[to], same_version=True)
         return plan_upgrade(await check_upgrade(operator.world(), RequestedVersion(), options))
     return await operator.plan(str(to), replace(options, via=(TO,) if to > TO else ()))
 
@@ -95,7 +102,7 @@ def _node_state(node: Node) -> dict[str, Any]:
         "failCgroupV1": kubelet.fail_cgroup_v1,
         "via endpoint": [kubelet.conf_via_endpoint, kubelet.via_endpoint, node.kept_server],
         "manifests": {name: [pod.manifest_image, pod.image, pod.running] for name, pod in node.static_pods.items()},
-        "system": [node.kernel, node.updates],
+        "system": [node.kernel, node.updates, node.runtime, node.old_shims_boot == node.boot_id],
         "left": [node.fence is not None, sorted(node.units), node.bundle, sorted(node.kept_manifests)],
     }
 

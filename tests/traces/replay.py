@@ -155,6 +155,8 @@ def _restore_hidden_state(node: Node, trace: Trace) -> None:
         )
     if trace.action == "install-updates":
         node.fetched_updates = node.updates
+    if trace.action == "install-containerd":
+        node.fetched_containerd = trace.args[0]
 
 
 def _bare(version: str) -> Version:

@@ -12,7 +12,14 @@ from kubectl_upgrade.cli.commands.check import checked_upgrade
 from kubectl_upgrade.cli.connecting.connection import Connection, connected
 from kubectl_upgrade.cli.flag_groups import grouped
 from kubectl_upgrade.cli.flags.hooks import NoHooks, print_hooks
-from kubectl_upgrade.cli.flags.maintenance import OsUpdatesFlag, RebootFlag, maintenance_of, only_maintains
+from kubectl_upgrade.cli.flags.maintenance import (
+    ContainerdFlag,
+    OsUpdatesFlag,
+    RebootFlag,
+    maintenance_of,
+    only_maintains,
+    with_containerd,
+)
 from kubectl_upgrade.cli.flags.planning import (
     Force,
     ProbeWorkers,
@@ -139,6 +146,7 @@ def plan(
     ] = False,
     os_updates: OsUpdatesFlag = None,
     reboot: RebootFlag = None,
+    containerd: ContainerdFlag = None,
     surge: Surge = False,
     no_hooks: NoHooks = False,
     probe_workers: ProbeWorkersFlag = ProbeWorkers.AUTO,
@@ -200,6 +208,7 @@ def plan(
         same_version=renews or only_maintains(os_updates, reboot, version=to or version),
         via=tuple(_version("--via", text) for text in via or []),
     )
+    options = with_containerd(options, containerd, reboot, version=to or version)
     if options.same_version and (via or two_step):
         raise UsageError("--via and --two-step need a target version", fix="add --to VERSION")
     output = output_file(output)

@@ -74,6 +74,7 @@ class Connection(SshFlags, KubectlFlags):
         source = self.ssh_bundle.value if self.ssh_bundle else None
         installed = settings.chosen("ssh.bundle", source).value == ScriptSource.INSTALLED.value
         binaries_url = settings.chosen("binariesUrl", self.binaries_url).value
+        containerd_url = settings.chosen("containerdUrl", None).value
         options = self.options(settings.chosen("requestTimeout", self.request_timeout).value)
         kubeconfig = read(options)
         ssh = for_context(ssh, kubeconfig.context)
@@ -88,7 +89,11 @@ class Connection(SshFlags, KubectlFlags):
         probing = replace(options, request_timeout_seconds=_PROBE_SECONDS, connections=2, retry=False)
         credentials = Credentials(kubeconfig)
         return World(
-            nodes=SshNodes(Ssh(ssh), Bundle.lasting() if installed else Bundle.ours(binaries_url), installed=installed),
+            nodes=SshNodes(
+                Ssh(ssh),
+                Bundle.lasting() if installed else Bundle.ours(binaries_url, containerd_url),
+                installed=installed,
+            ),
             cluster=KubernetesCluster(options, credentials),
             context=kubeconfig.context,
             clock=RealClock(),

@@ -1,7 +1,9 @@
-"""The flags of `plan` for node maintenance: operating system updates and reboots."""
+"""The flags of `plan` for node maintenance: operating system updates, containerd and reboots."""
 
 from __future__ import annotations
 
+import re
+from dataclasses import replace
 from enum import Enum
 from typing import Annotated, TypeAlias
 
@@ -9,8 +11,10 @@ import typer
 
 from kubectl_upgrade.cli import topics
 from kubectl_upgrade.cli.config import Settings, config_path
+from kubectl_upgrade.model.containerd import ContainerdRelease
 from kubectl_upgrade.model.errors import UsageError
-from kubectl_upgrade.planner.options import Maintenance
+from kubectl_upgrade.model.types import CONTAINERD_MINOR
+from kubectl_upgrade.planner.options import Maintenance, Options
 
 
 class OsUpdates(Enum):
@@ -49,6 +53,35 @@ RebootFlag: TypeAlias = Annotated[
         rich_help_panel=topics.MAINTENANCE,
     ),
 ]
+ContainerdFlag: TypeAlias = Annotated[
+    str | None,
+    typer.Option(
+        "--containerd",
+        metavar="VERSION",
+        help="Move nodes to this version of containerd, such as 2.3 or 2.3.8, and reboot them. Without --to, "
+        "Kubernetes is not upgraded.",
+        rich_help_panel=topics.MAINTENANCE,
+    ),
+]
+
+
+def with_containerd(options: Options, containerd: str | None, reboot: Reboot | None, *, version: str) -> Options:
+    """Add `--containerd` to the options. `version` is the requested version of Kubernetes, if any."""
+    if containerd is None:
+        return options
+    if not re.fullmatch(rf"v?{CONTAINERD_MINOR}(\.(0|[1-9][0-9]{{0,3}}))?", containerd):
+        raise UsageError(
+            f"--containerd: {containerd!r} is not a version of containerd from 1.6 to 2.x",
+            fix="give a minor or a patch version: --containerd 2.3, or --containerd 2.3.8",
+        )
+    maintenance = options.maintenance or Maintenance()
+    if not maintenance.reboots:
+        raise UsageError(
+            "--containerd needs a reboot, because running containers keep the old shim",
+            fix="remove --reboot never" if reboot else "override the setting `reboot` with --reboot needed",
+        )
+    release = ContainerdRelease(containerd.removeprefix("v"))
+    return replace(options, maintenance=replace(maintenance, containerd=release), same_version=not version)
 
 
 def maintenance_of(os_updates: OsUpdates | None, reboot: Reboot | None) -> Maintenance | None:

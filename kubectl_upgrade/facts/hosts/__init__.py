@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 
 from kubectl_upgrade.facts.hosts import (
     certificates,
+    containerd,
     control_plane,
     flags,
     kubeadm,
@@ -61,6 +62,7 @@ FACTS: Mapping[str, Callable[[FactOutput], object]] = {
     "pod-test": pod_test.pod_test,
     "updates": packages.updates,
     "reboot": reboot.reboot,
+    "containerd": containerd.containerd,
 }
 # asked only when needed: for a plan, a run, a failure, components that were just restarted, or an external etcd
 ON_DEMAND = frozenset(
@@ -83,6 +85,7 @@ ON_DEMAND = frozenset(
         "pod-test",
         "updates",
         "reboot",
+        "containerd",
     }
 )
 # one control plane can report these for the whole cluster

@@ -12,6 +12,7 @@ from kubectl_upgrade.model.certificates import Identity
 from kubectl_upgrade.model.system import (
     PROGRAMS_FOLDER,
     Boot,
+    CgroupV1,
     DeniedAccess,
     FreeSpace,
     Host,
@@ -31,6 +32,17 @@ def host(lines: Lines) -> Host:
         os_version=lines.one("os-version"),
         cgroup=_cgroup(lines.one("cgroup")),
         host_key=lines.one("host-key"),
+        cgroup_v1=_cgroup_v1(lines) if lines.all("kernel") else None,
+    )
+
+
+def _cgroup_v1(lines: Lines) -> CgroupV1:
+    return CgroupV1(
+        kernel=lines.one("kernel"),
+        systemd=int("".join(lines.all("systemd")) or 0),
+        container=bool(lines.all("container")),
+        arguments=lines.all("cgroup-argument"),
+        boot_tool="".join(lines.all("boot-tool")[:1]),
     )
 
 

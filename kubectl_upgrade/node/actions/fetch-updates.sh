@@ -6,16 +6,15 @@
 include system-packages kernels
 
 refuse_unsafe_updates() {
-    local refused
+    local refused fix="install them by hand on this node, or put these packages on hold, then apply again"
     refused=$(printf '%s\n' "$updates" | unsafe_updates)
-    [ -z "$refused" ] || fail "updates that cannot be installed unattended: $(printf '%s' "$refused" | tr '\n' ';')" \
-        "install them by hand on this node, or put these packages on hold, then apply again"
+    ! printf '%s\n' "$refused" | grep -q '^containerd' || fix="$fix; to install containerd, plan again with --containerd VERSION"
+    [ -z "$refused" ] || fail "updates that cannot be installed unattended: $(printf '%s' "$refused" | tr '\n' ';')" "$fix"
 }
 
-check_argument TAKE "${1-}" 'security|all'
+read_update_arguments "$@"
 include_system_manager
 recover_transaction
-record=$UPGRADE_CP_KEEP/updates-$1
 if [ -e "$record" ]; then
     info "these updates are already downloaded:"
     cat "$record"

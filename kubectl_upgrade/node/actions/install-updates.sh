@@ -17,9 +17,8 @@ all_installed() {
     exit 0
 }
 
-check_argument TAKE "${1-}" 'security|all'
+read_update_arguments "$@"
 include_system_manager
-record=$UPGRADE_CP_KEEP/updates-$1
 [ -e "$record" ] || fail "no updates were fetched for this run" "make a new plan: fetch-updates comes before this step"
 recover_transaction
 left=$(pending_updates)

@@ -6,6 +6,20 @@ os_release() {
     sed -n "s/^$1=[\"']\{0,1\}\([^\"']*\).*/\1/p" /etc/os-release | head -n 1 | grep . || echo unknown
 }
 
+# What determines how the node can move to cgroup v2.
+cgroup_v1() {
+    local tool
+    echo "cgroup v1"
+    echo "kernel $(uname -r)"
+    systemctl --version 2>/dev/null </dev/null | sed -En '1s/^(systemd [0-9]+).*/\1/p'
+    [ ! -e /run/systemd/container ] || echo "container yes"
+    tr ' ' '\n' </proc/cmdline |
+        sed -En 's/^systemd\.(unified_cgroup_hierarchy=(0|false|no|off)|legacy_systemd_cgroup_controller(=(1|true|yes|on))?)$/cgroup-argument &/p'
+    for tool in grubby update-grub; do
+        ! command -v "$tool" >/dev/null || echo "boot-tool $tool"
+    done
+}
+
 for file in /etc/ssh/ssh_host_ed25519_key.pub /etc/ssh/ssh_host_*_key.pub; do
     [ ! -r "$file" ] || break
 done
@@ -15,5 +29,5 @@ echo "hostname $(uname -n)"
 echo "boot-id $boot_id"
 echo "os-id $(os_release ID)"
 echo "os-version $(os_release VERSION_ID)"
-if [ "$(stat -f -c %T /sys/fs/cgroup)" = cgroup2fs ]; then echo "cgroup v2"; else echo "cgroup v1"; fi
+if [ "$(stat -f -c %T /sys/fs/cgroup)" = cgroup2fs ]; then echo "cgroup v2"; else cgroup_v1; fi
 echo "host-key $key"

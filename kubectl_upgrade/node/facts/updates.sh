@@ -22,6 +22,7 @@ case ${1-} in
     security | all) ;;
     *) die "expected security or all, not: ${1-}" ;;
 esac
+[ "${2-}" != except-containerd ] || manage_containerd_separately
 if ! find_manager; then
     echo "manager none"
     exit 0

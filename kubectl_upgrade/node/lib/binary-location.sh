@@ -1,6 +1,7 @@
 # Where this node downloads kubeadm, kubelet and kubectl from, if they are plain binaries.
 
 binaries_file=/etc/upgrade-cp/binaries
+binaries_example='https://dl.k8s.io/release/v{version}/bin/linux/{arch}'
 # The client fills in the operator's setting binariesUrl when it sends this script. It stays empty in an installed
 # bundle, because a user with restricted sudo must not choose what runs as root.
 binaries_url_setting=''
@@ -8,7 +9,6 @@ binaries_url_setting=''
 # Print the URL template: the node's own, or else the operator's. If there is no valid one, print why and return 1.
 binaries_url_template() {
     local template="$binaries_url_setting"
-    local example='https://dl.k8s.io/release/v{version}/bin/linux/{arch}'
     if [ -e "$binaries_file" ] || [ -h "$binaries_file" ]; then
         if [ -n "$(find -L "$binaries_file" "${binaries_file%/*}" -maxdepth 0 '(' ! -user root -o -perm /022 ')')" ]; then
             echo "$binaries_file and its directory must be owned by root and writable only by root"
@@ -16,7 +16,7 @@ binaries_url_template() {
         fi
         template=$(sed '/^[[:space:]]*\(#.*\)\{0,1\}$/d' "$binaries_file" 2>/dev/null)
     elif [ -z "$template" ]; then
-        echo "$binaries_file is missing, and is required with --ssh-bundle installed: one line, such as $example"
+        echo "$binaries_file is missing, and is required with --ssh-bundle installed: one line, such as $binaries_example"
         return 1
     fi
     case $template in
@@ -26,7 +26,7 @@ binaries_url_template() {
             return
             ;;
     esac
-    echo "$binaries_file must contain one https:// or file:/// URL with {version} in it, such as $example"
+    echo "$binaries_file must contain one https:// or file:/// URL with {version} in it, such as $binaries_example"
     return 1
 }
 

@@ -31,7 +31,7 @@ _stage_files() {
         flush "$exchange/files" && sync_directories "$exchange"
 }
 
-_save_old_files() {
+save_old_files() {
     local path
     exchanged_paths | while IFS= read -r path; do
         rm -f "$(saved_path "$path")"
@@ -43,7 +43,7 @@ _save_old_files() {
 open_exchange() {
     local boot
     boot=$(cat /proc/sys/kernel/random/boot_id)
-    { _save_old_files && mkdir -p "${restore_drop_in%/*}" && cat >"$restore_drop_in" <<GUARD && flush "$restore_drop_in" "${restore_drop_in%/*}" && systemctl daemon-reload; } ||
+    { save_old_files && mkdir -p "${restore_drop_in%/*}" && cat >"$restore_drop_in" <<GUARD && flush "$restore_drop_in" "${restore_drop_in%/*}" && systemctl daemon-reload; } ||
 # Written by kubectl upgrade-cp, which removes it again.
 [Service]
 ExecStartPre=+/bin/sh -c '[ ! -e $exchange/put-back.sh ] || exec /bin/sh $exchange/put-back.sh'

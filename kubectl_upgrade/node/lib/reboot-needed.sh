@@ -2,6 +2,9 @@
 
 include kernels
 
+# install-containerd creates this file. /run/reboot-required would make kured reboot the node.
+containerd_replaced=/run/upgrade-cp-containerd-replaced
+
 # Print the core packages that were updated since process 1 started. dpkg writes a package's list when it unpacks it.
 changed_since_boot() {
     local minutes
@@ -19,6 +22,7 @@ reboot_reasons() {
     [ "$newest" = "$(uname -r)" ] || echo "kernel $newest is installed, but $(uname -r) is running"
     changed=$(changed_since_boot | tr '\n' ' ')
     [ -z "$changed" ] || echo "changed since the last boot: ${changed% }"
+    [ ! -e "$containerd_replaced" ] || echo "containers still use the shims of the previous containerd"
     [ ! -e /run/reboot-required ] || echo "/run/reboot-required exists"
     # the exit code cannot be used: dnf also fails without its plugin
     ! command -v dnf >/dev/null || ! dnf --cacheonly needs-restarting --reboothint 2>/dev/null </dev/null |

@@ -29,6 +29,11 @@ runtime_packages() {
     esac
 }
 
+# manage_containerd_separately [PACKAGE]: treat it like the Kubernetes packages, which updates skip and whose holds are restored.
+manage_containerd_separately() {
+    kubernetes_packages="$kubernetes_packages ${1:-containerd containerd.io}"
+}
+
 # Read the output of list_updates, and print why some of these updates must not be installed unattended.
 unsafe_updates() {
     awk -v runtime=" $(runtime_packages) " -v kubernetes=" $kubernetes_packages " '

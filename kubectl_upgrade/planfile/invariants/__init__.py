@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from kubectl_upgrade.documents.problem import Problem
+from kubectl_upgrade.planfile.invariants.containerd import containerd_has_one_version, containerd_steps_are_in_order
 from kubectl_upgrade.planfile.invariants.endpoint import kubelets_return_from_the_endpoint, the_endpoint_serves_kubelets
 from kubectl_upgrade.planfile.invariants.etcd import (
     backups_are_of_control_planes,
@@ -103,6 +104,8 @@ _ALWAYS = (
     hooks_have_one_file,
     nodes_are_maintained_while_drained,
     updates_are_fetched_first,
+    containerd_has_one_version,
+    containerd_steps_are_in_order,
     kubelets_return_from_the_endpoint,
     the_endpoint_serves_kubelets,
     waivers_are_allowed,

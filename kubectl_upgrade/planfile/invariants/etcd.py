@@ -11,6 +11,7 @@ from kubectl_upgrade.planfile.invariants.resolved_plan import KUBEADM, KUBELET, 
 from kubectl_upgrade.planfile.plan import Kind
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import InstallKubeadm
+from kubectl_upgrade.steps.containerd import InstallContainerd
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
 from kubectl_upgrade.steps.draining.drain import DrainNode, MarkNode, UnmarkNode
 from kubectl_upgrade.steps.etcd import BackupEtcd, PullEtcd
@@ -72,7 +73,7 @@ def etcd_services_stop_one_at_a_time(resolved: ResolvedPlan) -> Iterator[Problem
     for stage in resolved.stages:
         pools = [worker.pool for worker in stage.workers if worker.pool.etcd_members]
         if pools and stage.stage.most_unavailable(len(pools[0].nodes)) > 1:
-            for index, step in stage.steps(InstallUpdates, RebootNode):
+            for index, step in stage.steps(InstallUpdates, InstallContainerd, RebootNode):
                 message = (
                     f"{step.NAME} runs on several nodes of {pools[0].name} at once, but these nodes run etcd members"
                 )

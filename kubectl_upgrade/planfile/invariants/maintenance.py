@@ -14,6 +14,7 @@ from kubectl_upgrade.planfile.invariants.resolved_plan import (
     ResolvedPlan,
 )
 from kubectl_upgrade.steps.binaries import FetchPackages, InstallKubeadm
+from kubectl_upgrade.steps.containerd import InstallContainerd
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.kubelet import PrepareKubelet
 from kubectl_upgrade.steps.maintenance import FetchUpdates, InstallUpdates, RebootNode
@@ -38,7 +39,7 @@ def nodes_are_maintained_while_drained(resolved: ResolvedPlan) -> Iterator[Probl
         seen: set[tuple[str, str]] = set()
         for stage in hop.stages:
             kinds = [type(planned.step) for planned in stage.stage.steps]
-            for index, step in stage.steps(InstallUpdates, RebootNode):
+            for index, step in stage.steps(InstallUpdates, InstallContainerd, RebootNode):
                 if kinds[:index].count(DrainNode) <= kinds[:index].count(UncordonNode):
                     yield Problem(
                         stage.at(index), f"{step.NAME} runs on a node that is not drained", "move it after drain-node"
@@ -51,11 +52,11 @@ def nodes_are_maintained_while_drained(resolved: ResolvedPlan) -> Iterator[Probl
 
 
 def updates_are_fetched_first(resolved: ResolvedPlan) -> Iterator[Problem]:
-    """install-updates works offline: it installs what fetch-updates has downloaded with the same `take`."""
-    fetched: set[tuple[str, str]] = set()
+    """install-updates works offline: it installs what fetch-updates has downloaded with the same values."""
+    fetched: set[tuple[str, str, bool]] = set()
     for stage in resolved.stages:
         for index, step in stage.steps(*_UPDATES):
-            names = {(step.take, target.name) for target in stage.targets}
+            names = {(step.take, target.name, step.except_containerd) for target in stage.targets}
             if isinstance(step, FetchUpdates):
                 fetched |= names
             elif names - fetched:

@@ -16,6 +16,7 @@ from kubectl_upgrade.planfile.invariants.resolved_plan import (
 from kubectl_upgrade.planfile.plan import DRAIN, DRAIN_WAIVER
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import InstallKubelet
+from kubectl_upgrade.steps.containerd import InstallContainerd
 from kubectl_upgrade.steps.control_plane import ReplaceControlPlane, ReplaceStaticPods
 from kubectl_upgrade.steps.draining.drain import DrainNode, MarkNode, UncordonNode, UnmarkNode
 from kubectl_upgrade.steps.kubelet import ReplaceKubelet, RestartKubelet
@@ -42,6 +43,7 @@ def steps_have_their_waits(resolved: ResolvedPlan) -> Iterator[Problem]:
             needed |= dict.fromkeys(KUBEADM, further)
         needed |= {InstallKubelet: (RestartKubelet,), RestartKubelet: (WaitNode, *further)}
         needed |= dict.fromkeys((InstallUpdates, RebootNode), (WaitMachine, *further))
+        needed[InstallContainerd] = (RebootNode,)  # running containers keep the old shim
         for index, step in stage.steps(*needed):
             for follower in () if _runs_already(stage, index) else needed[type(step)]:
                 if not _followed(stage, index, follower):

@@ -19,6 +19,7 @@ from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Step, Worker
 from kubectl_upgrade.steps.binaries import TryControlPlane
+from kubectl_upgrade.steps.containerd import ContainerdStep
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.etcd import BackupEtcd, PullEtcd
@@ -27,7 +28,7 @@ from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
 from kubectl_upgrade.steps.renewal import ReconfigureNode, RenewCertificates
 
 # Besides tests, downloads, backups and waits: the steps that the summary promises and that no invariant requires.
-_PROMISED = (DrainNode, InstallUpdates, RebootNode, ReconfigureNode, RenewCertificates)
+_PROMISED = (DrainNode, InstallUpdates, ContainerdStep, RebootNode, ReconfigureNode, RenewCertificates)
 
 
 class _Use(NamedTuple):

@@ -47,9 +47,15 @@ def build(cache: Cache, debian: Path, ubuntu: Path) -> list[Image]:
         ("fluxcd/kustomize-controller", version(KUSTOMIZE_CONTROLLER)): Content(
             f"/{controller}", {controller: kustomize_controller}, {"User": "65534:65534"}, static
         ),
-        ("library/busybox", TAG): Content("", {"tmp": images.Directory(0o1777), **_busybox(ubuntu)}, {"Cmd": ["sh"]}),
     }
-    return [images.image(cache, name, tag, content) for (name, tag), content in contents.items()]
+    built = [images.image(cache, name, tag, content) for (name, tag), content in contents.items()]
+    return [*built, busybox(cache, ubuntu)]
+
+
+def busybox(cache: Cache, ubuntu: Path) -> Image:
+    """The image of the workloads."""
+    content = Content("", {"tmp": images.Directory(0o1777), **_busybox(ubuntu)}, {"Cmd": ["sh"]})
+    return images.image(cache, "library/busybox", TAG, content)
 
 
 def source(module: str, tag: str) -> Path:

@@ -1,0 +1,170 @@
+"""Checks for a move to another version of containerd."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering, finding_on
+from kubectl_upgrade.model.containerd import Containerd, containerd_version, is_exact
+from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.nodes import NodeObject
+from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.versions import Version
+
+_GPU_TOOLKIT = "nvidia.com/gpu.deploy.container-toolkit"
+# https://containerd.io/releases/ supports these besides one minor version at a time
+_SUPPORTED_JUMPS = {("v1.7", "v2.0"), ("v1.7", "v2.3")}
+_BY_HAND = "change containerd by hand there, or leave a worker out with --exclude"
+
+
+def containerd_nodes(facts: Facts) -> Iterator[tuple[NodeObject, Containerd]]:
+    """The probed nodes whose kubelet uses containerd."""
+    for node, host in answering(facts):
+        if isinstance(host.containerd, Containerd) and containerd_version(node.runtime):
+            yield node, host.containerd
+
+
+def _grouped(findings: Iterable[tuple[NodeObject, Iterable[Finding]]]) -> Iterator[Finding]:
+    alike = defaultdict[Finding, list[str]](list)
+    for node, found in findings:
+        for finding in found:
+            alike[finding].append(node.name)
+    for one, names in alike.items():
+        yield replace(finding_on(names, one.level, one.message, one.fix), waivable=one.waivable)
+
+
+@Check(
+    levels=(Level.BLOCKER, Level.WARN),
+    reads=("nodes",),
+    on_nodes=("host", "containerd"),
+    only_planning=True,
+    only_containerd=True,
+    partly_mandatory=True,
+)
+def containerd_offered(facts: Facts, context: CheckContext) -> Iterator[Finding]:
+    """Every node can get the requested containerd from the source that it uses now.
+
+    A plan never adds a repository, and never replaces one package with another. The versions come from the package
+    lists on each node. If those are outdated, name a patch version and waive this check: the step fetch-containerd
+    queries the repositories before anything changes.
+    """
+    wanted, nodes = context.containerd, list(containerd_nodes(facts))
+    found = list(_grouped((node, _unavailable(one, wanted)) for node, one in nodes if not one.is_at(wanted)))
+    yield from found
+    if not found and not is_exact(wanted):
+        offers = sorted({one for _, host in nodes for one in host.offered if one.startswith(f"{wanted}.")})
+        message = f"the nodes have no patch version of containerd {wanted} in common: {some_of(offers) or 'none found'}"
+        fix = "refresh their package lists, or plan for some workers at a time with --select"
+        yield Finding(Level.BLOCKER, message, fix=fix, waivable=False)
+
+
+def _unavailable(found: Containerd, wanted: str) -> Iterator[Finding]:
+    obstacles = ("it is not run by containerd.service",) if found.version == "none" else found.obstacles
+    if obstacles:
+        message = f"containerd cannot be replaced: {'; '.join(obstacles)}"
+        yield Finding(Level.BLOCKER, message, fix=_BY_HAND, waivable=False)
+    elif found.download_error:
+        message = f"the tarball of containerd {wanted} is not available: {found.download_error}"
+        fix = "check the version, or name a mirror in the setting containerdUrl or in /etc/upgrade-cp/containerd"
+        yield Finding(Level.BLOCKER, message, fix=fix, waivable=False)
+    elif not found.offered and not is_exact(wanted):
+        why = f"the package lists lack {found.package}" if found.package else "containerd was installed from a tarball"
+        message = f"{why}, so the newest patch version of {wanted} is not known"
+        yield Finding(Level.BLOCKER, message, fix=f"name one: --containerd {wanted}.PATCH", waivable=False)
+    elif found.package and not found.offered:
+        message = f"the package lists lack {found.package}, so it is not known whether {wanted} is available"
+        yield Finding(Level.WARN, message, fix="`kubectl upgrade-cp prepare PLAN` queries the repositories")
+    elif found.package and not any(f"{one}.".startswith(f"{wanted}.") for one in found.offered):
+        message = f"the package lists have no {found.package} {wanted}, only {some_of(found.offered, 8)}"
+        fix = (
+            "choose one of those, or refresh the lists if they are outdated. If the distribution has no such version, "
+            "publish the package in your own repository, or switch by hand to Docker's package containerd.io or to "
+            "containerd's release tarball"
+        )
+        yield Finding(Level.BLOCKER, message, fix=fix, waivable=is_exact(wanted))
+
+
+@Check(
+    levels=(Level.BLOCKER, Level.WARN, Level.INFO),
+    reads=("nodes",),
+    on_nodes=("host", "containerd"),
+    only_planning=True,
+    partly_mandatory=True,
+)
+def containerd_removals(facts: Facts, context: CheckContext) -> Iterator[Finding]:
+    """Nodes with containerd 1.x use nothing that containerd 2 has removed.
+
+    containerd 2 ignores TLS settings in `registry.configs`, and has neither the v1 runtimes, aufs nor CRI v1alpha2. It
+    cannot pull Schema 1 images, so a drained pod with such an image may not start on another node
+    (https://github.com/containerd/containerd/blob/main/docs/containerd-2.0.md). The findings block only a plan that
+    installs containerd 2.
+    """
+    moves = context.containerd.startswith("2.")
+    yield from _grouped((node, _removals(one, moves=moves)) for node, one in containerd_nodes(facts))
+
+
+def _removals(found: Containerd, *, moves: bool) -> Iterator[Finding]:
+    level = Level.BLOCKER if moves else Level.WARN
+    for setting in found.removed:
+        yield Finding(level, setting.problem, fix=setting.fix, waivable=not moves)
+    for image in found.schema1_images:
+        message = f"a container uses the Schema 1 image {image}, which containerd 2 cannot pull"
+        yield Finding(level, message, fix="rebuild the image, or push it again with a current client")
+    if found.v1alpha2_used:
+        message = f"a client used CRI v1alpha2 on {found.v1alpha2_used}, which containerd 2 has removed"
+        yield Finding(Level.WARN, message, fix="update the monitoring and security tools that use containerd's socket")
+    for what in found.unread if moves else ():
+        yield Finding(Level.INFO, f"containerd {found.version} does not report {what}")
+
+
+@Check(
+    levels=(Level.BLOCKER, Level.WARN, Level.INFO),
+    reads=("nodes", "machines"),
+    on_nodes=("host", "containerd"),
+    only_planning=True,
+    only_containerd=True,
+    all_nodes=True,
+)
+def containerd_change(facts: Facts, context: CheckContext) -> Iterator[Finding]:
+    """The new containerd works with the other software on each node.
+
+    Reports what the trial cannot show: new defaults, Docker on the same daemon, and nodes that the plan does not
+    change. NVIDIA's container toolkit writes a drop-in after each boot that makes early releases of containerd 2.3 exit
+    (https://github.com/NVIDIA/aicr/issues/1688).
+    """
+    if not is_exact(context.containerd):
+        return
+    wanted = Version.parse(context.containerd)
+    with_docker = {node.name for node, one in containerd_nodes(facts) if one.docker}
+
+    def findings(node: NodeObject) -> Iterator[Finding]:
+        running = containerd_version(node.runtime)
+        if running is None:
+            yield Finding(Level.INFO, f"the container runtime is {node.runtime}, which the plan does not change")
+        elif not node.control_plane and node.name in facts.machines.owners:
+            yield Finding(Level.INFO, "containerd is not changed on a Machine", fix="update the machine image")
+        elif running != wanted.bare and node.name not in context.left_out:
+            yield from _effects(node, Version.parse(running), wanted)
+            if node.name in with_docker:
+                fix = f"make sure that your version of Docker supports containerd {wanted.bare}"
+                yield Finding(Level.WARN, "Docker is running, and usually shares this containerd", fix=fix)
+
+    yield from _grouped((node, findings(node)) for node in facts.linux)
+
+
+def _effects(node: NodeObject, running: Version, wanted: Version) -> Iterator[Finding]:
+    message = f"containerd changes from {running.bare} to {wanted.bare}"
+    if running.major < wanted.major:
+        message += (
+            "; by default, containerd 2 enables NRI and CDI, lets pods use ping and ports below 1024 without "
+            "privileges, and blocks io_uring in the RuntimeDefault seccomp profile"
+        )
+    yield Finding(Level.INFO, message, fix="if kubespray, KubeOne or another tool installs it, set this version there")
+    if wanted.minors_above(running) > 1 and (running.line, wanted.line) not in _SUPPORTED_JUMPS:
+        message = f"containerd's maintainers do not test upgrades from {running.line} directly to {wanted.line}"
+        yield Finding(Level.WARN, message, fix="try it on a test cluster first, or go one minor version at a time")
+    if node.labels.get(_GPU_TOOLKIT) == "true" and Version(2, 3, 0) <= wanted < Version(2, 3, 8):
+        message = f"containerd {wanted.bare} may exit when NVIDIA's GPU Operator writes its configuration"
+        yield Finding(Level.BLOCKER, message, fix="use containerd 2.3.8 or later")

@@ -1,0 +1,113 @@
+#!/bin/sh
+# Replace containerd with the downloaded VERSION while the kubelet is stopped. The new files are tested in place before their
+# package is installed, so going back is a rename, and does not need the old package, which repositories may no longer have.
+
+. "${0%/*}/../lib/action.sh"
+include before-stop containerd-package exchange containerd-guard reboot-needed
+
+exchange=$guard
+
+# The new files get the owner, mode and SELinux context of those that they replace.
+stage_files() {
+    local file
+    find "$new_files" -type f | while IFS= read -r file; do
+        [ ! -f "${file#"$new_files"}" ] || { cp --attributes-only --preserve=all "${file#"$new_files"}" "$file" && touch "$file"; } || exit
+    done || fail_to_write "$new_files"
+    prepare_exchange "$new_files"
+}
+
+# The new daemon has to do only what the old one can. Sets `pulls`.
+fetch_pause_image() {
+    pulls=yes
+    cri_pull "$pause" && return
+    pulls=
+    cri_has_image "$pause" || fail "this node lacks the pause image $pause, and cannot pull it" "import it, or set sandbox_image, then apply again"
+}
+
+# Sets `images` and `runs_sandboxes`.
+take_baseline() {
+    images=$(cri_image_ids)
+    runs_sandboxes=yes
+    cri_runs_sandbox "$(effective_cgroup_driver)" && return
+    runs_sandboxes=
+    report_not_tried "a pod sandbox with containerd $version, because the test also fails with $old_version: $cri_error"
+}
+
+# Restart containerd. If it does not work, print why and return 1.
+restart_and_verify() {
+    local since
+    since=$(date +%s)
+    cri_error="containerd.service failed"
+    if ! { restart_containerd >&2 && retry_for 60 0.5 cri_is_ready; }; then
+        echo "CRI did not start: $(journalctl --unit=containerd --since="@$since" --output=cat | startup_error | grep . || echo "$cri_error")"
+    elif ! find_containerd || [ "$daemon_version" != "$version" ]; then
+        echo "containerd.service runs version $daemon_version"
+    elif [ -n "$images" ] && ! cri_image_ids | grep -Fxq "$images"; then
+        echo "it does not find the node's images"
+    elif [ -n "$pulls" ] && ! retry_for 20 2 cri_pull "$pause"; then
+        echo "it cannot pull $pause: $cri_error"
+    elif [ -n "$runs_sandboxes" ] && ! cri_runs_sandbox "$(effective_cgroup_driver)"; then
+        echo "it cannot run a pod sandbox: $cri_error"
+    else
+        return 0
+    fi
+    return 1
+}
+
+# go_back WHY
+go_back() {
+    { release_guard && retry_for 60 0.5 cri_is_ready && find_containerd; } ||
+        fail "containerd $version failed ($1), and the previous one has not recovered" "read journalctl -u containerd on this node, and reboot it"
+    fail "containerd $version failed, so this node went back to $daemon_version: $1" \
+        "read journalctl -u containerd on this node; fix the cause and apply again, or run abort"
+}
+
+# A package replaces a configuration file that is unmodified or missing, and Docker's disables CRI. From here on, the guard
+# restores that file and the new binaries, which have passed their test.
+install_package_and_keep_config() {
+    local config how=added
+    config=$(readlink -m "$daemon_config")
+    [ ! -e "$config" ] || how=replaced
+    { mkdir -p "${config%/*}" && sed -i 's/^added /replaced /' "$guard/files" && echo "$how $config" >>"$guard/files" && arm_guard; } ||
+        fail_to_write "$guard"
+    install_package || { release_guard; exit 1; }
+    if [ "$how" = added ]; then
+        rm -f "$config"
+    elif ! cmp -s "$(saved_path "$config")" "$config"; then
+        mv -T "$(saved_path "$config")" "$config"
+    fi
+    exchanged_paths | while IFS= read -r path; do [ ! -e "$path" ] || flush "$path"; done
+    sync_directories "$guard"
+    problem=$(restart_and_verify) || {
+        release_guard
+        fail "containerd $version worked until its package was installed: $problem" "read journalctl -u containerd on this node, then apply again"
+    }
+    disarm_guard
+}
+
+# The guard of an interrupted attempt may still be at work.
+[ ! -e "$guard_file" ] || systemctl start "$guard_unit"
+retry_for 180 1 test ! -e "$guard_file" ||
+    fail "an interrupted attempt has not been reverted" "read journalctl -u $guard_unit on this node, then apply again"
+[ ! -e "$guard" ] || remove_exchange "$guard"
+begin_containerd_action "${1-}"
+old_version=$daemon_version
+unpack_release
+read_both_settings
+pause=$(setting new cri.sandbox_image)
+fetch_pause_image
+[ -z "$package" ] || use_package_manager
+stage_files
+{ service_quorum_holds && before_etcd_stops; } || { remove_exchange "$guard"; fail_for_quorum "replace containerd"; }
+{ start_guard && systemctl stop kubelet; } || { release_guard; fail "cannot start $guard_unit and stop the kubelet" "$fix_error_above"; }
+take_baseline
+info "replacing containerd $old_version with $version"
+{ arm_guard && exchange_files; } || go_back "its files could not be put in place"
+problem=$(restart_and_verify) || go_back "$problem"
+: >"$containerd_replaced"
+: | save_state containerd/installing || exit 1
+disarm_guard
+[ -z "$package" ] || install_package_and_keep_config
+release_guard || fail "cannot start the kubelet" "read journalctl -u kubelet on this node, then apply again"
+rm -rf "$new_files" "$release/installing"
+echo "update ${package:-containerd} $old_version $version"

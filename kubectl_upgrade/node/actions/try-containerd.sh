@@ -1,0 +1,78 @@
+#!/bin/sh
+# Test the downloaded containerd VERSION with this node's configuration. The running daemon and its data do not change.
+
+. "${0%/*}/../lib/action.sh"
+include containerd-release containerd-compare containerd-trial
+
+# refuse LINES: fail if there are any lines `PROBLEM<tab>FIX`.
+refuse() {
+    [ -z "$1" ] || fail "containerd $version would not work like $daemon_version with $daemon_config: $(joined_column 1 "$1")" \
+        "$(joined_column 2 "$1"). Then run systemctl restart containerd, and prepare or apply again"
+}
+
+joined_column() {
+    printf '%s\n' "$2" | cut -f "$1" | awk '!seen[$0]++ { printf "%s%s", (NR > 1 ? "; " : ""), $0 }'
+}
+
+read_new_driver() {
+    new_driver=$(effective_cgroup_driver)
+}
+
+# The driver for a daemon that cannot be started and asked.
+configured_driver() {
+    case $version:$(setting new "cri.runtimes.$(setting new cri.default_runtime_name).options.SystemdCgroup") in
+        1.*) kubelet_setting cgroupDriver cgroup-driver | grep . || echo cgroupfs ;;
+        *:true) echo systemd ;;
+        *) echo cgroupfs ;;
+    esac
+}
+
+try_start() {
+    local error fix="correct the setting that the error names"
+    ! in_trial "$new_files$daemon_binary" new none read_new_driver || return 0
+    error=$cri_error
+    case $version:$error in
+        2.2.[01]:*mirrors*) fix="plan with containerd 2.2.2 or later, or move registry.mirrors to hosts.toml files" ;;
+    esac
+    in_trial "$daemon_binary" old none true ||
+        fix="$fix; the installed containerd fails the same trial, so if it does restart with this file, remove try-containerd from the plan"
+    refuse "CRI does not start: $error	$fix"
+}
+
+try_pull() {
+    local error
+    if in_trial "$new_files$daemon_binary" new host retry_for 2 1 cri_pull "$pause"; then
+        report_tried "containerd $version pulls $pause"
+        return
+    fi
+    error=$cri_error
+    if in_trial "$daemon_binary" old host cri_pull "$pause"; then
+        refuse "it cannot pull $pause: $error	correct the settings of that registry"
+    elif [ "$pause" != "$old_pause" ] && ! cri_has_image "$pause"; then
+        refuse "the pause image would change to $pause, which this node cannot pull: $error	set sandbox_image = \"$old_pause\", or import the new image"
+    fi
+    report_not_tried "a pull with containerd $version, because the installed version cannot pull $pause either"
+}
+
+begin_containerd_action "${1-}"
+unpack_release
+# for the staged files, and then for those of the package
+require_free_space "${daemon_binary%/*}" $(($(du -sk "$new_files" | cut -f 1) << 11)) "to install containerd"
+read_both_settings
+case $daemon_version:$version in 1.*:2.*) refuse "$(removed_settings old)" ;; esac
+refuse "$(changed_settings && changed_hosts_directories "$version")"
+obstacle=$(trial_obstacle)
+if [ -n "$obstacle" ]; then new_driver=$(configured_driver); else try_start; fi
+refuse "$(changed_cgroup_driver "$(effective_cgroup_driver)" "$new_driver")"
+old_pause=$(setting old cri.sandbox_image)
+pause=$(setting new cri.sandbox_image)
+ignored=$(ignored_settings)
+report_tried "containerd $version keeps the registries, runtime handlers, CNI directories, snapshotter and cgroup driver ($new_driver)${ignored:+; it ignores: $ignored}"
+[ "$pause" = "$old_pause" ] || report_tried "the pause image changes from $old_pause to $pause; set sandbox_image to keep it"
+if [ -n "$obstacle" ]; then
+    report_not_tried "starting containerd $version, because $obstacle would share its data with the running daemon"
+else
+    report_tried "containerd $version serves CRI with $daemon_config"
+    try_pull
+fi
+rm -rf "$new_files"

@@ -1,0 +1,56 @@
+# This node's containerd, and what it uses that containerd 2 has removed. With a version as the argument (2.3 or 2.3.8), also what
+# the node's source offers. As for OS updates, only the node's own package lists are read.
+
+include common containerd-config updates
+
+run_ctr() {
+    timeout 5 ctr --address "$cri_socket" --namespace k8s.io "$@" 2>/dev/null </dev/null
+}
+
+removed_features() {
+    local used images
+    if read_settings "$daemon/exe" old; then removed_settings old | sed 's/^/removed /'; else echo "unread its configuration"; fi
+    # 1.6.27 and 1.7.12 have added this command
+    used=$(run_ctr deprecations list) || echo "unread its use of CRI v1alpha2 and of Schema 1 images"
+    echo "$used" | awk '$1 ~ /cri-api-v1alpha2$/ { print "v1alpha2", substr($2, 1, 10) }'
+    images=$(run_ctr images list --quiet 'labels."io.containerd.image/converted-docker-schema1"')
+    [ -z "$images" ] || run_ctr containers list | awk '{ print $2 }' | grep -Fx "$images" | sort -u | sed 's/^/schema1 /'
+}
+
+listed_revisions() {
+    case $family in
+        apt) apt-cache -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= madison "$package" | tr -d ' ' | cut -d '|' -f 2 ;;
+        dnf) dnf --cacheonly --quiet --disableplugin=versionlock '--setopt=disable_excludes=all,*' repoquery --queryformat '%{version}-%{release}\n' "$package" ;;
+        zypper) ZYPP_READONLY_HACK=1 ZYPP_LOGFILE=/dev/null zypper --non-interactive --no-refresh --xmlout search --details --match-exact \
+            --type package "$package" | sed -n '/repository="(System Packages)"/d; s/^<solvable .* edition="\([^"]*\)".*/\1/p' ;;
+    esac 2>/dev/null </dev/null
+}
+
+# tarball_checksum VERSION
+tarball_checksum() {
+    local url answer
+    url=$(tarball_url "$1") || { echo "download-error $url" && return; }
+    answer=$(curl_binaries 15 --fail --max-filesize 4096 "$url.sha256sum" 2>&1) &&
+        echo "$answer" | sed -En '1s/^([0-9a-f]{64})( .*)?$/checksum sha256:\1/p' | grep . && return
+    echo "download-error $url.sha256sum: $(echo "$answer" | grep '^curl: ' | one_line 200 | grep . || echo no checksum was received)"
+}
+
+case ${1-} in *[!0-9.]*) die "expected a version, not: $1" ;; esac
+if ! find_containerd; then
+    echo "version none"
+    exit 0
+fi
+echo "version $daemon_version"
+case $daemon_version in 1.*) make_scratch containerd && removed_features ;; esac
+[ -n "${1-}" ] || exit 0
+[ -w "${daemon_binary%/*}" ] || echo "obstacle ${daemon_binary%/*} is read-only"
+curl --version | grep -qw HTTP2 || echo "obstacle curl lacks HTTP/2, which is needed to test CRI"
+! systemctl is-active --quiet docker </dev/null || echo "docker yes"
+if package=$(package_owner "$daemon_binary"); then
+    echo "package $package"
+    echo "installed $(installed_upstream_version "$package")"
+    find_manager || echo "obstacle the package $package is not managed by apt, dnf or zypper"
+    listed_revisions | with_upstream_version | sed 's/ .*//; s/^/offered /' | sort -u
+else
+    case $1 in *.*.*) tarball_checksum "$1" ;; esac
+fi

@@ -1,0 +1,66 @@
+# containerd's effective configuration, in a form that is the same for 1.x and 2.x: one line `KEY<tab>VALUE` for each setting that
+# is not empty, without quotes. The keys of the CRI plugins start with `cri.`. Values include passwords, so they stay in `scratch`.
+
+include containerd-service
+
+# read_settings BINARY NAME: write $scratch/NAME, and the binary's own output to NAME.toml and NAME.log. Returns 1 if the binary
+# rejects the configuration.
+read_settings() {
+    timeout 20 "$1" --config "$daemon_config" config dump >"$scratch/$2.toml" 2>"$scratch/$2.log" </dev/null || return 1
+    awk -v version="$(containerd_version "$1")" '
+        # A dump also repeats the sections that this version ignores.
+        BEGIN { cri = "^plugins.io.containerd." (version ~ /^1\./ ? "grpc.v1.cri" : "cri.v1.(images|runtime)") }
+        { gsub(/["\047\\]/, ""); sub(/^ +/, "") }
+        /^\[/ { gsub(/^\[+|\]+$/, ""); sub(cri, "cri"); section = $0 "."; next }
+        (at = index($0, " = ")) {
+            key = section substr($0, 1, at - 1)
+            value = substr($0, at + 3)
+            gsub(/^\[|\]$/, "", value)
+            sub(/^cri\.containerd\./, "cri.", key)
+            sub(/^cri\.cni\.bin_dirs$/, "cri.cni.bin_dir", key)
+            sub(/^cri\.pinned_images\.sandbox$/, "cri.sandbox_image", key)
+            if (value !~ /^(false|0)?$/ && !seen[key]++) print key "\t" value
+        }
+    ' "$scratch/$2.toml" >"$scratch/$2"
+}
+
+# setting NAME KEYS: print the values of the keys that match a regular expression.
+setting() {
+    awk -F '\t' -v keys="^($2)\$" '$1 ~ keys { print $2 }' "$scratch/$1"
+}
+
+# removed_settings NAME: print `PROBLEM<tab>FIX` for each setting of 1.x that 2.0 has removed.
+removed_settings() {
+    awk -F '\t' '
+        function removed(what, fix) { print what ", which containerd 2 has removed\t" fix }
+        !sub(/^cri\./, "", $1) { next }
+        $1 ~ /^runtimes\..*\.runtime_type$/ && $2 ~ /^io\.containerd\.(runtime\.v1\.linux|runc\.v1)$/ {
+            removed($1 " is " $2, "set it to io.containerd.runc.v2, or delete that runtime handler")
+        }
+        $1 ~ /^(default|untrusted_workload)_runtime\.runtime_type$/ {
+            sub(/\..*/, "", $1)
+            removed("the configuration has " $1, "move it to a handler in runtimes, " \
+                ($1 ~ /^default/ ? "and name that in default_runtime_name" : "with the name untrusted"))
+        }
+        $1 == "systemd_cgroup" { removed("the configuration has " $1, "set SystemdCgroup in runtimes.runc.options instead") }
+        $1 == "snapshotter" && $2 == "aufs" { removed("snapshotter is aufs", "switch to overlayfs") }
+        $1 ~ /^registry\.configs\..*\.tls\.[a-z_]+$/ {
+            host = field = substr($1, 18)
+            sub(/\.tls\.[a-z_]+$/, "", host)
+            sub(/.*\./, "", field)
+            if (!(host in known)) hosts[known[host] = ++count] = host
+            tls[host, field] = "\"" $2 "\""
+        }
+        END {
+            for (i = 1; i <= count; i++) {
+                host = hosts[i]
+                lines = "`server = \"https://" host "\"`"
+                if ((host, "ca_file") in tls) lines = lines ", `ca = " tls[host, "ca_file"] "`"
+                if ((host, "cert_file") in tls) lines = lines ", `client = [[" tls[host, "cert_file"] ", " tls[host, "key_file"] "]]`"
+                if ((host, "insecure_skip_verify") in tls) lines = lines ", `skip_verify = true`"
+                removed("the configuration has registry.configs.\"" host "\".tls", "replace it with registry.config_path = " \
+                    "\"/etc/containerd/certs.d\", and write these lines to " host "/hosts.toml in that directory: " lines)
+            }
+        }
+    ' "$scratch/$1"
+}

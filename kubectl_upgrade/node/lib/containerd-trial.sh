@@ -1,0 +1,98 @@
+#!/bin/sh
+# Start a second containerd beside the running one. In its mount namespace, the node's file systems are read-only, and empty
+# directories cover containerd's data, sockets and NRI plugins. It is the first process of its PID namespace, so nothing outlives it.
+
+# Print why a second daemon must not start: it would garbage-collect snapshots that no directory can hide.
+trial_obstacle() {
+    case $(setting new cri.snapshotter) in
+        overlayfs | native | '') [ -z "$(setting new 'proxy_plugins.*|.*devmapper.pool_name')" ] || echo "a proxy plugin or devmapper" ;;
+        *) echo "the snapshotter $(setting new cri.snapshotter)" ;;
+    esac
+}
+
+# _private_directories NAME: parents come first.
+_private_directories() {
+    {
+        printf '%s\n' /run/containerd "${cri_socket%/*}"
+        setting "$1" 'root|state|temp|.*[.](root_path|opt.path|nri.plugin_path)'
+        daemon_flag root
+        daemon_flag state
+        { setting "$1" '.*[.](address|socket_path)' && daemon_flag 'address|a'; } | sed 's,^unix://,,; s,/[^/]*$,,'
+    } | grep '^/.' | tr '\n' '\0' | xargs -0 readlink -m | sort -u
+}
+
+# Copy a dump of the configuration without its imports, which it includes, and without the ports of the running daemon.
+_without_listeners() {
+    sed -E "s/^imports = .*/imports = []/; s/^( *(tcp_)?address = )[\"'][^/]*:[0-9]+[\"']/\\1\"\"/; s/^( *stream_server_port = ).*/\\1\"0\"/"
+}
+
+# in_trial BINARY NAME NETWORK COMMAND…: run the command while `cri_socket` is that of a second daemon, which has the arguments and
+# the environment of the service. NETWORK is `none` or `host`. On failure, sets `cri_error` and returns 1.
+in_trial() {
+    local binary="$1" name="$2" network=--net socket parent status=0
+    tr '\0' '\n' <"$daemon/cmdline" | sed 1d >"$scratch/arguments"
+    if [ "$3" = host ]; then
+        network=
+        _without_listeners <"$scratch/$name.toml" >"$scratch/trial.toml"
+        sed -Ei '/^--?(config|c)$/{N;d;}; /^--?(config|c)=/d' "$scratch/arguments"
+        echo "--config=$scratch/trial.toml" >>"$scratch/arguments"
+    fi
+    shift 3
+    tr '\0' '\n' <"$daemon/environ" | grep -E '^[A-Za-z_][A-Za-z0-9_]*=' | grep -Ev '^(NOTIFY_SOCKET|LISTEN_|WATCHDOG_)' >"$scratch/environment"
+    _private_directories "$name" >"$scratch/directories"
+    socket=$(readlink -m "$cri_socket")
+    : >"$scratch/trial.log"
+    unshare --mount --pid --fork --kill-child --mount-proc $network /bin/sh "$lib/containerd-trial.sh" "$scratch" "$binary" $network \
+        >>"$scratch/trial.log" 2>&1 </dev/null &
+    parent=$!
+    local cri_socket="/proc/$parent/root$socket"
+    cri_error="it did not start within a minute"
+    if retry_for 60 0.1 _trial_has_settled "$parent" && _is_isolated && cri_is_ready; then
+        "$@" || status=1
+    else
+        status=1
+        cri_error=$(startup_error <"$scratch/trial.log" | grep . || echo "$cri_error")
+    fi
+    pkill -KILL -P "$parent" || kill -KILL "$parent" 2>/dev/null
+    wait "$parent" 2>/dev/null
+    return "$status"
+}
+
+# Until then, `cri_socket` still leads to the running daemon.
+_is_isolated() {
+    grep -qx isolated "$scratch/trial.log"
+}
+
+# _trial_has_settled PID: has the daemon exited, or started with or without CRI?
+_trial_has_settled() {
+    [ -e "/proc/$1/root" ] || return 0
+    _is_isolated || return 1
+    cri_is_ready || case $cri_error in *'unknown service'*) ;; *) return 1 ;; esac
+}
+
+# _cover DIRECTORY: one that does not exist is created only in /run, where containerd needs it for a socket.
+_cover() {
+    case $1 in /run/*) mkdir -p "$1" || return ;; esac
+    [ ! -d "$1" ] || mount -t tmpfs -o mode=0711,size=256m upgrade-cp-trial "$1"
+}
+
+# _isolate_and_start SCRATCH BINARY [--net]: inside the new namespaces.
+_isolate_and_start() {
+    local files="$1" binary="$2" line mounts
+    [ -z "${3-}" ] || ip link set lo up || exit
+    set --
+    while IFS= read -r line; do set -- "$@" "$line"; done <"$files/environment"
+    set -- "$@" "$binary"
+    while IFS= read -r line; do set -- "$@" "$line"; done <"$files/arguments"
+    mounts=$(findmnt --noheadings --raw --output TARGET | grep -Ev '^/(proc|sys|dev|tmp)(/|$)|/(pods|io\.containerd\.[^/]*|netns)/')
+    while IFS= read -r line; do _cover "$line" || exit; done <"$files/directories"
+    for line in $mounts; do
+        grep -Fxq "$line" "$files/directories" || mount -o remount,bind,ro "$line" 2>/dev/null
+    done
+    echo isolated
+    exec env -i "$@"
+}
+
+case $0 in
+    */lib/containerd-trial.sh) _isolate_and_start "$@" ;;
+esac

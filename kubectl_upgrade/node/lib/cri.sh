@@ -1,0 +1,76 @@
+# A small client for the Container Runtime Interface. Nodes need not have crictl, and ctr bypasses the CRI plugin and its
+# settings, so curl makes the gRPC calls. The field numbers are those of k8s.io/cri-api. The caller sets `cri_socket` and `scratch`.
+
+include common
+
+# A message is a string of octal escapes, which has five characters for each byte.
+_escaped() {
+    printf '\\0%03o' "$@"
+}
+
+# message_field NUMBER MESSAGE: encode a field of less than 16 KiB.
+message_field() {
+    local size=$((${#2} / 5))
+    _escaped $(($1 << 3 | 2))
+    if [ "$size" -lt 128 ]; then _escaped "$size"; else _escaped $((size & 127 | 128)) $((size >> 7)); fi
+    printf '%s' "$2"
+}
+
+# text_field NUMBER TEXT
+text_field() {
+    # shellcheck disable=SC2046 # a list of numbers
+    [ -z "$2" ] || message_field "$1" "$(_escaped $(printf '%s' "$2" | od -An -v -tu1))"
+}
+
+# call_cri SERVICE/METHOD [MESSAGE]: write the response to $scratch/response. On failure, set `cri_error` and return 1.
+call_cri() {
+    local message="${2-}" size
+    size=$((${#message} / 5))
+    : >"$scratch/headers"
+    cri_error=$(printf '%b' "$(_escaped 0 0 0 $((size >> 8)) $((size & 255)))$message" |
+        curl -q --silent --show-error --noproxy '*' --max-time 60 --http2-prior-knowledge --unix-socket "$cri_socket" \
+            --header 'Content-Type: application/grpc' --header 'TE: trailers' --data-binary @- \
+            --dump-header "$scratch/headers" --output "$scratch/response" "http://localhost/runtime.v1.$1" 2>&1)
+    ! grep -q '^grpc-status: *0' "$scratch/headers" || return 0
+    cri_error=$({ sed -n 's/^grpc-message: *//p' "$scratch/headers" | grep . || echo "$cri_error"; } | tr -d '\r' | one_line)
+    return 1
+}
+
+# containerd refuses this call until it has loaded its containers and images.
+cri_is_ready() {
+    call_cri RuntimeService/Status
+}
+
+# Print the cgroup driver that the runtime reports to the kubelet. Returns 1 for containerd 1.x, which reports none.
+cri_cgroup_driver() {
+    call_cri RuntimeService/RuntimeConfig || return 1
+    case $(od -An -v -tx1 "$scratch/response") in *'08 01') echo cgroupfs ;; *) echo systemd ;; esac
+}
+
+cri_image_ids() {
+    # G is the length of an ID
+    call_cri ImageService/ListImages && grep -aoE 'Gsha256:[0-9a-f]{64}' "$scratch/response" | cut -c 2- | sort -u
+}
+
+# cri_has_image IMAGE
+cri_has_image() {
+    call_cri ImageService/ImageStatus "$(message_field 1 "$(text_field 1 "$1")")" && grep -aq sha256: "$scratch/response"
+}
+
+# cri_pull IMAGE
+cri_pull() {
+    call_cri ImageService/PullImage "$(message_field 1 "$(text_field 1 "$1")")"
+}
+
+# cri_runs_sandbox CGROUP_DRIVER: start a pod sandbox on the host's network, and remove it. That takes the snapshotter, the shim
+# and runc. A running kubelet would remove the sandbox at once.
+cri_runs_sandbox() {
+    local metadata linux id parent=''
+    [ "$1" != systemd ] || parent=system.slice
+    metadata=$(text_field 1 upgrade-cp-test && text_field 2 "$(cat /proc/sys/kernel/random/uuid)" && text_field 3 kube-system)
+    # security_context.namespace_options.network = NODE
+    linux=$(text_field 1 "$parent" && message_field 2 "$(message_field 1 "$(_escaped 8 2)")")
+    call_cri RuntimeService/RunPodSandbox "$(message_field 1 "$(message_field 1 "$metadata" && message_field 8 "$linux")")" || return 1
+    id=$(text_field 1 "$(tail -c 64 "$scratch/response")")
+    call_cri RuntimeService/StopPodSandbox "$id" && call_cri RuntimeService/RemovePodSandbox "$id"
+}

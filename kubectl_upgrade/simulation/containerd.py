@@ -1,0 +1,46 @@
+"""A node's containerd, which is a package. The trial always passes, because no configuration is modeled."""
+
+from __future__ import annotations
+
+from kubectl_upgrade.model.containerd import containerd_version
+from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
+from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.node import Node
+from kubectl_upgrade.simulation.quorum import require_quorum
+
+_OFFERED = ("1.7.24", "2.2.1", "2.3.0", "2.3.8")
+
+
+def fact(cluster: ModelCluster, node: Node, requested: str = "") -> list[str]:
+    """The output of containerd.sh."""
+    del cluster
+    version = containerd_version(node.runtime)
+    source = ["package containerd", f"installed {version}", *(f"offered {one}" for one in _OFFERED)]
+    return [f"version {version or 'none'}", *(source if version and requested else ())]
+
+
+async def fetch_containerd(action: Action, version: str, *checksums: str) -> None:
+    """Download the package."""
+    del checksums
+    async with action.phase("fetch"):
+        await action.takes(2, 4)
+        action.node.fetched_containerd = version
+
+
+async def install_containerd(action: Action, version: str) -> None:
+    """A failure in the phase `replace` leaves the old version, which the node restores; a later one, the new."""
+    node = action.node
+    running = containerd_version(node.runtime)
+    if running in {None, version}:
+        return
+    if node.fetched_containerd != version:
+        raise ActionFailedError(REFUSED, f"containerd {version} was not downloaded")
+    async with action.phase("replace"):
+        await require_quorum(action, "replace containerd", services=True)
+        await action.takes(6, 10)
+    node.runtime, node.old_shims_boot = f"containerd://{version}", node.boot_id
+    action.cluster.store.touch(action.cluster.node_object(node))
+    async with action.phase("install"):
+        await action.takes(4, 8)
+    action.log(Tag.UPDATE.line(f"containerd {running} {version}"))

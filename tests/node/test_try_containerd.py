@@ -1,0 +1,97 @@
+"""The trial of containerd 2, with real binaries beside Debian's running 1.6."""
+
+import re
+
+import pytest
+
+from tests.lab.containerd_releases import NEW
+from tests.support import golden
+from tests.support.node.containerd import CRI, PAUSE, fetch_tarball, remove_large_files, start
+
+PASSWORD = "s3cr3t-of-the-node"  # noqa: S105 - made up
+AUTH = f'[{CRI}.registry.configs."corp.example".auth]\nusername = "u"\npassword = "{PASSWORD}\\"\\\\"\n'
+MIRRORS = f'[{CRI}.registry.mirrors."corp.example"]\nendpoint = ["http://127.0.0.1:1"]\n'
+TLS = f'[{CRI}.registry.configs."corp.example".tls]\nca_file = "/etc/ca.pem"\ninsecure_skip_verify = true\n'
+COLON = f'[{CRI}.registry]\nconfig_path = "/etc/containerd/certs.d:/etc/docker/certs.d"\n'
+RUNC = f'[{CRI}.containerd.runtimes.runc]\nruntime_type = "io.containerd.runc.v2"\n'
+SYSTEMD = f"{RUNC}[{CRI}.containerd.runtimes.runc.options]\nSystemdCgroup = true\n"
+STATE = "find /var/lib/containerd /run/containerd /etc/containerd ! -type d -printf '%p %i %s\\n'; pgrep -x containerd"
+
+
+@pytest.fixture
+def node(bare):
+    yield bare
+    remove_large_files(bare)
+
+
+def trial(node, version=NEW):
+    fetch_tarball(node, version)
+    before = node.must(STATE)
+    done = node.act("try-containerd", version)
+    assert node.must(STATE) == before
+    assert PASSWORD not in done.text
+    return done
+
+
+def test_mirrors_credentials_and_handlers_carry_over(node):
+    nvidia = RUNC.replace(".runc]", ".nvidia]") + f'[{CRI}.containerd.runtimes.nvidia.options]\nBinaryName = "/nv"\n'
+    start(node, f"disable_cgroup = true\n{MIRRORS}{AUTH}{RUNC}{nvidia}")
+    done = trial(node)
+    assert done.code == 0, done.text
+    golden.check(done.text, "serves CRI", "disable_cgroup")
+
+
+def test_the_output_of_config_default_passes(node):
+    start(node)
+    node.must("containerd config dump >/dump && mv /dump /etc/containerd/config.toml")
+    done = trial(node)
+    assert done.code == 0, done.text
+
+
+@pytest.mark.parametrize(
+    ("version", "settings", "names"),
+    [
+        pytest.param("2.2.1", MIRRORS + AUTH, ("mirrors", "2.2.2"), id="mirrors"),
+        pytest.param(NEW, COLON, ("config_path", "colon"), id="colon"),
+        pytest.param(NEW, TLS + AUTH, (".tls", "hosts.toml", "skip_verify = true", "/etc/ca.pem"), id="tls"),
+        pytest.param(NEW, RUNC.replace("v2", "v1"), ("runtime_type", "io.containerd.runc.v2"), id="runtime"),
+        pytest.param(NEW, SYSTEMD, ("cgroupfs to systemd", "SystemdCgroup = false"), id="cgroup-driver"),
+    ],
+)
+def test_a_setting_that_would_break_is_named_with_its_fix(node, version, settings, names):
+    if settings == COLON:
+        node.write("/etc/containerd/certs.d/corp.example/hosts.toml", 'server = "http://127.0.0.1:1"\n')
+    start(node, settings)
+    done = trial(node, version)
+    assert done.code == 1, done.text
+    golden.check(done.text, *names)
+
+
+def test_settings_that_an_import_hides_only_from_containerd_1_are_noticed(node):
+    node.write("/etc/containerd/conf.d/old.toml", f'version = 2\n[{CRI}]\nsandbox_image = "{PAUSE}"\n')
+    start(node, f'{AUTH}[{CRI}.cni]\nconf_dir = "/elsewhere"', 'imports = ["/etc/containerd/conf.d/*.toml"]')
+    done = trial(node)
+    assert done.code == 1, done.text
+    golden.check(done.text, "/elsewhere", "auth.password")
+
+
+def test_no_second_daemon_starts_beside_a_proxy_snapshotter(node):
+    start(node, top='[proxy_plugins.stargz]\ntype = "snapshot"\naddress = "/run/stargz/socket"')
+    done = trial(node)
+    assert done.code == 0, done.text
+    assert re.search("^Not tried: .*proxy", done.text, re.MULTILINE)
+
+
+def test_a_tarball_needs_the_pinned_checksum_even_if_it_was_downloaded_before(node):
+    start(node)
+    fetch_tarball(node)
+    assert node.act("fetch-containerd", NEW, f"sha256:{'0' * 64}").code == 1
+    assert node.act("install-containerd", NEW).code == 1
+    assert not node.file("/kubelet.calls").exists()
+
+
+def test_the_fact_reports_removed_settings_without_passwords(node):
+    start(node, TLS + AUTH)
+    found = node.fact("containerd")
+    assert ["corp.example" in setting.problem for setting in found.removed] == [True]
+    assert PASSWORD not in repr(found)
