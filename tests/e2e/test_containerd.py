@@ -41,9 +41,11 @@ systemctl daemon-reload && systemctl restart containerd
 
 
 @contextmanager
-def cluster(control_planes, workers):
+def cluster(control_planes, workers, **spec):
     versions = {"version": Version.parse(FROM), "also": (Version.parse(TO),), "source": SOURCE}
-    lab = Lab(Spec(control_planes=control_planes, workers=workers, load_balancer=control_planes > 1, **versions))
+    lab = Lab(
+        Spec(control_planes=control_planes, workers=workers, load_balancer=control_planes > 1, **versions, **spec)
+    )
     with lab.hold("the tests of containerd"):
         lab.up()
         try:
@@ -130,8 +132,9 @@ def test_a_package_there_and_back_without_a_failed_request(tmp_path):
         assert failures == []
 
 
-def test_a_tarball_from_a_mirror(tmp_path):
-    with cluster(1, 1) as (lab, _):
+@pytest.mark.parametrize("ubuntu", [False, True], ids=["from-1.6", "from-2.2-with-systemd-cgroups"])
+def test_a_tarball_from_a_mirror(tmp_path, ubuntu):
+    with cluster(1, 1, like_ubuntu=ubuntu) as (lab, _):
         shutil.copytree(releases.tarball(lab.cache, releases.binaries(lab.cache), NEW), lab.place.www / "containerd")
         services.start(lab.place, lab.spec, services.RELEASES)
         url = f"{binaries.MIRROR.partition('/release/')[0]}/containerd/{releases.TARBALL}"
@@ -143,6 +146,7 @@ def test_a_tarball_from_a_mirror(tmp_path):
         assert lines_with(plan(operator, "--containerd", "2.3.7", code=4)[1], "2.3.7", "404")
         operator.run("apply", plan(operator, "--containerd", NEW)[0], "--yes")
         assert_all_run(lab, NEW)
+        assert operator.skipped() == []
         assert NEW in lab.run("w1", "/usr/local/bin/containerd-shim-runc-v2 -v").out
         assert "nothing to do" in plan(operator, "--containerd", NEW)[1]
 

@@ -92,6 +92,7 @@ def test_a_daemon_that_does_not_start_is_reverted_without_the_old_package(debian
 
 
 def test_dnf_and_zypper_keep_the_lock_and_the_configuration(node):
+    node.must("ln -s /run/containerd/containerd.sock /run/c.sock")  # the endpoint of this kubelet
     node.write("/os/spec", SPEC)
     for version, built in ((OLD, debian_binaries()), (NEW, releases.binaries(cache()))):
         node.must(f"rpmbuild -bb -D '_topdir /os/b' -D '_rpmdir /os/repo' -D 'v {version}' -D 'from {built}' /os/spec")

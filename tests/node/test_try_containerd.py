@@ -7,6 +7,7 @@ import pytest
 from tests.lab.containerd_releases import NEW
 from tests.support import golden
 from tests.support.node.containerd import CRI, PAUSE, fetch_tarball, remove_large_files, start
+from tests.support.node.machine import KEEP, action_line
 
 PASSWORD = "s3cr3t-of-the-node"  # noqa: S105 - made up
 AUTH = f'[{CRI}.registry.configs."corp.example".auth]\nusername = "u"\npassword = "{PASSWORD}\\"\\\\"\n'
@@ -88,6 +89,14 @@ def test_a_tarball_needs_the_pinned_checksum_even_if_it_was_downloaded_before(no
     assert node.act("fetch-containerd", NEW, f"sha256:{'0' * 64}").code == 1
     assert node.act("install-containerd", NEW).code == 1
     assert not node.file("/kubelet.calls").exists()
+
+
+def test_a_run_uses_the_download_of_prepare(node):
+    start(node)
+    fetch_tarball(node)
+    again = action_line("fetch-containerd", NEW, node.fact("containerd", NEW).checksum).replace(KEEP, f"{KEEP}4")
+    done = node.run(f"mv {KEEP} {KEEP}4 && rm /etc/upgrade-cp/containerd && {again}")
+    assert done.code == 0, done.text
 
 
 def test_the_fact_reports_removed_settings_without_passwords(node):

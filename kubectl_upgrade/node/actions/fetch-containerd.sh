@@ -38,5 +38,6 @@ if [ -n "$package" ]; then
 else
     download_tarball
 fi
-flush "$archive" && sha256sum "$archive" | save_state "containerd/fetched-$version" || exit 1
+# The path is relative, because a run renames the directory of `prepare`.
+flush "$archive" && (cd "$release" && sha256sum "${archive#"$release"/}") | save_state "containerd/fetched-$version" || exit 1
 info "downloaded ${archive##*/}"

@@ -29,9 +29,9 @@ begin_containerd_action() {
 }
 
 # Is the download complete and undamaged? Sets `archive` and `archive_digest`.
-# shellcheck disable=SC2034 # for the caller
 is_fetched() {
-    read -r archive_digest archive 2>/dev/null <"$release/fetched-$version" && sha256sum --check --status "$release/fetched-$version" 2>/dev/null
+    read -r archive_digest archive 2>/dev/null <"$release/fetched-$version" && archive=$release/$archive &&
+        echo "$archive_digest  $archive" | sha256sum --check --status 2>/dev/null
 }
 
 # Fill `new_files`. Each action does so again, because these files are not flushed to disk.

@@ -84,11 +84,10 @@ _isolate_and_start() {
     while IFS= read -r line; do set -- "$@" "$line"; done <"$files/environment"
     set -- "$@" "$binary"
     while IFS= read -r line; do set -- "$@" "$line"; done <"$files/arguments"
-    mounts=$(findmnt --noheadings --raw --output TARGET | grep -Ev '^/(proc|sys|dev|tmp)(/|$)|/(pods|io\.containerd\.[^/]*|netns)/')
+    mounts=$(findmnt --noheadings --raw --output TARGET | grep -Ev '^/(proc|sys|dev|tmp)(/|$)|/(pods|io\.containerd\.[^/]*|netns)/' |
+        grep -Fxv -f "$files/directories")
     while IFS= read -r line; do _cover "$line" || exit; done <"$files/directories"
-    for line in $mounts; do
-        grep -Fxq "$line" "$files/directories" || mount -o remount,bind,ro "$line" 2>/dev/null
-    done
+    for line in $mounts; do mount -o remount,bind,ro "$line" 2>/dev/null; done
     echo isolated
     exec env -i "$@"
 }
