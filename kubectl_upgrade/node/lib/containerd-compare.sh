@@ -19,8 +19,8 @@ changed_settings() {
                 if (key == "cri.runtimes.runc.runtime_type" && (old[key] == "" || new["cri.default_runtime_name"] != "runc")) continue
                 values = key ~ public ? " from " shown(old[key]) " to " shown(new[key]) : ""
                 sub(/^cri\./, "", key)
-                print key " would change" values "\tset it in one file, in the format `version = 2`; containerd 2 merges " \
-                    "imported files, whereas 1.x replaces whole sections"
+                print key " would change" values "\tset it explicitly and in one file, in the format `version = 2`: " \
+                    "defaults differ between builds, and only containerd 2 merges the sections of imported files"
             }
         }
     ' "$scratch/old" "$scratch/new" | sort
