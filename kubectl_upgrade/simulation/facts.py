@@ -26,7 +26,7 @@ def observe(cluster: ModelCluster, node: Node, facts: Sequence[str]) -> dict[str
 
 
 def _one(cluster: ModelCluster, node: Node, fact: str, arguments: Sequence[str]) -> FactOutput:
-    if fact not in FACTS or bool(arguments) != (fact in _WITH_ARGUMENTS):
+    if fact not in FACTS or (bool(arguments) != (fact in _WITH_ARGUMENTS) and fact not in _OPTIONAL_ARGUMENTS):
         raise UnplannedError(f"no such fact is modelled: {' '.join((fact, *arguments))}")
     try:
         return FactOutput(0, "".join(f"{line}\n" for line in FACTS[fact](cluster, node, *arguments)))
@@ -273,7 +273,8 @@ FACTS: dict[str, Callable[..., list[str]]] = {
     "reboot": _reboot,
     "containerd": containerd.fact,
 }
-_WITH_ARGUMENTS = frozenset({"images", "offers", "configured-paths", "saved-config-maps", "updates", "containerd"})
+_WITH_ARGUMENTS = frozenset({"images", "offers", "configured-paths", "saved-config-maps", "updates"})
+_OPTIONAL_ARGUMENTS = frozenset({"containerd"})
 # facts that traces of actions omit: diagnostics, those for a single wait or check, and those about an external etcd
 _NOT_RECORDED = frozenset(
     {

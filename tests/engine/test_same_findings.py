@@ -5,6 +5,7 @@ from dataclasses import fields
 import pytest
 
 from kubectl_upgrade.engine.preflight.examine import compare, examine
+from kubectl_upgrade.model.containerd import ContainerdRelease
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.planner.check_context import context_of_plan
 from kubectl_upgrade.planner.options import Maintenance, Options, Selection
@@ -31,6 +32,7 @@ KINDS = {
         "",
         Options(same_version=True, maintenance=Maintenance(updates="all", reboot="never")),
     ),
+    "containerd": ("", Options(same_version=True, maintenance=Maintenance(containerd=ContainerdRelease("2.3")))),
     "drains only": ("", Options(same_version=True)),
     "reconfiguration": ("", Options(same_version=True, reconfigure=True)),
     "renewal": ("", Options(same_version=True, renew_certificates=True)),

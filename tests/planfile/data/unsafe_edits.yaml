@@ -1118,3 +1118,31 @@ rollback_steps_name_the_target:
   rollback: true
   old: 'wait-control-plane, with: {version: v1.36.3'
   new: 'wait-control-plane, with: {version: v1.37.3'
+
+containerd_has_one_version:
+- message: try-containerd names containerd 2.2.1
+  line: '{do: try-containerd'
+  stage: workers
+  old: '    - {do: uncordon-node}'
+  new: |2-
+        - {do: fetch-containerd, with: {containerd: 2.3.8}}
+        - {do: try-containerd, with: {containerd: 2.2.1}}
+        - {do: uncordon-node}
+
+containerd_steps_are_in_order:
+- message: try-containerd runs on w2, but no earlier step
+  line: '{do: try-containerd'
+  stage: workers
+  old: '    - {do: uncordon-node}'
+  new: |2-
+        - {do: try-containerd, with: {containerd: 2.3.8}}
+        - {do: uncordon-node}
+- message: keep-open-file-limit runs on w2 after
+  line: '{do: keep-open-file-limit'
+  stage: workers
+  old: '    - {do: uncordon-node}'
+  new: |2-
+        - {do: fetch-containerd, with: {containerd: 2.3.8}}
+        - {do: install-containerd, with: {containerd: 2.3.8}}
+        - {do: keep-open-file-limit, with: {containerd: 2.3.8}}
+        - {do: uncordon-node}
