@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.model.containerd import ContainerdRelease
-from kubectl_upgrade.model.errors import PlanError, StepError
+from kubectl_upgrade.model.errors import PlanError, PreflightError, StepError
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.default_plan import default_plan
@@ -83,8 +83,10 @@ async def test_a_node_that_boots_into_another_version_stops_the_run():
 
 
 async def test_a_version_that_is_not_offered_blocks_with_the_choices():
-    plan = await planned(cluster(), "2.4")
-    assert not plan.hops
+    operator = cluster()
+    plan = await planned(operator, "2.4")
+    with pytest.raises(PreflightError, match="containerd-offered"):
+        await operator.apply(plan)
     golden.check([entry for entry in plan.preflight if entry.result == "blocker"], "2.3.8", "containerd.io")
 
 

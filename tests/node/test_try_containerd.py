@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from kubectl_upgrade.world.bundle import probe
 from tests.lab.containerd_releases import NEW
 from tests.support import golden
 from tests.support.node.containerd import CRI, PAUSE, fetch_tarball, remove_large_files, start
@@ -97,6 +98,15 @@ def test_a_run_uses_the_download_of_prepare(node):
     again = action_line("fetch-containerd", NEW, node.fact("containerd", NEW).checksum).replace(KEEP, f"{KEEP}4")
     done = node.run(f"mv {KEEP} {KEEP}4 && rm /etc/upgrade-cp/containerd && {again}")
     assert done.code == 0, done.text
+
+
+def test_the_setting_names_the_mirror_unless_the_node_does(node):
+    start(node)
+    node.write("/probe", probe([f"containerd {NEW}"], containerd_url="file:///setting/{version}").decode())
+    ask = "sh /probe | cut -d ' ' -f 3 | base64 -d"
+    assert f"/setting/{NEW}.sha256sum" in node.must(ask)
+    node.write("/etc/upgrade-cp/containerd", "file:///own/{version}", 0o644)
+    assert f"/own/{NEW}.sha256sum" in node.must(ask)
 
 
 def test_the_fact_reports_removed_settings_without_passwords(node):

@@ -250,7 +250,10 @@ def main(words: Sequence[str]) -> int:
     ]
     # most steps of a maintenance are its own
     chosen += [case for count in (3, 1) for case in cases(count, MAINTENANCE)][:: args.every]
-    chosen += [case for count in (3, 1) for case in cases(count, CONTAINERD)][:: args.every]
+    # only four steps differ from those of a maintenance, so a sample needs few cases
+    chosen += [case for count in (3, 1) for case in cases(count, CONTAINERD)][
+        :: 1 if args.every == 1 else args.every * 7 + 1
+    ]
     if args.only:
         chosen = [case for case in chosen if str(case) == args.only]
     with ProcessPoolExecutor(os.cpu_count()) as pool:

@@ -33,7 +33,7 @@ from kubectl_upgrade.world import Machine, World
 # these checks may fail on a node that the run is upgrading; the run's own waits verify the node afterwards
 _WHILE_WORKED_ON = frozenset({"node-answers", "nodes-ready", "nodes-reachable", "version-skew"})
 # facts that only `plan` gathers. Packages and images are not listed, because the first stage downloads them
-_PLAN_ONLY_FACTS = frozenset({"changed-files", "configured-paths", "kubelet-settings", "rendered"})
+_PLAN_ONLY_FACTS = frozenset({"containerd", "changed-files", "configured-paths", "kubelet-settings", "rendered"})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
