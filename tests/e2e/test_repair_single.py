@@ -49,7 +49,7 @@ def test_deleted_data_needs_a_backup(repair):
     repair.operator.run("backups", "save")
     backup = repair.lab.run("cp1", "ls -t /var/backups/upgrade-cp").out.split()[0]
     disasters.damage_etcd(repair.lab, cp1="wiped")
-    repair.lab.run("cp1", f"until {disasters.ETCDCTL} endpoint health; do sleep 1; done")
+    repair.lab.run("cp1", f"pkill -9 kube-apiserver; until {disasters.ETCDCTL} endpoint health; do sleep 1; done")
     assert lines_with(repair.plan(code=4), "--restore", backup)
     repair.plan("--restore", backup)
     repair.apply()

@@ -80,5 +80,5 @@ last_error() {
 
 # Like fatal_line, without the time and stack trace of etcd's JSON.
 error_summary() {
-    grep -av '^{"level":"info"' | fatal_line | sed 's/^{"level".*"msg"://; s/,"stacktrace".*//' | cut -c 1-300
+    grep -aEv '^[{]"level":"(info|warn)"' | fatal_line | sed 's/^{"level".*"msg"://; s/,"stacktrace".*//' | cut -c 1-300
 }
