@@ -17,6 +17,7 @@ from kubectl_upgrade.cli.commands.check import Output, check, printed
 from kubectl_upgrade.cli.commands.plan import plan
 from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.cli.flags.planning import WorkerFlags
+from kubectl_upgrade.cli.flags.repair import RepairFlags
 from kubectl_upgrade.cli.terminal.output import print_error
 from kubectl_upgrade.model.errors import AccessError, PlanError, PreflightError, StepError
 from kubectl_upgrade.model.versions import RequestedVersion
@@ -64,6 +65,7 @@ def unhealthy(model: ModelCluster) -> ModelCluster:
 
 def run_command(command: Any, model: ModelCluster, **flags: Any) -> None:
     """Run the command in real time."""
+    flags |= {"invocation": None, "repairs": RepairFlags()} if command is plan else {}
     unwrap(command)(connection=Simulated(model=model), **flags)
 
 

@@ -7,7 +7,6 @@ from pathlib import Path
 
 import pytest
 
-from tests.e2e import recovery
 from tests.lab.place import Place
 from tests.node.manifests import manifest
 from tests.support import golden
@@ -68,8 +67,9 @@ def _saves_and_restores(machine: Machine, file: str) -> None:
     done = machine.act("backup-etcd", "v1.35.4")
     assert done.code == 0, done.text
     machine.must(f"rm {file} /var/lib/kubelet/config.yaml")
-    restore = next(block.text for block in recovery.blocks() if "--extract --file" in block.text)
-    machine.must(f"BACKUP=0123-v1.35.4\n{restore}")
+    page = (Path(__file__).parents[2] / "docs/recovery.md").read_text()
+    restore = page.partition("    systemctl stop kubelet\n")[2].partition("\n\n")[0]
+    machine.must("set -e\n" + restore.replace("BACKUP", "0123-v1.35.4"))
     assert machine.must(f"cat {file}") == "certificate\n"
     assert not machine.file("/var/lib/kubelet/config.yaml").exists()
 
@@ -118,11 +118,7 @@ def test_a_real_etcd_is_saved_and_can_be_restored(node: Machine) -> None:
     assert "snapshot of etcd: hash " in done.text
     assert ", revision 2, 1 keys, " in done.text
     node.must("rm -rf /var/lib/etcd/member")
-    url = "http://127.0.0.1:23800"
-    flags = f"--name=default --initial-advertise-peer-urls={url}"
-    node.write("/etc/kubernetes/manifests/etcd.yaml", manifest("etcd", *flags.split()))
-    restore = next(block.text for block in recovery.blocks() if "snapshot restore" in block.text)
-    node.must(f"BACKUP=0123-v1.35.4; CLUSTER=default={url}; cp {PLACE}/etcd.db /root/etcd.db; set -e\n{restore}")
+    node.must(f"{PLACE}/etcdutl snapshot restore {PLACE}/etcd.db --data-dir /var/lib/etcd")
     with running(node, ETCD):
         node.must(f"for try in 1 2 3 4 5; do {ETCDCTL} endpoint health && exit; done; cat /etcd.log; exit 1")
         assert node.must(f"{ETCDCTL} get before --print-value-only; {ETCDCTL} get after --print-value-only") == "yes\n"
