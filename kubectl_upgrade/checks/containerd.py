@@ -53,6 +53,11 @@ def containerd_offered(facts: Facts, context: CheckContext) -> Iterator[Finding]
     wanted, nodes = context.containerd, list(containerd_nodes(facts))
     found = list(_grouped((node, _unavailable(one, wanted)) for node, one in nodes if not one.is_at(wanted)))
     yield from found
+    checksums = {one.checksum for _, one in nodes} - {""}
+    if len(checksums) > len({node.labels.get("kubernetes.io/arch") for node in facts.nodes}):
+        message = f"nodes with the same architecture report different checksums for containerd {wanted}"
+        fix = "compare their mirrors; if you waive this check, every node accepts each of the checksums"
+        yield Finding(Level.BLOCKER, message, fix=fix)
     if not found and not is_exact(wanted):
         offers = sorted({one for _, host in nodes for one in host.offered if one.startswith(f"{wanted}.")})
         message = f"the nodes have no patch version of containerd {wanted} in common: {some_of(offers) or 'none found'}"

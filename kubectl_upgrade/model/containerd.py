@@ -6,8 +6,8 @@ import re
 from dataclasses import dataclass
 from typing import NamedTuple
 
-# containerd's current long-term release, which findings suggest
-SUGGESTED_PLAN = "kubectl upgrade-cp plan --containerd 2.3"
+# It names no version, because each source offers different ones.
+SUGGESTED_PLAN = "kubectl upgrade-cp plan --containerd VERSION"
 
 
 class RemovedSetting(NamedTuple):

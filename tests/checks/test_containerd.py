@@ -52,6 +52,12 @@ def test_the_newest_common_patch_is_chosen_or_the_check_blocks(versions, chosen)
     assert bool(findings_of(facts, "containerd-offered", containerd=chosen)) == (chosen == "2.3")
 
 
+@pytest.mark.parametrize("other", ["a", "b"])
+def test_one_node_cannot_add_a_checksum_unnoticed(other):
+    facts = running(cp1=replace(TARBALL, checksum="a"), cp2=replace(TARBALL, checksum=other))
+    assert bool(findings_of(facts, "containerd-offered", containerd="2.3.8")) == (other == "b")
+
+
 def test_removed_features_block_only_a_move_to_containerd_2():
     uses = replace(
         PACKAGE, removed=(RemovedSetting("aufs", "x"),), schema1_images=("old:1",), v1alpha2_used="2026-12-01"

@@ -215,3 +215,8 @@ def test_a_node_goes_back_by_itself(tmp_path):
         operator.run("apply", file, "--yes")
         assert_all_run(lab, NEW)
         assert lines_with(lab.run("w1", "dpkg -l containerd").out, "ii ", NEW)
+        assert lab.run("w1", f"cat {CONFIG}").out == config
+
+        lab.run("w1", "tar --extract --file /var/backups/upgrade-cp-containerd.tar --directory /")
+        lab.stop("w1")
+        await_runtime(lab, OLD, "restoring the saved files by hand")

@@ -16,6 +16,14 @@ stage_files() {
     prepare_exchange "$new_files"
 }
 
+# For a fault that shows only after the reboot, when repositories may no longer have the old package.
+keep_old_files() {
+    local saved=/var/backups/upgrade-cp-containerd.tar
+    [ "$old_version" != "$version" ] || return 0
+    { mkdir -p "${saved%/*}" && sed -n 's,^replaced /,,p' "$exchange/files" | tar --create --file "$saved.new" --directory / --files-from - &&
+        commit_file "$saved.new" "$saved"; } || { rm -f "$saved.new"; warn "the files of containerd $old_version could not be saved in $saved"; }
+}
+
 # The new daemon has to do only what the old one can. Sets `pulls`.
 fetch_pause_image() {
     pulls=yes
@@ -98,6 +106,7 @@ pause=$(setting new cri.sandbox_image)
 fetch_pause_image
 [ -z "$package" ] || use_package_manager
 stage_files
+keep_old_files
 { service_quorum_holds && before_etcd_stops; } || { remove_exchange "$guard"; fail_for_quorum "replace containerd"; }
 { start_guard && systemctl stop kubelet; } || { release_guard; fail "cannot start $guard_unit and stop the kubelet" "$fix_error_above"; }
 take_baseline

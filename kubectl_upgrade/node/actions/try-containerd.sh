@@ -1,5 +1,6 @@
 #!/bin/sh
-# Test the downloaded containerd VERSION with this node's configuration. The running daemon and its data do not change.
+# Test the downloaded containerd VERSION with this node's configuration. The running daemon does not change, except that it pulls a
+# new pause image where no second daemon can start.
 
 . "${0%/*}/../lib/action.sh"
 include containerd-release containerd-compare containerd-trial
@@ -7,7 +8,7 @@ include containerd-release containerd-compare containerd-trial
 # refuse LINES: fail if there are any lines `PROBLEM<tab>FIX`.
 refuse() {
     [ -z "$1" ] || fail "containerd $version would not work like $daemon_version with $daemon_config: $(joined_column 1 "$1")" \
-        "$(joined_column 2 "$1"). Then run systemctl restart containerd, and prepare or apply again"
+        "$(joined_column 2 "$1"). Then restart containerd, and prepare or apply again. To change a cgroup driver, runtime or snapshotter, drain the node first and reboot it afterwards"
 }
 
 joined_column() {
@@ -20,7 +21,7 @@ read_new_driver() {
 
 # The driver for a daemon that cannot be started and asked.
 configured_driver() {
-    case $version:$(setting new "cri.runtimes.$(setting new cri.default_runtime_name).options.SystemdCgroup") in
+    case $version:$(setting new "cri.runtimes.$(setting new cri.default_runtime_name).options.[sS]ystemdCgroup") in
         1.*) kubelet_setting cgroupDriver cgroup-driver | grep . || echo cgroupfs ;;
         *:true) echo systemd ;;
         *) echo cgroupfs ;;
@@ -39,6 +40,11 @@ try_start() {
     refuse "CRI does not start: $error	$fix"
 }
 
+# refuse_pause_image ERROR
+refuse_pause_image() {
+    refuse "the pause image would change to $pause, which this node cannot pull: $1	set sandbox_image = \"$old_pause\", or import the new image"
+}
+
 try_pull() {
     local error
     if in_trial "$new_files$daemon_binary" new host retry_for 2 1 cri_pull "$pause"; then
@@ -49,7 +55,7 @@ try_pull() {
     if in_trial "$daemon_binary" old host cri_pull "$pause"; then
         refuse "it cannot pull $pause: $error	correct the settings of that registry"
     elif [ "$pause" != "$old_pause" ] && ! cri_has_image "$pause"; then
-        refuse "the pause image would change to $pause, which this node cannot pull: $error	set sandbox_image = \"$old_pause\", or import the new image"
+        refuse_pause_image "$error"
     fi
     report_not_tried "a pull with containerd $version, because the installed version cannot pull $pause either"
 }
@@ -70,6 +76,7 @@ ignored=$(ignored_settings)
 report_tried "containerd $version keeps the registries, runtime handlers, CNI directories, snapshotter and cgroup driver ($new_driver)${ignored:+; it ignores: $ignored}"
 [ "$pause" = "$old_pause" ] || report_tried "the pause image changes from $old_pause to $pause; set sandbox_image to keep it"
 if [ -n "$obstacle" ]; then
+    [ "$pause" = "$old_pause" ] || cri_has_image "$pause" || cri_pull "$pause" || refuse_pause_image "$cri_error"
     report_not_tried "starting containerd $version, because $obstacle would share its data with the running daemon"
 else
     report_tried "containerd $version serves CRI with $daemon_config"

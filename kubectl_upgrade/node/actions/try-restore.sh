@@ -16,7 +16,7 @@ not_tried() {
 
 fail_to_decrypt() {
     fail "the API server cannot decrypt or decode the restored objects: $1" \
-        "add the keys from the time of the snapshot to the API server's --encryption-provider-config on every control plane, then plan again. Nothing was stopped"
+        "add the keys from the time of the snapshot to the API server's --encryption-provider-config on every control plane"
 }
 
 # is_up COMPONENT CONDITION…

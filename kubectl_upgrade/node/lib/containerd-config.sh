@@ -42,6 +42,7 @@ removed_settings() {
             removed("the configuration has " $1, "move it to a handler in runtimes, " \
                 ($1 ~ /^default/ ? "and name that in default_runtime_name" : "with the name untrusted"))
         }
+        $1 ~ /^registry\.mirrors\./ { mirrors = "; also move registry.mirrors to hosts.toml files, because CRI does not start with both settings" }
         $1 == "systemd_cgroup" { removed("the configuration has " $1, "set SystemdCgroup in runtimes.runc.options instead") }
         $1 == "snapshotter" && $2 == "aufs" { removed("snapshotter is aufs", "switch to overlayfs") }
         $1 ~ /^registry\.configs\..*\.tls\.[a-z_]+$/ {
@@ -59,7 +60,7 @@ removed_settings() {
                 if ((host, "cert_file") in tls) lines = lines ", `client = [[" tls[host, "cert_file"] ", " tls[host, "key_file"] "]]`"
                 if ((host, "insecure_skip_verify") in tls) lines = lines ", `skip_verify = true`"
                 removed("the configuration has registry.configs.\"" host "\".tls", "replace it with registry.config_path = " \
-                    "\"/etc/containerd/certs.d\", and write these lines to " host "/hosts.toml in that directory: " lines)
+                    "\"/etc/containerd/certs.d\", and write these lines to " host "/hosts.toml in that directory: " lines mirrors)
             }
         }
     ' "$scratch/$1"

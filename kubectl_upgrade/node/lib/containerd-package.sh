@@ -10,7 +10,6 @@ use_package_manager() {
     sandbox=$run_sandbox
     manage_containerd_separately "$package"
     allow_downgrades
-    recover_transaction
 }
 
 _refresh_index() {
@@ -23,6 +22,7 @@ _refresh_index() {
 # Download and verify the newest package of `version`, and set `archive`.
 download_package() {
     local offered revision
+    recover_transaction
     _refresh_index
     offered=$(offered_revisions "$package" | with_upstream_version)
     revision=$(echo "$offered" | awk -v version="$version" '$1 == version { print $2 }')
@@ -45,6 +45,8 @@ download_package() {
 
 # Install `archive` without a network, and keep the holds. Returns 1 after it has reported a failure.
 install_package() (
+    # This can replace config.toml and restart containerd too, so it needs the same protection as the installation.
+    recover_transaction
     record_holds
     [ "$family" != apt ] || install_arguments="--reinstall $install_arguments"
     [ "$(installed_upstream_version "$package")" = "$version" ] || install_file "$archive"

@@ -42,7 +42,7 @@ in_trial() {
     _private_directories "$name" >"$scratch/directories"
     socket=$(readlink -m "$cri_socket")
     : >"$scratch/trial.log"
-    unshare --mount --pid --fork --kill-child --mount-proc $network /bin/sh "$lib/containerd-trial.sh" "$scratch" "$binary" $network \
+    unshare --mount --pid --fork --kill-child --mount-proc $network env -i "PATH=$PATH" /bin/sh "$lib/containerd-trial.sh" "$scratch" "$binary" $network \
         >>"$scratch/trial.log" 2>&1 </dev/null &
     parent=$!
     local cri_socket="/proc/$parent/root$socket"
@@ -78,18 +78,21 @@ _cover() {
 
 # _isolate_and_start SCRATCH BINARY [--net]: inside the new namespaces.
 _isolate_and_start() {
-    local files="$1" binary="$2" line mounts
+    local files="$1" binary="$2" line mounts own_path="$PATH"
     [ -z "${3-}" ] || ip link set lo up || exit
-    set --
-    while IFS= read -r line; do set -- "$@" "$line"; done <"$files/environment"
-    set -- "$@" "$binary"
+    set -- "$binary"
+    # Not as arguments of env, which audit logs record: a proxy's URL can contain a password.
+    while IFS= read -r line; do export "${line?}"; done <"$files/environment"
+    local daemon_path="$PATH"
+    PATH=$own_path
     while IFS= read -r line; do set -- "$@" "$line"; done <"$files/arguments"
     mounts=$(findmnt --noheadings --raw --output TARGET | grep -Ev '^/(proc|sys|dev|tmp)(/|$)|/(pods|io\.containerd\.[^/]*|netns)/' |
         grep -Fxv -f "$files/directories")
     while IFS= read -r line; do _cover "$line" || exit; done <"$files/directories"
     for line in $mounts; do mount -o remount,bind,ro "$line" 2>/dev/null; done
     echo isolated
-    exec env -i "$@"
+    PATH=$daemon_path
+    exec "$@"
 }
 
 case $0 in
