@@ -52,6 +52,16 @@ class Connection(SshFlags, KubectlFlags):
             hidden=True,
         ),
     ] = None
+    containerd_url: Annotated[
+        str | None,
+        typer.Option(
+            "--containerd-url",
+            metavar="URL",
+            help="Mirror of containerd's tarball, with {version} and {arch} in it.  [default: GitHub]",
+            rich_help_panel=topics.NODES,
+            hidden=True,
+        ),
+    ] = None
     hooks: Annotated[
         Path | None, typer.Option("--hooks", metavar="DIR", help=_HOOKS, rich_help_panel=topics.NODES, hidden=True)
     ] = None
@@ -74,7 +84,7 @@ class Connection(SshFlags, KubectlFlags):
         source = self.ssh_bundle.value if self.ssh_bundle else None
         installed = settings.chosen("ssh.bundle", source).value == ScriptSource.INSTALLED.value
         binaries_url = settings.chosen("binariesUrl", self.binaries_url).value
-        containerd_url = settings.chosen("containerdUrl", None).value
+        containerd_url = settings.chosen("containerdUrl", self.containerd_url).value
         options = self.options(settings.chosen("requestTimeout", self.request_timeout).value)
         kubeconfig = read(options)
         ssh = for_context(ssh, kubeconfig.context)
