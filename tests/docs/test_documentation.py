@@ -91,7 +91,7 @@ def test_durations_in_the_readme_come_from_the_benchmarks() -> None:
 
 def test_no_file_claims_an_address_of_the_project() -> None:
     """A release supplies it: see release/address.py."""
-    patterns = ("docs/*.md", "docs/*.yaml", "plans/*", "schemas/*", "krew/template.yaml", "mkdocs.yml", "*.md")
+    patterns = ("docs/*.md", "docs/*.yaml", "plans/**/*.*", "schemas/*", "krew/template.yaml", "mkdocs.yml", "*.md")
     files = [file for pattern in patterns for file in ROOT.glob(pattern)]
     assert [file.name for file in files if "kubectl-upgrade-cp/kubectl-upgrade-cp" in file.read_text()] == []
 

@@ -27,7 +27,8 @@ def test_no_script_flushes_every_file_system() -> None:
 
 
 def test_every_fact_has_a_script_and_a_parser() -> None:
-    assert {script.stem for script in SCRIPTS if script.parent.name == "facts"} == set(FACTS)
+    parsed_by_repair = {"repair-node", "repair-etcd", "repair-snapshot", "repair-peers"}
+    assert {script.stem for script in SCRIPTS if script.parent.name == "facts"} == {*FACTS, *parsed_by_repair}
 
 
 @pytest.mark.parametrize("name", FACTS)
