@@ -25,6 +25,6 @@ if member_answers; then
         ! listed=$(list_members) || members=$listed
     fi
 fi
-# A member that crash-loops has exited again by now.
+# A member that crash-loops has already exited again.
 if [ -n "$member" ] && [ -e "$member/exe" ]; then echo "running yes"; else echo "error $(last_error etcd)"; fi
 echo "$members"
