@@ -18,7 +18,7 @@ _RUNTIME_FIELDS = frozenset(
         *("livenessProbe", "readinessProbe", "startupProbe"),
     }
 )
-_KUBELET_VOLUMES = frozenset({"configMap", "downwardAPI", "emptyDir", "projected", "secret"})
+KUBELET_VOLUMES = frozenset({"configMap", "downwardAPI", "emptyDir", "projected", "secret"})
 # A pod that the scheduler preempts has to stay until the forecast has seen it.
 _GRACE_SECONDS = 3600
 
@@ -41,7 +41,7 @@ def replacement(pod: Json) -> Json:
     spec = {key: value for key, value in pod["spec"].items() if key != "ephemeralContainers"}
     for kind in spec.keys() & {"containers", "initContainers"}:
         spec[kind] = [{key: one[key] for key in one.keys() - _RUNTIME_FIELDS} for one in spec[kind]]
-    spec["volumes"] = [volume for volume in spec.get("volumes") or () if _KUBELET_VOLUMES.isdisjoint(volume)]
+    spec["volumes"] = [volume for volume in spec.get("volumes") or () if KUBELET_VOLUMES.isdisjoint(volume)]
     if not _names_its_node(pod):
         del spec["nodeName"]
     for key in spec.keys() & {"affinity", "topologySpreadConstraints"}:

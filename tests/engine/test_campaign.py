@@ -25,6 +25,7 @@ from tests.resilience.world import cluster
 from tests.support import golden
 from tests.support.campaigns import KILLED, Scheduler, fails, scheduler
 from tests.support.operator import Operator, assert_upgraded, changed_nodes, leftovers
+from tests.support.workloads import add_job
 
 CANARY = Options(availability_probe=False, pool_options=PoolOptions(canary=1, pause=True))
 REBOOT = Options(availability_probe=False, maintenance=Maintenance(reboot="always"), same_version=True)
@@ -152,6 +153,7 @@ async def test_a_failure_that_no_client_has_seen_is_reported_and_not_retried() -
 
 async def test_a_forecast_that_has_lost_its_client_is_repeated_without_approval() -> None:
     job = await scheduler(workers=1)
+    add_job(job.model, "export", "w1")  # plain pods need no forecast
     job.model.faults.add(fails("cp1", "forecast-drains"))
     job.model.faults.add(Fault(kind="client-kill", call="nodes.start", action="forecast-drains", moment="after"))
     assert await job.apply() == KILLED

@@ -62,10 +62,15 @@ async def test_a_deadlock_stops_the_run_before_any_change(operator):
     assert changed_nodes(operator.model) == set()
 
 
-async def test_a_waived_deadlock_is_only_reported(operator):
+async def test_a_waived_deadlock_is_only_reported_by_prepare(operator):
     waiver = Waiver(check="disruption-budgets", reason="we move it by hand", until="2999-01-01")
     plan = await operator.plan(options=Options(availability_probe=False, waivers=(waiver,)))
-    assert "PodDisruptionBudget payments/ledger allows no further eviction" in await apply(full(operator.model), plan)
+    forecast = await forecast_of(full(operator.model), plan)
+    assert "deadlock" in effects_on(forecast, "payments/ledger")
+    require_safe_drains(plan, forecast, "prepare")
+    world = full(operator.model)
+    assert "disruption-budgets is waived" in await apply(world, plan)
+    assert world.nodes.requests == []
     assert_upgraded(operator.model)
 
 

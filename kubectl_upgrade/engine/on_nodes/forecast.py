@@ -13,6 +13,7 @@ from kubectl_upgrade.engine.on_nodes.step_call import StepCall, action_runner
 from kubectl_upgrade.engine.run_state.retry import retry_ssh
 from kubectl_upgrade.forecast import cluster_copy
 from kubectl_upgrade.forecast.drains import Drains, DrainStage, rehearse
+from kubectl_upgrade.forecast.need import cannot_block
 from kubectl_upgrade.forecast.result import Forecast, Kind
 from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError, PreflightError, StepError
 from kubectl_upgrade.model.tagged_lines import Tag
@@ -47,7 +48,11 @@ def drains_of(plan: Plan, hop: Hop, step: ForecastDrains, ignored: frozenset[str
 
 def blocks(plan: Plan, forecast: Forecast) -> bool:
     """Has the forecast found a deadlock or a permanent outage that the plan does not waive?"""
-    return bool(forecast.having(*_BLOCKING)) and all(one.check != disruption_budgets.name for one in plan.waivers)
+    return bool(forecast.having(*_BLOCKING)) and not _is_waived(plan)
+
+
+def _is_waived(plan: Plan) -> bool:
+    return any(one.check == disruption_budgets.name for one in plan.waivers)
 
 
 def require_safe_drains(plan: Plan, forecast: Forecast, command: str) -> None:
@@ -76,13 +81,18 @@ def require_safe_drains(plan: Plan, forecast: Forecast, command: str) -> None:
 async def run_forecast(call: StepCall[ForecastDrains]) -> None:
     """Forecast as a step of `apply`: print the summary and the serious effects, and record the summary."""
     run = call.run
+    drains = drains_of(run.plan, call.stage_target.hop, call.step, run.ignored_workloads)
+    if reason := await _why_not_needed(call, drains):
+        call.recorded.append(f"skipping the drain forecast, which `prepare` shows: {reason}")
+        run.notify_once(call.recorded[-1])
+        return
     async with action_runner(call) as (runner, action):
         # a campaign needs no approval: a forecast also fails when its client is killed, and finds a real deadlock again
         runner.may_retry = lambda _: True
         forecaster = Forecaster(
             world=run.world,
             plan=run.plan,
-            drains=drains_of(run.plan, call.stage_target.hop, call.step, run.ignored_workloads),
+            drains=drains,
             machine=runner.machine,
             fence=run.fence,
             progress=runner.progress,
@@ -96,6 +106,16 @@ async def run_forecast(call: StepCall[ForecastDrains]) -> None:
         call.recorded.append(forecast.summary())
     elif forecast.skipped:
         call.recorded.append(Tag.NOT_TRIED.line(forecast.incomplete))
+
+
+async def _why_not_needed(call: StepCall[ForecastDrains], drains: Drains) -> str:
+    if call.past.attempt(call.planned) is not None:
+        return ""  # the copy of an interrupted apply may still be running, and blocks the node until it is finished
+    if _is_waived(call.run.plan):
+        return f"{disruption_budgets.name} is waived"
+    if await cannot_block(drains, call.run.world.cluster):
+        return "there is no PodDisruptionBudget, and one node could take all evicted pods"
+    return ""
 
 
 @dataclass(slots=True, kw_only=True)
