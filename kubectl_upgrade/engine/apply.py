@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import asdict, replace
-from datetime import timedelta
 
 from kubectl_upgrade.engine.availability import measured
 from kubectl_upgrade.engine.campaigns.campaign import Campaign, finished, result_of
@@ -36,9 +35,6 @@ from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.world import Journal, World
 
 __all__ = ["execute", "preflight"]
-
-# checks this recent are not repeated under the lock: no other run could have changed the cluster and ended since
-_RECENT = timedelta(seconds=10)
 
 
 async def execute(world: World, ready: ReadyPlan, apply_options: ApplyOptions) -> History:
@@ -133,10 +129,8 @@ async def _run_plan(run: Run, held: lock.Holder, ready: ReadyPlan, limits: Limit
 
 
 async def _examine_under_lock(run: Run, ready: ReadyPlan) -> Examined:
-    """Check the cluster again, unless the first check is only seconds old. Its age is measured by the wall clock, which
-    also counts while this machine sleeps.
-    """
-    if ready.examined and ready.looked_at and timedelta(0) <= run.world.clock.now() - ready.looked_at <= _RECENT:
+    """Check the cluster again, unless the first check has only just ended and no other run has come in between."""
+    if ready.examined and ready.lock_watch and ready.lock_watch.rules_out_other_runs(run.world.clock.now()):
         return ready.examined
     return await examine(run.world, run.plan, run.history)
 

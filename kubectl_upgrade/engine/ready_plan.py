@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from datetime import datetime
 from functools import partial
 
 from kubectl_upgrade.engine.campaigns.campaign import Campaign, find_campaign_run, finished, result_of
 from kubectl_upgrade.engine.on_nodes.fences import all_fenced, run_records
 from kubectl_upgrade.engine.on_nodes.reboots import wait_for_rebooting
 from kubectl_upgrade.engine.preflight.examine import Examined, examine
+from kubectl_upgrade.engine.preflight.lock_watch import LockWatch
 from kubectl_upgrade.engine.preflight.own_pod import require_client_outside
 from kubectl_upgrade.engine.preflight.permissions import require_permissions
 from kubectl_upgrade.engine.preflight.take_over import FoundRun, find_run, require_plan_of_journal
@@ -38,8 +38,8 @@ class ReadyPlan:
     """the run to take over"""
     examined: Examined | None = None
     """None if the cluster was not checked: the run is ending, or the API server is down"""
-    looked_at: datetime | None = None
-    """when the checks started; set for new runs only"""
+    lock_watch: LockWatch | None = None
+    """set for new runs only"""
     locked: bool = False
     """this run holds the lock already; if it disappears, it must not be created again"""
     offline: bool = False
@@ -89,12 +89,12 @@ async def _check_campaign(world: World, plan: Plan, campaign: Campaign) -> Ready
 
 async def _check_new_run(world: World, plan: Plan, campaign: Campaign | None = None) -> ReadyPlan:
     await _require_hooks(world, plan)
-    looked_at = world.clock.now()
+    watch = LockWatch(world.clock.now())
     found = await retry_api(world.clock, lambda: lock.holder(world.cluster), PREFLIGHT_RETRY_SECONDS)
     if found is not None:
         raise lock.locked(found)
     await _require_able_client(world, plan, campaign)
-    return ReadyPlan(plan=plan, examined=await examine(world, plan), looked_at=looked_at)
+    return ReadyPlan(plan=plan, examined=await watch.during(world, examine(world, plan)), lock_watch=watch)
 
 
 async def _require_hooks(world: World, plan: Plan) -> None:
