@@ -33,6 +33,8 @@ from tests.support.local_node import stub
 from tests.world.api_server import closed_url, kubeconfig, serving
 
 __all__ = ["stub"]  # a fixture
+# The thread of a cancelled request outlives its server, and may leave a socket to the garbage collector.
+pytestmark = pytest.mark.filterwarnings("ignore:unclosed <ssl.SSLSocket:ResourceWarning")
 
 _TIME = r"\d\d:\d\d:\d\d"
 REQUEST_SECONDS, HOUR = 100, 3600
