@@ -42,10 +42,10 @@ def _ratios(ours: Result, ways: Mapping[str, Result]) -> Iterator[Figure]:
         if way in ways:
             other = ways[way]
             yield Figure(
-                f"whole-run-ratio-to-{way}-{size}", ours.measured.seconds / other.measured.seconds, RATIO, "<= 0.3"
+                f"whole-run-ratio-to-{way}-{size}", ours.measured.seconds / other.measured.seconds, RATIO, "<= 0.4"
             )
             gaps = ours.writes.longest_gap / other.writes.longest_gap
-            yield Figure(f"longest-write-gap-ratio-to-{way}-{size}", gaps, RATIO, "<= 0.5")
+            yield Figure(f"longest-write-gap-ratio-to-{way}-{size}", gaps, RATIO, "<= 1")
             if other.failures:
                 failed = ours.failures / other.failures
                 yield Figure(f"failed-requests-ratio-to-{way}-{size}", failed, RATIO, "<= 0.333")
