@@ -97,9 +97,11 @@ hops:
     - {do: unmark-node}
   # cp2, cp3, one at a time: install kubeadm; cordon and drain; replace the control plane and its kubelet in one restart; kubeadm upgrade node.
   # kubeadm first writes the new files to a temporary copy. This node's API server is down for a few seconds while they replace the old ones. `kubeadm upgrade` then finds them up to date and runs its remaining phases.
+  # The steps up to install-kubeadm may run during the first node's kubeadm-preflight.
   # Control planes start only if all of them fit into the window mon,tue,wed,thu 22:00-04:00 Europe/Berlin, and then finish.
   - stage: other-control-planes
     targets: [cp2, cp3]
+    prepareAhead: true
     window: {days: [mon, tue, wed, thu], from: "22:00", to: 04:00, zone: Europe/Berlin}
     steps:
     - {do: mark-node}
@@ -112,14 +114,14 @@ hops:
     - {do: uncordon-node}
     - {do: kubeadm-node, with: {version: v1.37.3}}
     - {do: unmark-node}
-  # The cluster: wait for CoreDNS and kube-proxy; wait for RBAC access to kubelet-config.
+  # The cluster: wait for RBAC access to kubelet-config; wait for CoreDNS and kube-proxy.
   # Control planes start only if all of them fit into the window mon,tue,wed,thu 22:00-04:00 Europe/Berlin, and then finish.
   - stage: add-ons
     targets: cluster
     window: {days: [mon, tue, wed, thu], from: "22:00", to: 04:00, zone: Europe/Berlin}
     steps:
-    - {do: wait-add-ons, with: {version: v1.37.3, timeoutSeconds: 765}}
     - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
+    - {do: wait-add-ons, with: {version: v1.37.3, timeoutSeconds: 765}}
   # Pool workers, 1 node: install kubeadm; prepare the new kubelet and its configuration; cordon and drain; replace the kubelet; test the node with a pod; install kubelet and kubectl.
   # A node whose drain times out is uncordoned and skipped. Skipped nodes are listed at the end.
   # No more nodes start once the drains of one `apply` have taken 7200 s.
@@ -234,12 +236,11 @@ pools:
 # targets/try_control_plane=3 targets/forecast_drains=1 targets/mark_node=11 targets/replace_etcd=3
 # targets/wait_control_plane=3 targets/wait_etcd=3 targets/unmark_node=11 targets/install_kubeadm=11
 # targets/kubeadm_preflight=1 targets/drain_node=11 targets/replace_control_plane=3 targets/wait_node=11
-# targets/uncordon_node=11 targets/kubeadm_apply=1 targets/kubeadm_node=2 targets/wait_add_ons=1
-# targets/wait_kubelet_config_access=1 targets/prepare_kubelet=8 targets/replace_kubelet=8 targets/try_pod=8
-# targets/install_kubelet=8 targets/canary=1 targets/drainLimitSeconds=8 targets/pause=1 targets/soakSeconds=1
-# all=21c300ae
+# targets/uncordon_node=11 targets/kubeadm_apply=1 targets/kubeadm_node=2 targets/wait_kubelet_config_access=1
+# targets/wait_add_ons=1 targets/prepare_kubelet=8 targets/replace_kubelet=8 targets/try_pod=8 targets/install_kubelet=8
+# targets/canary=1 targets/drainLimitSeconds=8 targets/pause=1 targets/soakSeconds=1 all=21c300ae
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
 # pools=e53b4322 preflight=9a279a6e v1.37.3/prepare=1d83d346 v1.37.3/prepare-etcd=074aa39a v1.37.3/backup=339bf74f
 # v1.37.3/trial=b3d761a6 v1.37.3/forecast=6c7a9fdc v1.37.3/etcd-members=49f44995 v1.37.3/first-control-plane=c2698536
-# v1.37.3/other-control-planes=ba93a45a v1.37.3/add-ons=1c09f376 v1.37.3/canary=f411f881 v1.37.3/workers=b8849590
+# v1.37.3/other-control-planes=531300f0 v1.37.3/add-ons=bf02b1ca v1.37.3/canary=f411f881 v1.37.3/workers=b8849590

@@ -87,8 +87,10 @@ hops:
     - {do: unmark-node}
   # cp2, cp3, one at a time: install kubeadm; cordon and drain; replace the control plane and its kubelet in one restart; kubeadm upgrade node.
   # kubeadm first writes the new files to a temporary copy. This node's API server is down for a few seconds while they replace the old ones. `kubeadm upgrade` then finds them up to date and runs its remaining phases.
+  # The steps up to install-kubeadm may run during the first node's kubeadm-preflight.
   - stage: other-control-planes
     targets: [cp2, cp3]
+    prepareAhead: true
     steps:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
@@ -100,12 +102,12 @@ hops:
     - {do: uncordon-node}
     - {do: kubeadm-node, with: {version: v1.37.3}}
     - {do: unmark-node}
-  # The cluster: wait for CoreDNS and kube-proxy; wait for RBAC access to kubelet-config.
+  # The cluster: wait for RBAC access to kubelet-config; wait for CoreDNS and kube-proxy.
   - stage: add-ons
     targets: cluster
     steps:
-    - {do: wait-add-ons, with: {version: v1.37.3, timeoutSeconds: 750}}
     - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
+    - {do: wait-add-ons, with: {version: v1.37.3, timeoutSeconds: 750}}
   # Pool workers, 1 node: install kubeadm; prepare the new kubelet and its configuration; cordon and drain; replace the kubelet; test the node with a pod; install kubelet and kubectl.
   - stage: workers
     targets: {pool: workers}
@@ -189,12 +191,12 @@ machineDeployments:
 # targets/forecast_drains=1 targets/mark_node=4 targets/replace_etcd=3 targets/wait_control_plane=3 targets/wait_etcd=3
 # targets/unmark_node=4 targets/install_kubeadm=4 targets/kubeadm_preflight=1 targets/drain_node=4
 # targets/replace_control_plane=3 targets/wait_node=4 targets/uncordon_node=4 targets/kubeadm_apply=1
-# targets/kubeadm_node=2 targets/wait_add_ons=1 targets/wait_kubelet_config_access=1 targets/prepare_kubelet=1
+# targets/kubeadm_node=2 targets/wait_kubelet_config_access=1 targets/wait_add_ons=1 targets/prepare_kubelet=1
 # targets/replace_kubelet=1 targets/try_pod=1 targets/install_kubelet=1 targets/upgrade_machine_deployment=2
 # all=e6ecac93
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d
 # machineDeployments=022167bf madeBy=5a4747fc pools=2c56401e preflight=9a279a6e v1.37.3/prepare=1d83d346
 # v1.37.3/prepare-etcd=074aa39a v1.37.3/backup=f2dc35f0 v1.37.3/trial=2c3eb8d3 v1.37.3/forecast=50167aab
-# v1.37.3/etcd-members=83b41218 v1.37.3/first-control-plane=0b3de38f v1.37.3/other-control-planes=c167261b
-# v1.37.3/add-ons=773a4d65 v1.37.3/workers=f27e687a v1.37.3/machine-deployments=dbd7babf
+# v1.37.3/etcd-members=83b41218 v1.37.3/first-control-plane=0b3de38f v1.37.3/other-control-planes=17f9dac2
+# v1.37.3/add-ons=223e5e48 v1.37.3/workers=f27e687a v1.37.3/machine-deployments=dbd7babf

@@ -87,8 +87,10 @@ hops:
     - {do: unmark-node}
   # cp2, cp3, one at a time: install kubeadm; cordon and drain; replace the control plane and its kubelet in one restart; kubeadm upgrade node.
   # kubeadm first writes the new files to a temporary copy. This node's API server is down for a few seconds while they replace the old ones. `kubeadm upgrade` then finds them up to date and runs its remaining phases.
+  # The steps up to install-kubeadm may run during the first node's kubeadm-preflight.
   - stage: other-control-planes
     targets: [cp2, cp3]
+    prepareAhead: true
     steps:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.34.4}}
@@ -100,12 +102,12 @@ hops:
     - {do: uncordon-node}
     - {do: kubeadm-node, with: {version: v1.34.4}}
     - {do: unmark-node}
-  # The cluster: wait for CoreDNS and kube-proxy; wait for RBAC access to kubelet-config.
+  # The cluster: wait for RBAC access to kubelet-config; wait for CoreDNS and kube-proxy.
   - stage: add-ons
     targets: cluster
     steps:
-    - {do: wait-add-ons, with: {version: v1.34.4, timeoutSeconds: 690}}
     - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
+    - {do: wait-add-ons, with: {version: v1.34.4, timeoutSeconds: 690}}
   # Pool workers, 3 nodes, at most 10% at a time: install kubeadm; prepare the new kubelet and its configuration; cordon and drain; replace the kubelet; test the node with a pod; install kubelet and kubectl.
   # Meanwhile, the next nodes run the steps up to prepare-kubelet and stay in service.
   - stage: workers
@@ -185,11 +187,11 @@ pools:
 # targets/try_control_plane=3 targets/forecast_drains=1 targets/mark_node=6 targets/replace_etcd=3
 # targets/wait_control_plane=3 targets/wait_etcd=3 targets/unmark_node=6 targets/install_kubeadm=6
 # targets/kubeadm_preflight=1 targets/drain_node=6 targets/replace_control_plane=3 targets/wait_node=6
-# targets/uncordon_node=6 targets/kubeadm_apply=1 targets/kubeadm_node=2 targets/wait_add_ons=1
-# targets/wait_kubelet_config_access=1 targets/prepare_kubelet=3 targets/replace_kubelet=3 targets/try_pod=3
-# targets/install_kubelet=3 all=4b345071
+# targets/uncordon_node=6 targets/kubeadm_apply=1 targets/kubeadm_node=2 targets/wait_kubelet_config_access=1
+# targets/wait_add_ons=1 targets/prepare_kubelet=3 targets/replace_kubelet=3 targets/try_pod=3 targets/install_kubelet=3
+# all=4b345071
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=f482bd00 clusterConfiguration=9cf5ef50 controlPlanes=399ecd8d madeBy=5a4747fc
 # pools=4369aa2a preflight=d6b71310 v1.34.4/prepare=31db90ad v1.34.4/prepare-etcd=514facf3 v1.34.4/backup=572561a2
 # v1.34.4/trial=32052251 v1.34.4/forecast=77496a6d v1.34.4/etcd-members=fcce7040 v1.34.4/first-control-plane=c3b84a3d
-# v1.34.4/other-control-planes=4b99a4fe v1.34.4/add-ons=c543ed46 v1.34.4/workers=e411fa88
+# v1.34.4/other-control-planes=68194273 v1.34.4/add-ons=757ed5b4 v1.34.4/workers=e411fa88

@@ -109,12 +109,12 @@ hops:
     - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
     - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
     - {do: unmark-node}
-  # The cluster: wait for CoreDNS and kube-proxy; wait for RBAC access to kubelet-config.
+  # The cluster: wait for RBAC access to kubelet-config; wait for CoreDNS and kube-proxy.
   - stage: add-ons
     targets: cluster
     steps:
-    - {do: wait-add-ons, with: {version: v1.36.3, timeoutSeconds: 690}}
     - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
+    - {do: wait-add-ons, with: {version: v1.36.3, timeoutSeconds: 690}}
 # The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
 clusterConfiguration: {controlPlaneEndpoint: 192.0.2.1:6443, imageRepository: registry.k8s.io, etcd: stacked, etcdImageTag: none}
 replacedObjects:
@@ -192,4 +192,4 @@ pools:
 # pools=e2bbee70 preflight=89c7e625 replacedObjects=36f8a750 v1.36.3/prepare=44cddf7d v1.36.3/prepare-etcd=074aa39a
 # v1.36.3/backup=16ff9e66 v1.36.3/trial=6e0a70c1 v1.36.3/configuration=fd7e8023 v1.36.3/restored-add-ons=ffbf9c8a
 # v1.36.3/workers=2d9dea47 v1.36.3/last-trial=49b366ac v1.36.3/etcd-downgrade=e84c85e6 v1.36.3/control-planes=f34d204e
-# v1.36.3/etcd-members=f02d8b0c v1.36.3/add-ons=52e648d2
+# v1.36.3/etcd-members=f02d8b0c v1.36.3/add-ons=7533e946

@@ -63,12 +63,12 @@ hops:
     - {do: wait-etcd, with: {members: 1, timeoutSeconds: 300}}
     - {do: kubeadm-apply, with: {version: v1.36.8, preflight: false}}
     - {do: unmark-node}
-  # The cluster: wait for CoreDNS and kube-proxy; wait for RBAC access to kubelet-config.
+  # The cluster: wait for RBAC access to kubelet-config; wait for CoreDNS and kube-proxy.
   - stage: add-ons
     targets: cluster
     steps:
-    - {do: wait-add-ons, with: {version: v1.36.8, timeoutSeconds: 630}}
     - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
+    - {do: wait-add-ons, with: {version: v1.36.8, timeoutSeconds: 630}}
   # Pool workers, 1 node: install kubeadm; prepare the new kubelet and its configuration; replace the kubelet; test the node with a pod; install kubelet and kubectl.
   - stage: workers
     targets: {pool: workers}
@@ -112,10 +112,10 @@ pools:
 # pools/w1=392faee3 targets/fetch_packages=2 targets/try_kubelet=2 targets/pull_images=2 targets/take_pod_baseline=2
 # targets/backup_etcd=1 targets/try_control_plane=1 targets/mark_node=2 targets/install_kubeadm=2
 # targets/kubeadm_preflight=1 targets/replace_control_plane=1 targets/wait_node=2 targets/wait_control_plane=1
-# targets/wait_etcd=1 targets/kubeadm_apply=1 targets/unmark_node=2 targets/wait_add_ons=1
-# targets/wait_kubelet_config_access=1 targets/prepare_kubelet=1 targets/replace_kubelet=1 targets/try_pod=1
-# targets/install_kubelet=1 all=b0b991a5
+# targets/wait_etcd=1 targets/kubeadm_apply=1 targets/unmark_node=2 targets/wait_kubelet_config_access=1
+# targets/wait_add_ons=1 targets/prepare_kubelet=1 targets/replace_kubelet=1 targets/try_pod=1 targets/install_kubelet=1
+# all=b0b991a5
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=7a54376f clusterConfiguration=9cf5ef50 controlPlanes=0037d15a madeBy=5a4747fc
 # pools=2c56401e preflight=c3c77f9c v1.36.8/prepare=8a971954 v1.36.8/backup=7308a5c1 v1.36.8/trial=060fc8e8
-# v1.36.8/first-control-plane=706bb055 v1.36.8/add-ons=5584ab06 v1.36.8/workers=f3a87fbd
+# v1.36.8/first-control-plane=706bb055 v1.36.8/add-ons=300eb161 v1.36.8/workers=f3a87fbd

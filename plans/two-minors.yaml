@@ -79,8 +79,10 @@ hops:
     - {do: unmark-node}
   # cp2, cp3, one at a time: install kubeadm; cordon and drain; replace the control plane and its kubelet in one restart; kubeadm upgrade node.
   # kubeadm first writes the new files to a temporary copy. This node's API server is down for a few seconds while they replace the old ones. `kubeadm upgrade` then finds them up to date and runs its remaining phases.
+  # The steps up to install-kubeadm may run during the first node's kubeadm-preflight.
   - stage: other-control-planes
     targets: [cp2, cp3]
+    prepareAhead: true
     steps:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.36.8}}
@@ -92,12 +94,12 @@ hops:
     - {do: uncordon-node}
     - {do: kubeadm-node, with: {version: v1.36.8}}
     - {do: unmark-node}
-  # The cluster: wait for CoreDNS and kube-proxy; wait for RBAC access to kubelet-config.
+  # The cluster: wait for RBAC access to kubelet-config; wait for CoreDNS and kube-proxy.
   - stage: add-ons
     targets: cluster
     steps:
-    - {do: wait-add-ons, with: {version: v1.36.8, timeoutSeconds: 690}}
     - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
+    - {do: wait-add-ons, with: {version: v1.36.8, timeoutSeconds: 690}}
 - from: v1.36.8
   to: v1.37.3
   stages:
@@ -160,8 +162,10 @@ hops:
     - {do: unmark-node}
   # cp2, cp3, one at a time: install kubeadm; cordon and drain; replace the control plane and its kubelet in one restart; kubeadm upgrade node.
   # kubeadm first writes the new files to a temporary copy. This node's API server is down for a few seconds while they replace the old ones. `kubeadm upgrade` then finds them up to date and runs its remaining phases.
+  # The steps up to install-kubeadm may run during the first node's kubeadm-preflight.
   - stage: other-control-planes
     targets: [cp2, cp3]
+    prepareAhead: true
     steps:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
@@ -173,12 +177,12 @@ hops:
     - {do: uncordon-node}
     - {do: kubeadm-node, with: {version: v1.37.3}}
     - {do: unmark-node}
-  # The cluster: wait for CoreDNS and kube-proxy; wait for RBAC access to kubelet-config.
+  # The cluster: wait for RBAC access to kubelet-config; wait for CoreDNS and kube-proxy.
   - stage: add-ons
     targets: cluster
     steps:
-    - {do: wait-add-ons, with: {version: v1.37.3, timeoutSeconds: 690}}
     - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
+    - {do: wait-add-ons, with: {version: v1.37.3, timeoutSeconds: 690}}
   # Pool workers, 3 nodes, at most 10% at a time: install kubeadm; prepare the new kubelet and its configuration; cordon and drain; replace the kubelet; test the node with a pod; install kubelet and kubectl.
   # Meanwhile, the next nodes run the steps up to prepare-kubelet and stay in service.
   - stage: workers
@@ -258,13 +262,13 @@ pools:
 # targets/forecast_drains=2 targets/mark_node=9 targets/install_kubeadm=9 targets/kubeadm_preflight=2
 # targets/drain_node=9 targets/replace_control_plane=6 targets/wait_node=9 targets/wait_control_plane=6
 # targets/wait_etcd=6 targets/uncordon_node=9 targets/kubeadm_apply=2 targets/unmark_node=9 targets/kubeadm_node=4
-# targets/wait_add_ons=2 targets/wait_kubelet_config_access=2 targets/pull_etcd=3 targets/replace_etcd=3
+# targets/wait_kubelet_config_access=2 targets/wait_add_ons=2 targets/pull_etcd=3 targets/replace_etcd=3
 # targets/prepare_kubelet=3 targets/replace_kubelet=3 targets/try_pod=3 targets/install_kubelet=3 all=ebe04320
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=975eec22 clusterConfiguration=9cf5ef50 controlPlanes=e7937699 madeBy=5a4747fc
 # pools=fe2c6676 preflight=0ac73226 v1.36.8/pod-baseline=9bfb46e6 v1.36.8/prepare=a5274b3e v1.36.8/backup=b5654271
 # v1.36.8/trial=e57293d2 v1.36.8/forecast=0fde37f5 v1.36.8/first-control-plane=cfa91e7d
-# v1.36.8/other-control-planes=6d80bcdf v1.36.8/add-ons=561ef7ef v1.37.3/prepare=4662e0cd v1.37.3/prepare-etcd=9c7fc0b6
+# v1.36.8/other-control-planes=0305ed2f v1.36.8/add-ons=3cfe1919 v1.37.3/prepare=4662e0cd v1.37.3/prepare-etcd=9c7fc0b6
 # v1.37.3/backup=f2dc35f0 v1.37.3/trial=2c3eb8d3 v1.37.3/forecast=50167aab v1.37.3/etcd-members=229d6ece
-# v1.37.3/first-control-plane=0b3de38f v1.37.3/other-control-planes=c167261b v1.37.3/add-ons=e41b30b4
+# v1.37.3/first-control-plane=0b3de38f v1.37.3/other-control-planes=17f9dac2 v1.37.3/add-ons=8d51ad36
 # v1.37.3/workers=eda962dd

@@ -91,9 +91,11 @@ hops:
     - {do: unmark-node}
   # cp2, cp3, one at a time: install kubeadm; replace the control plane in one restart; kubeadm upgrade node.
   # kubeadm first writes the new files to a temporary copy. This node's API server is down for a few seconds while they replace the old ones. `kubeadm upgrade` then finds them up to date and runs its remaining phases.
+  # The steps up to install-kubeadm may run during the first node's kubeadm-preflight.
   # Then the run pauses. Run `apply` again to continue.
   - stage: other-control-planes
     targets: [cp2, cp3]
+    prepareAhead: true
     after: {pause: true}
     steps:
     - {do: mark-node}
@@ -126,12 +128,12 @@ hops:
     targets: [cp1]
     steps:
     - {do: upgrade-add-ons, with: {version: v1.37.3}}
-  # The cluster: wait for CoreDNS and kube-proxy; wait for RBAC access to kubelet-config.
+  # The cluster: wait for RBAC access to kubelet-config; wait for CoreDNS and kube-proxy.
   - stage: add-ons
     targets: cluster
     steps:
-    - {do: wait-add-ons, with: {version: v1.37.3, timeoutSeconds: 690}}
     - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
+    - {do: wait-add-ons, with: {version: v1.37.3, timeoutSeconds: 690}}
   # Pool workers, 3 nodes, at most 10% at a time: install kubeadm; prepare the new kubelet and its configuration; cordon and drain; replace the kubelet; test the node with a pod; install kubelet and kubectl.
   # Meanwhile, the next nodes run the steps up to prepare-kubelet and stay in service.
   - stage: workers
@@ -212,13 +214,13 @@ pools:
 # targets/wait_control_plane=3 targets/wait_etcd=3 targets/unmark_node=6 targets/emulate_version=1
 # targets/install_kubeadm=6 targets/kubeadm_preflight=1 targets/replace_static_pods=3 targets/kubeadm_apply=1
 # targets/kubeadm_node=2 targets/pause=2 targets/end_emulation=1 targets/drain_node=6 targets/replace_control_plane=3
-# targets/wait_node=6 targets/uncordon_node=6 targets/upgrade_add_ons=1 targets/wait_add_ons=1
-# targets/wait_kubelet_config_access=1 targets/prepare_kubelet=3 targets/replace_kubelet=3 targets/try_pod=3
-# targets/install_kubelet=3 all=604fd5f3
+# targets/wait_node=6 targets/uncordon_node=6 targets/upgrade_add_ons=1 targets/wait_kubelet_config_access=1
+# targets/wait_add_ons=1 targets/prepare_kubelet=3 targets/replace_kubelet=3 targets/try_pod=3 targets/install_kubelet=3
+# all=604fd5f3
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
 # pools=62f0a99a preflight=9a279a6e v1.37.3/prepare=1d83d346 v1.37.3/prepare-etcd=074aa39a v1.37.3/backup=f2dc35f0
 # v1.37.3/trial=337e4b5e v1.37.3/forecast=50167aab v1.37.3/etcd-members=83b41218 v1.37.3/emulate-version=b1407a8b
-# v1.37.3/first-control-plane=75a97cfc v1.37.3/other-control-planes=be270bef v1.37.3/end-emulation=b58f277d
-# v1.37.3/final-control-planes=1356311d v1.37.3/upgrade-add-ons=62645cc1 v1.37.3/add-ons=e41b30b4
+# v1.37.3/first-control-plane=75a97cfc v1.37.3/other-control-planes=cddff412 v1.37.3/end-emulation=b58f277d
+# v1.37.3/final-control-planes=1356311d v1.37.3/upgrade-add-ons=62645cc1 v1.37.3/add-ons=8d51ad36
 # v1.37.3/workers=eda962dd

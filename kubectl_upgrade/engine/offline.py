@@ -86,7 +86,8 @@ def _unfinished(past: PastActions) -> _InFlight | None:
             if left or all(past.attempt(later) is None for later in steps[index + 1 :]):
                 break
             continue
-        begun = begun or past.attempt(planned) is not None
+        # a control plane that has only prepared is still waiting for its turn
+        begun = begun or (planned in past.stage_target.stage.steps_in_turn and past.attempt(planned) is not None)
         if not past.has_acted(planned):
             left.append(planned)
     return _InFlight(past, tuple(left)) if begun and left else None

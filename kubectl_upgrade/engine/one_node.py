@@ -5,19 +5,20 @@ The other kinds of targets (the whole cluster, a MachineDeployment, a Cluster) t
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 
 from kubectl_upgrade.engine.cleanup.clean_up import remove_marks_of_skipped
 from kubectl_upgrade.engine.cleanup.unfinished_nodes import reason_to_leave_out, skip_node
-from kubectl_upgrade.engine.gates.gate import may_prepare_ahead, pass_gate
+from kubectl_upgrade.engine.gates.gate import has_passed_gate, may_prepare_ahead, pass_gate
 from kubectl_upgrade.engine.gates.node_gate import require_node_recovered
 from kubectl_upgrade.engine.gates.record_node import record_node
-from kubectl_upgrade.engine.on_nodes.fences import fence_node, remove_late_fence
+from kubectl_upgrade.engine.next_stage import EarlyStart, NextStage
+from kubectl_upgrade.engine.on_nodes.fences import fence_node, remove_late_fence, was_unused
 from kubectl_upgrade.engine.on_nodes.past_actions import PROOFS, PastActions
 from kubectl_upgrade.engine.on_nodes.reboots import if_lost
 from kubectl_upgrade.engine.one_step import do_step
 from kubectl_upgrade.engine.run_state import lock
-from kubectl_upgrade.engine.run_state.retry import retry_ssh
+from kubectl_upgrade.engine.run_state.retry import retry_ssh, run_limited
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.engine.worker_queue import Turn
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
@@ -44,8 +45,9 @@ async def work_on(run: Run, stage_target: StageTarget, turn: Turn | None = None)
     """
     if str(stage_target) in run.history.targets_done:
         return
+    early = run.state(NextStage).started.get(str(stage_target))
     try:
-        await _do_or_skip(run, PastActions(run, stage_target), turn)
+        await _do_or_skip(run, early.past if early else PastActions(run, stage_target), turn)
         await require_node_recovered(run, stage_target)
     finally:
         run.working_on.discard(stage_target.target.name)
@@ -71,13 +73,19 @@ async def _do_or_skip(run: Run, past: PastActions, turn: Turn | None) -> None:
 
 async def _do_all(run: Run, past: PastActions, turn: Turn | None) -> None:
     clock, stage_target = run.world.clock, past.stage_target
-    begun = run.history.has_begun(stage_target)
+    early = run.state(NextStage).started.pop(str(stage_target), None)
+    begun = not early and await has_passed_gate(run, stage_target)
     between = await _await_turn(run, past, turn) if turn else None
+    if early:
+        if early.error:
+            raise early.error
+        between = early.between
+        await _name_in_lock(run, stage_target)
     began = clock.monotonic()
     await pass_gate(run, stage_target, begun=begun)
     gate = clock.monotonic() - began
     if between is None:
-        between = await _begin(run, past, begun=begun)
+        between = await _begin(run, past)
     if turn:
         turn.let_next_prepare()
     began = clock.monotonic()
@@ -92,7 +100,7 @@ async def _await_turn(run: Run, past: PastActions, turn: Turn) -> float | None:
     between = None
     try:
         if not turn.come.is_set() and await may_prepare_ahead(run, past.stage_target):
-            between = await _begin(run, past, begun=False)
+            between = await _begin(run, past)
     except UpgradeError:
         # a failure stops the run, which would leave the workers before this one drained
         await turn.come.wait()
@@ -102,16 +110,22 @@ async def _await_turn(run: Run, past: PastActions, turn: Turn) -> float | None:
     return between
 
 
-async def _begin(run: Run, past: PastActions, *, begun: bool) -> float:
+async def _begin(run: Run, past: PastActions) -> float:
     """Fence the target, and run the steps that may precede its turn. Returns the seconds spent outside steps."""
     clock, stage_target = run.world.clock, past.stage_target
     began = clock.monotonic()
     run.raise_if_stopped(str(stage_target))
+    begun = run.history.has_begun(stage_target)
     await run.history.record("target-begins", stage_target)
     if not isinstance(stage_target.target, WholeCluster):
         unused = await _fence(run, stage_target.target)
-        # no need to probe the node if both the fence and the journal show that nothing has run on it
-        past.found = HostFacts(run=NOTHING_RAN) if unused and not begun else await _read_node(run, stage_target.target)
+        # If both the fence and the journal show that nothing of this stage has run, there is nothing to verify. It is
+        # enough to know that the node still responds.
+        is_new = not begun and was_unused(run, stage_target.target)
+        if is_new and unused:
+            past.found = HostFacts(run=NOTHING_RAN)
+        else:
+            past.found = await _read_node(run, stage_target.target, ("run",) if is_new else PROOFS)
     await _name_in_lock(run, stage_target)
     before_steps = clock.monotonic() - began
     return before_steps + await _do_steps(run, past, stage_target.stage.steps_ahead)
@@ -122,8 +136,43 @@ async def _do_steps(run: Run, past: PastActions, steps: Sequence[PlannedStep]) -
     began, in_steps = run.world.clock.monotonic(), 0.0
     for planned in steps:
         run.raise_if_stopped(str(past.stage_target))
-        in_steps += await do_step(past, planned)
+        # once a later action has started, this node's etcd member may be down
+        overlaps = planned is run.state(NextStage).during and not any(map(past.attempt, past.actions_after(planned)))
+        in_steps += await (_do_while_others_prepare if overlaps else do_step)(past, planned)
     return run.world.clock.monotonic() - began - in_steps
+
+
+async def _do_while_others_prepare(past: PastActions, planned: PlannedStep) -> float:
+    """Run the step while nodes of the next stage prepare. Returns the seconds until both have ended."""
+    run, began = past.run, past.run.world.clock.monotonic()
+
+    async def own_step() -> None:
+        try:
+            await do_step(past, planned)
+        except UpgradeError:
+            run.state(NextStage).waiting.clear()
+            raise
+
+    parts: list[Callable[[], Awaitable[None]]] = [own_step, lambda: _prepare_next_stage(run)]
+    await run_limited(lambda part: part(), parts)
+    await _name_in_lock(run, past.stage_target)
+    return run.world.clock.monotonic() - began
+
+
+async def _prepare_next_stage(run: Run) -> None:
+    """Prepare its nodes one at a time. A control plane's failure stops the run before the first one is drained."""
+    following = run.state(NextStage)
+    while following.waiting:
+        stage_target = following.waiting.pop(0)
+        if not await may_prepare_ahead(run, stage_target):
+            continue
+        early = following.started[str(stage_target)] = EarlyStart(PastActions(run, stage_target))
+        try:
+            early.between = await _begin(run, early.past)
+        except UpgradeError as error:
+            if isinstance(error, LockedError | StoppedError) or not isinstance(stage_target.target, Worker):
+                raise
+            early.error = error
 
 
 async def _fence(run: Run, target: NodeTarget) -> bool:
@@ -135,11 +184,11 @@ async def _fence(run: Run, target: NodeTarget) -> bool:
         raise NodeUnreachableError(f"{target.name} is unreachable: {error.message}", fix) from error
 
 
-async def _read_node(run: Run, target: NodeTarget) -> Maybe[HostFacts]:
+async def _read_node(run: Run, target: NodeTarget, facts: Sequence[str]) -> Maybe[HostFacts]:
     """Read what earlier applies left on the node. This retries, because the node may be booting."""
 
     async def ask() -> HostFacts:
-        found = (await probe_hosts(run.world.nodes, [machine(target)], PROOFS))[target.name]
+        found = (await probe_hosts(run.world.nodes, [machine(target)], facts))[target.name]
         if isinstance(found, Unknown):
             raise NodeUnreachableError(found.reason)
         return found

@@ -10,6 +10,7 @@ from kubectl_upgrade.engine.campaigns.campaign_records import record_stop
 from kubectl_upgrade.engine.gates.gate import is_down, require_supported_kubelets
 from kubectl_upgrade.engine.gates.health_gate import ensure_baseline, require_health_at_end, require_health_at_stop
 from kubectl_upgrade.engine.gates.windows import require_control_plane_window
+from kubectl_upgrade.engine.next_stage import NextStage
 from kubectl_upgrade.engine.one_node import work_on
 from kubectl_upgrade.engine.pauses import is_pause_after, pause_on_request, soak_and_pause
 from kubectl_upgrade.engine.pod_test.in_run import is_baseline_stage
@@ -54,11 +55,15 @@ async def _pass_stage(run: Run, hop: Hop, stage: Stage, absent: frozenset[str], 
     run.stage = hop, stage
     if stage.follows_hop:
         _require_all_workers(run, hop, absent, limits)
-    targets = [t for t in targets_of(run.plan, hop, stage) if getattr(t, "uid", "") not in absent]
+    targets = _present(run, hop, stage, absent)
     handlings = handlings_of(*(planned.step for planned in stage.steps))
     for before in (one.before_stage for one in handlings if one.before_stage):
         await before(run, hop, stage)
-    chosen = [t for t in targets if not (limits.only and _can_be_deferred(t) and t.name not in limits.only)]
+    chosen = _chosen(targets, limits)
+    run.state(NextStage).during = None
+    following = next(iter(hop.stages[hop.stages.index(stage) + 1 :]), None)
+    if following and following.prepare_ahead and not is_pause_after(run, hop, stage, limits.pause_after):
+        run.state(NextStage).announce(hop, following, _chosen(_present(run, hop, following, absent), limits))
     await _run_stage(run, hop, stage, targets if is_baseline_stage(stage) else chosen)
     for after in (one.after_stage for one in handlings if one.after_stage):
         await after(run, hop, stage)
@@ -66,6 +71,17 @@ async def _pass_stage(run: Run, hop: Hop, stage: Stage, absent: frozenset[str], 
         await soak_and_pause(run, hop, stage)
     if is_pause_after(run, hop, stage, limits.pause_after):
         await pause_on_request(run, hop, stage)
+
+
+def _present(run: Run, hop: Hop, stage: Stage, absent: frozenset[str]) -> list[Target]:
+    return [target for target in targets_of(run.plan, hop, stage) if getattr(target, "uid", "") not in absent]
+
+
+def _chosen(targets: Sequence[Target], limits: Limits) -> list[Target]:
+    """The targets that `only` does not leave for a later apply."""
+    return [
+        one for one in targets if not limits.only or one.name in limits.only or not isinstance(one, Worker | Managed)
+    ]
 
 
 def _require_all_workers(run: Run, hop: Hop, absent: frozenset[str], limits: Limits) -> None:
@@ -107,11 +123,6 @@ def _unfinished(run: Run, hop: Hop, absent: frozenset[str]) -> list[str]:
         and str(stage_target) not in run.history.targets_done
     )
     return list(dict.fromkeys(left))
-
-
-def _can_be_deferred(target: Target) -> bool:
-    """Can `only` leave the target for a later apply?"""
-    return isinstance(target, Worker | Managed)
 
 
 async def _run_stage(run: Run, hop: Hop, stage: Stage, targets: Sequence[Target]) -> None:

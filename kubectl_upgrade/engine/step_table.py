@@ -11,9 +11,9 @@ from dataclasses import KW_ONLY, dataclass
 from typing import Any, Generic, TypeVar
 
 from kubectl_upgrade.engine.gates.drain_gate import require_drain_allowed, turn_to_drain
-from kubectl_upgrade.engine.gates.gate import remember_settled_etcd
 from kubectl_upgrade.engine.gates.node_gate import require_health_after_boot
 from kubectl_upgrade.engine.gates.rollback_gate import require_older_kubelets
+from kubectl_upgrade.engine.gates.settling import wait_for_control_plane, wait_for_etcd
 from kubectl_upgrade.engine.on_nodes.backups import fetch_backups
 from kubectl_upgrade.engine.on_nodes.forecast import run_forecast
 from kubectl_upgrade.engine.on_nodes.hooks import has_run, returning_to_service, run_planned_hook
@@ -30,7 +30,7 @@ from kubectl_upgrade.steps.hooks import BeforeDrain, Hook
 from kubectl_upgrade.steps.maintenance import WaitMachine
 from kubectl_upgrade.steps.pod_test import TakePodBaseline, TryPod
 from kubectl_upgrade.steps.rollback import RestoreManifests
-from kubectl_upgrade.steps.waits import WaitEtcd
+from kubectl_upgrade.steps.waits import WaitControlPlane, WaitEtcd
 
 S = TypeVar("S", bound=Step)
 
@@ -71,7 +71,8 @@ STEP_TABLE: tuple[Handling[Any], ...] = (
     Handling(DrainNode, around=returning_to_service),
     Handling(DrainNode, around=turn_to_drain),
     Handling(WaitMachine, after=require_health_after_boot),
-    Handling(WaitEtcd, after=remember_settled_etcd),
+    Handling(WaitControlPlane, run=wait_for_control_plane),
+    Handling(WaitEtcd, run=wait_for_etcd),
     Handling((AllowEtcdDowngrade, RestoreManifests, RestoreControlPlane), before_stage=require_older_kubelets),
 )
 

@@ -16,7 +16,7 @@ from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.model.system import Host, Packages
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version, image_version
-from kubectl_upgrade.planfile.expected import Expected, Progress, etcd_tags, expected, objects_restored
+from kubectl_upgrade.planfile.expected import Expected, Progress, begun_in_turn, etcd_tags, expected, objects_restored
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.steps.base import Managed
@@ -73,9 +73,10 @@ def drift_of(plan: Plan, facts: Facts, progress: Progress | None = None) -> Drif
         if node.name not in known:
             refused.append(Drift("controlPlanes", "not there", f"{node.name} joined"))
     planned = {worker.name for pool in plan.pools for worker in pool.nodes}
+    in_turn = begun_in_turn(plan, progress)
     return Drifts(
         refused=tuple(refused),
-        unknown=tuple(line for entry in plan.control_planes for line in _unknown(entry, facts, progress.begun)),
+        unknown=tuple(line for entry in plan.control_planes for line in _unknown(entry, facts, in_turn)),
         skipped=(
             *_skipped(plan, nodes, progress.begun, facts.machines.owners),
             *(Skipped(name, why) for name, why in managed_skipped(plan, facts, progress.begun)),

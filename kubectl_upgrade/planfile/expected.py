@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from itertools import pairwise
 from typing import Any, Literal
 
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.ids import StepId
+from kubectl_upgrade.planfile.overlap import overlapped_step
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import StageTarget, stage_targets, stages_of
 from kubectl_upgrade.steps.base import Step, Target, WholeCluster
@@ -39,6 +41,8 @@ class Expected:
     """fields that the current step changes, or the next one"""
     rewritten: bool = False
     """kubeadm has upgraded this node, so the plan cannot predict its manifests or its etcd version"""
+    awaits_turn: bool = False
+    """the node has only prepared for its upgrade"""
 
 
 def expected(plan: Plan, entry: ControlPlane, progress: Progress) -> Expected:
@@ -59,6 +63,9 @@ def expected(plan: Plan, entry: ControlPlane, progress: Progress) -> Expected:
         if step.action(entry, plan.cluster_configuration) is None:
             continue
         done = str(step_id) in progress.steps_done
+        if not done and not step.RUNS_BEFORE_TURN and _awaits_turn(plan, step_id, progress):
+            found.awaits_turn = True
+            break
         for pin in step.CHANGES & found.allowed.keys():
             _move(found, pin, step, settled=done and _settled(pin, step_id, progress))
         if not done:
@@ -66,6 +73,23 @@ def expected(plan: Plan, entry: ControlPlane, progress: Progress) -> Expected:
             break
         found.rewritten = found.rewritten or "manifests" in step.CHANGES
     return found
+
+
+def begun_in_turn(plan: Plan, progress: Progress) -> frozenset[str]:
+    """The nodes that the run has begun, without the control planes that have only prepared."""
+    return progress.begun - {one.name for one in plan.control_planes if expected(plan, one, progress).awaits_turn}
+
+
+def _awaits_turn(plan: Plan, step_id: StepId, progress: Progress) -> bool:
+    """Whether the node has prepared ahead, and the control plane before it is not done yet."""
+    subject = str(step_id.target_id)
+    return any(
+        str(own) == subject
+        and overlapped_step(own.hop, own.stage) is not None
+        and str(previous) not in progress.targets_done
+        for previous, own in pairwise(stage_targets(plan))
+        if own.stage.prepare_ahead and isinstance(own.target, ControlPlane)
+    )
 
 
 def _move(found: Expected, pin: str, step: Step, *, settled: bool) -> None:

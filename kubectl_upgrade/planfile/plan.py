@@ -254,7 +254,7 @@ class Stage:
     max_unavailable: Share | None = None
     """for a pool: how many nodes are upgraded at a time; a percentage is rounded down, but to at least 1"""
     prepare_ahead: bool = False
-    """for a pool: the next nodes run the first, non-disruptive steps while others are being upgraded"""
+    """nodes run the first, non-disruptive steps before their turn, while the run is busy with other nodes"""
     max_failures: Annotated[int, Range(0, 10_000)] = 0
     """how many targets may fail before no more are started; unavailable ones count against maxUnavailable"""
     drain_limit_seconds: Seconds | None = None
@@ -286,7 +286,7 @@ class Stage:
 
     @property
     def steps_ahead(self) -> tuple[PlannedStep, ...]:
-        """The first steps, which a worker may do while others are upgraded."""
+        """The first steps, which a node may do before its turn."""
         return tuple(takewhile(lambda planned: planned.step.RUNS_BEFORE_TURN, self.steps)) if self.prepare_ahead else ()
 
     @property

@@ -186,7 +186,9 @@ def _limits(stage: Stage) -> list[str]:
         )
     if any(step.on_timeout == "skip-node" for step in stage.steps_of(DrainNode)):
         lines.append("A node whose drain times out is uncordoned and skipped. Skipped nodes are listed at the end.")
-    if stage.steps_ahead:
+    if stage.steps_ahead and not stage.works_on_pool:
+        lines.append(f"The steps up to {stage.steps_ahead[-1].name} may run during the first node's kubeadm-preflight.")
+    elif stage.steps_ahead:
         lines.append(f"Meanwhile, the next nodes run the steps up to {stage.steps_ahead[-1].name} and stay in service.")
     if stage.drain_limit_seconds is not None:
         lines.append(f"No more nodes start once the drains of one `apply` have taken {stage.drain_limit_seconds} s.")

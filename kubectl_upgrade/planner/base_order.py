@@ -148,7 +148,8 @@ class BaseOrder:
         return (WaitControlPlane(version=version), *etcd)
 
     def _add_ons(self) -> tuple[PlannedStep, ...]:
-        return planned(self._wait_add_ons(), WaitKubeletConfigAccess())
+        """The first worker prepares during the last step, and needs kubelet-config for that."""
+        return planned(WaitKubeletConfigAccess(), self._wait_add_ons())
 
     def _wait_add_ons(self) -> WaitAddOns:
         return WaitAddOns(version=self.to, timeout_seconds=600 + 15 * min(self.nodes, KUBE_PROXY_NODES_AWAITED))

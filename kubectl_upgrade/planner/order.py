@@ -125,6 +125,7 @@ class Order(BaseOrder):
             Stage(
                 stage="other-control-planes",
                 targets=others,
+                prepare_ahead=self.one_restart and not procedure.after_first,
                 steps=planned(*marked(InstallKubeadm(version=self.to), *procedure.others)),
                 after=pause,
             ),

@@ -208,7 +208,7 @@ class Step:
     NON_DISRUPTIVE: ClassVar[bool]
     """does not disrupt its node or change pinned state, so it needs no gate and may run on many nodes at once"""
     RUNS_BEFORE_TURN: ClassVar[bool]
-    """keeps a worker in service indefinitely, so at the start of a stage it may run before the worker's turn"""
+    """keeps a node in service indefinitely, so at the start of a stage it may run before the node's turn"""
     CHANGES: ClassVar[frozenset[str]]
     """the pinned state that it changes, such as `kubelet` or `manifests`; `held` changes only while it runs"""
     ACTION: ClassVar[str]

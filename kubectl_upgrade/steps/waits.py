@@ -19,7 +19,7 @@ from kubectl_upgrade.model.types import Range, Seconds
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.steps.api_objects import read_node
-from kubectl_upgrade.steps.base import SHOWN, Permission, Step, StepContext, machine, step
+from kubectl_upgrade.steps.base import SHOWN, Condition, Permission, Step, StepContext, machine, step
 from kubectl_upgrade.world import Clock, Json
 
 # The wait ends once kube-proxy is updated on this many nodes. A larger rollout continues during the next steps.
@@ -44,6 +44,14 @@ class WaitControlPlane(Step):
     timeout_seconds: Seconds = field(default=600, metadata=SHOWN)
 
     async def run(self, context: StepContext) -> None:
+        await self.wait(context, self.condition(context))
+
+    async def wait(self, context: StepContext, condition: Condition) -> None:
+        """Poll the condition, with this step's timeout."""
+        await context.until(f"control plane of {context.node.name} at {self.version}", self.timeout_seconds, condition)
+
+    def condition(self, context: StepContext) -> Condition:
+        """The check for a wait that starts now."""
         name = context.node.name
         patient_until = context.clock.monotonic() + _SILENCE_SECONDS
         told: set[str] = set()
@@ -59,7 +67,7 @@ class WaitControlPlane(Step):
                 )
             return self.missing(hosts[name], await read_static_pods(context.cluster, name), patient=patient)
 
-        await context.until(f"control plane of {name} at {self.version}", self.timeout_seconds, missing)
+        return missing
 
     def missing(self, host: Maybe[HostFacts], mirrors: tuple[StaticPod, ...], *, patient: bool = True) -> str | None:
         """Say what is missing, the API server first. `mirrors` are this node's static pods as the API shows them.
@@ -127,13 +135,12 @@ class WaitEtcd(Step):
     timeout_seconds: Seconds = field(default=300, metadata=SHOWN)
 
     async def run(self, context: StepContext) -> None:
-        machines = [machine(node) for node in context.control_planes]
+        await context.until(f"{self.members} healthy etcd members", self.timeout_seconds, lambda: self.missing(context))
 
-        async def missing() -> str | None:
-            hosts = await probe_hosts(context.nodes, machines, self.READS)
-            return etcd_problem(hosts, self.members) or apiserver_problem(hosts)
-
-        await context.until(f"{self.members} healthy etcd members", self.timeout_seconds, missing)
+    async def missing(self, context: StepContext) -> str | None:
+        """Check every control plane once, and say what is wrong."""
+        hosts = await probe_hosts(context.nodes, [machine(node) for node in context.control_planes], self.READS)
+        return etcd_problem(hosts, self.members) or apiserver_problem(hosts)
 
 
 @step(

@@ -91,6 +91,8 @@ class Scope:
     """more nodes follow. Nodes with the run's label are not checked yet, and control plane components need not have
     passed their startup probes, because wait-control-plane has queried them directly
     """
+    only_prepared: frozenset[str] = frozenset()
+    """nodes that are checked despite the run's label, because their turn has not come"""
 
     def covers(self, workload: Workload, node: str) -> bool:
         """Whether the run answers for what this workload runs on this node. An APIService has no node of its own."""
@@ -102,7 +104,7 @@ def regressions(baseline: Baseline, health: Health, scope: Scope) -> Iterator[Re
     nodes = {one.node: one.ready for workload, (one, *_) in health.instances.items() if workload.kind == NODE}
     down = {name for name, ready in nodes.items() if not ready}
     left_out = scope.in_progress | (down & scope.may_be_down)
-    judged = nodes.keys() - left_out - (health.in_process if scope.between_nodes else frozenset())
+    judged = nodes.keys() - left_out - (health.in_process - scope.only_prepared if scope.between_nodes else frozenset())
     # a Node that is not Ready is one regression, not one for each of its pods
     judged_and_up = judged - down
     for workload, served in baseline.served.items():

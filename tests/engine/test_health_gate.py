@@ -17,7 +17,14 @@ from kubectl_upgrade.simulation.store import API_SERVICES, CSI_NODES, DEPLOYMENT
 from tests.released.samples import RELEASES
 from tests.support.drains import add_workload, notes, options, small, upgraded_workers
 from tests.support.health_gate import crash, finish, place, pods_of, repair, stop
-from tests.support.operator import Operator, assert_upgraded, leftovers, when_stage_begins, when_step_ends
+from tests.support.operator import (
+    Operator,
+    assert_upgraded,
+    leftovers,
+    restarted_control_planes,
+    when_stage_begins,
+    when_step_ends,
+)
 from tests.support.output import lines_with
 
 METRICS = "v1beta1.metrics.k8s.io"
@@ -53,7 +60,7 @@ async def test_what_the_new_api_server_breaks_stops_the_next_control_plane(opera
     assert "ReplicaSet shop/kafka-operator has 0 of 1 replicas Ready" in error.message
     assert " on w2: CrashLoopBackOff" in error.message
     assert "--ignore-workload shop/kafka-operator" in error.fix
-    assert started(operator) == ["cp1"]
+    assert restarted_control_planes(operator.model) == {"cp1"}
     repair(operator.model, "kafka-operator")
     assert "All workloads are as healthy" in await finish(operator, plan)
 

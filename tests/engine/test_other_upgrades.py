@@ -22,7 +22,15 @@ from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.kubeadm import KubeadmApply
 from tests.support import golden
 from tests.support.drains import notes, options, small, upgraded_workers
-from tests.support.operator import Operator, changed_nodes, leftovers, when_noted, when_step_begins, when_step_ends
+from tests.support.operator import (
+    Operator,
+    changed_nodes,
+    leftovers,
+    restarted_control_planes,
+    when_noted,
+    when_step_begins,
+    when_step_ends,
+)
 
 KUBEONE = "kubeone.io/upgrade-in-process"
 ABOVE = Version.parse("v1.35.6")
@@ -36,12 +44,12 @@ def _cordoned(model: ModelCluster) -> list[str]:
     return [n.name for n in model.nodes.values() if model.node_object(n)["spec"].get("unschedulable")]
 
 
-async def test_a_control_plane_that_kubeone_upgrades_is_not_touched() -> None:
+async def test_a_control_plane_that_kubeone_upgrades_is_not_restarted() -> None:
     operator = Operator(sample(workers=1))
     when_step_ends(operator, "cp1", "unmark-node", lambda: _mark(operator.model, "cp2"))
     with golden.raises(StepError, "cp2", "KubeOne"):
         await operator.apply(await operator.plan())
-    assert changed_nodes(operator.model) == {"cp1"}
+    assert restarted_control_planes(operator.model) == {"cp1"}
 
 
 async def test_a_worker_that_kubeone_upgrades_is_not_touched() -> None:

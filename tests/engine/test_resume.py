@@ -26,6 +26,7 @@ from tests.support.operator import (
     assert_upgraded,
     changed_nodes,
     leftovers,
+    restarted_control_planes,
     when_stage_begins,
     when_step_begins,
 )
@@ -117,7 +118,8 @@ async def test_after_a_failure_nothing_new_starts(operator: Operator) -> None:
     operator.model.faults.add(Fault(kind="action-fails", node="cp2", action="kubeadm-node", moment=""))
     with pytest.raises(StepError):
         await operator.apply(await operator.plan())
-    assert changed_nodes(operator.model) == {"cp1", "cp2"}
+    assert restarted_control_planes(operator.model) == {"cp1", "cp2"}
+    assert "w1" not in changed_nodes(operator.model)
 
 
 async def test_ctrl_c_finishes_the_running_step(operator: Operator) -> None:

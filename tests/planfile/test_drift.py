@@ -16,6 +16,7 @@ from kubectl_upgrade.planfile.drift import Drifts, drift_of
 from kubectl_upgrade.planfile.expected import Progress
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_checked
+from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.planning import check_upgrade, plan_upgrade
@@ -354,7 +355,8 @@ def _assert_drift_of_cp2(planned: tuple[Plan, Facts], progress: Progress, edit: 
     # without cp1, which kubeadm has finished
     alone = replace(plan, control_planes=plan.control_planes[1:2])
     three = replace(edit(facts), nodes=tuple(one for one in edit(facts).nodes if one.name not in {"cp1", "cp3"}))
-    refused = drift_of(alone, three, progress).refused
+    before = {str(one) for one in stage_targets(alone) if one.stage.is_harmless}
+    refused = drift_of(alone, three, replace(progress, targets_done=progress.targets_done | before)).refused
     assert {drift.field.removeprefix("controlPlanes[cp2].") for drift in refused} - {"cluster.from"} == expected
 
 

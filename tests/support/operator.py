@@ -71,6 +71,11 @@ def changed_nodes(model: ModelCluster) -> set[str]:
     return {record.node for record in model.trace if record.action not in non_disruptive}
 
 
+def restarted_control_planes(model: ModelCluster) -> set[str]:
+    """Control planes on which the replacement of the components has started."""
+    return {record.node for record in model.trace if record.action == "replace-control-plane"}
+
+
 async def lock_of(model: ModelCluster) -> Holder | None:
     """The holder of the lock. Asks again while the API is away."""
     for _ in range(1000):

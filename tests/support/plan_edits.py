@@ -80,7 +80,7 @@ EDITS = {
         [("maxUnavailable: 25%", 'maxUnavailable: "6"')], ["max-unavailable"], ("6 of 8",), "canary-and-window"
     ),
     "maxFailures: 10000": RiskyEdit(
-        [("prepareAhead: true", "prepareAhead: true\n    maxFailures: 10000")],
+        [("(maxUnavailable: .*)", r"\1\n    maxFailures: 10000")],
         ["max-failures"],
         ("maxFailures: 0 -> 10000",),
     ),

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 
 from kubectl_upgrade.checks.other_upgrades import mark_of_others
 from kubectl_upgrade.engine.gates.drain_gate import is_cordoned_by_run, is_drained, require_drain_limit
 from kubectl_upgrade.engine.gates.health_gate import note_target_starts, require_health_before
 from kubectl_upgrade.engine.gates.node_records import NodeRecords
+from kubectl_upgrade.engine.gates.settling import has_just_settled
 from kubectl_upgrade.engine.gates.upgraded_workers import require_healthy_workers
 from kubectl_upgrade.engine.gates.windows import require_worker_window
-from kubectl_upgrade.engine.on_nodes.step_call import StepCall
+from kubectl_upgrade.engine.on_nodes.recorded_progress import has_started_action
 from kubectl_upgrade.engine.run_state.history import preparing_stages
 from kubectl_upgrade.engine.run_state.retry import GOOD_ANSWERS, until
 from kubectl_upgrade.engine.run_state.run import Run
@@ -27,15 +27,13 @@ from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.versions import KUBELET_MAY_LAG, Version, image_version
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
 from kubectl_upgrade.planfile.targets import StageTarget
-from kubectl_upgrade.steps.base import Managed, Step, Worker, machine
+from kubectl_upgrade.steps.base import Managed, Worker, machine
 from kubectl_upgrade.world import World
 
 _CAPACITY_SECONDS = 300
 _CAPACITY_POLL_SECONDS = 2.0
 # etcd members recover within seconds after a kubelet restart; longer means that something is wrong
 _SETTLE_SECONDS = 60
-# if a wait for etcd succeeded this recently, one more success is enough instead of three
-_JUST_NOW_SECONDS = 5.0
 
 
 async def require_supported_kubelets(run: Run, hop: Hop) -> None:
@@ -77,6 +75,20 @@ async def _apiserver_versions(run: Run) -> set[Version]:
     return {version for version in versions if version is not None}
 
 
+async def has_passed_gate(run: Run, stage_target: StageTarget) -> bool:
+    """Whether an earlier apply has started the target. A control plane that has only prepared does not count, because
+    its gate would then skip the checks of its own etcd member and of workloads.
+    """
+    _, stage, target = stage_target
+    begun = run.history.has_begun(stage_target)
+    if not (begun and stage.prepare_ahead and isinstance(target, ControlPlane)) or run.history.had_turn(stage_target):
+        return begun
+    node = await run.api(lambda: read_node(run.world.cluster, target.name))
+    if node is not None and is_cordoned_by_run(node, run.short_id):
+        return True
+    return await has_started_action(run, stage_target, stage.steps_in_turn)
+
+
 async def pass_gate(run: Run, stage_target: StageTarget, *, begun: bool) -> None:
     """Wait until the target may be changed, or raise an error with the reason. Preparation stages have no gate.
 
@@ -93,7 +105,7 @@ async def _wait_at_gate(run: Run, stage_target: StageTarget, *, begun: bool) -> 
         # a control plane that an earlier apply left half done has to be finished before its pods can recover
         if not (begun and await _is_in_process(run, target)):
             await require_health_before(run, target)
-        settled = run.world.clock.monotonic() - run.state(_EtcdWait).succeeded_at < _JUST_NOW_SECONDS
+        settled = has_just_settled(run)
         short_run_id = run.short_id
         await control_plane_may_stop(
             run.world, run.plan, target.name, short_run_id=short_run_id, begun=begun, settled=settled
@@ -102,19 +114,6 @@ async def _wait_at_gate(run: Run, stage_target: StageTarget, *, begun: bool) -> 
         await _worker_may_begin(run, hop, stage, target, begun=begun)
     elif isinstance(target, Managed) and not begun:
         await require_health_before(run, target)
-
-
-@dataclass(slots=True)
-class _EtcdWait:
-    """The last successful wait-etcd of this apply."""
-
-    succeeded_at: float = float("-inf")
-    """by the monotonic clock"""
-
-
-async def remember_settled_etcd(call: StepCall[Step]) -> None:
-    """Let the gate of the next control plane count the wait for etcd that has just succeeded."""
-    call.run.state(_EtcdWait).succeeded_at = call.run.world.clock.monotonic()
 
 
 async def _is_in_process(run: Run, target: ControlPlane) -> bool:
@@ -199,10 +198,14 @@ async def _worker_may_begin(run: Run, hop: Hop, stage: Stage, worker: Worker, *,
 
 
 async def may_prepare_ahead(run: Run, stage_target: StageTarget) -> bool:
-    """Whether a worker may prepare before its turn. If its gate is likely to reject it, it is left unchanged."""
+    """Whether a node may prepare before its turn. If its gate is likely to reject it, it is left unchanged."""
     hop, stage, worker = stage_target
-    if not stage.prepare_ahead or not isinstance(worker, Worker) or run.history.has_begun(stage_target):
+    if not stage.prepare_ahead or str(stage_target) in run.history.targets_done:
         return False
+    if await has_passed_gate(run, stage_target):
+        return False
+    if not isinstance(worker, Worker):
+        return True  # the gate of the first control plane has just checked all of them
     try:
         nodes = await run.node_list.fresh()
         require_worker_window(run, hop, stage, turns=2)

@@ -11,6 +11,7 @@ from kubectl_upgrade.engine.gates.node_records import NodeRecords, load_records
 from kubectl_upgrade.engine.gates.recovery import Key, Recovery, accepted
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.text import several
+from kubectl_upgrade.planfile.overlap import overlapped_step
 from kubectl_upgrade.steps.base import Target, Worker
 from kubectl_upgrade.workloads.health import DAEMON_SET, Baseline, Health, Workload, is_ignored
 from kubectl_upgrade.workloads.regressions import Regression, Scope, is_widespread, regressions
@@ -151,8 +152,12 @@ class _Comparison:
         run, records = self.run, self.run.state(NodeRecords)
         in_progress = health.cordoned | run.working_on | run.failed if self.between_nodes else frozenset()
         workers = (node.name for pool in run.plan.pools for node in pool.nodes if self.workers_may_be_down)
+        everything = _answers_for_everything(run)
+        # A node gets its record when its turn starts. Earlier releases wrote none, but their stages did not overlap.
+        early = everything and any(overlapped_step(hop, stage) for hop in run.plan.hops for stage in hop.stages)
         return Scope(
-            touched=None if _answers_for_everything(run) else records.touched,
+            touched=None if everything else records.touched,
+            only_prepared=health.in_process.difference(records.unfinished) if early else frozenset(),
             in_progress=in_progress,
             moving={one for name in in_progress & records.unfinished.keys() for one in records.unfinished[name].local},
             may_be_down=frozenset(workers),

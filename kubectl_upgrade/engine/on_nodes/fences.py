@@ -39,11 +39,18 @@ class _Fenced:
     """The nodes that this apply has fenced."""
 
     names: set[str] = field(default_factory=set)
+    unused: set[str] = field(default_factory=set)
+    """those on which none of our actions had run before"""
 
 
 def is_fenced(run: Run, target: NodeTarget) -> bool:
     """Whether this apply has verified the node's identity and fenced it."""
     return target.name in run.state(_Fenced).names
+
+
+def was_unused(run: Run, target: NodeTarget) -> bool:
+    """Whether the node had no recorded actions when this apply fenced it."""
+    return target.name in run.state(_Fenced).unused
 
 
 async def fence_node(run: Run, target: NodeTarget) -> bool:
@@ -58,6 +65,8 @@ async def fence_node(run: Run, target: NodeTarget) -> bool:
     await retry_ssh(clock, lambda: nodes.install(host_machine))
     unused = await retry_ssh(clock, lambda: nodes.raise_fence(host_machine, run.fence))
     run.state(_Fenced).names.add(target.name)
+    if unused:
+        run.state(_Fenced).unused.add(target.name)
     return unused
 
 

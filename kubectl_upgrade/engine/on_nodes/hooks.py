@@ -11,8 +11,10 @@ from kubectl_upgrade.engine.run_state.events import StepSays
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_node
 from kubectl_upgrade.model.errors import StepError, StoppedError, UpgradeError
-from kubectl_upgrade.model.names import CORDON_ANNOTATION
+from kubectl_upgrade.model.names import CORDON_ANNOTATION, RECORD_ANNOTATION
+from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.planfile.ids import StepId
+from kubectl_upgrade.planfile.overlap import overlapped_step
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.targets import StageTarget, stages_of
 from kubectl_upgrade.steps.base import NodeTarget, Step, Target, WholeCluster, Worker
@@ -115,6 +117,8 @@ async def run_before_undo(run: Run, target: NodeTarget, kind: type[Hook]) -> Non
         return
     try:
         node = await run.api(lambda: read_node(run.world.cluster, target.name))
+        if node is not None and _awaits_turn(run, target, node):
+            return
         if node is not None and not node.ready:
             run.note(f"{target.name} is not Ready: run your hook {hook.NAME} manually when it is back")
             return
@@ -139,6 +143,12 @@ def _stayed_in_service(run: Run, target: NodeTarget) -> bool:
     return bool(left) and all(
         stage_target.stage.prepare_ahead and not history.had_turn(stage_target) for stage_target in left
     )
+
+
+def _awaits_turn(run: Run, target: NodeTarget, node: NodeObject) -> bool:
+    """The same without a journal. Every release whose stages overlap annotates a Node before its first hook runs."""
+    overlaps = any(target in targets and overlapped_step(hop, stage) for hop, stage, targets in stages_of(run.plan))
+    return overlaps and not {RECORD_ANNOTATION, CORDON_ANNOTATION} & node.annotations.keys()
 
 
 def _planned_hook(run: Run, target: NodeTarget, kind: type[Hook]) -> Hook | None:

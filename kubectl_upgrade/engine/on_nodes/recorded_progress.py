@@ -12,6 +12,7 @@ from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.model.unknown import Maybe
+from kubectl_upgrade.planfile.overlap import overlapped_step
 from kubectl_upgrade.planfile.plan import Plan, PlannedStep
 from kubectl_upgrade.planfile.targets import StageTarget, stage_targets
 from kubectl_upgrade.steps.base import WholeCluster, Worker
@@ -38,9 +39,9 @@ def settled_targets(plan: Plan, run: str, facts: Facts) -> tuple[str, ...]:
     begun = [
         index
         for index, stage_target in enumerate(walked)
-        if _stems(plan, run, stage_target) & _units(facts.hosts, run, stage_target)
+        if _stems(plan, run, stage_target, stage_target.stage.steps) & _units(facts.hosts, run, stage_target)
     ]
-    last = _last_started(walked, run, facts, begun[-1] if begun else -1)
+    last = _last_started(walked, run, facts, _last_reached(plan, run, facts, walked, begun))
     if last < 0:
         return ()
     passed = (
@@ -64,9 +65,33 @@ def _finished_workers(plan: Plan, run: str, facts: Facts, begun: Sequence[StageT
                 yield str(stage_target)
 
 
+def _last_reached(plan: Plan, run: str, facts: Facts, walked: Sequence[StageTarget], begun: Sequence[int]) -> int:
+    """Index of the last target that units prove the run has reached; -1 if there is none.
+
+    A node that has only prepared may have done so during the previous stage.
+    """
+    if not begun:
+        return -1
+    hop, stage, _ = walked[begun[-1]]
+    if overlapped_step(hop, stage) is None:
+        return begun[-1]
+    first = next(index for index, one in enumerate(walked) if one.hop is hop and one.stage is stage)
+    cordoned = _cordoned(run, facts)
+
+    def had_turn(one: StageTarget) -> bool:
+        acted = _stems(plan, run, one, stage.steps_in_turn) & _units(facts.hosts, run, one)
+        return bool(acted) or one.target.name in cordoned
+
+    return next((index for index in reversed(begun) if index >= first and had_turn(walked[index])), first - 1)
+
+
+def _cordoned(run: str, facts: Facts) -> set[str]:
+    return {node.name for node in facts.nodes if node.annotations.get(CORDON_ANNOTATION) == run[:8]}
+
+
 def _last_started(walked: Sequence[StageTarget], run: str, facts: Facts, last: int) -> int:
     """Index of the last started target. It may come after `last`: a control plane is cordoned before it has a unit."""
-    cordoned = {node.name for node in facts.nodes if node.annotations.get(CORDON_ANNOTATION) == run[:8]}
+    cordoned = _cordoned(run, facts)
     drains = [
         index
         for index, (_, stage, target) in enumerate(walked)
@@ -75,12 +100,12 @@ def _last_started(walked: Sequence[StageTarget], run: str, facts: Facts, last: i
     return last if last in drains else next((index for index in drains if index > last), last)
 
 
-def _stems(plan: Plan, run: str, stage_target: StageTarget) -> set[str]:
-    """Names (without the attempt's number) of the units that run the target's actions in this stage."""
+def _stems(plan: Plan, run: str, stage_target: StageTarget, steps: Sequence[PlannedStep]) -> set[str]:
+    """Names (without the attempt's number) of the units that run these steps on the target."""
     target = stage_target.target
     if isinstance(target, WholeCluster):
         return set()
-    acting = (p for p in stage_target.stage.steps if p.step.action(target, plan.cluster_configuration) is not None)
+    acting = (p for p in steps if p.step.action(target, plan.cluster_configuration) is not None)
     return {unit_stem(run, stage_target.id_of(planned)) for planned in acting}
 
 

@@ -22,7 +22,7 @@ from kubectl_upgrade.model.names import NAMESPACE
 from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.planfile.drift import Drifts, drift_of
-from kubectl_upgrade.planfile.expected import Progress
+from kubectl_upgrade.planfile.expected import Progress, begun_in_turn
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.planner.check_context import context_of_plan
@@ -70,7 +70,7 @@ class Comparison:
     settled: tuple[str, ...]
     """finished targets (`hop/stage/target`), according to the nodes"""
     half_done: frozenset[str]
-    """`begun`, or empty between two hops"""
+    """`begun` without control planes that wait for their turn; empty between two hops"""
 
 
 async def examine(world: World, plan: Plan, history: History | None = None, *, run: str = "") -> Examined:
@@ -155,7 +155,6 @@ async def compare(world: World, plan: Plan, history: History | None = None, *, r
         signs, prepared = _started_and_prepared(plan, facts, run)
         begun |= signs
     whole = history is not None and begun == known and not _has_half_done_hop(plan, history)
-    half_done = frozenset[str]() if whole else begun
     settled = settled_targets(plan, run, facts)
     journal = history or JournalState()
     progress = Progress(
@@ -171,7 +170,7 @@ async def compare(world: World, plan: Plan, history: History | None = None, *, r
         begun=begun,
         prepared=prepared,
         settled=settled,
-        half_done=half_done,
+        half_done=frozenset() if whole else begun_in_turn(plan, progress),
     )
 
 

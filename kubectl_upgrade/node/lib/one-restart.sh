@@ -54,7 +54,8 @@ replace_staged_files() {
 }
 
 _restart_with_new_files() {
-    local restarting stopped_at old_etcd_minor old_version unidentified why
+    local restarting stopped_at old_etcd_minor old_version unidentified why pod_logs
+    pod_logs=$(find_pod_logs)
     restarting=$(_components_to_restart)
     old_version=$(node_version)
     # shellcheck disable=SC2086 # a list of words

@@ -100,11 +100,12 @@ def many_at_once_is_safe(resolved: ResolvedPlan) -> Iterator[Problem]:
             yield Problem((*where, "maxFailures"), message, "remove maxFailures")
 
 
-def only_workers_prepare_ahead(resolved: ResolvedPlan) -> Iterator[Problem]:
-    """Only the workers of a pool wait for their turn, so only they can prepare in the meantime."""
+def only_waiting_nodes_prepare_ahead(resolved: ResolvedPlan) -> Iterator[Problem]:
+    """Only control planes and the workers of a pool wait for their turn, so only they can prepare in the meantime."""
     for stage in resolved.stages:
-        if stage.stage.prepare_ahead and (stage.stage.parallel or not stage.stage.works_on_pool):
-            message = "prepareAhead is only allowed in a non-parallel stage that upgrades a pool"
+        takes_turns = stage.stage.works_on_pool or len(stage.control_planes) == len(stage.targets)
+        if stage.stage.prepare_ahead and (stage.stage.parallel or not takes_turns):
+            message = "prepareAhead is only allowed in a non-parallel stage that upgrades a pool or control planes"
             yield Problem((*stage.where, "prepareAhead"), message, "remove it")
 
 

@@ -319,10 +319,10 @@ many_at_once_is_safe:
         targets: [cp2, cp3]
         maxFailures: 1
 
-only_workers_prepare_ahead:
+only_waiting_nodes_prepare_ahead:
 - message: is only allowed in a non-parallel stage that upgrades a pool
   line: 'prepareAhead: true'
-  stage: other-control-planes
+  stage: add-ons
   old: |2
         steps:
   new: |2
