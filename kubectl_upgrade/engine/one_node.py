@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Sequence
 
 from kubectl_upgrade.engine.cleanup.clean_up import remove_marks_of_skipped
 from kubectl_upgrade.engine.cleanup.unfinished_nodes import reason_to_leave_out, skip_node
-from kubectl_upgrade.engine.gates.gate import has_passed_gate, may_prepare_ahead, pass_gate
+from kubectl_upgrade.engine.gates.gate import control_plane_may_stop, has_passed_gate, may_prepare_ahead, pass_gate
 from kubectl_upgrade.engine.gates.node_gate import require_node_recovered
 from kubectl_upgrade.engine.gates.record_node import record_node
 from kubectl_upgrade.engine.next_stage import EarlyStart, NextStage
@@ -30,6 +30,7 @@ from kubectl_upgrade.model.errors import (
     UpgradeError,
 )
 from kubectl_upgrade.model.facts import HostFacts
+from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.records import NOTHING_RAN
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.planfile.plan import PlannedStep
@@ -156,6 +157,11 @@ async def _do_while_others_prepare(past: PastActions, planned: PlannedStep) -> f
     parts: list[Callable[[], Awaitable[None]]] = [own_step, lambda: _prepare_next_stage(run)]
     await run_limited(lambda part: part(), parts)
     await _name_in_lock(run, past.stage_target)
+    if isinstance(target := past.stage_target.target, ControlPlane):
+        # the other control planes have installed packages since this node's gate checked them
+        await control_plane_may_stop(
+            run.world, run.plan, target.name, short_run_id=run.short_id, begun=True, settled=True
+        )
     return run.world.clock.monotonic() - began
 
 
