@@ -83,7 +83,7 @@ async def run_forecast(call: StepCall[ForecastDrains]) -> None:
     run = call.run
     drains = drains_of(run.plan, call.stage_target.hop, call.step, run.ignored_workloads)
     if reason := await _why_not_needed(call, drains):
-        call.recorded.append(f"skipping the drain forecast, which `prepare` shows: {reason}")
+        call.recorded.append(f"skipping the drain forecast, because {reason}")
         run.notify_once(call.recorded[-1])
         return
     async with action_runner(call) as (runner, action):
