@@ -5,11 +5,11 @@ endOfLife: {date: "2025-02-28", source: "https://github.com/kubernetes/website/b
 
 images:
 - first: 1.29.14
-  last: 1.29.14
+  last: 1.29.15
   etcd: 3.5.16-0
   coredns: v1.11.1
   pause: "3.9"
-  source: https://github.com/kubernetes/kubernetes/blob/v1.29.14/cmd/kubeadm/app/constants/constants.go
+  source: https://github.com/kubernetes/kubernetes/blob/v1.29.15/cmd/kubeadm/app/constants/constants.go
 
 containerd:
   # what containerd's maintainers test; neither kubeadm nor the kubelet requires it

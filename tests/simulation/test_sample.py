@@ -116,16 +116,17 @@ def test_an_unknown_minor_is_refused() -> None:
         sample(version="v1.99.0")
 
 
-async def test_a_plan_for_old_minors_can_be_rehearsed() -> None:
-    plan = await Operator(sample(1, 1, "v1.29.4")).plan("v1.33.4")
+@pytest.mark.parametrize(("start", "target"), [("v1.28.15", "v1.29.15"), ("v1.29.4", "v1.33.4")])
+async def test_a_plan_for_old_minors_can_be_rehearsed(start: str, target: str) -> None:
+    plan = await Operator(sample(1, 1, start)).plan(target)
     rehearsal = Operator(from_plan(plan))
     await rehearsal.apply(fitted(plan, rehearsal.model))
-    assert {str(node.kubelet.version) for node in rehearsal.model.nodes.values()} == {"v1.33.4"}
+    assert {str(node.kubelet.version) for node in rehearsal.model.nodes.values()} == {target}
 
 
 async def test_a_plan_for_a_minor_that_is_not_simulated_gets_a_clear_error() -> None:
     plan = await _plan(sample())
-    with golden.raises(UsageError, "v1.29", "v1.99"):
+    with golden.raises(UsageError, "v1.28", "v1.99"):
         from_plan(replace(plan, cluster=replace(plan.cluster, to=Version.parse("v1.99.0"))))
 
 
