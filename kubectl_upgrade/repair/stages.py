@@ -6,7 +6,8 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from functools import partial
 
-from kubectl_upgrade.engine.run_state.events import StageBegins, StepBegins, StepEnds, TargetBegins, TargetEnds
+from kubectl_upgrade.engine.on_nodes.step_journal import StepJournal, StepResult
+from kubectl_upgrade.engine.run_state.events import StageBegins, StepEnds, TargetBegins, TargetEnds
 from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.model.errors import PlanError, StepError, StoppedError, UpgradeError
 from kubectl_upgrade.model.names import PLAN_REPAIR
@@ -19,6 +20,8 @@ from kubectl_upgrade.repair.plan import HOP, MEMBERS, RepairStage, Restore
 from kubectl_upgrade.repair.run import RepairRun
 from kubectl_upgrade.repair.steps import STEPS, Call, action_of
 from kubectl_upgrade.steps.base import Action
+
+Act = Callable[[StepId, Action], Awaitable[str]]
 
 
 @dataclass(slots=True)
@@ -73,9 +76,7 @@ class Stages:
                     fix=f"the control plane stays stopped until you apply a new plan: {PLAN_REPAIR}",
                 )
 
-    async def _target(
-        self, stage: RepairStage, act: Callable[[StepId, Action], Awaitable[str]], name: str, *, begun: bool
-    ) -> None:
+    async def _target(self, stage: RepairStage, act: Act, name: str, *, begun: bool) -> None:
         """`begun`: an earlier apply has reached this stage or a later one, and has changed something there."""
         run, subject = self.run, str(TargetId(HOP, stage.stage, name))
         is_new = subject not in run.history.targets_done
@@ -85,46 +86,43 @@ class Stages:
         for step in stage.steps:
             step_id = StepId(HOP, stage.stage, name, step)
             # until something has changed, copies and trials are repeated, because they may be outdated
-            output = await run.earlier_output(step_id) if begun else None
-            if output is None:
-                call = Call(run.plan, name, self.source, self.highest_revision, run.fence.run[:8])
-                output = await self._step(step_id, partial(act, step_id, action_of(step, call)))
-            else:
+            earlier = await run.earlier_output(step_id) if begun else None
+            if earlier is not None and str(step_id) in run.history.steps_done:
+                self._read_revisions(step_id, earlier)
                 run.options.watch(StepEnds(step_id, "already", 0))
-                if str(step_id) not in run.history.steps_done:
-                    await run.history.record("step-begins", step_id)
-                    await self._record_done(step_id, output, 0, already=True)
-            for text in filter(str.isdecimal, Tag.REVISION.texts(output.splitlines())):
-                self.revisions.setdefault(step_id, int(text))
-                self.highest_revision = max(self.highest_revision, int(text))
+            else:
+                await self._step(step_id, partial(self._work, step_id, act, earlier))
         if is_new:
             await run.history.record("target-done", subject, between=0)
         run.options.watch(TargetEnds(HOP, stage.stage, name, "done"))
 
-    async def _step(self, step_id: StepId, act: Callable[[], Awaitable[str]]) -> str:
-        run, clock, step = self.run, self.run.world.clock, STEPS[step_id.step]
+    async def _step(self, step_id: StepId, work: Callable[[], Awaitable[StepResult]]) -> None:
+        run = self.run
         if run.options.stop.reason:
             raise StoppedError(f"{step_id}: {run.options.stop.reason}", fix="run apply again to continue")
-        run.options.watch(StepBegins(step_id, step.title))
-        await run.history.record("step-begins", step_id)
-        run.changed |= step.changes
-        began = clock.monotonic()
+        journal = StepJournal(run.world, run.history, run.options.watch)
         try:
-            output = await act()
+            await journal.run(step_id, STEPS[step_id.step].title, work, run.plan.nodes[step_id.target].machine)
         except UpgradeError as error:
-            seconds = clock.monotonic() - began
             if isinstance(error, StepError) and not run.changed and not run.has_changed():
                 error.fix = "the cluster was not changed; fix the cause, then run apply again"
-            run.options.watch(StepEnds(step_id, "failed", seconds))
             run.options.watch(TargetEnds(HOP, step_id.stage, step_id.target, "failed"))
-            await run.history.record("step-failed", step_id, seconds=round(seconds, 3), message=str(error))
             raise
-        run.options.watch(StepEnds(step_id, "done", clock.monotonic() - began))
-        await self._record_done(step_id, output, clock.monotonic() - began, already=False)
-        return output
 
-    async def _record_done(self, step_id: StepId, output: str, seconds: float, *, already: bool) -> None:
+    async def _work(self, step_id: StepId, act: Act, earlier: str | None) -> StepResult:
+        """`earlier`: the step's output, if the node has completed it but the journal does not say so."""
+        run, output = self.run, earlier
+        if output is None:
+            run.changed |= STEPS[step_id.step].changes
+            call = Call(run.plan, step_id.target, self.source, self.highest_revision, run.fence.run[:8])
+            output = await act(step_id, action_of(step_id.step, call))
+        self._read_revisions(step_id, output)
         lines = tagged(output.splitlines(), Tag.WARNING, Tag.TRIED, Tag.NOT_SAVED)
         for line in lines:
-            self.run.note(f"{step_id.target}: {line}")
-        await self.run.history.record("step-done", step_id, seconds=round(seconds, 3), already=already, told=lines)
+            run.note(f"{step_id.target}: {line}")
+        return StepResult(lines, already=earlier is not None)
+
+    def _read_revisions(self, step_id: StepId, output: str) -> None:
+        for text in filter(str.isdecimal, Tag.REVISION.texts(output.splitlines())):
+            self.revisions.setdefault(step_id, int(text))
+            self.highest_revision = max(self.highest_revision, int(text))

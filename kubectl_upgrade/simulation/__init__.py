@@ -5,6 +5,7 @@ Where a behaviour is modelled:
 - `kubeadm.py`: `kubeadm upgrade`, phase by phase
 - `one_restart.py`: a control plane and its kubelet are replaced in one restart, or put back
 - `actions.py`: every action that the tool runs on nodes, also those in `backups.py`, `packages.py` and `rollback.py`
+- `helper.py`: fences and the units of actions; `ssh.py`: how a client reaches them
 - `facts.py`, `control_plane_facts.py`: what a node answers when it is observed
 - `api.py`: the API server's answers; `store.py`, `objects.py`, `status.py`: the objects in it
 - `workloads.py`, `controllers.py`, `machines.py`: the controllers, which move pods and replace Machines

@@ -9,7 +9,8 @@ from random import Random
 
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault, Moment, Point, UnplannedError
-from kubectl_upgrade.simulation.node import Node, Unit
+from kubectl_upgrade.simulation.helper import Unit
+from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.simulation.restarts import cut, reboot
 
 REFUSED = 1

@@ -29,7 +29,8 @@ from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.facts import RECORDED, observe
 from kubectl_upgrade.simulation.faults import UnplannedError
-from kubectl_upgrade.simulation.node import ActionRecord, Node, Unit
+from kubectl_upgrade.simulation.helper import Unit
+from kubectl_upgrade.simulation.node import ActionRecord, Node
 from kubectl_upgrade.simulation.quorum import require_quorum
 from kubectl_upgrade.simulation.releases import release, unknown_flags
 from kubectl_upgrade.simulation.restarts import start_kubelet

@@ -10,7 +10,7 @@ from kubectl_upgrade.simulation import containerd, control_plane_facts, identity
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.control_plane_facts import NotObservedError
 from kubectl_upgrade.simulation.faults import UnplannedError
-from kubectl_upgrade.simulation.node import Node, Unit
+from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.simulation.releases import DEB_REVISION
 from kubectl_upgrade.simulation.store import CONFIG_MAPS, DEPLOYMENTS
 from kubectl_upgrade.world import FactOutput
@@ -152,15 +152,9 @@ def _certificates(cluster: ModelCluster, node: Node) -> list[str]:
 
 
 def _run(_: ModelCluster, node: Node) -> list[str]:
-    fence = [f"fence {node.fence.run} {node.fence.epoch} {node.fence.owner}"] if node.fence else []
     manifests = [f"manifest {component} {found}" for component, found in node.kept_manifests.items()]
     back = ["stepped-back kubelet"] if node.stepped_back else []
-    return [*fence, *manifests, *back, *(f"unit {_unit(unit)}" for _, unit in sorted(node.units.items()))]
-
-
-def _unit(unit: Unit) -> str:
-    code = "-" if unit.exit_code is None else unit.exit_code
-    return f"{unit.name} {unit.state} {code} {unit.started} {' '.join((unit.action, *unit.args))}"
+    return [*node.records(), *manifests, *back]
 
 
 def _last_output(_: ModelCluster, node: Node) -> list[str]:
@@ -171,7 +165,7 @@ def _last_output(_: ModelCluster, node: Node) -> list[str]:
 
 
 def _evidence(_: ModelCluster, node: Node) -> list[str]:
-    outputs = [f"## unit {_unit(unit)}\n{unit.output.decode()}" for unit in node.units.values()]
+    outputs = [f"## {unit.summary}\n{unit.output.decode()}" for unit in node.units.values()]
     return [*outputs, "## kubelet", *node.kubelet.log]
 
 

@@ -12,13 +12,14 @@ from kubectl_upgrade.model.names import KUBERNETES_PACKAGES
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation import identity
 from kubectl_upgrade.simulation.configuration import Configuration
+from kubectl_upgrade.simulation.helper import NodeWithHelper
 from kubectl_upgrade.simulation.releases import (
     CGROUP_V1_REFUSED_SINCE,
     NODE_LOCAL_SOCKET_SINCE,
     kubeadm_flags,
     unknown_flags,
 )
-from kubectl_upgrade.world import FactOutput, Fence, Json
+from kubectl_upgrade.world import FactOutput, Json
 
 # of a node that nobody has updated for some weeks: NAME OLD NEW
 OS_UPDATES = (
@@ -58,28 +59,6 @@ class StaticPod:
     @manifest.setter
     def manifest(self, manifest: Manifest) -> None:
         self.manifest_image, self.manifest_hash, self.emulated = manifest
-
-
-@dataclass(slots=True, kw_only=True, eq=False)
-class Unit:
-    """The systemd unit of an action."""
-
-    name: str
-    action: str
-    args: tuple[str, ...]
-    boot_id: str
-    started: int
-    """seconds since 1970"""
-    output: bytearray = field(default_factory=bytearray)
-    exit_code: int | None = None
-    ended: asyncio.Event = field(default_factory=asyncio.Event)
-    """set when it exited or was interrupted"""
-
-    @property
-    def state(self) -> Literal["running", "exited", "interrupted"]:
-        if self.exit_code is not None:
-            return "exited"
-        return "interrupted" if self.ended.is_set() else "running"
 
 
 @dataclass(slots=True, kw_only=True)
@@ -195,10 +174,9 @@ class Health:
 
 
 @dataclass(slots=True, kw_only=True, eq=False)
-class Node:
+class Node(NodeWithHelper):
     """One machine. Its Node object is in the API's store; status.py derives that object's status from here."""
 
-    name: str
     address: str
     control_plane: bool
     boot_id: str
@@ -254,8 +232,6 @@ class Node:
     heartbeat_lost: float | None = None
     """when its kubelet last reached an API server; None: it still does"""
     bundle: bool = False
-    fence: Fence | None = None
-    units: dict[str, Unit] = field(default_factory=dict)
     lacks: set[str] = field(default_factory=set)
     """versions and etcd tags that this node's mirrors do not offer yet"""
     updates: tuple[str, ...] = OS_UPDATES

@@ -18,6 +18,10 @@ def require(condition, message):
 class Actions:
     def __init__(self, cluster, node, unit, durable):
         self.cluster, self.node, self.unit, self.durable = cluster, node, unit, durable
+        self.message, self.reply = None, b""
+
+    def log(self, line):
+        self.unit.output += f"{line}\n".encode()
 
     async def _quorum(self, node=None):
         for _ in range(30):
@@ -37,14 +41,14 @@ class Actions:
         self.node.expired = self.node.stopped = False
 
     async def _message(self):
-        self.unit.message = asyncio.get_running_loop().create_future()
+        self.message = asyncio.get_running_loop().create_future()
         try:
-            return await asyncio.wait_for(self.unit.message, 120)
+            return await asyncio.wait_for(self.message, 120)
         except TimeoutError:
             raise ActionFailedError("the client has sent nothing") from None
 
     async def issue_kubelet_certificates(self):
-        self.unit.reply = b"".join(b"%s key-of-%s\n" % (name, name) for name in (await self._message()).split()[::2])
+        self.reply = b"".join(b"%s key-of-%s\n" % (name, name) for name in (await self._message()).split()[::2])
 
     async def renew_kubelet_certificate(self, name):
         require(await self._message() == f"key-of-{name}\n".encode(), "another node's certificate")
@@ -60,7 +64,7 @@ class Actions:
         data = (self.node.data or self.node.old_data[-1]) if source == "member" else self.node.backup
         if not data.damage:
             self.node.keep["snapshot"] = data
-            self.unit.output += f"etcd-revision {data.revision}\n"
+            self.log(f"etcd-revision {data.revision}")
 
     async def try_restore(self, _age):
         require(self.node.keep["snapshot"].objects and not self.cluster.undecryptable, "cannot decrypt")
@@ -72,7 +76,7 @@ class Actions:
         node.held = True
         await self.durable()
         revision = node.data.revision if node.data and node.data.damage != "header" else 0
-        self.unit.output += f"etcd-revision {revision}\netcd-revision {node.recorded_revision}\n"
+        self.log(f"etcd-revision {revision}\netcd-revision {node.recorded_revision}")
 
     async def _start_with(self, data):
         node = self.node

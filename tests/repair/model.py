@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import json
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from itertools import count
 
-from kubectl_upgrade.simulation.identity import certificate
+from kubectl_upgrade.simulation.helper import NodeWithHelper
 
 CA = f"sha256:{'c' * 64}"
 START = datetime(2026, 12, 1, tzinfo=UTC)
@@ -31,8 +30,7 @@ class Data:
 
 
 @dataclass
-class Node:
-    name: str
+class Node(NodeWithHelper):
     address: str
     control_plane: bool
     data: Data | None = None
@@ -50,9 +48,6 @@ class Node:
     ca: str = CA
     edits: dict[str, str] = field(default_factory=dict)
     """replacements in the output of its facts"""
-    fence: object = None
-    suspended: object = None
-    units: dict = field(default_factory=dict)
     keep: dict = field(default_factory=dict)
 
     @property
@@ -125,57 +120,3 @@ class Cluster:
         for node in self.nodes.values():
             if node.control_plane and node.up and node.kubelet == "active" and node.data is None:
                 self.violations.append(f"{node.name} started without data")
-
-    def fact(self, node, name, now):
-        """What the script prints."""
-        scripts = {
-            "identity": lambda: [f"kubelet {certificate(0, 1, f'system:node:{node.name}')}", f"authority {node.ca}"],
-            "certificates": lambda: self._certificates(node, now),
-            "repair-node": lambda: self._services(node),
-            "repair-etcd": lambda: self._etcd(node) if node.control_plane else [],
-            "repair-snapshot": lambda: [*self._data(node.backup, 86400), f"fingerprint {CA}"] if node.backup else [],
-            "backups": lambda: [f"backup {BACKUP} {NOW - 86400} 9 yes api:v1.36.1 -"] if node.backup else [],
-            "repair-peers": lambda: [f"listening {one.address}" for one in self.nodes.values() if one.runs_etcd],
-            "last-output": list,
-        }
-        text = "\n".join(scripts[name]())
-        for old, new in node.edits.items():
-            text = text.replace(old, new)
-        return text
-
-    def _certificates(self, node, now):
-        leaf = certificate(NOW - YEAR, NOW - 86400 if node.expired else NOW + YEAR)
-        yield from (f"now {now}", f"certificate kubelet - {leaf}")
-        if node.control_plane:
-            yield from (f"authority ca yes {certificate(0, NOW + 9 * YEAR)}", f"certificate admin.conf ca {leaf}")
-
-    def _services(self, node):
-        yield f"kubelet {node.kubelet}"
-        yield from ["held yes"] if node.held else []
-        if node.control_plane:
-            yield from ("service-account-key 5a", f"manifests sha256:{'d' * 64}", f"address {node.address}")
-            yield from ("image kube-apiserver:v1.36.3", "free work 9000000 /var/lib", "free data 8000000 /var/lib/etcd")
-            yield f"readyz {'ok' if self.has_quorum(node) else '[-]etcd failed'}"
-            for one in map(self.nodes.get, sorted(self.listed) if self.has_quorum(node) else ()):
-                yield f"node {one.name} {'control-plane' if one.control_plane else 'worker'} {one.address}"
-
-    def _data(self, data, age):
-        yield from (f"revision {data.revision}", "bytes 4194304", f"written {NOW - age}")
-        for member, name, learner in data.members:
-            yield f"member {member} {str(learner).lower()} https://{self.nodes[name].address}:2380 {name}"
-
-    def _etcd(self, node):
-        yield from (f"peer-url https://{node.address}:2380", f"client-url https://{node.address}:2379", "tag 3.6.5-0")
-        data = node.data or (node.old_data[-1] if node.held and node.old_data else None)
-        if data and data.damage != "header":
-            yield from self._data(data, 600)
-        if not node.runs_etcd:
-            yield "error panic: freepages: failed to get all reachable pages"
-            return
-        status = {"header": {"cluster_id": data.cluster, "member_id": int(data.member, 16), "revision": data.revision}}
-        if self.has_quorum(node):
-            status["leader"] = int(self.connected(node)[0].data.member, 16)
-            alarms = [{"memberID": int(member, 16), "alarm": alarm} for alarm, member in data.alarms]
-            yield f"alarms {json.dumps({'alarms': alarms})}"
-        yield from ("running yes", f"status {json.dumps([{'Status': status}])}")
-        yield from [] if data.objects else ["empty yes"]

@@ -132,8 +132,10 @@ async def test_an_expired_waiver_and_another_kubeconfig_are_refused():
 async def test_an_unfinished_upgrade_gets_its_fences_back():
     upgrade = Fence("1" * 32, 2, "2" * 16)
     site = Site(SCENARIOS["quorum"][0]().change("cp1 cp2 cp3", fence=upgrade))
+    node = site.cluster.nodes["cp1"]
+    hanging = node.start(upgrade, "upgrade-cp-11111111-0123456789ab-1", "replace-control-plane", (), 0)
     await site.apply(await site.plan())
-    assert site.cluster.nodes["cp1"].fence == upgrade
+    assert (node.fence, list(node.units.values()), hanging.state) == (upgrade, [hanging], "interrupted")
     assert [entry.check for entry in (await site.plan()).diagnosis] == ["unfinished-run"]
 
 

@@ -2,12 +2,10 @@
 
 import asyncio
 from contextlib import asynccontextmanager
-from dataclasses import dataclass
 from datetime import timedelta
 
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Stop
-from kubectl_upgrade.model.errors import ApiError, LockedError, NodeUnreachableError, StepError
-from kubectl_upgrade.model.names import REPAIR_RUN_SUFFIX
+from kubectl_upgrade.model.errors import ApiError, NodeUnreachableError
 from kubectl_upgrade.repair.apply import abort_repair, apply_repair
 from kubectl_upgrade.repair.diagnosis import Choices, diagnose
 from kubectl_upgrade.repair.discovery import Leads, discover
@@ -15,8 +13,9 @@ from kubectl_upgrade.repair.plan import GONE, GoneWaiver
 from kubectl_upgrade.repair.plan_file import load_any, write_repair
 from kubectl_upgrade.simulation.faults import ClientKilled
 from kubectl_upgrade.simulation.state import Folder, MemoryState
-from kubectl_upgrade.world import FactOutput, Machine, UnitStatus, World
+from kubectl_upgrade.world import FactOutput, Machine, World
 from tests.repair.actions import ActionFailedError, Actions
+from tests.repair.facts import fact
 from tests.repair.model import CA, START
 
 # cp2 holds it
@@ -24,22 +23,13 @@ VIRTUAL_IP = "192.0.2.250"
 WAIVERS = (GoneWaiver(check=GONE, reason="the machine has burnt out", until="2999-12-31"),)
 
 
-@dataclass
-class Unit:
-    action: str
-    state: str = "running"
-    code: int | None = None
-    output: str = ""
-    task: object = None
-    message: object = None
-    reply: bytes = b""
-
-
 class Site:
     def __init__(self, cluster):
         self.cluster = cluster
         self.folder = Folder(0)
         self.clients, self.events, self.started = [], [], []
+        self.actions = {}
+        """the last one on each node"""
         self.on_point = lambda _: None
         """is called wherever a fault can be injected"""
         machines = {Machine(node.name, node.address): node.control_plane for node in cluster.nodes.values()}
@@ -77,26 +67,30 @@ class Site:
     def cut_power(self, name):
         node = self.cluster.nodes[name]
         node.up = False
-        for unit in node.units.values():
-            if unit.state == "running":
-                unit.state = "interrupted"
-                unit.task.cancel()
+        if unit := node.running_unit:
+            unit.interrupt()
         asyncio.get_running_loop().call_later(30, lambda: self.cluster.change(name, up=True).settle())
 
-    async def run_unit(self, node, unit, args):
+    def fact(self, node, now, name, *arguments):
+        return fact(self.cluster, node, now, name, *arguments)
+
+    async def run_unit(self, node, unit):
         async def durable():
             self.cluster.settle()
             self.on_point(f"action {unit.action} {node.name}")
             await asyncio.sleep(0.5)
 
+        self.actions[node.name] = actions = Actions(self.cluster, node, unit, durable)
         try:
             await durable()
-            await getattr(Actions(self.cluster, node, unit, durable), unit.action.replace("-", "_"))(*args)
+            await getattr(actions, unit.action.replace("-", "_"))(*unit.args)
             await durable()
-            unit.code = 0
+            unit.exit_code = 0
         except ActionFailedError as error:
-            unit.code, unit.output = 1, f"{unit.output}Failed: {error}\n"
-        unit.state = "exited"
+            actions.log(f"Failed: {error}")
+            unit.exit_code = 1
+        finally:
+            unit.ended.set()
 
 
 class Client:
@@ -146,59 +140,38 @@ class Client:
 
     async def probe(self, machine, facts):
         node, now = await self._connect(machine), int(self.now().timestamp())
-        run = [f"fence {node.fence.run} {node.fence.epoch} {node.fence.owner}"] if node.fence else []
-        run += [f"unit {name} {unit.state} {unit.code} 0 {unit.action}" for name, unit in node.units.items()]
-        names = (fact.split()[0] for fact in facts)
-        return {n: FactOutput(0, "\n".join(run) if n == "run" else self.site.cluster.fact(node, n, now)) for n in names}
+        return {words[0]: FactOutput(0, self.site.fact(node, now, *words)) for words in map(str.split, facts)}
 
     async def raise_fence(self, machine, fence):
-        node = await self._connect(machine)
-        if node.fence and not node.fence.run.endswith(REPAIR_RUN_SUFFIX):
-            node.suspended = node.fence
-        else:
-            _require_replaceable(node, fence)
-        node.fence = fence
-        self._done(f"fence {node.name}")
+        (await self._connect(machine)).raise_fence(fence)
+        self._done(f"fence {machine.name}")
 
     async def start(self, machine, fence, unit, action, args):
         node = await self._connect(machine)
-        if node.fence != fence:
-            raise LockedError(f"{node.name} has another fence")
-        if unit not in node.units:
-            _require_idle(node)
-            node.units[unit] = started = Unit(action)
-            started.task = asyncio.create_task(self.site.run_unit(node, started, args))
+        if started := node.start(fence, unit, action, args, self.now().timestamp()):
+            started.task = asyncio.create_task(self.site.run_unit(node, started))
             self.site.started.append((action, node.name))
 
     async def wait(self, machine, unit, seconds, offset=0):
-        found = (await self._connect(machine)).units[unit]
-        await asyncio.wait([found.task], timeout=seconds)
-        if found.task.done() and not found.task.cancelled():
-            found.task.result()
+        node = await self._connect(machine)
+        task = node.units[unit].task
+        status = await node.wait(unit, seconds, offset)
+        if task and task.done() and not task.cancelled():
+            task.result()  # raises a bug in the simulated action
         await self._connect(machine)
-        return UnitStatus(found.state, found.code, found.output[offset:], len(found.output))
+        return status
 
-    async def ask(self, machine, _fence, message):
-        for unit in (await self._connect(machine)).units.values():
-            if unit.message and not unit.message.done():
-                unit.message.set_result(message)
-                await self._connect(machine)
-                return unit.reply
-        return None
+    async def ask(self, machine, fence, message):
+        (await self._connect(machine)).require_fence(fence)
+        action = self.site.actions.get(machine.name)
+        if not action or not action.message or action.message.done():
+            return None
+        action.message.set_result(message)
+        await self._connect(machine)
+        return action.reply
 
     async def release(self, machine, fence):
         node = await self._connect(machine)
-        _require_replaceable(node, fence)
-        _require_idle(node)
-        node.fence, node.suspended, node.units, node.keep = node.suspended, None, {}, {}
+        if node.release(fence):
+            node.keep = {}
         self._done(f"release {node.name}")
-
-
-def _require_replaceable(node, fence):
-    if node.fence not in {None, fence} and (node.fence.run != fence.run or node.fence.epoch >= fence.epoch):
-        raise LockedError(f"{node.name} has another fence")
-
-
-def _require_idle(node):
-    if any(unit.state == "running" for unit in node.units.values()):
-        raise StepError(f"an action is running on {node.name}")

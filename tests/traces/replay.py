@@ -15,7 +15,8 @@ from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.action import Action
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault
-from kubectl_upgrade.simulation.node import Node, Unit
+from kubectl_upgrade.simulation.helper import Unit
+from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.simulation.rollback import current_state
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.store import PODS
@@ -149,9 +150,7 @@ def _restore_hidden_state(node: Node, trace: Trace) -> None:
         # restore-objects runs first, so afterwards kubeadm-config has the backup's version
         earlier = _cluster_like(trace, trace.cluster_after)
         node.saved_states[trace.args[0]] = current_state(
-            Action(
-                earlier, earlier.nodes[node.name], Unit(name=UNIT, action="backup-etcd", args=(), boot_id="", started=0)
-            )
+            Action(earlier, earlier.nodes[node.name], Unit(name=UNIT, action="backup-etcd", args=(), started=0))
         )
     if trace.action == "install-updates":
         node.fetched_updates = node.updates

@@ -1,0 +1,67 @@
+"""What the fact scripts print on the nodes of the simulated cluster."""
+
+import json
+
+from kubectl_upgrade.simulation.identity import certificate
+from tests.repair.model import BACKUP, CA, NOW, YEAR
+
+
+def fact(cluster, node, now, name, *_arguments):
+    """What the script prints."""
+    scripts = {
+        "identity": lambda: [f"kubelet {certificate(0, 1, f'system:node:{node.name}')}", f"authority {node.ca}"],
+        "certificates": lambda: _certificates(node, now),
+        "repair-node": lambda: _services(cluster, node),
+        "repair-etcd": lambda: _etcd(cluster, node) if node.control_plane else [],
+        "repair-snapshot": lambda: [*_data(cluster, node.backup, 86400), f"fingerprint {CA}"] if node.backup else [],
+        "backups": lambda: [f"backup {BACKUP} {NOW - 86400} 9 yes api:v1.36.1 -"] if node.backup else [],
+        "repair-peers": lambda: [f"listening {one.address}" for one in cluster.nodes.values() if one.runs_etcd],
+        "run": node.records,
+        "last-output": list,
+        "evidence": lambda: [unit.output.decode() for unit in node.units.values()],
+    }
+    text = "\n".join(scripts[name]())
+    for old, new in node.edits.items():
+        text = text.replace(old, new)
+    return text
+
+
+def _certificates(node, now):
+    leaf = certificate(NOW - YEAR, NOW - 86400 if node.expired else NOW + YEAR)
+    yield from (f"now {now}", f"certificate kubelet - {leaf}")
+    if node.control_plane:
+        yield from (f"authority ca yes {certificate(0, NOW + 9 * YEAR)}", f"certificate admin.conf ca {leaf}")
+
+
+def _services(cluster, node):
+    yield f"kubelet {node.kubelet}"
+    yield from ["held yes"] if node.held else []
+    if node.control_plane:
+        yield from ("service-account-key 5a", f"manifests sha256:{'d' * 64}", f"address {node.address}")
+        yield from ("image kube-apiserver:v1.36.3", "free work 9000000 /var/lib", "free data 8000000 /var/lib/etcd")
+        yield f"readyz {'ok' if cluster.has_quorum(node) else '[-]etcd failed'}"
+        for one in map(cluster.nodes.get, sorted(cluster.listed) if cluster.has_quorum(node) else ()):
+            yield f"node {one.name} {'control-plane' if one.control_plane else 'worker'} {one.address}"
+
+
+def _data(cluster, data, age):
+    yield from (f"revision {data.revision}", "bytes 4194304", f"written {NOW - age}")
+    for member, name, learner in data.members:
+        yield f"member {member} {str(learner).lower()} https://{cluster.nodes[name].address}:2380 {name}"
+
+
+def _etcd(cluster, node):
+    yield from (f"peer-url https://{node.address}:2380", f"client-url https://{node.address}:2379", "tag 3.6.5-0")
+    data = node.data or (node.old_data[-1] if node.held and node.old_data else None)
+    if data and data.damage != "header":
+        yield from _data(cluster, data, 600)
+    if not node.runs_etcd:
+        yield "error panic: freepages: failed to get all reachable pages"
+        return
+    status = {"header": {"cluster_id": data.cluster, "member_id": int(data.member, 16), "revision": data.revision}}
+    if cluster.has_quorum(node):
+        status["leader"] = int(cluster.connected(node)[0].data.member, 16)
+        alarms = [{"memberID": int(member, 16), "alarm": alarm} for alarm, member in data.alarms]
+        yield f"alarms {json.dumps({'alarms': alarms})}"
+    yield from ("running yes", f"status {json.dumps([{'Status': status}])}")
+    yield from [] if data.objects else ["empty yes"]
