@@ -11,6 +11,7 @@ from kubectl_upgrade.cli.app import app
 from kubectl_upgrade.planfile.invariants import check
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.schema import validate
+from kubectl_upgrade.repair.schema import validate_any
 from tests.released.samples import RELEASES
 from tests.support import golden
 
@@ -32,6 +33,17 @@ def test_a_released_plan_can_be_applied(file):
     assert done.exit_code == 0, done.output
     errors = [line for line in done.output.splitlines() if line.startswith("error: ")]
     assert all("the plan pauses after" in line for line in errors), done.output
+
+
+def test_released_repair_plans_are_valid_and_keep_their_digests():
+    expected = {
+        release / "repair-plans" / name: released
+        for release in RELEASES
+        for digests in release.glob("repair-digests.json")
+        for name, released in json.loads(digests.read_text()).items()
+    }
+    assert expected
+    assert {file: digest(validate_any(file.read_bytes(), str(file))) for file in expected} == expected
 
 
 def test_a_waiver_of_a_removed_check_stays_valid(monkeypatch):
