@@ -41,6 +41,8 @@ ETCD_VERSION = "go.etcd.io/etcd/api/v3/version.Version"
 ETCD_BEFORE = {"v1.34": "3.5.32", "v1.37": "3.6.11"}
 # etcd's minor → the module from which downloaded releases get it
 ETCD_MODULES = {"3.5": MINORS / "v1.34/etcd-before", "3.6": MINORS / "v1.37/etcd-before"}
+# The etcd of v1.32.3 is built from its own source: before 3.5.20, etcd does not store the promotion of a learner.
+EXACT_ETCD = {"3.5.16": Path(__file__).parent / "etcd-3.5.16"}
 
 
 @dataclass(frozen=True)
@@ -160,6 +162,8 @@ def _etcd_before(cache: Cache, minor: str) -> Path | None:
 
 def _etcd(cache: Cache, module: Path, version: str) -> Path:
     """A directory with etcd, which reports this version, and etcdctl and etcdutl."""
+    if version in EXACT_ETCD:
+        return tools(cache, f"etcd-v{version}", EXACT_ETCD[version], STRIPPED)
     line = f"v{_line(version)}"
     parts = (
         tools(cache, f"etcd-server-{version}", module, f"{STRIPPED} -X {ETCD_VERSION}={version}"),
