@@ -1,5 +1,7 @@
 # Small helpers for both facts and actions.
 
+include time-limits
+
 kubernetes_components='kube-apiserver kube-controller-manager kube-scheduler'
 # shellcheck disable=SC2034 # not every script uses it
 all_components="etcd $kubernetes_components"
@@ -18,21 +20,6 @@ one_line() {
 # last_line TEXT
 last_line() {
     printf '%s\n' "$1" | tail -n 1 | cut -c 1-300
-}
-
-seconds_since_boot() {
-    cut -d . -f 1 /proc/uptime
-}
-
-# retry_for SECONDS PAUSE COMMAND…: repeat the command until it succeeds. Returns 1 after SECONDS.
-retry_for() {
-    local deadline pause="$2"
-    deadline=$(($(seconds_since_boot) + $1))
-    shift 2
-    until "$@"; do
-        [ "$(seconds_since_boot)" -lt "$deadline" ] || return 1
-        sleep "$pause"
-    done
 }
 
 # local_host BIND_ADDRESS: print the host part of a URL that reaches a server on this node.
