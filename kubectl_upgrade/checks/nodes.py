@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from kubectl_upgrade.causes import first_cause
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering, systems
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubelet
+from kubectl_upgrade.model.health import Health
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.system import Host, System
@@ -14,15 +16,23 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import KUBELET_MAY_LAG, Version, lag_problem
 
 
-@Check(levels=(Level.BLOCKER,), reads=("nodes",), mandatory=True, blocks_only_before_start=False)
+@Check(levels=(Level.BLOCKER,), reads=("nodes",), on_nodes=("health",), mandatory=True, blocks_only_before_start=False)
 def nodes_ready(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     """Every node is Ready.
 
     An upgrade takes nodes out of service. If another node is already down, the remaining nodes may not have enough
-    capacity for the evicted pods, or etcd may lose its quorum.
+    capacity for the evicted pods, or etcd may lose its quorum. If ssh reaches the node, the finding names the first
+    component that is broken there, with its last error.
     """
     for node in facts.linux:
-        if not node.ready:
+        if node.ready:
+            continue
+        host = facts.hosts.get(node.name)
+        health = host.health if isinstance(host, HostFacts) else None
+        if isinstance(health, Health) and (cause := first_cause(node.name, health)):
+            without = "" if node.control_plane else f". To plan without the node, add --exclude {node.name}"
+            yield Finding(Level.BLOCKER, f"is not Ready: {cause.message}", node.name, cause.fix + without)
+        else:
             without = "" if node.control_plane else f", or plan without it: --exclude {node.name}"
             yield Finding(
                 Level.BLOCKER,

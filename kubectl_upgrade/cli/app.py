@@ -13,6 +13,7 @@ from typer.core import TyperCommand, TyperGroup
 
 from kubectl_upgrade import __version__
 from kubectl_upgrade.cli.topics import write_flags
+from kubectl_upgrade.model.names import PLAN_REPAIR
 
 PROG = "kubectl upgrade-cp"
 _PROGRAM_FLAGS = {"--version", "--help", "-h"}
@@ -21,7 +22,7 @@ _PROGRAM_FLAGS = {"--version", "--help", "-h"}
 _GROUPS = {
     "Plan and review": {
         "check": "Check whether one or many clusters can be upgraded.",
-        "plan": "Write an upgrade plan for the cluster.",
+        "plan": "Write a plan to upgrade or repair the cluster.",
         "show": "Show a plan's summary, risks and steps.",
         "validate": "Validate a plan file and print its digest.",
         "diff": "Compare two plans, or a plan with its cluster.",
@@ -66,6 +67,8 @@ class _Commands(TyperGroup):
         return super().parse_args(ctx, command_first(args))
 
     def resolve_command(self, ctx: Any, args: list[str]) -> tuple[Any, Any, list[str]]:
+        if args[0] == "repair":
+            raise UsageError(f"A repair is planned and applied like an upgrade. Start with: {PLAN_REPAIR}", ctx)
         name, outline, rest = super().resolve_command(ctx, args)
         return name, outline and command(str(name)), rest
 
@@ -85,6 +88,10 @@ app = typer.Typer(
       kubectl upgrade-cp plan -o p.yaml    write a plan; changes nothing
       kubectl upgrade-cp show p.yaml       review it
       kubectl upgrade-cp apply p.yaml      run it, or continue after a stop
+
+    \b
+    If the cluster is broken, find out why and plan its repair:
+      kubectl upgrade-cp plan --repair -o p.yaml
     """,
     epilog="Exit codes: 0 success, 1 a bug, 2 wrong usage, 3 invalid or stale plan, 4 a check blocks, "
     "5 a step failed or is still running, 6 no access, 7 locked by another run, 8 stopped on request, 130 interrupted, "

@@ -213,7 +213,12 @@ async def _hosts(
         probe_nodes(world, control_planes[1:], _without(wanted, OF_ONE)),
         probe_nodes(world, chosen, _without(wanted, OF_CONTROL_PLANES)),
     )
-    return one | others | on_workers
+    hosts = one | others | on_workers
+    not_ready = [node for node in objects if not node.ready and isinstance(hosts.get(node.name), HostFacts)]
+    for name, answer in (await probe_nodes(world, not_ready, ("health",))).items():
+        health = answer if isinstance(answer, Unknown) else answer.health
+        hosts[name] = replace(cast("HostFacts", hosts[name]), health=health)
+    return hosts
 
 
 def _without(facts: Sequence[str], names: frozenset[str]) -> tuple[str, ...]:
@@ -224,7 +229,8 @@ def _chosen(workers: Sequence[NodeObject], how: ProbeWorkers) -> Sequence[NodeOb
     if how == "none":
         return ()
     if how == "sample" or (how == "auto" and len(workers) > MANY_WORKERS):
-        return sample(workers)
+        sampled = sample(workers)
+        return [*sampled, *sample([node for node in workers if not node.ready and node not in sampled])]
     return workers
 
 

@@ -49,12 +49,6 @@ def broken_machine(node: NodeState) -> Iterator[PreflightEntry]:
         fix = "free up space without deleting etcd's files"
         fix += ", then run systemctl restart kubelet" if not node.etcd or node.etcd.can_start else ""
         yield finding("blocker", "free-space", name, f"the disk is full at {some_of(full)}", fix)
-    if services.runtime_down:
-        fix = "start the container runtime, for example with systemctl start containerd"
-        yield finding("blocker", "container-runtime", name, f"nothing listens on {services.runtime_down}", fix)
-    elif services.kubelet == "activating" and not node.expired():
-        fix = "see journalctl -u kubelet -n 50, and docs/recovery.md"
-        yield finding("blocker", "kubelet-stopped", name, "the kubelet crash-loops with a valid certificate", fix)
     if services.missing:
         fix = "restore it from a backup as docs/recovery.md describes"
         yield finding("blocker", "static-pods", name, f"a manifest is missing: {some_of(services.missing)}", fix)
@@ -112,27 +106,6 @@ def cannot_replace_data(survey: Survey, etcd: EtcdRepair, size: int) -> Iterator
             if free < needs.get(purpose, 0):
                 message = f"the repair needs {needs[purpose] // _MIB} MiB in {directory}, but {free // _MIB} are free"
                 yield finding("blocker", "free-space", node.name, message, "free up space there")
-
-
-def unexplained(node: NodeState) -> Iterator[PreflightEntry]:
-    """What is down although certificates and a stacked etcd are fine."""
-    name, services = node.name, node.services
-    if services.kubelet != "active":
-        yield stopped_kubelet(node)
-    elif not node.serves:
-        cause = services.stopped.get("kube-apiserver") or services.readyz
-        fix = "read its log in /var/log/pods, and correct its manifest" + ("" if node.etcd else " or the external etcd")
-        yield finding("blocker", "static-pods", name, f"kube-apiserver is not ready: {cause}", fix)
-    else:
-        for component, error in services.stopped.items():
-            fix = "after an outage, the kubelet starts it within five minutes; otherwise read its log in /var/log/pods"
-            yield finding("warn", "static-pods", name, f"{component} is not running: {error}", fix)
-    for component in services.outdated:
-        message = f"{component} was started before its kubeconfig changed, so it may still use an expired certificate"
-        yield finding("warn", "static-pods", name, message, f"restart it: pkill -x {component[:15]}")
-    if services.endpoint_down:
-        message = f"its API server is ready, but the cluster's endpoint is not: {services.endpoint_down}"
-        yield finding("blocker", "load-balancer", name, message, "repair the load balancer, virtual IP or DNS record")
 
 
 def stopped_kubelet(node: NodeState) -> PreflightEntry:

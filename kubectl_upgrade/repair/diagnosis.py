@@ -10,7 +10,7 @@ from kubectl_upgrade.model.names import REPAIR_RUN_SUFFIX
 from kubectl_upgrade.model.text import some_of, visible
 from kubectl_upgrade.planfile.plan import PreflightEntry
 from kubectl_upgrade.planfile.read import MADE_BY
-from kubectl_upgrade.repair import blockers
+from kubectl_upgrade.repair import blockers, node_causes
 from kubectl_upgrade.repair.discovery import Leads, Survey
 from kubectl_upgrade.repair.etcd_diagnosis import EtcdDiagnosis
 from kubectl_upgrade.repair.findings import finding, timestamp
@@ -36,21 +36,25 @@ class Choices:
     excluded: frozenset[str] = frozenset()
     waivers: tuple[GoneWaiver, ...] = ()
     trial: bool = True
+    renews_workers: bool = False
+    """the plan that is being applied does, so there is a repair even if no worker was inspected"""
 
 
 def diagnose(survey: Survey, leads: Leads, choices: Choices) -> RepairPlan:
     """The plan that loses least. It has no stages if the cluster is healthy, or if a finding blocks it."""
     nodes = survey.control_planes
     findings = [*blockers.wrong_cluster(survey, leads), *(one for n in nodes for one in blockers.broken_machine(n))]
+    findings += (one for node in nodes for one in node_causes.before_etcd(node))
     plan = _empty_plan(survey, leads, choices)
     if findings:  # any other symptom may be their consequence
         findings += (one for node in nodes for one in blockers.must_not_start(node))
+        findings += node_causes.of_workers(survey, findings)
         return replace(plan, diagnosis=tuple(findings))
     renewal = _renewal(nodes, findings)
     etcd = _etcd(survey, choices, findings, renews=renewal is not None)
     workers = tuple(_workers(survey, leads, findings))
-    if not renewal and not etcd and not _is_blocked(findings):
-        findings += (one for node in nodes for one in blockers.unexplained(node))
+    repairs = bool(renewal or etcd or workers or choices.renews_workers)
+    findings += node_causes.remaining(survey, findings, repairs=repairs)
     findings += _unfinished_runs(nodes)
     plan = replace(plan, diagnosis=tuple(findings))
     if _is_blocked(findings):
@@ -67,6 +71,8 @@ def _empty_plan(survey: Survey, leads: Leads, choices: Choices) -> RepairPlan:
     nodes = survey.control_planes
     versions = [node.services.version for node in nodes if node.services.version]
     if not versions:
+        for entry in (one for node in nodes for one in node_causes.before_etcd(node)):
+            raise PreflightError(f"{entry.node}: {entry.message}", fix=entry.fix)
         raise PreflightError(
             f"/etc/kubernetes/manifests/kube-apiserver.yaml is missing on {some_of([node.name for node in nodes])}, "
             "or its image has no version",

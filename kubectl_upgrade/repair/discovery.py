@@ -66,6 +66,10 @@ class Survey:
     def workers(self) -> list[NodeState]:
         return [self.nodes[name] for name in sorted(self.nodes, key=natural) if not self.nodes[name].is_control_plane]
 
+    def not_ready(self) -> tuple[str, ...]:
+        """The Nodes that are not Ready, if any API server works."""
+        return next((node.services.not_ready for node in self.control_planes if node.serves), ())
+
     def listed(self, role: str) -> list[Machine]:
         """The Nodes with this role, if any API server works."""
         lists = (node.services.nodes for node in self.control_planes if node.serves and node.services.nodes)

@@ -39,6 +39,7 @@ async def require_same_diagnosis(world: World, plan: RepairPlan, leads: Leads) -
     source = plan.restore.source if plan.restore and plan.restore.source != MEMBERS else ""
     trial = plan.restore is None or plan.restore.trial
     choices = Choices(restore=source, excluded=frozenset(plan.gone), waivers=plan.waivers, trial=trial)
+    choices = replace(choices, renews_workers=bool(plan.workers))
     # a node that is rebooting is no reason to refuse the plan
     await run_limited(partial(await_record, world), plan.control_planes)
     now = diagnose(await discover(world, leads, source, workers=False), leads, choices)

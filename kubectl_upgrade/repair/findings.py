@@ -19,6 +19,8 @@ Check: TypeAlias = Literal[
     "kubelet-stopped",
     "static-pods",
     "load-balancer",
+    "node-not-ready",
+    "pod-network",
     "certificate-authority",
     "expired-certificates",
     "control-plane-gone",

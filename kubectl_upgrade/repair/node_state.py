@@ -9,13 +9,16 @@ from dataclasses import dataclass
 from typing import get_args
 from urllib.parse import urlsplit
 
+from kubectl_upgrade.causes import Cause, first_cause
 from kubectl_upgrade.facts.hosts.certificates import certificates
+from kubectl_upgrade.facts.hosts.health import health
 from kubectl_upgrade.facts.hosts.lines import Lines, parser, read
 from kubectl_upgrade.facts.hosts.machine import identity
 from kubectl_upgrade.facts.hosts.runs import backups, run
 from kubectl_upgrade.model.certificates import Certificates
 from kubectl_upgrade.model.errors import AccessError
 from kubectl_upgrade.model.etcd import etcd_version
+from kubectl_upgrade.model.health import Health
 from kubectl_upgrade.model.records import Backup
 from kubectl_upgrade.model.types import NodeName
 from kubectl_upgrade.model.unknown import Maybe, Unknown
@@ -97,7 +100,7 @@ class Damaged(Unknown):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Services:
-    """A node's kubelet, runtime, disks and Kubernetes components."""
+    """A node's kubelet, disks and Kubernetes components."""
 
     kubelet: str
     """its state in systemd"""
@@ -110,14 +113,12 @@ class Services:
     version: Version | None
     free: Mapping[str, tuple[int, str]]
     """`work`, `kubelet`, `backups` or `data` → free bytes, and the directory"""
-    runtime_down: str
     missing: tuple[str, ...]
-    stopped: Mapping[str, str]
-    """component → its last error"""
     outdated: tuple[str, ...]
     """the components that were started before their kubeconfig last changed"""
     readyz: str
-    endpoint_down: str
+    not_ready: tuple[str, ...]
+    """the Nodes that this API server lists as not Ready"""
     nodes: Mapping[Machine, str]
     """each Node with its role, if this API server lists them"""
 
@@ -132,6 +133,7 @@ class NodeState:
     """how many seconds its clock is ahead of this machine's, at least"""
     certificates: Certificates
     services: Services
+    health: Maybe[Health]
     etcd: Etcd | None
     run: str
     """the run that has fenced it"""
@@ -154,6 +156,11 @@ class NodeState:
     def serves(self) -> bool:
         return self.services.readyz == "ok" and not (self.etcd and self.etcd.empty)
 
+    @property
+    def cause(self) -> Cause | None:
+        """The first broken link on this node."""
+        return None if isinstance(self.health, Unknown) else first_cause(self.name, self.health)
+
     def expired(self) -> dict[str, int]:
         """Name → expiry time of each certificate that has expired, or is about to."""
         now = self.certificates.now
@@ -172,7 +179,7 @@ def is_node_name(text: str) -> bool:
 
 async def observe(world: World, machine: Machine, ca_hashes: frozenset[str], snapshot: str = "") -> Maybe[NodeState]:
     """Inspect a machine. The result has the node's own name, and is Unknown unless it trusts one of these CAs."""
-    facts = ["certificates", "identity", "run", "repair-etcd", "repair-node", "backups"]
+    facts = ["certificates", "identity", "run", "repair-etcd", "repair-node", "health", "backups"]
     facts += [f"repair-snapshot {source_argument(snapshot)}"] if snapshot else []
     before = int(world.clock.now().timestamp())
     try:
@@ -184,6 +191,9 @@ async def observe(world: World, machine: Machine, ca_hashes: frozenset[str], sna
     who, found = identity(outputs["identity"]), certificates(outputs["certificates"])
     services, member = read(outputs["repair-node"], _services), etcd(outputs["repair-etcd"])
     failure = Unknown if member is None else Damaged
+    links = health(outputs["health"])
+    if isinstance(links, Health) and any((one.link, one.state) == ("etcd", "unparsable") for one in links.failures):
+        member = None  # the manifest blocks every repair, and its finding says more than the failure of repair-etcd
     if isinstance(who, Unknown):
         return failure(f"{machine.address} cannot be identified: {who.reason}")
     name, trusted = who.user.removeprefix("system:node:"), [one for one in who.authorities if one in ca_hashes]
@@ -199,6 +209,7 @@ async def observe(world: World, machine: Machine, ca_hashes: frozenset[str], sna
         clock_offset=found.now - min(max(found.now, before), after),
         certificates=found,
         services=services,
+        health=links,
         etcd=member,
         run="" if isinstance(record, Unknown) else record.run,
         backups=() if isinstance(saved, Unknown) else tuple(one for one in saved if one.complete),
@@ -221,12 +232,10 @@ def _services(lines: Lines) -> Services:
         address=_first(lines, "address"),
         version=image_version(_first(lines, "image")),
         free={purpose: (int(kib) * 1024, directory) for purpose, kib, directory in free},
-        runtime_down=_first(lines, "runtime-down"),
         missing=lines.all("missing"),
-        stopped=dict(line.partition(" ")[::2] for line in lines.all("stopped")),
         outdated=lines.all("outdated"),
         readyz=_first(lines, "readyz"),
-        endpoint_down=_first(lines, "endpoint-down"),
+        not_ready=tuple(filter(is_node_name, lines.all("not-ready"))),
         nodes={Machine(name, address): role for name, role, address in nodes},
     )
 

@@ -118,6 +118,20 @@ def _kubelet(_: ModelCluster, node: Node) -> list[str]:
     ]
 
 
+def _health(cluster: ModelCluster, node: Node) -> list[str]:
+    """Of all links, only the kubelet's failures are modeled."""
+    now, kubelet = int(cluster.epoch.timestamp() + cluster.now), node.kubelet
+    if kubelet.active:
+        return [f"now {now}"]
+    flags = ((flag.lstrip("-").partition("=")[0], file) for file, flags in kubelet.files().items() for flag in flags)
+    return [
+        f"down kubelet {'crashed' if kubelet.log else 'stopped'}",
+        *(f"log kubelet {now} {line}" for line in kubelet.log),
+        *(f"kubelet-flag {name} {file}" for name, file in flags),
+        f"now {now}",
+    ]
+
+
 # certificates that kubeadm signs and renews → their CA (cmd/kubeadm/app/phases/certs/certlist.go, kubeconfigs)
 _SIGNED = {
     "apiserver": "ca",
@@ -252,6 +266,7 @@ FACTS: dict[str, Callable[..., list[str]]] = {
     "etcd-services": control_plane_facts.etcd_services,
     "last-output": _last_output,
     "evidence": _evidence,
+    "health": _health,
     "system": _system,
     "offers": packages.offers_fact,
     "changed-files": lambda _, node: [f"compared {node.family}"],
@@ -283,6 +298,7 @@ _NOT_RECORDED = frozenset(
         "etcd-services",
         "last-output",
         "evidence",
+        "health",
         "system",
         "offers",
         "changed-files",

@@ -169,6 +169,7 @@ def test_a_refused_connection_is_reported_before_the_checks_are_loaded(tmp_path:
         (("explain", "cgroup"), 2, "did you mean cgroup-v1?"),
         (("explain", "a", "b"), 2, "unexpected extra argument"),
         (("frobnicate",), 2, "No such command"),
+        (("repair", "--host", "192.0.2.11"), 2, "plan --repair"),
         (("aply", "p.yaml"), 2, "Did you mean 'apply'?"),
         (("status", "--contxt", "x"), 2, "--context"),
         (("--kubeconfig", "/nowhere", "status"), 6, "there is no such file"),

@@ -16,6 +16,7 @@ def fact(cluster, node, now, name, *_arguments):
         "repair-snapshot": lambda: [*_data(cluster, node.backup, 86400), f"fingerprint {CA}"] if node.backup else [],
         "backups": lambda: [f"backup {BACKUP} {NOW - 86400} 9 yes api:v1.36.1 -"] if node.backup else [],
         "repair-peers": lambda: [f"listening {one.address}" for one in cluster.nodes.values() if one.runs_etcd],
+        "health": lambda: _health(cluster, node, now),
         "run": node.records,
         "last-output": list,
         "evidence": lambda: [unit.output.decode() for unit in node.units.values()],
@@ -33,6 +34,20 @@ def _certificates(node, now):
         yield from (f"authority ca yes {certificate(0, NOW + 9 * YEAR)}", f"certificate admin.conf ca {leaf}")
 
 
+def _health(cluster, node, now):
+    yield from node.health
+    if node.kubelet != "active":
+        yield f"down kubelet {'stopped' if node.kubelet == 'inactive' else 'crashed'}"
+    if node.control_plane and not node.runs_etcd:
+        yield "down etcd exited"
+        yield from [] if node.data else ["no-etcd-data yes"]
+        if node.data and node.data.damage:
+            yield f"log etcd {now - 12} panic: freepages: failed to get all reachable pages"
+    elif node.control_plane and not cluster.has_quorum(node):
+        yield 'down etcd unhealthy {"health":"false","reason":"RAFT NO LEADER"}'
+    yield f"now {now}"
+
+
 def _services(cluster, node):
     yield f"kubelet {node.kubelet}"
     yield from ["held yes"] if node.held else []
@@ -42,6 +57,7 @@ def _services(cluster, node):
         yield f"readyz {'ok' if cluster.has_quorum(node) else '[-]etcd failed'}"
         for one in map(cluster.nodes.get, sorted(cluster.listed) if cluster.has_quorum(node) else ()):
             yield f"node {one.name} {'control-plane' if one.control_plane else 'worker'} {one.address}"
+            yield from [] if one.up and one.kubelet == "active" else [f"not-ready {one.name}"]
 
 
 def _data(cluster, data, age):

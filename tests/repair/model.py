@@ -48,6 +48,8 @@ class Node(NodeWithHelper):
     ca: str = CA
     edits: dict[str, str] = field(default_factory=dict)
     """replacements in the output of its facts"""
+    health: tuple[str, ...] = ()
+    """further lines of that fact"""
     keep: dict = field(default_factory=dict)
 
     @property

@@ -21,13 +21,17 @@ def edited(old, new, **fields):
     return Cluster().change("cp2", edits={old: new}, **fields)
 
 
+def down(link, *lines):
+    return Cluster().change("cp2", health=(f"down {link}", *lines))
+
+
 BLOCKED = {
     "wrong clock": (edited("now 17", "now 18"), {}, "node-clock"),
     "full disk": (edited("data 8000000", "data 0", damage="pages"), {}, "free-space"),
     "no space for new data": (edited("data 8000000", "data 200000", damage="pages"), {}, "free-space"),
-    "stopped runtime": (edited("readyz", "runtime-down unix:///run/crio.sock\nreadyz"), {}, "container-runtime"),
-    "dead load balancer": (edited("readyz", "endpoint-down https://lb: refused\nreadyz"), {}, "load-balancer"),
-    "broken API server": (edited("readyz ok", "stopped kube-apiserver unknown flag"), {}, "static-pods"),
+    "stopped runtime": (down("runtime stopped", "runtime crio"), {}, "container-runtime"),
+    "dead load balancer": (down("endpoint unhealthy https://lb: refused"), {}, "load-balancer"),
+    "broken API server": (down("kube-apiserver exited"), {}, "static-pods"),
     "separate log": (edited("peer-url", "unsupported --wal-dir\npeer-url", damage="pages"), {}, "static-pods"),
     "expired CA": (edited(certificate(0, NOW + 9 * YEAR), certificate(0, NOW - 1)), {}, "certificate-authority"),
     "external CA": (edited("ca yes", "ca no", expired=True), {}, "certificate-authority"),
@@ -104,7 +108,8 @@ async def test_the_nodes_of_another_cluster_are_not_used():
 )
 async def test_a_worker_cannot_pose_as_another_node(claim):
     plan = await Site(Cluster().change("w1", expired=True, edits=claim)).plan()
-    assert ([*plan.nodes], [entry.check for entry in plan.diagnosis]) == (ALL.split(), ["unreachable-node"])
+    assert [*plan.nodes] == ALL.split()
+    assert [entry.check for entry in plan.diagnosis] == ["unreachable-node", "node-not-ready"]
 
 
 async def test_a_host_without_data_does_not_end_the_search():

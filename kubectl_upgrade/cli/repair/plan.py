@@ -74,8 +74,8 @@ def plan_repair(connection: Connection, flags: RepairFlags, choices: Choices, fi
         print_next_commands(file, "plan --repair", blocked=False)
     else:
         notify(
-            "nothing to repair. If kubectl still fails, check your network, or copy a new kubeconfig from "
-            f"/etc/kubernetes/admin.conf on {plan.control_planes[0].name}"
+            "nothing to repair: all nodes and control plane components are Ready. If kubectl still fails, check your "
+            f"network, or copy a new kubeconfig from /etc/kubernetes/admin.conf on {plan.control_planes[0].name}"
         )
 
 

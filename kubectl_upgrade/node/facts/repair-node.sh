@@ -1,7 +1,7 @@
-# Why a control plane may be down, apart from its certificates and etcd. If its API server is ready, also the cluster's Nodes.
-# Prints only the first lines on a worker.
+# What a repair needs to know about a control plane, apart from its certificates and etcd. If its API server is ready, also the
+# cluster's Nodes. Prints only the first lines on a worker.
 
-include repair-member local-apiserver container-runtime
+include repair-member local-apiserver
 
 # print_free PURPOSE DIRECTORY
 print_free() {
@@ -29,15 +29,10 @@ print_free work /var/lib/upgrade-cp
 print_free backups /var/backups/upgrade-cp
 print_free kubelet /var/lib/kubelet
 ! read_etcd_manifest || print_free data "$data_dir"
-socket=$(runtime_endpoint)
-# curl exits with 7 if it cannot connect.
-curl -q --silent --max-time 1 --output /dev/null --unix-socket "${socket#unix://}" http://localhost/ </dev/null
-[ "$?" != 7 ] || echo "runtime-down $socket"
 pod_logs=$(find_pod_logs)
 for component in $kubernetes_components; do
     [ -e "$manifests/$component.yaml" ] || echo "missing $manifests/$component.yaml"
     running=$(pids_of "$component" | head -n 1)
-    [ -n "$running" ] || echo "stopped $component $(last_error "$component")"
     [ -z "$running" ] || ! is_older_than "$running" "/etc/kubernetes/${component#kube-}.conf" || echo "outdated $component"
 done
 # Only a stacked etcd has these certificates.
@@ -48,11 +43,10 @@ server=$(local_apiserver 2>/dev/null) || exit 0
 call_api admin.conf --max-time 3 "$server/readyz" || [ "$code" != 401 ] || call_api kubelet.conf --max-time 3 "$server/readyz"
 echo "readyz $(printf '%s\n' "$answer" | grep -v '^\[+\]' | one_line 300)"
 [ "$code" = 200 ] || exit 0
-endpoint=$(kubeconfig_value /etc/kubernetes/admin.conf server)
-call_api admin.conf --max-time 3 "$endpoint/readyz" || [ "$code" = 401 ] || echo "endpoint-down $endpoint: $(printf '%s' "$answer" | one_line 300)"
 call_api admin.conf --header 'Accept: application/json;as=Table;v=v1;g=meta.k8s.io' "$server/api/v1/nodes?includeObject=None" || exit 0
 # The cells are name, status, roles, age, version and InternalIP. A fact's output is limited, so Ready workers come last.
 printf '%s' "$answer" | grep -o '"cells":\[[^]]*' | awk -F '"' '{
     role = $8 ~ /(^|,)control-plane(,|$)/ ? "control-plane" : "worker"
     print (role == "worker") + (role == "worker" && $6 ~ /^Ready/), "node", $4, role, $14
+    if ($6 !~ /^Ready/) print 1, "not-ready", $4
 }' | sort | cut -d ' ' -f 2- | awk '(size += length($0) + 1) < 240000'

@@ -1,5 +1,6 @@
 # A small client for the Container Runtime Interface. Nodes need not have crictl, and ctr bypasses the CRI plugin and its
-# settings, so curl makes the gRPC calls. The field numbers are those of k8s.io/cri-api. The caller sets `cri_socket` and `scratch`.
+# settings, so curl makes the gRPC calls. The field numbers are those of k8s.io/cri-api. The caller sets `cri_socket` and `scratch`,
+# and may set the time limit `cri_seconds`.
 
 include common
 
@@ -28,7 +29,7 @@ call_cri() {
     size=$((${#message} / 5))
     : >"$scratch/headers"
     cri_error=$(printf '%b' "$(_escaped 0 0 0 $((size >> 8)) $((size & 255)))$message" |
-        curl -q --silent --show-error --noproxy '*' --max-time 60 --http2-prior-knowledge --unix-socket "$cri_socket" \
+        curl -q --silent --show-error --noproxy '*' --max-time "${cri_seconds:-60}" --http2-prior-knowledge --unix-socket "$cri_socket" \
             --header 'Content-Type: application/grpc' --header 'TE: trailers' --data-binary @- \
             --dump-header "$scratch/headers" --output "$scratch/response" "http://localhost/runtime.v1.$1" 2>&1)
     ! grep -q '^grpc-status: *0' "$scratch/headers" || return 0

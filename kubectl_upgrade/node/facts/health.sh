@@ -1,0 +1,201 @@
+# What does not work on this node, and the evidence for it. model/health.py lists the links and states.
+#   down LINK STATE [DETAIL]
+#   log LINK TIME TEXT           from the link's own log
+#   kubelet-log LINK TIME TEXT   what the kubelet has logged about it
+# The other lines describe the machine, and are printed only if something is down. A fact has 30 s, so links are tested in parallel.
+
+include timed-logs container-runtime cri local-apiserver kubelet-api repair-member
+
+# unit_down LINK UNIT: report the unit and return 0, unless it is active.
+unit_down() {
+    case $(unit_property "$2" ActiveState)/$(unit_property "$2" SubState)/$(unit_property "$2" Result) in
+        active/*) return 1 ;;
+        inactive/* | deactivating/*)
+            if [ "$(unit_property "$2" LoadState)" = masked ]; then echo "down $1 masked"; else echo "down $1 stopped"; fi
+            return
+            ;;
+        */oom-kill) echo "down $1 out-of-memory" ;;
+        activating/start*) echo "down $1 unhealthy its unit is still starting" ;;
+        *) echo "down $1 crashed" ;;
+    esac
+    unit_log "$2" | print_log log "$1"
+}
+
+# print_log KEY LINK
+print_log() {
+    possible_errors | sed "s/^/$1 $2 /"
+}
+
+test_runtime() {
+    local cri_error
+    # curl exits with 7 if it cannot connect.
+    curl -q --silent --max-time 1 --output /dev/null --unix-socket "$cri_socket" http://localhost/ </dev/null
+    if [ "$?" = 7 ]; then
+        [ -n "$runtime" ] && unit_down runtime "$runtime" || echo "down runtime unhealthy nothing listens on $cri_socket"
+    elif ! cri_is_ready; then
+        # Any other error is curl's own: it may lack HTTP/2.
+        grep -q '^grpc-status' "$scratch/headers" || [ "${cri_error#curl: (28)}" != "$cri_error" ] || return
+        echo "down runtime unhealthy $cri_error"
+        [ -z "$runtime" ] || unit_log "$runtime" | grep -a 'failed to load plugin.*cri' | print_log log runtime
+        ! containerd_settings | grep -Eq "^disabled_plugins.*[\"'.]cri[\"']" || echo "cri-disabled yes"
+    fi
+}
+
+# A kubelet that crash-loops is active for a moment after each start.
+kubelet_has_settled() {
+    [ "$(unit_property kubelet ActiveState)" != active ] || [ "$(unit_started kubelet)" -lt $((now - 30)) ] || kubelet_is_initialized
+}
+
+test_kubelet() {
+    local answer
+    retry_for 6 0.5 kubelet_has_settled
+    answer=$(kubelet_healthz)
+    ! unit_down kubelet kubelet || return
+    case $answer in ok | off) return ;; esac
+    echo "down kubelet unhealthy $answer"
+    print_log log kubelet <"$scratch/journal"
+}
+
+# responds COMPONENT: sets `answer` if it does not.
+responds() {
+    local server
+    case $1 in
+        etcd)
+            find_member
+            answer=$(etcd_curl "$etcd_url/health")
+            case $answer in *'"health":"true"'*) ;; *) return 1 ;; esac
+            ;;
+        kube-apiserver)
+            server=$(local_apiserver 2>&1) || { answer=$server && return 1; }
+            call_api admin.conf --max-time 4 "$server/readyz" || call_api kubelet.conf --max-time 4 "$server/readyz"
+            ;;
+        *) component_is_healthy "$1" ;;
+    esac
+}
+
+# component_is_healthy COMPONENT: the cluster may require credentials for /healthz. The flags are read from the process, where the
+# kubelet has expanded $(VARIABLES).
+component_is_healthy() {
+    local pid port
+    pid=$(pids_of "$1" | head -n 1)
+    port=$(process_flag "$pid" secure-port | grep . || secure_port "$1")
+    [ "$port" != 0 ] || return 0
+    answer=$(curl -q --silent --show-error --insecure --noproxy '*' --max-time 4 \
+        "https://$(local_host "$(process_flag "$pid" bind-address)"):$port/healthz" 2>&1 </dev/null) || return
+    case $answer in *'[-]'*) return 1 ;; esac
+}
+
+# was_oom_killed LOG: ask the runtime. The kubelet's link to a log has the container's ID in its name.
+was_oom_killed() {
+    local id
+    id=$(find /var/log/containers -lname "$1" 2>/dev/null | sed -n 's/.*-\([0-9a-f]*\)\.log$/\1/p' | head -n 1)
+    [ -n "$id" ] && call_cri RuntimeService/ContainerStatus "$(text_field 1 "$id")" && grep -aq OOMKilled "$scratch/response"
+}
+
+# test_component COMPONENT
+test_component() {
+    local journal="$scratch/journal" scratch="$scratch/$1" answer='' line log
+    line=$(manifest_value "$1" 'unreadable line')
+    if [ -z "$line" ]; then
+        [ -z "$(pids_of "$1")" ] || ! responds "$1" || return
+        # It listens on its port, although its process cannot be identified.
+        [ -z "$(unidentified_component "$1")" ] || return
+    fi
+    mkdir "$scratch"
+    log=$(container_logs "$1" | tail -n 1)
+    if [ -n "$line" ]; then
+        echo "down $1 unparsable near line $line"
+    elif [ -n "$(pids_of "$1")" ]; then
+        echo "down $1 unhealthy $(printf '%s\n' "$answer" | grep -v '^\[+\]' | one_line 300)"
+    elif was_oom_killed "$log"; then
+        echo "down $1 out-of-memory"
+    else
+        echo "down $1 exited"
+    fi
+    echo "edited $1 $(stat -L -c %Y "$manifests/$1.yaml")"
+    container_log "$log" | print_log log "$1"
+    grep -aE "\"Error syncing pod.*pod=\"kube-system/$1-|$manifests/$1\.yaml|MountVolume.* pod \"$1-" "$journal" |
+        grep -av CrashLoopBackOff | tail -n 1 | print_log kubelet-log "$1"
+}
+
+# The kubelet of a control plane may bypass the endpoint, but admin.conf never does.
+test_endpoint() {
+    local kubeconfig=kubelet.conf server
+    [ -z "$components" ] || [ ! -e /etc/kubernetes/admin.conf ] || kubeconfig=admin.conf
+    ! lacks_client_certificate "/etc/kubernetes/$kubeconfig" || return
+    server=$(kubeconfig_value "/etc/kubernetes/$kubeconfig" server)
+    call_api "$kubeconfig" --max-time 4 "$server/version"
+    case $code in 200 | 401 | 403) ;; *) echo "down endpoint unhealthy $server: $(printf '%s' "$answer" | one_line 300)" ;; esac
+}
+
+test_node() {
+    local node why conditions
+    ! lacks_client_certificate /etc/kubernetes/kubelet.conf || return
+    if find_node_name && kubelet_api "/api/v1/nodes/$node"; then
+        conditions=$(printf '%s\n' "$answer" | grep -oE '[{]"type":"[A-Za-z]+","status":"[A-Za-z]+"(,"[A-Za-z]+":"([^"\\]|\\.)*")*}')
+        printf '%s\n' "$conditions" | sed -En '
+            s/.*"Ready","status":"False".*"message":"(container runtime network not ready.*)"}/down cni unhealthy \1/p
+            s/.*"NetworkUnavailable","status":"True".*"(message|reason)":"(.*)"}/down cni unhealthy \2/p
+            s/.*"Ready","status":"(False|Unknown)".*"(message|reason)":"(.*)"}/down node unhealthy \3/p' | grep . || return
+    else
+        case $answer in
+            *'"reason":"NotFound"'*) echo "down node unregistered" ;;
+            *) echo "down node unreadable $why" ;;
+        esac
+    fi
+    grep -aE ' (kubelet_node_status|controller)\.go:|Skipping pod synchronization' "$scratch/journal" | print_log log node
+}
+
+# A Node stays Ready although none of its pods can start. The kubelet tries each pod again within 15 s.
+test_sandboxes() {
+    local failures
+    failures=$(awk -v since=$((now - 20)) '$1 + 0 >= since && /"Failed to create sandbox for pod"/' "$scratch/journal")
+    [ -n "$failures" ] || return
+    echo "down cni no-sandbox"
+    printf '%s\n' "$failures" | print_log kubelet-log cni
+}
+
+# containerd 2 tells the kubelet its cgroup driver, so only 1.x can differ from it.
+print_cgroup_drivers() {
+    local driver=cgroupfs
+    [ "$runtime" = containerd ] && containerd --version </dev/null 2>/dev/null | grep -Eq ' v?1\.[0-9]+\.' || return
+    ! containerd_settings | grep -Eq '^ *SystemdCgroup *= *true' || driver=systemd
+    echo "cgroup-drivers $(kubelet_setting cgroupDriver cgroup-driver | grep . || echo cgroupfs) $driver"
+}
+
+describe_machine() {
+    echo "runtime $runtime"
+    echo "node-name $(kubelet_flag hostname-override || uname -n)"
+    printf '%s\n' "$kubelet_flags" | awk -F '\t' '{ print "kubelet-flag", $1, $3 }'
+    ip -o address show 2>/dev/null | awk '{ sub(/\/.*/, "", $4); print "address", $4, $2 }'
+    manifest_flag etcd listen-peer-urls | tr ',' '\n' | sed 's,.*//,,; s/:[0-9]*$//; s/[][]//g; s/^/needs-address etcd /'
+    manifest_flag kube-apiserver advertise-address | sed 's/^/needs-address kube-apiserver /'
+    awk '$1 == "MemAvailable:" { print "available-kib", $2 }' /proc/meminfo
+    print_cgroup_drivers
+    ! read_etcd_manifest || ls "$member_dir/snap/db" "$member_dir"/wal/*.wal >/dev/null 2>&1 || echo "no-etcd-data yes"
+}
+
+make_scratch health
+now=$(date +%s)
+load_kubelet_flags
+components=$(local_components)
+pod_logs=$(find_pod_logs)
+cri_socket=$(runtime_endpoint | sed 's,^unix://,,')
+cri_seconds=8
+case $cri_socket in
+    *containerd*) runtime=containerd ;;
+    *crio*) runtime=crio ;;
+    *cri-dockerd*) runtime=cri-docker ;;
+    *) runtime='' ;;
+esac
+unit_log kubelet >"$scratch/journal"
+
+test_runtime >"$scratch/runtime.out" &
+test_kubelet >"$scratch/kubelet.out" &
+for component in $components; do test_component "$component" >"$scratch/$component.out" & done
+test_endpoint >"$scratch/endpoint.out" &
+test_node >"$scratch/node.out" &
+test_sandboxes >"$scratch/sandboxes.out"
+wait
+! grep -ah . "$scratch"/*.out || describe_machine
+echo "now $(date +%s)"

@@ -1,0 +1,40 @@
+# The logs of systemd units and static pods, as lines of the form `TIME TEXT`. TIME is in seconds since 1970, or in RFC 3339.
+
+include component-processes
+
+# unit_property UNIT NAME
+unit_property() {
+    TZ=UTC systemctl show "$1" --property="$2" --value </dev/null 2>/dev/null
+}
+
+# unit_started UNIT: print when its main process was last started, or 0.
+unit_started() {
+    date -d "$(unit_property "$1" ExecMainStartTimestamp | grep '[0-9]' || echo @0)" +%s 2>/dev/null || echo 0
+}
+
+# unit_log UNIT: since its last start, because the errors of an earlier process may have been fixed. systemd's routine messages are
+# left out.
+unit_log() {
+    timeout 5 journalctl --unit="$1" --boot --lines=2000 --output=short-unix --no-pager </dev/null 2>/dev/null |
+        grep -aEv ' systemd\[1]: (St(art|op)|Failed to start|[^ ]+ (Scheduled|Consumed|Deactivated|Failed with|Main process|Start request|Unit process|Found left|This usually|usually))' |
+        awk -v since="$(unit_started "$1")" '/^[0-9]/ && $1 + 0 >= since + 0 { sub(/ [^ ]+ [^ ]+/, ""); print }'
+}
+
+# container_logs COMPONENT: print the paths of its containers' logs, the newest last.
+container_logs() {
+    local directory
+    pod_log_directories "$1" | while IFS= read -r directory; do
+        find "$directory/$1" -name '*.log' -printf '%T@ %p\n' 2>/dev/null
+    done | sort -n | cut -d ' ' -f 2-
+}
+
+# container_log FILE: Go prints every goroutine after some errors, so the error can be far from the end.
+container_log() {
+    tail -n 5000 "$1" 2>/dev/null | cut -d ' ' -f 1,4-
+}
+
+# Keep the last lines on stdin that can be errors: no informational messages, stack traces, or indented text such as a list of flags.
+possible_errors() {
+    grep -aEv '^[^ ]+ ?($|[[:space:]]{2}|I[0-9]{4} |Trace\[|[{]"level":"(info|debug)"|time="[^"]*" level=(info|debug)|Flag --.* deprecated|goroutine |created by |[^ ]+\(.*\)$)' |
+        tail -n 30 | cut -c 1-1200
+}

@@ -1,0 +1,110 @@
+"""Turns the cause of each node's failure into a finding, and decides whether that blocks a repair."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from kubectl_upgrade.causes import Cause, first_cause
+from kubectl_upgrade.checks import Result
+from kubectl_upgrade.model.health import Health, Link
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.planfile.plan import PreflightEntry
+from kubectl_upgrade.repair.discovery import Survey
+from kubectl_upgrade.repair.findings import Check, finding
+from kubectl_upgrade.repair.node_state import NodeState
+
+_CHECKS: dict[Link, Check] = {
+    "runtime": "container-runtime",
+    "kubelet": "kubelet-stopped",
+    "etcd": "etcd-member",
+    "kube-apiserver": "static-pods",
+    "kube-controller-manager": "static-pods",
+    "kube-scheduler": "static-pods",
+    "endpoint": "load-balancer",
+    "node": "node-not-ready",
+    "cni": "pod-network",
+}
+# the links that work without a control plane
+_LOCAL = frozenset({"runtime", "kubelet"})
+
+
+def _finding(result: Result, node: NodeState, cause: Cause) -> PreflightEntry:
+    check = "static-pods" if cause.state == "unparsable" else _CHECKS[cause.link]
+    return finding(result, check, node.name, cause.message, cause.fix)
+
+
+def before_etcd(node: NodeState) -> Iterator[PreflightEntry]:
+    """What keeps a control plane from running, whatever its certificates and data."""
+    if not isinstance(node.health, Health):
+        return
+    obstacles = tuple(
+        one
+        for one in node.health.failures
+        if one.link == "runtime"
+        or (one.link == "kubelet" and one.state in {"crashed", "out-of-memory", "masked"} and not _will_start(node))
+        or (one.link in {"etcd", "kube-apiserver"} and one.state == "unparsable")
+    )
+    if cause := first_cause(node.name, replace(node.health, failures=obstacles)):
+        yield _finding("blocker", node, cause)
+
+
+def _will_start(node: NodeState) -> bool:
+    """Is the kubelet down for a reason that a repair removes?"""
+    return bool(node.expired()) or node.services.held
+
+
+def why_etcd_is_down(node: NodeState) -> PreflightEntry:
+    """The blocker for a member that does not work although its data is intact."""
+    if (cause := node.cause) and cause.link in {*_LOCAL, "etcd"}:
+        return _finding("blocker", node, cause)
+    why = node.health.reason if isinstance(node.health, Unknown) else "it passed its health check a moment later"
+    return finding("blocker", "etcd-member", node.name, f"etcd did not respond; {why}", "plan again")
+
+
+def remaining(survey: Survey, found: Sequence[PreflightEntry], *, repairs: bool) -> list[PreflightEntry]:
+    """The faults that `found` does not explain. They block only if the plan `repairs` nothing."""
+    result: Result = "warn" if repairs else "blocker"
+    # a warning accounts for a node only if the plan acts on it, or is blocked anyway
+    decided = repairs or any(entry.result == "blocker" for entry in found)
+    explained = {entry.node for entry in found if decided and entry.result in {"blocker", "warn", "waived"}}
+    working = None not in explained and any(node.serves for node in survey.control_planes)
+    not_ready = survey.not_ready()
+    findings = []
+    for node in (*survey.control_planes, *survey.workers):
+        if node.name in explained:
+            continue
+        if isinstance(node.health, Unknown):
+            message = f"its health could not be determined: {node.health.reason}"
+            findings.append(finding(result, "node-not-ready", node.name, message, "plan again"))
+        elif (cause := node.cause) and _is_own_fault(survey, node, cause, working=working, decided=decided):
+            findings.append(_finding(result, node, cause))
+        findings += _outdated(node)
+    explained |= {entry.node for entry in findings if entry.result == result}
+    for name in (name for name in not_ready if working and name not in explained):
+        why = "nothing on its machine explains that" if name in survey.nodes else "its machine could not be inspected"
+        fix = f"check the machine and `kubectl describe node {name}`; delete the Node if the machine no longer exists"
+        findings.append(finding(result, "node-not-ready", name, f"the Node is not Ready, and {why}", fix))
+    return findings
+
+
+def of_workers(survey: Survey, found: Sequence[PreflightEntry]) -> list[PreflightEntry]:
+    """Warnings about the workers, for a diagnosis that has ended early at a broken control plane node."""
+    workers = {node.name for node in survey.workers if not node.expired()}
+    return [entry for entry in remaining(survey, found, repairs=True) if entry.node in workers]
+
+
+def _is_own_fault(survey: Survey, node: NodeState, cause: Cause, *, working: bool, decided: bool) -> bool:
+    """False for what may follow from a control plane that is not `working`, once the diagnosis has `decided` why."""
+    if node.is_control_plane:
+        return working or not decided
+    if cause.link == "endpoint" or cause.state == "unreadable":
+        # the kubelet may reach the API through a proxy, which the test does not use
+        return working and node.name in survey.not_ready()
+    return working or cause.link in _LOCAL
+
+
+def _outdated(node: NodeState) -> Iterator[PreflightEntry]:
+    for component in node.services.outdated:
+        message = f"{component} was started before its kubeconfig changed, so it may still use an expired certificate"
+        yield finding("warn", "static-pods", node.name, message, f"restart it: pkill -x {component[:15]}")
