@@ -35,7 +35,13 @@ from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.backups import backups_of, choose_backups, target_of, with_objects
 from kubectl_upgrade.planner.check_context import context_of_options
 from kubectl_upgrade.planner.choose_etcd import etcd_candidates, etcd_images
-from kubectl_upgrade.planner.choose_target import choose_stops, choose_target, newest_minor_to_ask_for, offers_of
+from kubectl_upgrade.planner.choose_target import (
+    choose_stops,
+    choose_target,
+    newest_minor_to_ask_for,
+    offers_of,
+    require_supported,
+)
 from kubectl_upgrade.planner.containerd import with_containerd_release
 from kubectl_upgrade.planner.inventory import leader_first
 from kubectl_upgrade.planner.maintenance import version_to_stay_at
@@ -248,7 +254,11 @@ async def gather_for_upgrade(
     )
     # without a target, pods are also read on nodes that the upgrade alone would not drain
     target = None if options.maintenance else requested.version
-    return await gather(world, probe_workers=probe_workers, target=target, config=config, on_demand=on_demand)
+    try:
+        return await gather(world, probe_workers=probe_workers, target=target, config=config, on_demand=on_demand)
+    except PreflightError:
+        require_supported(config.kubernetes_version)  # before v1.24, the ConfigMap kubelet-config had another name
+        raise
 
 
 async def _with_images(world: World, facts: Facts, versions: tuple[Version, ...]) -> Facts:

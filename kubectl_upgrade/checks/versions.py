@@ -19,7 +19,28 @@ from kubectl_upgrade.model.versions import (
     lag_problem,
     next_stop,
 )
-from kubectl_upgrade.rules import known_minors, rules_for
+from kubectl_upgrade.rules import known_minors, oldest_supported, rules_for
+
+_KUBEADM_GUIDE = "https://kubernetes.io/docs/tasks/administer-cluster/kubeadm/kubeadm-upgrade/"
+_REPOSITORY_GUIDE = "https://kubernetes.io/blog/2023/08/15/pkgs-k8s-io-introduction/"
+_OLDEST_WITH_PACKAGES = Version(1, 24, 0)
+
+
+def too_old(current: Version) -> Finding | None:
+    """The blocker for a cluster whose next minor is older than all that have rules; None for any other cluster."""
+    oldest = oldest_supported()
+    if oldest.minors_above(current) <= 0:
+        return None
+    following = Version(current.major, current.minor + 1, 0)
+    hops = f", one minor version at a time and starting with {following.line}" if following < oldest else ""
+    fix = (
+        f"upgrade it to {oldest.line} with `kubeadm upgrade`{hops} ({_KUBEADM_GUIDE}), then plan again. Nodes that "
+        f"still use the retired apt.kubernetes.io or yum.kubernetes.io must move to pkgs.k8s.io ({_REPOSITORY_GUIDE})"
+    )
+    if following < _OLDEST_WITH_PACKAGES:
+        fix += f", which starts at {_OLDEST_WITH_PACKAGES.line}; for earlier versions, use the binaries from dl.k8s.io"
+    message = f"the cluster is at {current}, which is too old: upgrade-cp upgrades clusters at {oldest.line} or later"
+    return Finding(Level.BLOCKER, message, fix=fix)
 
 
 @Check(levels=(Level.BLOCKER,), reads=("kubeadm_config",), mandatory=True, blocks_only_before_start=False)
@@ -31,11 +52,12 @@ def known_minor(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """
     if context.target.line == facts.kubeadm_config.kubernetes_version.line or rules_for(context.target) is not None:
         return
+    newer = "install a newer kubectl upgrade-cp, or " if context.target.minors_above(oldest_supported()) > 0 else ""
     known = ", ".join(known_minors())
-    yield Finding(
+    yield too_old(facts.kubeadm_config.kubernetes_version) or Finding(
         Level.BLOCKER,
         f"{context.target.line} is unknown to this version of upgrade-cp; known minor versions: {known}",
-        fix="install a newer kubectl upgrade-cp, or choose a known minor version",
+        fix=f"{newer}choose a known minor version",
     )
 
 
@@ -73,13 +95,18 @@ def upgrade_path(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             f"the cluster is at {current}; a downgrade to {context.target} is not supported by Kubernetes",
             fix=f"choose a target of at least {current}",
         )
-    for line in _between(facts.goes_on_from, context.target):
+    between = list(_between(facts.goes_on_from, context.target))
+    if between and (finding := too_old(facts.goes_on_from)):
+        if rules_for(context.target) is not None or context.target.line == current.line:  # or known-minor reports it
+            yield finding
+        return
+    for line in between:
         if rules_for(Version.parse(f"{line}.0")) is None:
             yield Finding(
                 Level.BLOCKER,
                 f"the upgrade to {context.target} passes through {line}, which is unknown to this version of "
                 f"upgrade-cp; known minor versions: {', '.join(known_minors())}",
-                fix="upgrade to a known minor version with another tool first",
+                fix="install a newer kubectl upgrade-cp, or choose a known minor version",
             )
 
 

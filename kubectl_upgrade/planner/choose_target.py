@@ -5,15 +5,20 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from kubectl_upgrade.model.errors import PreflightError
+from kubectl_upgrade.checks.base import CheckContext, Level
+from kubectl_upgrade.checks.machines import managed_control_plane
+from kubectl_upgrade.checks.packages import os_supported
+from kubectl_upgrade.checks.versions import too_old
+from kubectl_upgrade.model.errors import AccessError, PreflightError
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.system import Offers
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.text import some_of, visible
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import LATEST_PATCH, RequestedVersion, Version, image_version
 from kubectl_upgrade.planner.make_plan import minors_to_choose
 from kubectl_upgrade.rules import known_minors, rules_for
+from kubectl_upgrade.rules.rule_types import BadPatch
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,6 +41,12 @@ def newest_minor_to_ask_for(current: Version, requested: RequestedVersion) -> st
     return min(requested.minor_after(current), max(newest_known, current)).line
 
 
+def require_supported(current: Version) -> None:
+    """Raise PreflightError if the cluster is too old for an upgrade to another minor."""
+    if finding := too_old(current):
+        raise PreflightError(finding.message, finding.fix)
+
+
 def choose_target(facts: Facts, offers: Mapping[str, Maybe[Offers]], requested: RequestedVersion) -> Choice:
     """Return the requested version, or the newest patch of the requested minor that every control plane can install.
     Never choose a pre-release, or an older patch than the cluster has.
@@ -46,13 +57,35 @@ def choose_target(facts: Facts, offers: Mapping[str, Maybe[Offers]], requested: 
         return Choice(requested.version)
     current = facts.kubeadm_config.kubernetes_version
     line, reason = _line(facts, current, requested)
+    try:
+        return _newest_offered(offers, current, line, reason)
+    except (PreflightError, AccessError):
+        _require_upgradable_in_place(facts)
+        raise
+
+
+def _require_upgradable_in_place(facts: Facts) -> None:
+    """Raise PreflightError if no version would help. Such control planes often cannot list any version either."""
+    context = CheckContext(facts.kubeadm_config.kubernetes_version)
+    control_planes = facts.without(frozenset(node.name for node in facts.workers))
+    for check in (managed_control_plane, os_supported):
+        found = [one for one in check.judge(control_planes, context) if one.level is Level.BLOCKER]
+        if found:
+            lines = (visible(f"  {one.node}: {one.message}" if one.node else f"  {one.message}") for one in found)
+            raise PreflightError(
+                "\n".join((f"the check {check.name} blocks an upgrade to any version:", *lines)),
+                fix="; ".join(dict.fromkeys(visible(one.fix) for one in found)),
+            )
+
+
+def _newest_offered(offers: Mapping[str, Maybe[Offers]], current: Version, line: str, reason: str) -> Choice:
     known = _known(offers, line)
     if line == current.line and max(frozenset.intersection(*known.values()), default=current) <= current:
         why = f"target {current}: the cluster is already at the newest {line} that every control plane can install"
-        return Choice(current, (why, *_lacking(known, current)))
+        return Choice(current, (why, *_lacking(known, current), *_skipped(offers, line, current)))
     target = newest_patch(offers, line, reason)
     why = f"target {target}: the newest {line} ({reason}) that every control plane can install"
-    return Choice(target, (why, *_lacking(known, target)))
+    return Choice(target, (why, *_lacking(known, target), *_skipped(offers, line, target)))
 
 
 def choose_stops(facts: Facts, target: Version, named: tuple[Version, ...]) -> tuple[Version, ...]:
@@ -78,6 +111,13 @@ def newest_patch(offers: Mapping[str, Maybe[Offers]], line: str, reason: str) ->
                 + "\n".join(_offered(offers, known, line)),
                 fix="check the connection from these nodes to their repository and plan again, or specify the "
                 "version: --to vX.Y.Z",
+            )
+        if skipped := list(_skipped({name: offers[name] for name in known if not known[name]}, line)):
+            raise PreflightError(
+                f"no release of {line} ({reason}) without a known defect is available to every control plane:\n"
+                + "\n".join((*_offered(offers, known, line), *(f"  {text}" for text in skipped))),
+                fix=f"publish a later patch of {line} in the repositories of these nodes; if the defect does not "
+                "affect this cluster, choose that release with --to or --via, and waive the check known-bad-patch",
             )
         raise PreflightError(
             f"no usable release of {line} ({reason}) is available to every control plane:\n"
@@ -106,11 +146,14 @@ def _line(facts: Facts, current: Version, requested: RequestedVersion) -> tuple[
     if requested.latest_patch:
         return line, "the cluster's current minor version"
     if requested.minor is not None:
+        if line != current.line:
+            require_supported(current)
         return line, "as requested"
     images = [image_version(pod.image) for pod in facts.static_pods if pod.component in CONTROL_PLANE_COMPONENTS]
     found = [version for version in images if version is not None] + [node.kubelet for node in facts.linux]
     if any(current.minors_above(version) > 0 for version in found):
         return current.line, f"parts of the cluster are still older than {current.line}"
+    require_supported(current)
     if rules_for(requested.minor_after(current)) is None:
         raise PreflightError(
             f"the minor version after {current.line} is unknown to this version of upgrade-cp; known minor versions: "
@@ -121,12 +164,23 @@ def _line(facts: Facts, current: Version, requested: RequestedVersion) -> tuple[
 
 
 def _patches(offered: Offers, line: str) -> frozenset[Version]:
-    return frozenset(v for v in offered.versions if v.line == line and not v.pre and not _bad(v))
+    return frozenset(v for v in offered.versions if v.line == line and not v.pre and not _defect(v))
 
 
-def _bad(version: Version) -> bool:
+def _defect(version: Version) -> BadPatch | None:
     rules = rules_for(version)
-    return rules is not None and any(bad.version == version for bad in rules.bad_patches)
+    return next((bad for bad in rules.bad_patches if bad.version == version), None) if rules else None
+
+
+def _skipped(offers: Mapping[str, Maybe[Offers]], line: str, chosen: Version | None = None) -> Iterator[str]:
+    """Name the offered releases that would have been candidates without their known defects."""
+    offered = {version for one in offers.values() if isinstance(one, Offers) for version in one.versions}
+    by_defect: dict[str, list[str]] = {}
+    for version in sorted(offered):
+        if version.line == line and (chosen is None or version > chosen) and (bad := _defect(version)):
+            by_defect.setdefault(f"{bad.why} ({bad.source})", []).append(str(version))
+    for defect, versions in by_defect.items():
+        yield f"skipped {', '.join(versions)} because of a known defect: {defect}"
 
 
 def _lacking(known: Mapping[str, frozenset[Version]], target: Version) -> Iterator[str]:

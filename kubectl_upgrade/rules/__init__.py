@@ -25,6 +25,12 @@ def known_minors() -> tuple[str, ...]:
     return tuple(sorted(minors, key=_order))
 
 
+def oldest_supported() -> Version:
+    """The oldest version from which a cluster can be upgraded to the next minor."""
+    major, minor = _order(known_minors()[0])
+    return Version(major, minor - 1, 0)
+
+
 def rules_for(version: Version) -> Rules | None:
     """The rules of this version's minor; None when it is unknown."""
     return _load(version.line.removeprefix("v"))
@@ -48,6 +54,17 @@ def rules_between(current: Version, target: Version) -> tuple[Rules, ...]:
 def rules_up_to(target: Version) -> tuple[Rules, ...]:
     """The rules of every known minor up to the target's, lowest first."""
     return rules_between(Version(1, 0, 0), target)
+
+
+def etcd_after(member: Version, current: Version, later: Version) -> Version:
+    """The oldest version that an etcd member can have after kubeadm has upgraded its cluster to a later version.
+
+    Each minor with a rule for etcd installs the next minor of etcd, unless kubeadm-config pins the tag.
+    """
+    for rules in rules_between(current, later):
+        if rules.etcd and rules.etcd.minimum.line == member.line:
+            member = Version(member.major, member.minor + 1, 0)
+    return member
 
 
 def missed_conversions(kubelet: Version, target: Version) -> tuple[KubeletConversion, ...]:

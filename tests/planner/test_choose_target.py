@@ -145,3 +145,9 @@ def test_a_started_hop_is_finished_first() -> None:
 def test_nodes_are_asked_only_about_minors_up_to_the_target(current: str, requested: str, line: str) -> None:
     """A typing error would otherwise cost a hundred requests for package indexes."""
     assert newest_minor_to_ask_for(Version.parse(current), RequestedVersion.parse(requested)) == line
+
+
+def test_releases_that_were_skipped_for_a_defect_are_named() -> None:
+    facts, offers = sample_facts(version="v1.28.15"), all_offering("1.29.3 1.29.4")
+    golden.check(refused(facts, NEXT_MINOR, offers), "v1.29.3", "v1.29.4", "known-bad-patch")
+    golden.check(chosen(sample_facts(version="v1.29.3"), LATEST_PATCH, offers).why[1], "v1.29.4")

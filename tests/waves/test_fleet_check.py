@@ -53,6 +53,16 @@ def test_each_cluster_gets_a_row_whatever_is_wrong_with_it(fleet):
     assert all(site.model.trace == [] for site in fleet.sites.values())
 
 
+def test_a_cluster_that_is_too_old_is_not_reported_as_up_to_date(fleet):
+    model = fleet.add_cluster("old", sample(1, 0, "v1.28.15")).model
+    model.configuration.version = Version.parse("v1.27.16")
+    model.publish_configuration()
+    done = fleet.run("check", "--all-contexts", "-o", "json")
+    (row,) = json.loads(done.stdout)["clusters"]
+    assert (done.returncode, row["state"]) == (4, "blocked")
+    assert "too old" in row["message"]
+
+
 @pytest.mark.parametrize(
     "flags",
     [["--contexts=a,typo"], ["--contexts="], ["--contexts=a", "--all-contexts"], ["--all-contexts", "--token=secret"]],

@@ -21,7 +21,7 @@ from kubectl_upgrade.model.text import natural, redacted, several, some_of
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.planning import check_gathered, gather_for_upgrade
 from kubectl_upgrade.report.fleet_check import ClusterCheck, observed, with_checks
-from kubectl_upgrade.rules import rules_for
+from kubectl_upgrade.rules import oldest_supported, rules_for
 from kubectl_upgrade.world.kubeconfig import names
 
 if TYPE_CHECKING:
@@ -89,7 +89,7 @@ class FleetCheck:
             found, requested = observed(facts, world.clock.now()), self.requested
             # a cluster at the newest known minor is up to date, not blocked
             following = requested.minor_after(facts.kubeadm_config.kubernetes_version)
-            if requested == RequestedVersion() and rules_for(following) is None:
+            if requested == RequestedVersion() and following > oldest_supported() and rules_for(following) is None:
                 requested = RequestedVersion(latest_patch=True)
             return with_checks(found, await check_gathered(world, facts, requested, self.options))
         except UpgradeError as error:
