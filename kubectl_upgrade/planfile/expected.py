@@ -7,12 +7,14 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import Any, Literal
 
+from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.overlap import overlapped_step
-from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import StageTarget, stage_targets, stages_of
+from kubectl_upgrade.rules import etcd_after
 from kubectl_upgrade.steps.base import Step, Target, WholeCluster
 from kubectl_upgrade.steps.released import MoveEtcd, PinEtcd
 from kubectl_upgrade.steps.rollback import RestoreObjects
@@ -104,6 +106,14 @@ def _move(found: Expected, pin: str, step: Step, *, settled: bool) -> None:
 def _settled(pin: str, step_id: StepId, progress: Progress) -> bool:
     """Whether the old value is certainly gone. The API, unlike the node, may show it until the target's waits end."""
     return pin == "repository" or str(step_id.target_id) in progress.targets_done
+
+
+def etcd_before_hop(plan: Plan, node: ControlPlane, hop: Hop) -> Version | None:
+    """The oldest version that the node's etcd member can have when the hop starts; None if it has no member."""
+    version = etcd_version(node.versions.etcd)
+    if version is None or plan.cluster_configuration.etcd_image_tag != "none":
+        return version
+    return etcd_after(version, plan.cluster.from_, hop.from_)
 
 
 def etcd_tags(plan: Plan, progress: Progress) -> tuple[str, ...]:

@@ -8,7 +8,7 @@ from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.system import ImageSeen
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
-from kubectl_upgrade.rules import etcd_repository, rules_between
+from kubectl_upgrade.rules import etcd_after, etcd_repository, rules_between
 from kubectl_upgrade.rules.rule_types import EtcdRule
 
 
@@ -25,7 +25,7 @@ def etcd_candidates(facts: Facts, target: Version) -> tuple[str, ...]:
     or if no later patch can help.
     """
     repository = etcd_repository(facts.kubeadm_config)
-    rules = [rule for rule in _unmet(facts, target).values() if _is_possible(facts, rule)]
+    rules = [rule for minor, rule in _unmet(facts, target).items() if _is_possible(facts, rule, minor)]
     return tuple(dict.fromkeys(f"{repository}:{tag}" for rule in rules for tag in rule.tags))
 
 
@@ -38,7 +38,7 @@ def choose_etcd_tags(facts: Facts, target: Version) -> dict[str, Maybe[str]]:
 
 def _choose_tag(facts: Facts, rule: EtcdRule, minor: str) -> Maybe[str]:
     """The first of the rule's tags that every control plane can pull."""
-    if not _is_possible(facts, rule):
+    if not _is_possible(facts, rule, minor):
         return Unknown(
             f"the plan can only upgrade members to a newer patch release of {rule.minimum.line.removeprefix('v')}"
         )
@@ -67,9 +67,15 @@ def _unmet(facts: Facts, target: Version) -> dict[str, EtcdRule]:
     }
 
 
-def _is_possible(facts: Facts, rule: EtcdRule) -> bool:
-    """Do all members run the same etcd minor as the required minimum? A plan only moves them to a later patch."""
+def _is_possible(facts: Facts, rule: EtcdRule, minor: str) -> bool:
+    """Will all members run the etcd minor of the required minimum when the hop to `minor` starts? Only kubeadm moves
+    them to another minor, in an earlier hop.
+    """
     versions = [version for _, _, version in facts.upgraded_etcd]
+    if facts.kubeadm_config.etcd_image_tag == "none":
+        hop = Version.parse(f"{minor}.0")
+        before = Version(hop.major, hop.minor - 1, 0)
+        versions = [version and etcd_after(version, facts.goes_on_from, before) for version in versions]
     return all(version is not None and version.line == rule.minimum.line for version in versions)
 
 

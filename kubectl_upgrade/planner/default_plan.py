@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 from kubectl_upgrade.model.containerd import ContainerdRelease
 from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.planfile.expected import etcd_before_hop
 from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PoolTargets
 from kubectl_upgrade.planner.base_order import BaseOrder
 from kubectl_upgrade.planner.hops import hops_of
@@ -96,11 +97,11 @@ def _inputs(plan: Plan, hop: Hop, *, drains_all: bool = False) -> dict[str, Any]
 
 def _upgrade_hops(plan: Plan, *, drains_all: bool) -> tuple[Hop, ...]:
     by_target = {hop.to: hop for hop in plan.hops}
-    etcd = [node.versions.etcd for node in plan.control_planes]
     managed = ManagedEntries(plan.machine_deployments, plan.cluster_topologies)
 
     def planned(*, last_drains_all: bool) -> tuple[Hop, ...]:
         def order(before: Version, to: Version) -> Order:
+            etcd = [etcd_before_hop(plan, node, by_target[to]) for node in plan.control_planes]
             return Order(
                 **_inputs(plan, by_target[to], drains_all=last_drains_all and to == plan.cluster.to),
                 two_step=bool(by_target[to].steps_of(EmulateVersion)),
@@ -125,7 +126,7 @@ def _rollback_hops(plan: Plan) -> tuple[Hop, ...]:
     order = RollbackOrder(
         **_inputs(plan, hop),
         etcd_before=etcd_before,
-        etcd_between=_etcd_tag([etcd_before], hop.to, hop.from_) if len(names) > 1 else "",
+        etcd_between=_etcd_tag([etcd_version(etcd_before)], hop.to, hop.from_) if len(names) > 1 else "",
         objects_on=names[0],
         may_lose=(),
         last=frozenset(),
@@ -165,9 +166,9 @@ def _maintenance(plan: Plan) -> Maintenance | None:
     )
 
 
-def _etcd_tag(members: list[str], older: Version, newer: Version) -> str:
+def _etcd_tag(members: list[Version | None], older: Version, newer: Version) -> str:
     """The etcd patch that these members need between two Kubernetes minors; empty if they are new enough."""
-    versions = [version for member in members if (version := etcd_version(member))]
+    versions = [version for version in members if version]
     for rule in (rules.etcd for rules in rules_between(older, newer) if rules.etcd and rules.etcd.tags):
         if any(version.line == rule.minimum.line and version < rule.minimum for version in versions):
             return rule.tags[0]

@@ -64,7 +64,9 @@ async def replace_control_plane(action: Action, version: str, patches: str, fami
 async def replace_etcd(action: Action, tag: str) -> None:
     """Start the etcd member with another image."""
     await _finish_earlier(action)
-    await _exchange(action, {"etcd": _with_tag(action.node.static_pods["etcd"].manifest, tag)}, None)
+    member = action.node.static_pods["etcd"]
+    if etcd_version(member.manifest_image) <= etcd_version(tag):
+        await _exchange(action, {"etcd": _with_tag(member.manifest, tag)}, None)
 
 
 async def replace_kubelet(action: Action, version: str) -> None:

@@ -19,6 +19,7 @@ from kubectl_upgrade.model.names import ETCD_TAG_ANNOTATION, LOCK_PATH
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
+from kubectl_upgrade.planner.default_plan import default_plan
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
@@ -31,7 +32,7 @@ from kubectl_upgrade.steps.released import MoveEtcd, PinEtcd
 from kubectl_upgrade.world import Json
 from tests.support import golden
 from tests.support.etcd_stages import with_move_etcd
-from tests.support.operator import Operator, when_stage_begins
+from tests.support.operator import Operator, assert_upgraded, when_stage_begins
 
 TO = "v1.34.4"
 STAGES = ("pin-etcd", "etcd-members", "unpin-etcd", "first-control-plane")
@@ -520,3 +521,32 @@ async def test_a_member_that_fails_to_move_is_tried_again_before_another_is_touc
     assert (await _pin(model))[0] == ("3.5.32-0" if way == BY_KUBEADM else "none")
     await operator.apply(plan)
     assert _nodes_with(model, way) == ["cp1", "cp2", "cp3"]
+
+
+async def test_each_patch_is_installed_at_the_hop_that_needs_it() -> None:
+    operator = Operator(_model())
+    plan = load_checked(write(await operator.plan("v1.37.3")).encode(), "p.yaml")
+    assert [[step.tag for step in hop.steps_of(ReplaceEtcd)] for hop in plan.hops] == [
+        ["3.5.32-0"],
+        [],
+        [],
+        ["3.6.11-0"],
+    ]
+    assert default_plan(plan).plan.hops == plan.hops
+    before_hops = []
+
+    def record(event: Event) -> None:
+        if isinstance(event, StageBegins) and event.stage == "first-control-plane":
+            before_hops.append(set(_etcd(operator.model)))
+
+    operator.on_event = record
+    await operator.apply(plan)
+    assert before_hops == [{"3.5.32-0"}, {"3.6.5-0"}, {"3.6.6-0"}, {"3.6.11-0"}]
+    assert_upgraded(operator.model, "v1.37.3")
+
+
+@pytest.mark.parametrize(("planned", "edited"), [("3.6.11-0", "3.5.32-0"), ("3.5.32-0", "3.6.11-0")])
+async def test_the_patch_of_another_hop_is_refused(planned: str, edited: str) -> None:
+    text = write(await Operator(_model(1)).plan("v1.37.3"))
+    with pytest.raises(PlanError, match="etcd on cp1"):
+        load_checked(text.replace(planned, edited).encode(), "p.yaml")

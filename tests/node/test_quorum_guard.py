@@ -120,3 +120,10 @@ def test_only_the_container_etcd_gets_the_new_tag(node: Machine) -> None:
     node.act("replace-etcd", "3.6.11-0")
     assert node.must("cat /at-stop") == before
     assert node.must("cat /at-start") == before.replace("etcd:3.6.5-0", "etcd:3.6.11-0")
+
+
+@pytest.mark.parametrize(("tag", "code"), [("3.6.4-0", 0), ("3.5.32-0", 1)])
+def test_a_newer_member_is_not_restarted(node: Machine, tag: str, code: int) -> None:
+    assert node.act("replace-etcd", tag).code == code
+    assert node.must("cat /etc/kubernetes/manifests/etcd.yaml") == MANIFEST
+    assert "kubelet" not in node.must("cat /calls")

@@ -8,7 +8,13 @@ include one-restart
 check_argument TAG "$1" '3\.[0-9]{1,3}\.[0-9]{1,3}-[0-9]{1,3}'
 recover_exchange
 current=$(manifest_tag etcd)
-! is_older "$1" "$current" || fail "etcd on this node is already at $current" "make a new plan"
+if is_older "$1" "$current"; then
+    [ "$(echo "$1" | cut -d . -f 1,2)" = "$(echo "$current" | cut -d . -f 1,2)" ] ||
+        fail "etcd on this node is already at $current" "make a new plan"
+    # kubeadm has installed a later patch in an earlier hop
+    info "etcd on this node is already at $current"
+    exit 0
+fi
 node_copy=$UPGRADE_CP_KEEP/next
 { rm -rf "$node_copy" && mkdir -p "$node_copy$manifests" && cp --preserve=all "$manifests/etcd.yaml" "$node_copy$manifests/"; } ||
     fail "cannot write $node_copy; nothing was changed" "free some disk space on this node, then apply again"

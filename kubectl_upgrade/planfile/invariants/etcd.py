@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem, Where
 from kubectl_upgrade.model.etcd import etcd_version
+from kubectl_upgrade.planfile.expected import etcd_before_hop
 from kubectl_upgrade.planfile.invariants.resolved_plan import KUBEADM, KUBELET, ResolvedHop, ResolvedPlan, ResolvedStage
 from kubectl_upgrade.planfile.plan import Kind
 from kubectl_upgrade.steps.base import Step
@@ -153,10 +154,13 @@ def _members(resolved: ResolvedPlan, hop: ResolvedHop, tag: str) -> Iterator[Pro
     moved: list[str] = []
     for index, step, stage in (*_steps(hop, MoveEtcd), *_steps(hop, ReplaceEtcd)):
         for node in stage.control_planes:
-            version = etcd_version(node.versions.etcd)
+            version = etcd_before_hop(resolved.plan, node, hop.hop)
             if wanted is None or version is None or wanted.line != version.line or not version < wanted:
+                running = node.versions.etcd
+                if version is not None and version != etcd_version(running):
+                    running = f"{version.major}.{version.minor} when this hop starts"
                 message = (
-                    f"etcd on {node.name} is at {node.versions.etcd}, and can only be upgraded to a newer patch "
+                    f"etcd on {node.name} is at {running}, and can only be upgraded to a newer patch "
                     "release of that minor version"
                 )
                 yield Problem(stage.at(index, "with", "tag"), message, "plan again, or remove this node from the stage")
@@ -167,7 +171,7 @@ def _members(resolved: ResolvedPlan, hop: ResolvedHop, tag: str) -> Iterator[Pro
                 yield Problem(stage.at(index), f"{step.NAME} runs twice on {node.name} in this hop")
             moved.append(node.name)
     for node in resolved.plan.control_planes:
-        version = etcd_version(node.versions.etcd)
+        version = etcd_before_hop(resolved.plan, node, hop.hop)
         if wanted is not None and version is not None and version < wanted and node.name not in moved:
             message = f"etcd on {node.name} stays at {node.versions.etcd} while the other members are upgraded to {tag}"
             yield Problem((*hop.where, "stages"), message, "upgrade that member too")
