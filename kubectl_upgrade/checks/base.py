@@ -165,6 +165,8 @@ class CheckContext:
     """minor version (`1.34`) → the etcd image tag that the plan installs before upgrading to it, or the reason why the
     plan cannot do that
     """
+    storage_settings: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """control plane → the manual edits that its API server needs to read etcd's data, and that the plan keeps"""
     updates: Literal["", "security", "all"] = ""
     """which operating system updates the plan installs; empty for none"""
     reboots: bool = False

@@ -26,7 +26,8 @@ def quorum(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     """etcd keeps its quorum while one member is stopped.
 
     With two members, stopping either one makes the API unavailable, and a second failure loses data. With a single
-    member, the API is always unavailable during the upgrade, so the check only warns.
+    member, the API is always unavailable during the upgrade, so the check only warns. With an external etcd, any
+    number of control plane nodes is supported.
     """
     members = len(facts.control_planes)
     if facts.kubeadm_config.etcd != "stacked":
@@ -39,8 +40,9 @@ def quorum(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     elif not survives_one_stop(members, members):
         yield Finding(
             Level.BLOCKER,
-            f"with {members} members, etcd loses quorum when one of them stops",
-            fix="add a control plane: etcd needs an odd number of members",
+            f"the stacked etcd has {members} members, so it loses quorum whenever one of them restarts",
+            fix="add a third control plane node with `kubeadm join --control-plane`, then plan again; two control "
+            "plane nodes are supported only with an external etcd",
         )
 
 
@@ -184,9 +186,9 @@ def etcd_minimum(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     If etcd is upgraded to 3.6 from a version below 3.5.26, members that were removed long ago can reappear and break
     quorum (https://etcd.io/blog/2025/zombie_members_upgrade/), but kubeadm 1.33 installs 3.5.24 and does not check for
     this. Similarly, etcd 3.7 requires 3.6.11, but kubeadm 1.36 installs 3.6.8. If every control plane can pull a newer
-    patch release of the running etcd minor version, the plan upgrades all members to it first. If `etcd.local.imageTag`
-    pins etcd to its current minor version, etcd is not upgraded and nothing is reported. An external etcd is not
-    upgraded either, so its findings are only information for whoever upgrades it.
+    patch release of the running etcd minor version, the plan upgrades all members to it at the start of the hop that
+    needs it. If `etcd.local.imageTag` pins etcd to its current minor version, etcd is not upgraded and nothing is
+    reported. An external etcd is not upgraded either, so its findings are only information for whoever upgrades it.
     """
     current = facts.kubeadm_config.kubernetes_version
     rules = [(found.minor, found.etcd) for found in rules_between(current, context.target) if found.etcd]
@@ -246,7 +248,8 @@ def _too_old(node: str, version: Version, rule: EtcdRule, minor: str, planned: M
             )
             yield Finding(Level.BLOCKER, message, node, fix)
         else:
-            fix = f"the plan first upgrades every member to {planned}, one at a time; {rule.source}"
+            later = "" if version.line == rule.minimum.line else f", at the start of the hop to v{minor}"
+            fix = f"the plan first upgrades every member to {planned}, one at a time{later}; {rule.source}"
             yield Finding(Level.WARN, message, node, fix)
     elif rule.better and version < rule.better:
         message = (

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from kubectl_upgrade.checks.removed import refused_flags
-from kubectl_upgrade.model.configuration import Difference, Rendered
+from kubectl_upgrade.model.configuration import ComponentFlags, Difference, Rendered
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.kept_settings import KEPT, manifest_setting
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION
@@ -15,8 +15,7 @@ from kubectl_upgrade.model.names import MANIFESTS_FOLDER
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules.replacements import replaced_flags
-
-_ANY_VERSION = (Version(0, 0, 0), Version(2, 0, 0))
+from kubectl_upgrade.rules.successors import ALL_VERSIONS, successors
 
 
 class ManifestEdits(NamedTuple):
@@ -25,6 +24,8 @@ class ManifestEdits(NamedTuple):
     component: str
     kept: tuple[Difference, ...]
     overwritten: tuple[Difference, ...]
+    replaced: dict[str, str]
+    """flag that kubeadm would add → the kept flag that has replaced it; its removal is in `kept`"""
 
 
 def kept_manifest_edits(facts: Facts, target: Version) -> dict[str, tuple[str, ...]]:
@@ -47,6 +48,8 @@ def manifest_edits(facts: Facts, host: HostFacts, target: Version) -> Iterator[M
     - kubeadm-config or a newer patch sets the same setting, which means that the operator wants it rolled out;
     - the target would not start with it;
     - it may be kubeadm's own change, because the installed kubeadm has a different minor version than the manifests.
+
+    A flag is never combined with its successor. The successor wins, whether it is a manual edit or kubeadm adds it.
     """
     rendered = host.rendered
     if isinstance(rendered, Unknown):
@@ -64,7 +67,42 @@ def manifest_edits(facts: Facts, host: HostFacts, target: Version) -> Iterator[M
             and not (only_additions and one.later is not None)
             and not (is_script and one.what.startswith("-"))
         )
-        yield ManifestEdits(component, kept, tuple(one for one in differences if one not in kept))
+        outdated = _replaced_by_kubeadm(component, found, kept)
+        kept = tuple(one for one in kept if one.what not in outdated)
+        replaced = _replaced_by_edits(host, component, found, kept)
+        kept += tuple(one for one in found if one.what in replaced and one not in kept)
+        yield ManifestEdits(component, kept, tuple(one for one in differences if one not in kept), replaced)
+
+
+def _replaced_by_kubeadm(component: str, differences: Sequence[Difference], kept: Sequence[Difference]) -> set[str]:
+    """Flags of the manifest whose successor kubeadm adds."""
+    added = {one.what for one in differences if one.now is None and one not in kept}
+    return {
+        one.what
+        for successor in successors(component)
+        if successor.always and successor.flag in added
+        for one in differences
+        if one.later is None and successor.replaces(one.what)
+    }
+
+
+def _replaced_by_edits(
+    host: HostFacts, component: str, differences: Sequence[Difference], kept: Sequence[Difference]
+) -> dict[str, str]:
+    edited = {one.what for one in kept if one.now is not None}
+    gates = {gate for given in _manifest_flags(host, component) for gate in given.gates}
+    return {
+        one.what: successor.flag
+        for successor in successors(component)
+        if successor.flag in edited and (not successor.gate or successor.gate in gates)
+        for one in differences
+        if one.now is None and successor.replaces(one.what)
+    }
+
+
+def _manifest_flags(host: HostFacts, component: str) -> list[ComponentFlags]:
+    on_node = () if isinstance(host.flags, Unknown) else host.flags
+    return [one for one in on_node if one.component == component and one.place.startswith(MANIFESTS_FOLDER)]
 
 
 def _is_reported(difference: Difference, rendered: Rendered) -> bool:
@@ -83,12 +121,10 @@ def _configured(facts: Facts, component: str) -> set[str]:
 
 def _unusable_flags(facts: Facts, host: HostFacts, component: str, target: Version) -> set[str]:
     """Flags of the manifest with which the target would not start, or which may conflict with their successors."""
-    on_node = () if isinstance(host.flags, Unknown) else host.flags
-    own = [one for one in on_node if one.component == component and one.place.startswith(MANIFESTS_FOLDER)]
-    found = {flag for given in own for flag in refused_flags(given, target)}
+    found = {flag for given in _manifest_flags(host, component) for flag in refused_flags(given, target)}
     exact = isinstance(host.rendered, Rendered) and host.rendered.same_minor
     configured = _configured(facts, component)
-    for rule in replaced_flags(*_ANY_VERSION):
+    for rule in replaced_flags(*ALL_VERSIONS):
         if rule.component == component and (f"--{rule.by}" in configured or not exact):
             found.add(rule.flag)
     return {f"--{flag}" for flag in found}

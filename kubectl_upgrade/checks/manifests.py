@@ -152,7 +152,15 @@ def _manifest_findings(facts: Facts, host: HostFacts, target: Version) -> Iterat
             fix="fix that and plan again, or compare the manifests manually and waive this check",
         )
         return
-    for component, kept, overwritten in manifest_edits(facts, host, target):
+    for component, kept, overwritten, replaced in manifest_edits(facts, host, target):
+        for successor in sorted(set(replaced.values())):
+            flags = ", ".join(flag for flag in replaced if replaced[flag] == successor)
+            yield Finding(
+                Level.WARN,
+                f"{successor} has replaced {flags} in {component}.yaml, and cannot be combined with what kubeadm "
+                "would write; the plan keeps these settings as they are in the manifest",
+                fix=f"make the same change in {SECTIONS[component]}.extraArgs: {_EDIT}",
+            )
         if kept:
             yield Finding(
                 Level.INFO,
@@ -164,9 +172,19 @@ def _manifest_findings(facts: Facts, host: HostFacts, target: Version) -> Iterat
             yield Finding(
                 Level.WARN,
                 f"the upgrade overwrites these settings in {component}.yaml",
-                fix=_how_to_keep(component, overwritten, facts.kubeadm_config, rendered),
+                fix=_how_to_keep(component, overwritten, facts.kubeadm_config, rendered)
+                + _new_combination(kept, overwritten),
                 diff=diff_of(overwritten),
             )
+
+
+def _new_combination(kept: Sequence[Difference], overwritten: Sequence[Difference]) -> str:
+    """Advice for flags that kubeadm adds to manually added ones: they have not run together yet."""
+    manual = [one.what for one in kept if one.what.startswith("--") and one.later is None]
+    added = [one.what for one in overwritten if one.what.startswith("--") and one.now is None]
+    if not manual or not added:
+        return ""
+    return f"; if {' or '.join(manual)} has replaced {' or '.join(added)}, remove the latter from extraArgs"
 
 
 def _how_to_keep(component: str, differences: Sequence[Difference], config: KubeadmConfig, rendered: Rendered) -> str:
@@ -190,53 +208,6 @@ def _how_to_keep(component: str, differences: Sequence[Difference], config: Kube
             f"add the settings that you want to keep to kubeadm-config ({_EDIT}: {section}) or /etc/kubernetes/patches"
         )
     return "; ".join(fixes)
-
-
-# if one of these flags changes, the API server cannot find or cannot decrypt the data in etcd
-_STORAGE_FLAGS = frozenset({"encryption-provider-config", "etcd-prefix"})
-
-
-@Check(
-    levels=(Level.BLOCKER,),
-    reads=("kubeadm_config", "nodes"),
-    on_nodes=("flags", "rendered"),
-    only_upgrades=True,
-    reconfigures=True,
-)
-def stored_data_readable(facts: Facts, _: CheckContext) -> Iterator[Finding]:
-    """The new API servers can read the data in etcd.
-
-    If encryption of Secrets was enabled only in kube-apiserver.yaml, `kubeadm upgrade` regenerates that file without
-    --encryption-provider-config (https://github.com/kubernetes/kubeadm/issues/2867), and the new API server cannot read
-    any encrypted Secret. A plan would keep the flag like any other manual edit, but it would still be lost if one line
-    of the plan were deleted, or on a control plane that joins later.
-    """
-    alike: dict[str, list[str]] = {}
-    for node in facts.control_planes:
-        host = facts.hosts.get(node.name)
-        if isinstance(host, HostFacts):  # nodes-reachable reports the others
-            lost = ", ".join(f"--{flag}" for flag in sorted(_lost_storage_flags(facts.kubeadm_config, host)))
-            if lost:
-                alike.setdefault(lost, []).append(node.name)
-    for lost, names in alike.items():
-        yield finding_on(
-            names,
-            Level.BLOCKER,
-            f"kubeadm-config does not set {lost} to the value in kube-apiserver.yaml, so an API server that kubeadm "
-            "configures could not read the data in etcd",
-            f"add the flag to apiServer.extraArgs, and the files that it needs to apiServer.extraVolumes: {_EDIT}",
-        )
-
-
-def _lost_storage_flags(config: KubeadmConfig, host: HostFacts) -> set[str]:
-    """Flags that the manifest has, and that kubeadm would write with another value or not at all."""
-    on_node = () if isinstance(host.flags, Unknown) else host.flags
-    given = [one for one in (*config.given, *on_node) if one.component == "kube-apiserver"]
-    here = {flag for one in given if one.place.startswith(MANIFESTS_FOLDER) for flag in one.flags}
-    kept = {flag for one in given if not one.place.startswith(MANIFESTS_FOLDER) for flag in one.flags}
-    differences = () if isinstance(host.rendered, Unknown) else host.rendered.differences.get("kube-apiserver", ())
-    changed = {one.what.removeprefix("--") for one in differences if one.now is not None}
-    return ((here - kept) | changed) & _STORAGE_FLAGS
 
 
 @Check(

@@ -7,6 +7,7 @@ from typing import Annotated, Literal
 
 from kubectl_upgrade.model.types import (
     Address,
+    ApiserverSetting,
     BackupName,
     Endpoint,
     EtcdMemberId,
@@ -126,6 +127,8 @@ class ControlPlane:
     patches: Literal["none", "standard"] = "none"
     """`standard`: kubeadm uses the patches in /etc/kubernetes/patches"""
     manifests: Manifests
+    storage_settings: Annotated[tuple[ApiserverSetting, ...], Size(0, 90)] = ()
+    """manual edits that the API server needs to read the data in etcd; every hop must list them in `keep-settings`"""
     backup: BackupName = "none"
     """in a rollback plan: the backup on this node that is restored"""
     new_manifests: NewManifests | None = None

@@ -123,3 +123,6 @@ Share = Annotated[
         Range(1, 9999),
     ),
 ]
+ApiserverSetting = Annotated[
+    str, Pattern(r"kube-apiserver/[A-Za-z-][A-Za-z0-9._:/-]{0,180}", "a setting such as kube-apiserver/--etcd-prefix")
+]

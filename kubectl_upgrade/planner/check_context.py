@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kubectl_upgrade.checks.base import CheckContext
+from kubectl_upgrade.checks.stored_data import storage_settings
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan
@@ -35,6 +36,7 @@ def context_of_options(options: Options, facts: Facts, target: Version, *, rollb
         drains_all=maintenance is not None,
         surge=frozenset(options.surged),
         etcd_tags=choose_etcd_tags(facts, target) if moves_etcd else {},
+        storage_settings=storage_settings(facts, target) if upgrades else {},
         rollback=rollback,
         same_version=options.same_version,
         updates=(maintenance and maintenance.updates) or "",
@@ -65,6 +67,7 @@ def context_of_plan(plan: Plan, facts: Facts, run: str = "") -> CheckContext:
         keeps_majority=all(drain.keep_majority for drain in drains),
         surge=frozenset(plan.surge),
         etcd_tags=dict(_etcd_tags(plan)),
+        storage_settings={node.name: node.storage_settings for node in plan.control_planes if node.storage_settings},
         rollback=plan.is_rollback,
         same_version=plan.is_maintenance or is_empty,
         updates=next((step.take for step in plan.steps_of(InstallUpdates)), ""),

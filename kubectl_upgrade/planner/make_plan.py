@@ -8,6 +8,7 @@ from typing import TypeVar
 
 from kubectl_upgrade.checks import CHECKS, CheckResult, blockers
 from kubectl_upgrade.checks.manifest_edits import kept_manifest_edits
+from kubectl_upgrade.checks.stored_data import storage_settings
 from kubectl_upgrade.model.capacity_drains import shrinking_in_reconfiguration, shrinking_in_upgrade
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.facts import Facts, HostFacts
@@ -85,7 +86,11 @@ def make_plan(facts: Facts, target: Version, check_results: tuple[CheckResult, .
     """
     left_out = left_out_of(facts, options.selection)
     start = target if options.same_version else starting_version(facts.without(left_out), target)
-    control_planes = tuple(control_plane_entry(facts, node) for node in leader_first(facts))
+    storage = {} if options.same_version else storage_settings(facts, target)
+    control_planes = tuple(
+        replace(control_plane_entry(facts, node), storage_settings=storage.get(node.name, ()))
+        for node in leader_first(facts)
+    )
     pools = pools_of(facts, (start, target), left_out, workers_with_etcd(facts) if options.maintenance else frozenset())
     managed = managed_of(facts)
     renewal = renewal_of(facts, reconfigure=options.reconfigure, certificates=options.renew_certificates)

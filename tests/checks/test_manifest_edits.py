@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.checks.manifest_edits import kept_manifest_edits
+from kubectl_upgrade.checks.stored_data import storage_settings
 from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
 from kubectl_upgrade.model.configuration import Difference, Rendered, component_flags
 from kubectl_upgrade.model.unknown import Unknown
@@ -108,3 +109,56 @@ def test_manifests_that_cannot_be_compared_block():
     (found,) = results_of(facts, CHECK, TARGET)
     golden.check(found, "blocker", "cp1", "cp2")
     assert found.endswith("no such version")
+
+
+def configuring(facts, flag, component="kube-apiserver"):
+    given = (component_flags(component, "kubeadm-config", [(flag, "2")]),)
+    return replace(facts, kubeadm_config=replace(facts.kubeadm_config, given=given))
+
+
+REPLACEMENTS = pytest.mark.parametrize(
+    ("component", "old", "new"),
+    [
+        ("kube-apiserver", "--oidc-issuer-url", "--authentication-config"),
+        ("kube-apiserver", "--authorization-mode", "--authorization-config"),
+        ("kube-apiserver", "--service-account-key-file", "--service-account-signing-endpoint"),
+        ("etcd", "--experimental-corrupt-check-time", "--corrupt-check-time"),
+    ],
+)
+
+
+@REPLACEMENTS
+def test_a_flag_that_was_replaced_by_hand_stays_removed(component, old, new):
+    for state in ({"newer_patches": (component,)}, {"kubeadm": TARGET}, {}):
+        facts = configuring(facts_with(added(new), removed(old), component=component, **state), old, component)
+        assert kept(facts) == [new, old]
+    golden.check(results_of(facts, CHECK, TARGET)[0], "warn", old, new)
+
+
+@REPLACEMENTS
+def test_a_flag_that_kubeadm_config_replaces_is_not_kept(component, old, new):
+    assert kept(configuring(facts_with(added(old), removed(new), component=component), new, component), RUNNING) == []
+
+
+def test_a_feature_gate_replaces_only_its_own_flag():
+    old = "--experimental-compact-hash-check-enabled"
+    for gate, expected in {"CompactHashCheck": [old], "LeaseCheckpoint": []}.items():
+        facts = facts_with(added("--feature-gates", f"{gate}=true"), removed(old), component="etcd")
+        assert kept(configuring(facts, old, "etcd")) == ["--feature-gates", *expected]
+
+
+def test_anonymous_requests_are_not_enabled_on_a_guess():
+    facts = facts_with(added("--anonymous-auth", "false"), removed("--authentication-config"))
+    facts = configuring(facts, "--authentication-config")
+    assert kept(facts) == ["--anonymous-auth"]
+    golden.check(findings_of(facts, CHECK, TARGET)[1].fix, "--anonymous-auth", "--authentication-config")
+
+
+def test_encryption_counts_as_kept_only_with_all_that_it_may_need():
+    flag = added("--encryption-provider-config")
+    facts = facts_with(flag, added("--v"), added("volume keys"), added("mount /keys"), added("container kms"))
+    names = [name.partition("/")[2] for name in storage_settings(facts, TARGET)["cp1"]]
+    assert names == [flag.what, "container:kms", "mount:/keys", "volume:keys"]
+    assert not storage_settings(facts_with(flag, added("mount /with space&more")), TARGET)
+    assert not storage_settings(configuring(facts_with(changed(flag.what)), flag.what), TARGET)
+    assert not storage_settings(with_host(facts, "cp1", rendered=Unknown("no answer")), TARGET)

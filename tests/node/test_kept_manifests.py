@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 
 import pytest
 import yaml
 
 from kubectl_upgrade.checks.manifest_edits import kept_manifest_edits
+from kubectl_upgrade.checks.stored_data import storage_settings
+from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
 from kubectl_upgrade.model.configuration import Rendered
 from kubectl_upgrade.model.versions import Version
 from tests.support.checks import with_host
@@ -140,3 +143,28 @@ def test_the_targets_kubeadm_names_edits_if_it_is_installed_already(bare):
 )
 def test_other_settings_are_refused(bare, setting):
     assert bare.act("keep-settings", setting).code == 2
+
+
+def test_encryption_and_a_replaced_flag_reach_the_new_api_server_as_they_are(bare):
+    version, target, file = "v1.33.4", Version.parse("v1.34.3"), f"{MANIFESTS}/kube-apiserver.yaml"
+    machine = control_plane(bare, version)
+    configuration = yaml.safe_load(for_version(CONFIGURATION, version))
+    configuration["apiServer"]["extraArgs"].append({"name": "oidc-client-id", "value": "cluster"})
+    text = yaml.safe_dump(configuration)
+    configure(machine, text)
+    flags = {"--authentication-config=/keys/login.yaml", "--encryption-provider-config=/keys/encryption.yaml"}
+    pod = pod_in(machine, file)
+    pod["spec"]["containers"][0]["command"] += sorted(flags)
+    pod["spec"]["containers"][0]["volumeMounts"].append({"name": "keys", "mountPath": "/keys"})
+    pod["spec"]["volumes"].append({"name": "keys", "hostPath": {"path": "/etc/keys"}})
+    machine.write(file, json.dumps(pod))
+    facts = replace(sample_facts(), kubeadm_config=kubeadm_config({"data": {"ClusterConfiguration": text}}))
+    facts = with_host(facts, "cp1", rendered=differences(machine))
+    assert "kube-apiserver/volume:keys" in storage_settings(facts, target)["cp1"]
+
+    assert machine.act("keep-settings", *kept_manifest_edits(facts, target)["cp1"]).code == 0
+    install_kubeadm(machine, str(target))
+    machine.must(f"{WRITE} {target} /new")
+    written = machine.file("/new/kube-apiserver.yaml").read_text()
+    assert all(part in written for part in (*flags, "mountPath: /keys", "path: /etc/keys"))
+    assert "--oidc-" not in written

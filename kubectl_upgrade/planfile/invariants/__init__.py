@@ -57,6 +57,7 @@ from kubectl_upgrade.planfile.invariants.stages import (
     targets_exist,
     windows_open,
 )
+from kubectl_upgrade.planfile.invariants.stored_data import storage_settings_are_kept
 from kubectl_upgrade.planfile.invariants.two_steps import (
     emulated_minors_are_the_hops,
     emulation_begins_and_ends,
@@ -126,6 +127,7 @@ _OF_UPGRADES = (
     skipped_clean_ups_are_made_up,
     etcd_moves_under_a_pin,
     etcd_moves_a_little,
+    storage_settings_are_kept,
     upgrades_roll_nothing_back,
     maintenance_installs_no_kubernetes,
     renewals_stand_alone,

@@ -1146,3 +1146,9 @@ containerd_steps_are_in_order:
         - {do: install-containerd, with: {containerd: 2.3.8}}
         - {do: keep-open-file-limit, with: {containerd: 2.3.8}}
         - {do: uncordon-node}
+
+storage_settings_are_kept:
+- message: does not keep kube-apiserver/--etcd-prefix
+  line: "do: kubeadm-apply"
+  old: "  etcdMember:"
+  new: "  storageSettings: [kube-apiserver/--etcd-prefix]\n  etcdMember:"

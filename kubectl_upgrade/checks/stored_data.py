@@ -1,0 +1,88 @@
+"""Checks that new API servers get the settings which they need to read the data in etcd."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
+from kubectl_upgrade.checks.manifest_edits import manifest_edits
+from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.kept_settings import manifest_setting
+from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
+from kubectl_upgrade.model.names import MANIFESTS_FOLDER
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.model.versions import Version
+
+_SERVER = "kube-apiserver"
+# if one of these flags changes, the API server cannot find or cannot decrypt the data in etcd
+_STORAGE_FLAGS = frozenset({"--encryption-provider-config", "--etcd-prefix"})
+# Any of these may provide the encryption configuration, or the KMS plugin that it refers to.
+_SUPPORTING_PARTS = ("mount ", "volume ", "container ")
+_FIX = (
+    "add the flag to apiServer.extraArgs, and the files that it needs to apiServer.extraVolumes: "
+    "kubectl -n kube-system edit cm kubeadm-config"
+)
+
+
+@Check(
+    levels=(Level.BLOCKER, Level.WARN),
+    reads=("kubeadm_config", "nodes"),
+    on_nodes=("flags", "rendered"),
+    only_upgrades=True,
+    reconfigures=True,
+)
+def stored_data_readable(facts: Facts, context: CheckContext) -> Iterator[Finding]:
+    """The new API servers can read the data in etcd.
+
+    If encryption of Secrets was enabled only in kube-apiserver.yaml, `kubeadm upgrade` regenerates that file without
+    --encryption-provider-config (https://github.com/kubernetes/kubeadm/issues/2867), and the new API server cannot read
+    any encrypted Secret. An upgrade keeps the flag with its volumes, and a plan that drops them is invalid, so the
+    check only warns about control planes that join later. It blocks if they cannot be kept: kubeadm-config sets other
+    values, the manifests cannot be compared, or the plan rolls out kubeadm-config with `--reconfigure`.
+    """
+    alike: dict[tuple[str, bool], list[str]] = {}
+    for name, host in _control_planes(facts):
+        if flags := sorted(_only_in_manifest(facts.kubeadm_config, host)):
+            kept = all(manifest_setting(_SERVER, flag) in context.storage_settings.get(name, ()) for flag in flags)
+            alike.setdefault((", ".join(flags), kept), []).append(name)
+    for (listed, kept), names in alike.items():
+        problem = f"kubeadm-config does not set {listed} to the value in kube-apiserver.yaml"
+        if kept:
+            message = f"{problem}; the plan keeps it, but a control plane that joins later could not read etcd's data"
+            yield finding_on(names, Level.WARN, message, f"before you add a control plane, {_FIX}")
+        else:
+            message = f"{problem}, so an API server that kubeadm configures could not read the data in etcd"
+            yield finding_on(names, Level.BLOCKER, message, _FIX)
+
+
+def storage_settings(facts: Facts, target: Version) -> dict[str, tuple[str, ...]]:
+    """Control plane → the manual edits that its API server needs to read etcd's data, if an upgrade keeps them all."""
+    found = {}
+    for name, host in _control_planes(facts):
+        flags = _only_in_manifest(facts.kubeadm_config, host)
+        edits = next((one for one in manifest_edits(facts, host, target) if one.component == _SERVER), None)
+        if not flags or edits is None:
+            continue
+        present = (one.what for one in (*edits.kept, *edits.overwritten) if one.now is not None)
+        needed = flags | {what for what in present if what.startswith(_SUPPORTING_PARTS)}
+        if needed <= {one.what for one in edits.kept}:
+            found[name] = tuple(manifest_setting(_SERVER, what) for what in sorted(needed))
+    return found
+
+
+def _control_planes(facts: Facts) -> Iterator[tuple[str, HostFacts]]:
+    """Those that responded. nodes-reachable reports the others."""
+    for node in facts.control_planes:
+        if isinstance(host := facts.hosts.get(node.name), HostFacts):
+            yield node.name, host
+
+
+def _only_in_manifest(config: KubeadmConfig, host: HostFacts) -> set[str]:
+    """Storage flags that the manifest has, and that kubeadm would write with another value or not at all."""
+    on_node = () if isinstance(host.flags, Unknown) else host.flags
+    given = [one for one in (*config.given, *on_node) if one.component == _SERVER]
+    here = {f"--{flag}" for one in given if one.place.startswith(MANIFESTS_FOLDER) for flag in one.flags}
+    configured = {f"--{flag}" for one in given if not one.place.startswith(MANIFESTS_FOLDER) for flag in one.flags}
+    differences = () if isinstance(host.rendered, Unknown) else host.rendered.differences.get(_SERVER, ())
+    changed = {one.what for one in differences if one.now is not None}
+    return ((here - configured) | changed) & _STORAGE_FLAGS
