@@ -7,11 +7,18 @@ from importlib.resources import files
 
 _HERE = files(__name__)
 _INCLUDE = re.compile(r"^include (.+)\n", re.MULTILINE)
+_TIME_LIMIT = re.compile(r"^# Time limit: (\d+) s\.$", re.MULTILINE)
 
 
 def fact(name: str) -> str:
     """The whole script that observes one fact (`etcd`). FileNotFoundError when there is no such fact."""
     return "set -u\n" + inlined(_HERE.joinpath("facts", f"{name}.sh").read_text())
+
+
+def fact_seconds(name: str) -> int:
+    """How long probe.sh lets a fact run on a node of ordinary speed."""
+    declared = _TIME_LIMIT.search(_HERE.joinpath("facts", f"{name}.sh").read_text())
+    return int(declared[1]) if declared else 30
 
 
 def inlined(script: str) -> str:
@@ -43,4 +50,5 @@ def lasting_bundle() -> dict[str, bytes]:
     """The bundle that an administrator installs for good. It has the facts, too: nothing is piped to a shell there."""
     names = (file.name.removesuffix(".sh") for file in _HERE.joinpath("facts").iterdir())
     facts = {f"facts/{name}.sh": fact(name).encode() for name in names}
-    return dict(sorted({**bundle(), **facts, "probe.sh": _HERE.joinpath("probe.sh").read_bytes()}.items()))
+    probe = inlined(_HERE.joinpath("probe.sh").read_text()).encode()
+    return dict(sorted({**bundle(), **facts, "probe.sh": probe}.items()))

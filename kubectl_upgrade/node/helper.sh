@@ -15,6 +15,7 @@ set -u
 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/bin
 LC_ALL=C
 export PATH LC_ALL
+unset SLOWNESS # a login must not set it: the shell evaluates it as arithmetic
 umask 077
 cd / || exit 70
 
@@ -25,6 +26,8 @@ bundle=${0%/*}
 base=${bundle%/*}
 # shellcheck source-path=SCRIPTDIR source=lib/unit-state.sh
 . "$bundle/lib/unit-state.sh"
+# shellcheck source-path=SCRIPTDIR source=lib/time-limits.sh
+. "$bundle/lib/time-limits.sh"
 
 answer() { printf 'upgrade-cp: %s\n' "$*"; }
 
@@ -93,7 +96,7 @@ check_action() {
 # the lock is released when the process exits, so nothing is left to clean up after a crash
 lock() {
     exec 9<"$base" || fail 73 "cannot open $base"
-    flock -w 20 9 || fail 75 "$base has been locked for 20 seconds; another call hangs: fuser -v $base"
+    await_lock 9 || fail 75 "$base has been locked for at least 20 seconds; another call hangs: fuser -v $base"
 }
 
 # record FILE TEXT: write the file atomically and durably
@@ -237,10 +240,11 @@ run() {
     mkdir -p "$base/keep-$run"
     action=$1
     shift
+    measure_slowness
     # actions write system files, which need the usual modes; facts get the same environment (probe.sh)
     (
         umask 022
-        exec env -i PATH="$PATH" LC_ALL=C HOME=/root UPGRADE_CP_KEEP="$base/keep-$run" \
+        exec env -i PATH="$PATH" LC_ALL=C HOME=/root SLOWNESS="$SLOWNESS" UPGRADE_CP_KEEP="$base/keep-$run" \
             /bin/sh "$bundle/actions/$action.sh" "$@" </dev/null 8>&-
     )
     code=$?
@@ -250,26 +254,22 @@ run() {
     exit "$code"
 }
 
-uptime_seconds() {
-    local seconds
-    read -r seconds _ </proc/uptime
-    echo "${seconds%.*}"
-}
-
 # UNIT SECONDS OFFSET → absent | running | exited N | interrupted, then at most 64 KiB of output from that byte on
 await() {
     local unit_record deadline state
     check_unit "$1"
     if ! is_number "$2" || ! is_number "$3" || [ "$2" -gt 30 ]; then fail 64 "invalid time or offset: $2 $3"; fi
     unit_record=$base/units/$1
-    deadline=$(($(uptime_seconds) + $2))
+    deadline=$(($(seconds_since_boot) + $2))
     state=$(state_of "$1") || exit "$?"
-    while [ "$state" = running ] && [ "$(uptime_seconds)" -lt "$deadline" ]; do
-        flock -s -w "$((deadline - $(uptime_seconds)))" "$unit_record/lock" true
+    while [ "$state" = running ] && [ "$(seconds_since_boot)" -lt "$deadline" ]; do
+        flock -s -w "$((deadline - $(seconds_since_boot)))" "$unit_record/lock" true
         state=$(state_of "$1") || exit "$?"
         # the lock is free just before the action starts, and after it was killed
         [ "$state" != running ] || sleep 0.1
     done
+    # the client decides after each long wait whether the action is overdue
+    if [ "$state" = running ] && [ "$2" = 30 ]; then measure_slowness && report_slowness; fi
     answer "$state"
     if [ -e "$unit_record/output" ]; then tail -c "+$(($3 + 1))" "$unit_record/output" | head -c 65536; fi
 }

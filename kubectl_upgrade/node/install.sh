@@ -9,6 +9,8 @@ umask 077
 cd / || exit 70
 new=
 
+include time-limits
+
 finish() {
     printf 'upgrade-cp: %s\n' "$1"
     exit 0
@@ -35,7 +37,7 @@ begin() {
     mkdir -p "$base" || fail "cannot create $base"
     [ "$(stat -c '%u %a' "$base")" = "0 700" ] || fail "$base must be owned by root and have mode 0700"
     exec 9<"$base" || fail "cannot open $base"
-    flock -w 20 9 || fail "$base has been locked for 20 seconds; another call hangs: fuser -v $base"
+    await_lock 9 || fail "$base has been locked for at least 20 seconds; another call hangs: fuser -v $base"
     if [ -e "$bundle" ]; then
         if is_intact "$bundle" "$sha256"; then finish present; else finish altered; fi
     fi

@@ -10,15 +10,26 @@ export PATH LC_ALL
 umask 077
 cd / || exit 70
 
+include time-limits
+measure_slowness
+
 # fact NAME SCRIPT ARGUMENT…: print `upgrade-cp: NAME BASE64`, with the last 256 KiB of the script's output and a last line with
 # its exit code. The environment is that of actions (helper.sh): a check must not pass because of a proxy that only logins have.
+# A fact may take 30 s, or what its script declares in a comment (`fact_seconds` in __init__.py), times the slowness.
 fact() {
-    local name="$1" script="$2"
+    local name="$1" script="$2" seconds=30 code
     shift 2
+    case $script in *'# Time limit: '*) seconds=$(printf '%s\n' "$script" | sed -n 's/^# Time limit: \([0-9]*\) s\.$/\1/p') ;; esac
+    track_slowness
+    report_slowness
+    seconds=$((${seconds:-30} * SLOWNESS))
     printf 'upgrade-cp: %s ' "$name"
     {
-        env -i PATH="$PATH" LC_ALL=C HOME=/root timeout -k 5 30 /bin/sh -c "$script" "$name" "$@" </dev/null 2>&1
-        printf '\n%s' "$?"
+        env -i PATH="$PATH" LC_ALL=C HOME=/root SLOWNESS="$SLOWNESS" \
+            timeout -k "$((5 * SLOWNESS))" "$seconds" /bin/sh -c "$script" "$name" "$@" </dev/null 2>&1
+        code=$?
+        [ "$code" != 124 ] || echo "the script for the fact $name did not finish within $seconds s"
+        printf '\n%s' "$code"
     } | tail -c 262144 | base64 -w 0
     echo
 }

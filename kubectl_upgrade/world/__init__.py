@@ -58,6 +58,8 @@ class UnitStatus:
     """printed since the requested offset"""
     offset: int
     """the offset for the next request, in bytes"""
+    slowness: int = 1
+    """while the action runs: the factor by which the node extends its time limits"""
 
 
 # the files of a backup, and the file with their checksums

@@ -6,6 +6,7 @@ import hashlib
 import os
 import re
 from base64 import b64decode
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
@@ -22,6 +23,7 @@ from kubectl_upgrade.model.errors import (
 )
 from kubectl_upgrade.model.names import REPAIR_RUN_SUFFIX
 from kubectl_upgrade.model.text import redacted
+from kubectl_upgrade.node import fact_seconds
 from kubectl_upgrade.world import FactOutput, Fence, Machine, Nodes, UnitStatus
 from kubectl_upgrade.world.bundle import ARGUMENT, Bundle, probe
 from kubectl_upgrade.world.ssh import Ssh
@@ -41,6 +43,8 @@ _UNIT = re.compile(r"upgrade-cp-[0-9a-f]{8}-[0-9a-f]{12}-[1-9][0-9]{0,3}")
 _HELD = re.compile(r"held (?:none|[0-9a-f]{32} [1-9][0-9]{0,8} [0-9a-f]{16})")
 _BUSY = re.compile(rf"busy {_UNIT.pattern}")
 _EXITED = re.compile(r"exited [0-9]{1,3}")
+# from report_slowness in lib/time-limits.sh
+_SLOWNESS = re.compile(rb"^upgrade-cp-slowness ([1-9]|10)$", re.MULTILINE)
 # Bytes per unit and wait. Our actions print far less; a broken node must not fill our memory.
 _MOST_OUTPUT = 16 * _LONGEST_OUTPUT
 _State = Literal["absent", "running", "exited", "interrupted"]
@@ -59,12 +63,14 @@ class SshNodes(Nodes):
         self._ssh = ssh
         self._bundle = bundle
         self._base = base
+        self._slowness = defaultdict[str, int](lambda: 1)
+        """the highest that each node has reported, by its name; it multiplies the time limit of every call"""
 
     async def probe(self, machine: Machine, facts: Sequence[str]) -> Mapping[str, FactOutput]:
-        # probe.sh gives each fact 30 seconds, and 5 to die
         words = [self._helper_file, "look", *" / ".join(facts).split(" ")] if self._installed else []
         program = b"" if self._installed else probe(facts, self._bundle.binaries_url, self._bundle.containerd_url)
-        answer = await self._call(machine, "gathering facts", words, program, 20 + 35 * len(facts))
+        limit = 20 + sum(fact_seconds(fact.partition(" ")[0]) + 5 for fact in facts)  # 5 s from SIGTERM to SIGKILL
+        answer = await self._call(machine, "gathering facts", words, program, limit)
         try:
             found = dict(_parse_fact(line) for line in answer.stdout.splitlines() if line.startswith(_MARK))
         except ValueError as error:
@@ -82,7 +88,7 @@ class SshNodes(Nodes):
             await self._helper(machine, "looking for the bundle", "present")
             return
         doing = "installing the bundle"
-        answer = await self._ssh.call(machine, doing, [], self._bundle.installation(self._base), 120)
+        answer = await self._call(machine, doing, [], self._bundle.installation(self._base), 120)
         word, _ = _reply(machine, doing, answer)
         if word == "altered":
             folder = f"{self._base}/{self._bundle.name}"
@@ -125,7 +131,8 @@ class SshNodes(Nodes):
                 output = _whole_lines(output)
             if state == "running" or len(data) < _LONGEST_OUTPUT or len(output) >= _MOST_OUTPUT:
                 text = redacted(output.decode(errors="replace"))
-                return UnitStatus(state, exit_code, text, offset + len(output))
+                slowness = self._slowness[machine.name] if state == "running" else 1
+                return UnitStatus(state, exit_code, text, offset + len(output), slowness)
 
     async def ask(self, machine: Machine, fence: Fence, message: bytes) -> bytes | None:
         doing = "sending requests to the copy of the cluster"
@@ -181,7 +188,10 @@ class SshNodes(Nodes):
         self, machine: Machine, doing: str, words: list[str], program: bytes, limit: float, usual: float = 0
     ) -> Answer:
         with self._missing_helper_explained(machine, doing):
-            return await self._ssh.call(machine, doing, words, program, limit, usual)
+            answer = await self._ssh.call(machine, doing, words, program, limit * self._slowness[machine.name], usual)
+        for reported in _SLOWNESS.findall(answer.stdout):
+            self._slowness[machine.name] = max(self._slowness[machine.name], int(reported))
+        return answer
 
     @contextmanager
     def _missing_helper_explained(self, machine: Machine, doing: str) -> Iterator[None]:

@@ -37,6 +37,7 @@ BUNDLE = Bundle(
     {
         "helper.sh": Bundle.ours().files["helper.sh"],
         "lib/unit-state.sh": Bundle.ours().files["lib/unit-state.sh"],
+        "lib/time-limits.sh": Bundle.ours().files["lib/time-limits.sh"],
         "actions/slow.sh": b'echo begun; while [ ! -e "$UPGRADE_CP_KEEP/go" ]; do sleep 0.2; done; echo over\n',
         "actions/place.sh": b'cat /proc/self/cgroup; id -u; umask; pwd; echo "$HOME" "$PATH"; exit 3\n',
     }

@@ -135,7 +135,8 @@ def test_a_node_without_the_file_is_asked_with_the_operators_setting(node: Machi
     node.file(LOCATION).unlink()
     node.write("/mirror/1.35.4/amd64/kubeadm", text("1.35.4"))
     node.write("/probe", probe(["packages", "offers v1.35"], "file:///mirror/{version}/{arch}").decode())
-    packages, offers = (b64decode(line.split()[2]).decode() for line in node.must("sh /probe").splitlines())
+    answers = node.must("sh /probe | grep ^upgrade-cp:").splitlines()
+    packages, offers = (b64decode(line.split()[2]).decode() for line in answers)
     assert ("family binary" in packages, "trouble" in packages) == (True, False)
     assert "offered 1.35.4\n" in offers
 

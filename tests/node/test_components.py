@@ -6,6 +6,7 @@ import pytest
 
 from tests.node.manifests import STATIC_POD_UID, in_container, manifest
 from tests.support.node.machine import CLOCK, KEEP, KUBERNETES
+from tests.support.node.slowness import slow_clock
 from tests.support.output import lines_with
 
 MANIFEST = "/etc/kubernetes/manifests/kube-scheduler.yaml"
@@ -93,3 +94,20 @@ def test_the_second_exit_of_a_component_is_noticed_before_its_third_start(node, 
     node.must(f"echo 'T stderr F Error: first' >{LOGS}/0.log && touch -d '1 minute ago' {LOGS}/0.log")
     meanwhile = f'sleep() {{ {then}; command sleep "$1"; }}'
     assert verdict in node.must(f'{LIBRARIES}; {meanwhile}; await_components 2; echo "$why"')
+
+
+@pytest.mark.parametrize(
+    ("slowness", "timeout", "restarts", "outcome"),
+    [
+        ("1", 60, "0", "reverted after 60"),
+        ("4", 60, "0", "ready after 150"),
+        ("2", 60, "0", "reverted after 120"),
+        ("2", 130, "0", "reverted after 130"),
+        ("4", 60, "clock / 10", "reverted after 20"),
+    ],
+    ids=["ordinary node", "slow node", "even slower than its node", "slow trial", "crash loop on a slow node"],
+)
+def test_a_component_gets_more_time_on_a_slow_node_unless_it_crashes(node, slowness, timeout, restarts, outcome):
+    component = f"is_ready() {{ [ $clock -ge 150 ]; }}; _restart_count() {{ echo $(({restarts})); }}"
+    wait = f"await_components {timeout} && echo ready after $clock || echo reverted after $clock"
+    assert node.must(f"{LIBRARIES}; {slow_clock(slowness)}; {component}; {wait}") == f"{outcome}\n"

@@ -66,5 +66,5 @@ def stubbed(stubs: Path, actions: Mapping[str, str], backups: Path | None = None
     helper = helper.replace("\nPATH=", f"\nPATH={stubs}:")
     if backups is not None:
         helper = helper.replace("\nbackups=/var/backups/upgrade-cp\n", f"\nbackups={backups}\n")
-    files = {"helper.sh": helper.encode(), "lib/unit-state.sh": ours["lib/unit-state.sh"]}
+    files = {"helper.sh": helper.encode()} | {path: ours[path] for path in ("lib/unit-state.sh", "lib/time-limits.sh")}
     return Bundle(files | {f"actions/{name}": text.encode() for name, text in actions.items()})

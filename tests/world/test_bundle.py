@@ -49,7 +49,7 @@ def test_our_bundle_holds_the_helper_and_every_action() -> None:
 def test_a_truncated_probe_runs_nothing() -> None:
     program = probe(["host"])
     whole = subprocess.run(["dash"], input=program, capture_output=True, check=True)
-    assert whole.stdout.startswith(b"upgrade-cp: host ")
+    assert b"\nupgrade-cp: host " in whole.stdout
     cut = subprocess.run(["dash"], input=program[:-2], capture_output=True, check=False)
     assert cut.stdout == b""
 
@@ -57,7 +57,7 @@ def test_a_truncated_probe_runs_nothing() -> None:
 def test_a_fact_gets_its_arguments() -> None:
     program = probe(["images registry.invalid/etcd", "host"])
     done = subprocess.run(["dash"], input=program, capture_output=True, check=True)
-    answers = dict(line.split()[1:] for line in done.stdout.decode().splitlines())
+    answers = dict(line.split()[1:] for line in done.stdout.decode().splitlines() if line.startswith("upgrade-cp: "))
     assert set(answers) == {"images", "host"}
     assert b64decode(answers["images"]) == b"not an image with a tag: registry.invalid/etcd\n\n1"
 

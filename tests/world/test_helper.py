@@ -102,7 +102,8 @@ def test_an_action_gets_a_clean_environment(node: LocalNode) -> None:
     state, output = ended(node)
     lines = output.decode().splitlines()
     assert state == "exited 0"
-    assert [line.split("=")[0] for line in lines[:-3]] == ["HOME", "LC_ALL", "PATH", "PWD", "UPGRADE_CP_KEEP"]
+    names = [line.split("=")[0] for line in lines[:-3]]
+    assert names == ["HOME", "LC_ALL", "PATH", "PWD", "SLOWNESS", "UPGRADE_CP_KEEP"]
     assert lines[-3:] == ["0022", "/", "/dev/null"]
     assert (node.base / f"keep-{RUN}" / "file").read_text() == "kept\n"
 

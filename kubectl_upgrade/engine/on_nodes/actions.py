@@ -108,7 +108,7 @@ class ActionRunner:
         status = await self._retry_unreachable(
             partial(self.nodes.wait, self.machine, unit, _POLL_SECONDS), action, None
         )
-        return status.state == "running" and self.clock.monotonic() < end
+        return status.state == "running" and self.clock.monotonic() < end + _extension(action, status)
 
     async def _wait(self, unit: str, action: Action, end: float) -> UnitStatus:
         offset = 0
@@ -128,10 +128,12 @@ class ActionRunner:
                     fix=f"/var/lib/upgrade-cp was deleted on {self.machine.name}; check the node, then run "
                     f"{self.command} again",
                 )
-            if self.clock.monotonic() >= end:
+            extension = _extension(action, status)
+            if self.clock.monotonic() >= end + extension:
                 raise StepError(
-                    f"{self.id}: {action.name} is still running on {self.machine.name} after {action.limit_seconds} s "
-                    f"(unit {unit}); it was not stopped. Last output:\n{self.printed.tail}",
+                    f"{self.id}: {action.name} is still running on {self.machine.name} after "
+                    f"{action.limit_seconds + extension} s (unit {unit}); it was not stopped. "
+                    f"Last output:\n{self.printed.tail}",
                     fix=f"check `journalctl -u {unit}` on the node; run {self.command} again to attach to it",
                 )
 
@@ -170,6 +172,11 @@ class ActionRunner:
             fix=f"fix the cause, then run {self.command} again to retry {action.name} and continue (full output on "
             f"{self.machine.name}: /var/lib/upgrade-cp/units/{unit}/output)",
         )
+
+
+def _extension(action: Action, status: UnitStatus) -> int:
+    """The additional seconds that an action gets on a slow node. A reboot gets none: its limit is in the plan."""
+    return 0 if action.reboots else action.limit_seconds * (status.slowness - 1)
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,14 +10,14 @@ await_member
 
 # Print the highest storage version among the members: 3.6.0.
 storage_version() {
-    etcdctl 20 --command-timeout 15s endpoint status --cluster -w json | grep -Eo '"storageVersion":"[0-9.]*"' |
+    etcdctl 15 endpoint status --cluster -w json | grep -Eo '"storageVersion":"[0-9.]*"' |
         cut -d '"' -f 4 | sort -V | tail -n 1
 }
 
 # A cluster never stores a later format than its oldest member's. etcd 3.5 can neither report its format nor enable a downgrade.
 case $status in *"\"version\":\"$1."*) info "this member already runs etcd $1" && exit 0 ;; esac
 case $(storage_version) in "$1".*) info "etcd's storage version is already $1" && exit 0 ;; esac
-{ message=$(etcdctl 30 downgrade validate "$1") && message=$(etcdctl 30 downgrade enable "$1"); } || case $message in
+{ message=$(etcdctl 5 downgrade validate "$1") && message=$(etcdctl 5 downgrade enable "$1"); } || case $message in
     *"downgrade job in progress"*) info "an interrupted attempt has already enabled the downgrade" ;;
     *)
         fail "etcd cannot be downgraded to $1: $message" \
@@ -27,7 +27,8 @@ esac
 attempts=0
 until [ "$(etcd_minor "$(storage_version)")" = "$1" ]; do
     attempts=$((attempts + 1))
-    [ "$attempts" -le 60 ] || fail "etcd's storage version is still $(storage_version), two minutes after the downgrade to $1 was enabled" \
+    [ "$attempts" -le "$((60 * SLOWNESS))" ] ||
+        fail "etcd's storage version is still $(storage_version), two minutes after the downgrade to $1 was enabled" \
         "check etcd's log ($etcd_logs), then apply again"
     sleep 2
 done

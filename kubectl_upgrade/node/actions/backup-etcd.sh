@@ -63,12 +63,12 @@ connect_to_external_etcd() {
     until find_external_member "$manifests/kube-apiserver.yaml"; do
         # After a reboot, the network or a member on this node may start later than the action.
         attempts=$((attempts + 1))
-        [ "$attempts" -le 10 ] || return 1
+        [ "$attempts" -le "$((10 * SLOWNESS))" ] || return 1
         [ "$attempts" -gt 1 ] || info "waiting for etcd: $why"
         sleep 3
     done
     find_etcd_tools "$tools_mount" || return 1
-    status=$(etcdctl 10 --command-timeout 8s endpoint status -w json) || fail_unless_forbidden "endpoint status" "$status"
+    status=$(etcdctl 8 endpoint status -w json) || fail_unless_forbidden "endpoint status" "$status"
 }
 
 # fail_unless_forbidden COMMAND OUTPUT: a snapshot that an external etcd will never allow must not prevent the upgrade, so that case
@@ -106,7 +106,7 @@ save_snapshot() {
             "To restore it, you need etcdutl from a release of etcd"
         return 0
     fi
-    output=$(timeout 1800 "$etcdutl" snapshot status "$partial/etcd.db" -w json </dev/null 2>&1) ||
+    output=$(timeout "$((1800 * SLOWNESS))" "$etcdutl" snapshot status "$partial/etcd.db" -w json </dev/null 2>&1) ||
         fail "${etcdutl##*/} snapshot status: $output" "apply again to take a new snapshot"
     expected=$(json_number revision "$status") revision=$(json_number revision "$output") keys=$(json_number totalKey "$output")
     if [ "${revision:-0}" -lt "${expected:-1}" ] || [ "${keys:-0}" -eq 0 ]; then

@@ -53,7 +53,7 @@ configuration() {
 
 # Pull through the CRI, with the runtime's own mirrors, proxies and credentials.
 pull_all() {
-    timeout 1500 "$kubeadm" config images pull --config "$config" >"$pull_log" 2>&1 </dev/null
+    timeout "$((1500 * SLOWNESS))" "$kubeadm" config images pull --config "$config" >"$pull_log" 2>&1 </dev/null
 }
 
 find_kubeadm "$version"

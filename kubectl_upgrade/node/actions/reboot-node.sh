@@ -33,5 +33,5 @@ info "rebooting${reasons:+: $(printf '%s' "$reasons" | tr '\n' ';')}"
 echo "$boot $(uname -r) $(date +%s) $(etcd_services | wc -l)" | save_state boot-before || exit 1
 message=$(systemctl reboot </dev/null 2>&1) ||
     fail "systemctl reboot: $message" "check why systemd refuses (systemctl list-jobs; systemd-inhibit), then apply again"
-sleep 300
-fail "this node has not rebooted within 5 minutes of the request" "check its console, reboot it, then apply again"
+sleep "$((300 * SLOWNESS))"
+fail "this node has not rebooted within $((5 * SLOWNESS)) minutes of the request" "check its console, reboot it, then apply again"

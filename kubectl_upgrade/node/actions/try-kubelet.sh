@@ -40,7 +40,7 @@ trial_args() {
 # has accepted all its settings by then.
 start_isolated_kubelet() {
     # shellcheck disable=SC2016 # the inner shell expands these
-    run_on_overlay 'exec unshare --pid --fork --kill-child timeout 20 unshare --net "$@" --root-dir=/var/lib/kubelet \
+    run_on_overlay 'exec unshare --pid --fork --kill-child timeout "$((20 * SLOWNESS))" unshare --net "$@" --root-dir=/var/lib/kubelet \
         --cert-dir=/tmp/certificates --container-runtime-endpoint=unix:///tmp/nobody.sock' "$kubelet" "$@" --config="$config" 2>&1 </dev/null
 }
 

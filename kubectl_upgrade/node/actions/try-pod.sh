@@ -50,12 +50,12 @@ pod_uid=$3
 await_pod "$1" || regression "does not start" "the CNI plugin and the container runtime on this node (journalctl -u kubelet)"
 service='' dns=''
 if passed_baseline service; then
-    retry_for "$(seconds_left)" 0.2 reaches_service "$(in_baseline service-address)" ||
+    retry_for_exactly "$(seconds_left)" 0.2 reaches_service "$(in_baseline service-address)" ||
         regression "cannot reach the Service kubernetes" "the pods of kube-proxy and of the CNI plugin on this node"
     service=ok
 fi
 if passed_baseline dns; then
-    if ! retry_for "$(seconds_left)" 0.2 dns_is_decided; then
+    if ! retry_for_exactly "$(seconds_left)" 0.2 dns_is_decided; then
         why=$unresolved
         regression "cannot resolve a name" "CoreDNS, the kubelet's clusterDNS, and traffic from this node to pods on others"
     fi

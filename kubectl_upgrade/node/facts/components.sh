@@ -15,7 +15,8 @@ health() {
 }
 
 probe() {
-    curl -q --silent --show-error --insecure --noproxy '*' --connect-timeout 3 --max-time 5 "$1" 2>&1 </dev/null | one_line 300
+    curl -q --silent --show-error --insecure --noproxy '*' \
+        --connect-timeout "$((3 * SLOWNESS))" --max-time "$((5 * SLOWNESS))" "$1" 2>&1 </dev/null | one_line 300
 }
 
 echo "health kube-controller-manager $(health kube-controller-manager 10257)"

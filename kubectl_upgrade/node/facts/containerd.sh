@@ -4,7 +4,7 @@
 include common containerd-config updates
 
 run_ctr() {
-    timeout 5 ctr --address "$cri_socket" --namespace k8s.io "$@" 2>/dev/null </dev/null
+    timeout "$((5 * SLOWNESS))" ctr --address "$cri_socket" --namespace k8s.io "$@" 2>/dev/null </dev/null
 }
 
 removed_features() {
@@ -30,7 +30,7 @@ listed_revisions() {
 tarball_checksum() {
     local url answer
     url=$(tarball_url "$1") || { echo "download-error $url" && return; }
-    answer=$(curl_binaries 15 --fail --max-filesize 4096 "$url.sha256sum" 2>&1) &&
+    answer=$(curl_binaries "$((15 * SLOWNESS))" --fail --max-filesize 4096 "$url.sha256sum" 2>&1) &&
         echo "$answer" | sed -En '1s/^([0-9a-f]{64})( .*)?$/checksum sha256:\1/p' | grep . && return
     echo "download-error $url.sha256sum: $(echo "$answer" | grep '^curl: ' | one_line 200 | grep . || echo no checksum was received)"
 }

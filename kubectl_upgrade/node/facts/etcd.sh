@@ -5,7 +5,7 @@ include etcd-member
 find_member || die "$why"
 
 query() {
-    etcdctl 10 --command-timeout 8s "$@" -w json
+    etcdctl 8 "$@" -w json
 }
 
 status=$(query endpoint status) || die "etcdctl endpoint status: $status"

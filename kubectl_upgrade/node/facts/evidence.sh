@@ -8,7 +8,7 @@ section() {
 
 # A command that is missing or fails is noted in its section, and does not affect the others.
 try() {
-    timeout 5 "$@" </dev/null 2>&1 || echo "($1 exited $?)"
+    timeout "$((5 * SLOWNESS))" "$@" </dev/null 2>&1 || echo "($1 exited $?)"
 }
 
 for record in /var/lib/upgrade-cp/units/*/; do

@@ -8,8 +8,8 @@ exists() {
 
 # version_of BINARY ARGUMENT…: run it with a time limit.
 version_of() {
-    timeout 10 "$@" </dev/null && return
-    [ "$?" != 124 ] || die "$1 did not print its version within 10 s: is this node very busy?"
+    timeout "$((10 * SLOWNESS))" "$@" </dev/null && return
+    [ "$?" != 124 ] || die "$1 did not print its version within $((10 * SLOWNESS)) s: is this node very busy?"
     exit 1
 }
 

@@ -9,7 +9,7 @@ sandbox_image() {
     {
         [ "$client" != crictl ] || run_image_client info | sed -n 's/^ *"sandboxImage": *"\([^"]*\)".*/\1/p'
         case $endpoint in
-            *crio*) timeout 5 crio status config </dev/null ;;
+            *crio*) timeout "$((5 * SLOWNESS))" crio status config </dev/null ;;
             *containerd*) containerd_settings ;;
         esac | sed -En "s/^[[:space:]]*(pause_image|sandbox_image|sandbox) *= *[\"']([^\"']*)[\"'].*/\2/p"
     } 2>/dev/null | grep -Ex -m 1 '[a-z0-9][A-Za-z0-9._/:@-]{0,254}'

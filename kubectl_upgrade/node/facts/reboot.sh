@@ -51,7 +51,7 @@ load_kubelet_flags
 echo "boot $(free_kib /boot) $(($(kernel_bytes) / 1024))"
 reboot_reasons | sed 's/^/needed /'
 # shellcheck disable=SC2046 # one word or none
-timeout 10 systemctl show --property=Id,UnitFileState,SourcePath,WantedBy,RequiredBy,TriggeredBy \
+timeout "$((10 * SLOWNESS))" systemctl show --property=Id,UnitFileState,SourcePath,WantedBy,RequiredBy,TriggeredBy \
     kubelet.service "$(runtime_unit)" $(resolver_unit) '*.swap' </dev/null 2>/dev/null | sed 's/^/unit /'
 echo "swap-target $(systemctl is-enabled swap.target 2>/dev/null </dev/null)"
 # other lines of fstab may have passwords

@@ -38,13 +38,13 @@ noexec_mount() {
 # subordinate-ids FIRST COUNT: the IDs that the kubelet may give to pods with hostUsers: false
 subordinate_ids() {
     command -v getsubids >/dev/null && id kubelet >/dev/null 2>&1 || return 0
-    timeout 5 getsubids kubelet </dev/null 2>/dev/null | sed -n 's/^0: [^ ]* \([0-9]*\) \([0-9]*\)$/subordinate-ids \1 \2/p'
+    timeout "$((5 * SLOWNESS))" getsubids kubelet </dev/null 2>/dev/null | sed -n 's/^0: [^ ]* \([0-9]*\) \([0-9]*\)$/subordinate-ids \1 \2/p'
 }
 
 # failed UNIT; kubelet-seconds AGE, if the kubelet is running
 units() {
     local age
-    timeout 10 systemctl list-units --state=failed --plain --no-legend kubelet.service containerd.service crio.service \
+    timeout "$((10 * SLOWNESS))" systemctl list-units --state=failed --plain --no-legend kubelet.service containerd.service crio.service \
         docker.service cri-docker.service apt-daily.service apt-daily-upgrade.service unattended-upgrades.service \
         packagekit.service dnf-makecache.service </dev/null 2>/dev/null | sed -n 's/^\([^ ]*\.service\) .*/failed \1/p'
     ! age=$(age_of "$(kubelet_property MainPID 2>/dev/null)") || echo "kubelet-seconds $age"

@@ -8,9 +8,9 @@ etcd_logs='/var/log/pods/kube-system_etcd-*/'
 await_member() {
     local attempts=0
     until status='' && find_member && why="etcdctl endpoint status:" &&
-        status=$(etcdctl 10 --command-timeout 8s endpoint status -w json); do
+        status=$(etcdctl 8 endpoint status -w json); do
         attempts=$((attempts + 1))
-        [ "$attempts" -le 100 ] || fail "$why $status" "check etcd's log on this node ($etcd_logs), then apply again"
+        [ "$attempts" -le "$((100 * SLOWNESS))" ] || fail "$why $status" "check etcd's log on this node ($etcd_logs), then apply again"
         [ "$attempts" -gt 1 ] || info "waiting for etcd: $why $status"
         sleep 3
     done

@@ -13,7 +13,7 @@ is_ready() {
             find_member || return
             version=$(manifest_tag etcd | sed -n 's/^v\{0,1\}\([0-9]*\.[0-9]*\.[0-9]*\)-.*/\1/p')
             { [ -z "$version" ] || "$etcd_bin/etcd" --version </dev/null | grep -Fxq "etcd Version: $version"; } &&
-                etcdctl 6 --command-timeout 5s endpoint health >/dev/null
+                etcdctl 5 endpoint health >/dev/null
             ;;
         kube-apiserver)
             # An image that is named by its digest has no version.
@@ -35,7 +35,7 @@ _serves_healthz() {
     port=$(process_flag "$pid" secure-port | grep . || secure_port "$1")
     address=$(local_host "$(process_flag "$pid" bind-address)")
     [ "$port" = 0 ] ||
-        curl -q --silent --insecure --noproxy '*' --max-time 4 --output /dev/null "https://$address:$port/healthz" </dev/null
+        curl -q --silent --insecure --noproxy '*' --max-time "$((4 * SLOWNESS))" --output /dev/null "https://$address:$port/healthz" </dev/null
 }
 
 # _restart_count COMPONENT: print nothing before its first start. The kubelet names a container's log after this count.
@@ -77,11 +77,13 @@ _exit_reason() {
 }
 
 # await_components SECONDS: wait for the kubelet, then for each component in turn. Sets `why` and returns 1 after SECONDS, or as
-# soon as one has exited twice although those that it depends on were ready.
+# soon as one has exited twice although those that it depends on were ready. SECONDS is generous, or follows from a trial on this
+# very node, and the API may be down meanwhile. So slowness extends only the first minute of it.
 await_components() {
-    local deadline component first count restarts_seen pod_logs
+    local end deadline component first count restarts_seen pod_logs
     pod_logs=$(find_pod_logs)
-    deadline=$(($(seconds_since_boot) + $1))
+    end=$(($(seconds_since_boot) + $1))
+    set_deadline "$(($1 < 60 ? $1 : 60))"
     for component in kubelet $(local_components); do
         first=
         until is_ready "$component"; do
@@ -91,7 +93,7 @@ await_components() {
             if [ "$restarts_seen" -ge 2 ] || { [ "$restarts_seen" = 1 ] && _has_exited "$component" "$count"; }; then
                 why="$component does not stay up: $(_exit_reason "$component")"
                 return 1
-            elif [ "$(seconds_since_boot)" -ge "$deadline" ]; then
+            elif ! before_deadline && [ "$(seconds_since_boot)" -ge "$end" ]; then
                 why="$component is not ready in time: $(_exit_reason "$component" | grep . || echo 'its log is empty, see journalctl -u kubelet')"
                 return 1
             fi

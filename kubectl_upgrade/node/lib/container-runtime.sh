@@ -12,7 +12,7 @@ runtime_endpoint() {
 
 # Print containerd's configuration, including the files that it imports.
 containerd_settings() {
-    timeout 5 containerd config dump 2>/dev/null </dev/null || cat /etc/containerd/config.toml 2>/dev/null
+    timeout "$((5 * SLOWNESS))" containerd config dump 2>/dev/null </dev/null || cat /etc/containerd/config.toml 2>/dev/null
 }
 
 # Print the directories in which containerd looks for a registry's hosts.toml, in order.
@@ -54,8 +54,8 @@ full_image_name() {
 # run_image_client ARGUMENT…: run crictl, or `ctr images`, on the kubelet's endpoints.
 run_image_client() {
     case $client in
-        crictl) timeout 900 crictl --runtime-endpoint "$endpoint" --image-endpoint "$image_endpoint" "$@" </dev/null ;;
-        ctr) timeout 900 ctr --address "${endpoint#unix://}" --namespace k8s.io images "$@" </dev/null ;;
+        crictl) timeout "$((900 * SLOWNESS))" crictl --runtime-endpoint "$endpoint" --image-endpoint "$image_endpoint" "$@" </dev/null ;;
+        ctr) timeout "$((900 * SLOWNESS))" ctr --address "${endpoint#unix://}" --namespace k8s.io images "$@" </dev/null ;;
     esac
 }
 

@@ -6,7 +6,7 @@ include containerd-service
 # read_settings BINARY NAME: write $scratch/NAME, and the binary's own output to NAME.toml and NAME.log. Returns 1 if the binary
 # rejects the configuration.
 read_settings() {
-    timeout 20 "$1" --config "$daemon_config" config dump >"$scratch/$2.toml" 2>"$scratch/$2.log" </dev/null || return 1
+    timeout "$((20 * SLOWNESS))" "$1" --config "$daemon_config" config dump >"$scratch/$2.toml" 2>"$scratch/$2.log" </dev/null || return 1
     awk -v version="$(containerd_version "$1")" '
         # A dump also repeats the sections that this version ignores.
         BEGIN { cri = "^plugins.io.containerd." (version ~ /^1\./ ? "grpc.v1.cri" : "cri.v1.(images|runtime)") }

@@ -40,7 +40,8 @@ disarm_guard() {
 restart_containerd() {
     systemctl daemon-reload
     systemctl reset-failed containerd 2>/dev/null
-    timeout 120 systemctl restart containerd
+    # the guard's unit does not measure the slowness
+    timeout "$((120 * ${SLOWNESS:-1}))" systemctl restart containerd
 }
 
 # Restore the saved files if the guard is armed, start the kubelet, and remove the guard. Can be repeated.

@@ -4,7 +4,7 @@
 include common
 
 _ctr() {
-    CONTAINERD_SUPPRESS_DEPRECATION_WARNINGS=true timeout 900 ctr --address "${endpoint#unix://}" --namespace k8s.io "$@" </dev/null
+    CONTAINERD_SUPPRESS_DEPRECATION_WARNINGS=true timeout "$((900 * SLOWNESS))" ctr --address "${endpoint#unix://}" --namespace k8s.io "$@" </dev/null
 }
 
 # Print `NAME PLATFORM` for each snapshotter that works.

@@ -29,7 +29,8 @@ call_cri() {
     size=$((${#message} / 5))
     : >"$scratch/headers"
     cri_error=$(printf '%b' "$(_escaped 0 0 0 $((size >> 8)) $((size & 255)))$message" |
-        curl -q --silent --show-error --noproxy '*' --max-time "${cri_seconds:-60}" --http2-prior-knowledge --unix-socket "$cri_socket" \
+        curl -q --silent --show-error --noproxy '*' --max-time "$((${cri_seconds:-60} * SLOWNESS))" \
+            --http2-prior-knowledge --unix-socket "$cri_socket" \
             --header 'Content-Type: application/grpc' --header 'TE: trailers' --data-binary @- \
             --dump-header "$scratch/headers" --output "$scratch/response" "http://localhost/runtime.v1.$1" 2>&1)
     ! grep -q '^grpc-status: *0' "$scratch/headers" || return 0

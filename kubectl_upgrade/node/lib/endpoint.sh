@@ -14,7 +14,7 @@ host_of() {
 }
 
 addresses_of() {
-    timeout 5 getent ahosts "$1" </dev/null | cut -d ' ' -f 1 | sort -u
+    timeout "$((5 * SLOWNESS))" getent ahosts "$1" </dev/null | cut -d ' ' -f 1 | sort -u
 }
 
 # is_local_address HOST: does it resolve to an address of this node? Returns 2 if that is unknown.
@@ -34,7 +34,7 @@ is_local_address() {
 readyz_of() {
     local pki
     pki=$(certificates_directory)
-    curl -q --silent --show-error --noproxy '*' --connect-timeout 2 --max-time 4 --fail \
+    curl -q --silent --show-error --noproxy '*' --connect-timeout "$((2 * SLOWNESS))" --max-time "$((4 * SLOWNESS))" --fail \
         --cacert "$pki/ca.crt" --cert "$pki/apiserver-kubelet-client.crt" --key "$pki/apiserver-kubelet-client.key" \
         "$1/readyz" 2>&1 </dev/null | one_line 300
 }

@@ -44,5 +44,5 @@ END
 installed_etcd() {
     local directory
     directory=$(command -v etcd) && directory=${directory%/*} && [ -x "$directory/etcdctl" ] && find_etcdutl "$directory" >/dev/null &&
-        timeout 5 "$directory/etcd" --version 2>/dev/null </dev/null | grep -Fq "etcd Version: $(etcd_minor "$1")." && echo "$directory"
+        timeout "$((5 * SLOWNESS))" "$directory/etcd" --version 2>/dev/null </dev/null | grep -Fq "etcd Version: $(etcd_minor "$1")." && echo "$directory"
 }

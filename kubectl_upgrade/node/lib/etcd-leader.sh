@@ -12,7 +12,7 @@ _start_time() {
 # Print the ID of the member that should lead: the one that started last, because it will be stopped last.
 _next_leader() {
     local id address began
-    etcdctl 10 --command-timeout 5s member list -w simple |
+    etcdctl 5 member list -w simple |
         awk -F ', ' -v own="$etcd_url" '$2 == "started" && $NF == "false" && index($5, own) != 1 { print $1, $5 }' |
         while read -r id address; do
             began=$(_start_time "${address%%,*}")
@@ -24,15 +24,15 @@ _next_leader() {
 # callers use for something else.
 transfer_leadership() (
     find_member || exit 0
-    own_status=$(etcdctl 10 --command-timeout 5s endpoint status -w json) || exit 0
+    own_status=$(etcdctl 5 endpoint status -w json) || exit 0
     leader=$(json_number leader "$own_status")
     [ -n "$leader" ] && [ "$leader" = "$(json_number member_id "$own_status")" ] || exit 0
     # a single member has no other to transfer it to
-    [ "$(etcdctl 10 --command-timeout 5s member list -w simple | wc -l)" != 1 ] || exit 0
+    [ "$(etcdctl 5 member list -w simple | wc -l)" != 1 ] || exit 0
     next_leader=$(_next_leader)
     if [ -z "$next_leader" ]; then
         info "etcd's leader stays on this node: no other member reports its start time"
-    elif message=$(etcdctl 15 --command-timeout 10s move-leader "$next_leader"); then
+    elif message=$(etcdctl 10 move-leader "$next_leader"); then
         info "moved etcd's leadership to member $next_leader, because this node's member is about to stop"
     else
         info "etcd's leader stays on this node: $(printf '%s' "$message" | one_line 300)"

@@ -59,11 +59,12 @@ find_member() {
     [ -n "$member" ]
 }
 
-# etcdctl SECONDS ARGUMENT…
+# etcdctl SECONDS ARGUMENT…: it is killed shortly after its own timeout, which has the better error message.
 etcdctl() {
     local seconds="$1"
     shift
-    timeout "$seconds" "$etcd_bin/etcdctl" --endpoints "$etcd_url" --dial-timeout 3s ${etcd_ca:+--cacert "$etcd_ca"} \
+    timeout "$(((seconds + 2) * SLOWNESS))" "$etcd_bin/etcdctl" --endpoints "$etcd_url" \
+        --dial-timeout "$((3 * SLOWNESS))s" --command-timeout "$((seconds * SLOWNESS))s" ${etcd_ca:+--cacert "$etcd_ca"} \
         ${etcd_cert:+--cert "$etcd_cert" --key "$etcd_key"} "$@" </dev/null 2>&1
 }
 
@@ -71,7 +72,8 @@ etcdctl() {
 etcd_curl() {
     local target="$1"
     shift
-    curl -q --silent --show-error --globoff --noproxy '*' --connect-timeout 2 --max-time 4 ${etcd_ca:+--cacert "$etcd_ca"} \
+    curl -q --silent --show-error --globoff --noproxy '*' \
+        --connect-timeout "$((2 * SLOWNESS))" --max-time "$((4 * SLOWNESS))" ${etcd_ca:+--cacert "$etcd_ca"} \
         ${etcd_cert:+--cert "$etcd_cert" --key "$etcd_key"} "$@" --url "$target" 2>&1 </dev/null
 }
 

@@ -9,7 +9,7 @@ _quorum_risk="etcd would lose its quorum without this node"
 # Set `others` to the client URLs of the other voting members. Returns 1 and sets `risk` if they are unknown.
 _list_others() {
     local listed
-    if listed=$(etcdctl 10 --command-timeout 5s member list -w simple) && printf '%s' "$listed" | grep -q ', started, '; then
+    if listed=$(etcdctl 5 member list -w simple) && printf '%s' "$listed" | grep -q ', started, '; then
         # A member that has never started counts for the quorum, but has no client URL yet.
         others=$(printf '%s\n' "$listed" | awk -F ', ' -v own="$etcd_url" '
             $NF != "false" { next }

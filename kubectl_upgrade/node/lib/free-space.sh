@@ -20,7 +20,7 @@ free_space() {
         paths="$paths $existing"
     done
     # shellcheck disable=SC2086 # a list of words
-    timeout 10 df -Pk $paths </dev/null | {
+    timeout "$((10 * SLOWNESS))" df -Pk $paths </dev/null | {
         read -r _
         for directory; do
             read -r device _ _ free _ mount || break

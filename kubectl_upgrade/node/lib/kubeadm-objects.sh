@@ -130,7 +130,8 @@ request_object() {
 # request_objects CURL_ARGUMENT…: send several requests over one connection, each with an --output file. Their HTTP codes are
 # written to the file `codes`. Exits if a response is missing or incomplete.
 request_objects() {
-    curl_as /etc/kubernetes/admin.conf --user-agent upgrade-cp --connect-timeout 3 --max-time 20 --http1.1 --create-dirs \
+    curl_as /etc/kubernetes/admin.conf --user-agent upgrade-cp \
+        --connect-timeout "$((3 * SLOWNESS))" --max-time "$((20 * SLOWNESS))" --http1.1 --create-dirs \
         --fail-early --write-out '%{http_code} %{filename_effective}\n' "$@" >codes || die "$(grep -m 1 '^curl' codes)"
 }
 
@@ -172,7 +173,7 @@ taken_address() {
 # `other-version` means that kubeadm's version differs from the cluster's, so some differences are its own changes. Call it in a subshell.
 compare_objects() {
     local installed texts objects object present=''
-    installed=$(timeout 10 kubeadm version -o short </dev/null) || exit 1
+    installed=$(timeout "$((10 * SLOWNESS))" kubeadm version -o short </dev/null) || exit 1
     [ "$installed" = "$(configuration_value kubernetesVersion)" ] || echo "other-version $installed"
     make_scratch objects
     texts=$(add_on_manifests) && cd "$scratch" && objects=$(printf '%s\n' "$texts" | split_manifests) || exit 1

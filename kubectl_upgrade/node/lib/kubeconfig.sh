@@ -28,7 +28,7 @@ lacks_client_certificate() {
 
 # kubectl_as_kubelet ARGUMENT…: run kubectl with kubelet.conf, however that authenticates.
 kubectl_as_kubelet() {
-    timeout 10 kubectl --kubeconfig=/etc/kubernetes/kubelet.conf --request-timeout=8s "$@" 2>&1 </dev/null
+    timeout "$((10 * SLOWNESS))" kubectl --kubeconfig=/etc/kubernetes/kubelet.conf --request-timeout="$((8 * SLOWNESS))s" "$@" 2>&1 </dev/null
 }
 
 # curl_as FILE ARGUMENT…: run curl with the client certificate and CA of a kubeconfig. They are passed through pipes, so that an
@@ -52,7 +52,8 @@ call_api() {
     local kubeconfig="/etc/kubernetes/$1"
     shift
     # The user agent becomes the field manager of a write. For curl's own, the API server would also indent its JSON.
-    answer=$(curl_as "$kubeconfig" --user-agent upgrade-cp --connect-timeout 3 --max-time 8 --write-out '\n%{http_code}' "$@")
+    answer=$(curl_as "$kubeconfig" --user-agent upgrade-cp \
+        --connect-timeout "$((3 * SLOWNESS))" --max-time "$((8 * SLOWNESS))" --write-out '\n%{http_code}' "$@")
     code=$(printf '%s\n' "$answer" | tail -n 1)
     answer=$(printf '%s\n' "$answer" | sed '$d')
     [ "$code" = 200 ] || [ "$code" = 201 ]

@@ -16,7 +16,7 @@ kubelet_accepts_flags() {
         done <<EOF
 $(printf '%s\n' "$args" | FILE=$file awk -F '\t' '$1 == ENVIRON["FILE"] { print $2 }')
 EOF
-        if ! error=$(timeout 30 "$binary" "$@" --help 2>&1 >/dev/null </dev/null); then
+        if ! error=$(timeout "$((30 * SLOWNESS))" "$binary" "$@" --help 2>&1 >/dev/null </dev/null); then
             info "$file: $(printf '%s\n' "$error" | tail -n 1 | sed 's/.*failed to parse kubelet flag: //; s/"$//')"
             result=1
         fi

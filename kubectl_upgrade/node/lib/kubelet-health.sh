@@ -12,7 +12,7 @@ kubelet_healthz() {
     if [ "${port:=10248}" = 0 ]; then
         echo off
     else
-        curl -q --silent --show-error --noproxy '*' --max-time 5 "http://$address:$port/healthz" 2>&1 </dev/null | one_line 300
+        curl -q --silent --show-error --noproxy '*' --max-time "$((5 * SLOWNESS))" "http://$address:$port/healthz" 2>&1 </dev/null | one_line 300
     fi
 }
 
@@ -22,7 +22,7 @@ kubelet_restarts() {
 
 # kubelet_log [LINES]: the last lines of its journal, 20 by default.
 kubelet_log() {
-    timeout 10 journalctl --unit=kubelet --lines="${1:-20}" --output=cat --no-pager </dev/null 2>&1 | cut -c 1-500
+    timeout "$((10 * SLOWNESS))" journalctl --unit=kubelet --lines="${1:-20}" --output=cat --no-pager </dev/null 2>&1 | cut -c 1-500
 }
 
 # Do `state`, `healthz` and `restarts` show a healthy kubelet that systemd has not restarted since it counted `last` restarts?
@@ -73,10 +73,10 @@ kubelet_is_stable() {
 # await_stable_kubelet GOOD: wait until kubelet_is_stable. A node full of pods may take minutes; a kubelet that systemd has restarted four
 # times will not recover.
 await_stable_kubelet() {
-    local first='' end
-    end=$(($(seconds_since_boot) + 180))
+    local first='' deadline
+    set_deadline 180
     while sleep 0.2 && ! kubelet_is_stable "$1"; do
         first=${first:-$restarts}
-        [ "$((restarts - first))" -lt 4 ] && [ "$(seconds_since_boot)" -lt "$end" ] || return 1
+        [ "$((restarts - first))" -lt 4 ] && before_deadline || return 1
     done
 }

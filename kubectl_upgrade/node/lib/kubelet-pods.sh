@@ -9,7 +9,8 @@ kubelet_pods() {
     load_kubelet_flags
     pki=$(certificates_directory)
     port=$(kubelet_setting port port)
-    curl -q --silent --show-error --insecure --noproxy '*' --connect-timeout 3 --max-time 8 --write-out '\n%{http_code}' \
+    curl -q --silent --show-error --insecure --noproxy '*' \
+        --connect-timeout "$((3 * SLOWNESS))" --max-time "$((8 * SLOWNESS))" --write-out '\n%{http_code}' \
         --cert "$pki/apiserver-kubelet-client.crt" --key "$pki/apiserver-kubelet-client.key" \
         "https://$(local_host "$(kubelet_setting address address)"):${port:-10250}/pods" 2>&1 </dev/null
 }

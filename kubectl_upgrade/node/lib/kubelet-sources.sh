@@ -9,7 +9,7 @@ kubelet_sources() {
     if lacks_client_certificate "$conf"; then
         kubectl_as_kubelet get "--raw=$config_maps/kubelet-config"
     else
-        curl_as "$conf" --max-time 5 "$(kubeconfig_value "$conf" server)$config_maps/kubelet-config"
+        curl_as "$conf" --max-time "$((5 * SLOWNESS))" "$(kubeconfig_value "$conf" server)$config_maps/kubelet-config"
     fi | sed -n 's/.*"resourceVersion": *"\([^"]*\)".*/kubelet-config \1/p'
 }
 

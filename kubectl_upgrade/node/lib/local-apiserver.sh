@@ -15,12 +15,12 @@ local_apiserver() (
 
 # Sets `server` to its URL, and `code` and `answer` like call_api.
 local_apiserver_is_ready() {
-    server=$(local_apiserver 2>/dev/null) && call_api kubelet.conf --max-time 4 "$server/readyz" && [ "$answer" = ok ]
+    server=$(local_apiserver 2>/dev/null) && call_api kubelet.conf --max-time "$((4 * SLOWNESS))" "$server/readyz" && [ "$answer" = ok ]
 }
 
 # query_apiserver USER URL SECONDS: print the answer's body, then its HTTP code on a line of its own. USER is kubelet.conf
 # or admin.conf. The kubelet's user may read kubeadm-config, /readyz and /version; only an administrator /metrics.
 # apiserver-kubelet-client.crt has lacked those permissions since kubeadm 1.33.12, 1.34.8, 1.35.5 and 1.36.1.
 query_apiserver() {
-    curl_as "/etc/kubernetes/$1" --connect-timeout 3 --max-time "$3" --write-out '\n%{http_code}' "$2"
+    curl_as "/etc/kubernetes/$1" --connect-timeout "$((3 * SLOWNESS))" --max-time "$(($3 * SLOWNESS))" --write-out '\n%{http_code}' "$2"
 }

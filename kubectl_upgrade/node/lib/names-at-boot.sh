@@ -69,7 +69,7 @@ hosts_sources() {
 # dns_addresses NAME: the stub resolver of systemd-resolved also answers from /etc/hosts, so its upstream servers are asked.
 dns_addresses() {
     # shellcheck disable=SC2016 # the inner shell expands these
-    timeout 5 unshare --mount /bin/sh -c '
+    timeout "$((5 * SLOWNESS))" unshare --mount /bin/sh -c '
         ! grep -qs "^nameserver *127\.0\.0\.53" /etc/resolv.conf || mount --bind /run/systemd/resolve/resolv.conf /etc/resolv.conf
         exec getent -s dns ahosts "$1"
     ' sh "$1" 2>/dev/null </dev/null | cut -d ' ' -f 1 | sort -u

@@ -11,7 +11,8 @@ waiting_static_pods() {
 
 # annotate_mirror_pod SERVER POD JSON_VALUE: a kubelet may annotate its own pods through their status subresource.
 annotate_mirror_pod() {
-    curl_as /etc/kubernetes/kubelet.conf --connect-timeout 2 --max-time 4 --fail --output /dev/null --request PATCH \
+    curl_as /etc/kubernetes/kubelet.conf \
+        --connect-timeout "$((2 * SLOWNESS))" --max-time "$((4 * SLOWNESS))" --fail --output /dev/null --request PATCH \
         --user-agent upgrade-cp --header 'Content-Type: application/merge-patch+json' \
         --data "{\"metadata\":{\"annotations\":{\"upgrade-cp/nudged\":$3}}}" \
         "$1/api/v1/namespaces/kube-system/pods/$2/status"

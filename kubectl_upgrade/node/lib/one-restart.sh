@@ -199,7 +199,7 @@ _revert() {
     info "reverting this node to $2"
     # The old etcd is tried unless the new one runs and may have converted the data.
     etcd=restore-etcd
-    ! find_member || { status=$(etcdctl 6 --command-timeout 5s endpoint status -w json) && _storage_version_is "$old_etcd_minor" "$status"; } ||
+    ! find_member || { status=$(etcdctl 5 endpoint status -w json) && _storage_version_is "$old_etcd_minor" "$status"; } ||
         etcd=keep-new-etcd
     _restart_with_old_files "$etcd" || fail "$1. The old files could not be restored" \
         "move each .upgrade-cp-old-* file over the file beside it (see $exchange/files), then restart the kubelet"

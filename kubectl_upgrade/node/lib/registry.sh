@@ -72,7 +72,7 @@ registry_curl() {
     local seconds="$1"
     shift
     # A private CA is not verified: the request has no secret, and the response is not executed.
-    curl -q --silent --show-error --location --max-redirs 5 --connect-timeout 3 --max-time "$seconds" \
+    curl -q --silent --show-error --location --max-redirs 5 --connect-timeout "$((3 * SLOWNESS))" --max-time "$((seconds * SLOWNESS))" \
         --proto =http,https ${own_ca:+--insecure} "$@" 2>&1 </dev/null
 }
 

@@ -1,6 +1,6 @@
 # Let kubeadm generate this node's kubelet configuration without changing the node.
 
-include read-only-systemctl
+include read-only-systemctl time-limits
 
 # run_on_overlay SCRIPT ARGUMENT…: run a shell script with a private /tmp, in-memory overlays on /etc/kubernetes and
 # /var/lib/kubelet, and a systemctl that only answers queries. Returns 90 if this node cannot mount them.
@@ -29,7 +29,7 @@ render_kubelet() {
         mkdir /tmp/configuration
         # kubeadm reads the runtime endpoint from these
         cp /var/lib/kubelet/instance-config.yaml /var/lib/kubelet/kubeadm-flags.env /tmp/configuration/ 2>/dev/null
-        if ! KUBEADM_UPGRADE_DRYRUN_DIR=/tmp/configuration timeout -k 1 25 "$kubeadm" upgrade node phase kubelet-config \
+        if ! KUBEADM_UPGRADE_DRYRUN_DIR=/tmp/configuration timeout -k 1 "$((25 * SLOWNESS))" "$kubeadm" upgrade node phase kubelet-config \
             --dry-run "$@" >/tmp/said 2>&1 </dev/null; then
             grep -v "To see the stack trace" /tmp/said | tail -n 3
             exit 1

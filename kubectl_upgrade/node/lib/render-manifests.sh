@@ -52,7 +52,7 @@ read_configuration() {
 # Print systemd's proxy variables if this control plane uses a proxy. kubeadm copies them from its environment into manifests.
 proxy_variables() {
     ! manifest_value kube-apiserver env | grep -qi '_proxy$' ||
-        timeout 3 systemctl show-environment 2>/dev/null </dev/null | grep -iE '^[a-z_]*_proxy=' | sed "s/=[$]'\(.*\)'\$/=\1/"
+        timeout "$((3 * SLOWNESS))" systemctl show-environment 2>/dev/null </dev/null | grep -iE '^[a-z_]*_proxy=' | sed "s/=[$]'\(.*\)'\$/=\1/"
 }
 
 # with_proxies COMMAND…: run it in a clean environment that has these variables.
@@ -63,7 +63,7 @@ with_proxies() {
     done <<END
 $(proxy_variables)
 END
-    env -i "PATH=$PATH" HOME=/root LC_ALL=C "$@"
+    env -i "PATH=$PATH" HOME=/root LC_ALL=C "SLOWNESS=$SLOWNESS" "$@"
 }
 
 # kubeadm_input PATCHES: print a file for `kubeadm init --config`. PATCHES is a directory, which need not exist.
@@ -92,7 +92,7 @@ kubeadm_dry_run() {
             if [ -h "$entry" ]; then cp -P "$entry" /etc/kubernetes/; else ln -s "$entry" /etc/kubernetes/; fi
         done
         [ -e /etc/kubernetes/super-admin.conf ] || ln -sf admin.conf /etc/kubernetes/super-admin.conf
-        if ! KUBEADM_INIT_DRYRUN_DIR=/tmp/rendered timeout -k 1 20 "$@" --config /tmp/configuration 2>/tmp/errors </dev/null; then
+        if ! KUBEADM_INIT_DRYRUN_DIR=/tmp/rendered timeout -k 1 "$((20 * SLOWNESS))" "$@" --config /tmp/configuration 2>/tmp/errors </dev/null; then
             grep -v "To see the stack trace" /tmp/errors | tail -n 3 | grep . >&2 || echo "kubeadm did not finish in time" >&2
             exit 1
         fi

@@ -10,7 +10,7 @@ fix_apiserver="check that the API server on this node is healthy, then apply aga
 
 # request_as_admin CURL_ARGUMENT…: see call_api.
 request_as_admin() {
-    call_api admin.conf --max-time 20 "$@"
+    call_api admin.conf --max-time "$((20 * SLOWNESS))" "$@"
 }
 
 # Wait until this node's API server is ready, and set `server` to its URL. After a reboot, an action may start before it.
@@ -19,7 +19,8 @@ await_apiserver() {
     server=$(local_apiserver) || fail "this node has no API server" "check its manifest, then apply again"
     until local_apiserver_is_ready; do
         attempts=$((attempts + 1))
-        [ "$attempts" -le 100 ] || fail "the API server on this node is not ready: $(printf '%s' "$answer $code" | one_line 300)" \
+        [ "$attempts" -le "$((100 * SLOWNESS))" ] ||
+            fail "the API server on this node is not ready: $(printf '%s' "$answer $code" | one_line 300)" \
             "read its log in /var/log/pods/kube-system_kube-apiserver-*/, then apply again"
         [ "$attempts" -gt 1 ] || info "waiting for the API server on this node"
         sleep 3

@@ -1,7 +1,7 @@
 # Restart static pods that mount a certificate or kubeconfig which an action has renewed. kube-vip, for example, reads admin.conf
 # only at startup, and a single-file mount keeps showing the old file after a rename.
 
-include put-back
+include put-back time-limits
 
 mounted=$UPGRADE_CP_KEEP/mounted-credentials
 
@@ -15,7 +15,7 @@ _mounted_credentials() {
     # shellcheck disable=SC2030 # `_` only takes the words that are not needed
     grep -Els '^([^ ]+ ){3}[^ ]*/[0-9a-f]{32}/containers/' /proc/[0-9]*/mountinfo | while IFS=/ read -r _ _ pid _; do
         inodes=$(sed "s,^\([^ ]* \)\{4\}\([^ ]*\) .*,/proc/$pid/root\2,; s/\\\\040/ /g" "/proc/$pid/mountinfo" |
-            timeout 10 xargs -r -d '\n' stat -L -c %d:%i)
+            timeout "$((10 * SLOWNESS))" xargs -r -d '\n' stat -L -c %d:%i)
         # The fourth field is the source's path within its file system. That is shorter than the node's path on a separate file
         # system, and longer with ostree or in a btrfs subvolume. It only identifies a file that was replaced earlier.
         FILES=$files INODES=$inodes awk -v pid="$pid" '

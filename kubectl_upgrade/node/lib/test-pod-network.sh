@@ -8,7 +8,7 @@ include kubelet-api test-pod
 baseline=$UPGRADE_CP_KEEP/pod-baseline
 
 in_pod_network() {
-    timeout 10 nsenter "--net=/proc/$pod_pid/ns/net" "$@" </dev/null
+    timeout "$((10 * SLOWNESS))" nsenter "--net=/proc/$pod_pid/ns/net" "$@" </dev/null
 }
 
 # Sets `pod_address`.
@@ -20,7 +20,7 @@ pod_is_running() {
 
 # await_pod SECONDS: wait until the pod runs and has an IP address.
 await_pod() {
-    retry_for "$1" 0.2 pod_is_running && return 0
+    retry_for_exactly "$1" 0.2 pod_is_running && return 0
     if find_pod_process; then
         why="it runs without an IP address"
     else
@@ -44,7 +44,8 @@ find_service_address() {
 # reaches_service HOST:PORT: any HTTP status counts, and no credentials are sent.
 reaches_service() {
     [ -n "$1" ] || { why="the kubelet did not pass the Service's address to the pod" && return 1; }
-    why=$(in_pod_network curl -q --silent --show-error --globoff --insecure --noproxy '*' --connect-timeout 2 --max-time 5 \
+    why=$(in_pod_network curl -q --silent --show-error --globoff --insecure --noproxy '*' \
+        --connect-timeout "$((2 * SLOWNESS))" --max-time "$((5 * SLOWNESS))" \
         --output /dev/null "https://$1/livez" 2>&1) && return 0
     why=$(printf '%s' "$why" | one_line)
     return 1
@@ -53,7 +54,7 @@ reaches_service() {
 # Look up the Service `kubernetes` at the name servers of the pod. Sets `name` to its full name.
 resolves_name() {
     local resolver domain servers
-    resolver=$(timeout 5 cat "/proc/$pod_pid/root/etc/resolv.conf" 2>/dev/null)
+    resolver=$(timeout "$((5 * SLOWNESS))" cat "/proc/$pod_pid/root/etc/resolv.conf" 2>/dev/null)
     domain=$(printf '%s\n' "$resolver" | sed -n 's/^search [a-z0-9-]*\.svc\.\([A-Za-z0-9.-]*\).*/\1/p')
     servers=$(printf '%s\n' "$resolver" | grep -Ex 'nameserver [0-9A-Fa-f.:]+')
     if [ -z "$domain" ] || [ -z "$servers" ]; then
@@ -61,7 +62,7 @@ resolves_name() {
         return 1
     fi
     name=kubernetes.default.svc.${domain%.}
-    printf '%s\noptions timeout:1 attempts:1\n' "$servers" >"$UPGRADE_CP_KEEP/pod-resolv.conf"
+    printf '%s\noptions timeout:%s attempts:1\n' "$servers" "$SLOWNESS" >"$UPGRADE_CP_KEEP/pod-resolv.conf"
     # shellcheck disable=SC2016 # the inner shell expands these
     in_pod_network unshare --mount /bin/sh -c 'mount --bind "$1" /etc/resolv.conf && exec getent -s dns hosts "$2."' \
         sh "$UPGRADE_CP_KEEP/pod-resolv.conf" "$name" >/dev/null 2>&1 && return 0

@@ -38,7 +38,7 @@ track_slowness() {
         _lost_ms=$((_lost_ms + elapsed * 1000 - elapsed * 1000 / SLOWNESS))
         _adjusted_at=$now elapsed=0
     fi
-    wait_clock=$((_adjusted_at + (elapsed * 1000 / SLOWNESS - _lost_ms) / 1000))
+    wait_clock=$(((_adjusted_at * 1000 - _lost_ms + elapsed * 1000 / SLOWNESS) / 1000))
 }
 
 # set_deadline SECONDS: set `deadline`, which the caller declares as local.
@@ -73,4 +73,9 @@ retry_for_exactly() {
         track_slowness
         sleep "$pause"
     done
+}
+
+# await_lock DESCRIPTOR: wait 20 s for another call of ours to release its lock.
+await_lock() {
+    flock -n "$1" || { measure_slowness && flock -w "$((20 * SLOWNESS))" "$1"; }
 }

@@ -50,7 +50,8 @@ find_admin_credentials() {
 
 # trial_curl URL ARGUMENT…: call an API server as an administrator. With the user agent curl it would indent its JSON.
 trial_curl() {
-    curl -q --silent --noproxy '*' --user-agent upgrade-cp --connect-timeout 2 --max-time 120 --cacert "$trial_dir/certificate-authority" \
+    curl -q --silent --noproxy '*' --user-agent upgrade-cp \
+        --connect-timeout "$((2 * SLOWNESS))" --max-time "$((120 * SLOWNESS))" --cacert "$trial_dir/certificate-authority" \
         --cert "$trial_dir/client-certificate" --key "$trial_dir/client-key" "$@" </dev/null
 }
 
@@ -73,12 +74,12 @@ component_runs() {
 
 # await_component COMPONENT CONDITION…: wait until the condition holds; fail if the component exits or takes too long.
 await_component() {
-    local component="$1" end
+    local component="$1" deadline
     shift
-    end=$(($(seconds_since_boot) + max_seconds))
+    set_deadline "$max_seconds"
     until "$@"; do
         component_runs "$component" || fail_exited "$component"
-        [ "$(seconds_since_boot)" -lt "$end" ] || fail_not_ready "$component"
+        before_deadline || fail_not_ready "$component"
         sleep 0.3
     done
 }
@@ -98,7 +99,7 @@ downgrade_copy() {
     # etcd refuses until it has decided on its cluster version.
     until output=$(trial_etcdctl downgrade enable "$minor" 2>&1); do
         attempts=$((attempts + 1))
-        [ "$attempts" -le 20 ] || fail "etcd cannot be downgraded to $minor: $(last_line "$output")" \
+        [ "$attempts" -le "$((20 * SLOWNESS))" ] || fail "etcd cannot be downgraded to $minor: $(last_line "$output")" \
             "correct what it reports, then apply again; nothing was changed"
         sleep 0.5
     done
@@ -157,7 +158,8 @@ trial_etcdctl() {
         set -- --endpoints "$(manifest_flag etcd advertise-client-urls)" --cacert "$certificates/ca.crt" \
             --cert "$certificates/healthcheck-client.crt" --key "$certificates/healthcheck-client.key" "$@"
     fi
-    timeout 60 env -i "PATH=$(pod_search_path "$from")" chroot "$trial_dir/$from/root" etcdctl "$@" <"${value_file:-/dev/null}"
+    set -- --dial-timeout "$((2 * SLOWNESS))s" --command-timeout "$((5 * SLOWNESS))s" "$@"
+    timeout "$((60 * SLOWNESS))" env -i "PATH=$(pod_search_path "$from")" chroot "$trial_dir/$from/root" etcdctl "$@" <"${value_file:-/dev/null}"
 }
 
 # Print the key below which the API server stores everything.

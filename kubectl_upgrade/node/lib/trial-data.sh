@@ -106,7 +106,7 @@ copy_data() {
     fi
     peer=$(manifest_flag etcd initial-advertise-peer-urls)
     name=$(manifest_flag etcd name)
-    output=$(timeout 3000 "$etcdutl" snapshot restore "$snapshot" --data-dir "$trial_dir/data" \
+    output=$(timeout "$((3000 * SLOWNESS))" "$etcdutl" snapshot restore "$snapshot" --data-dir "$trial_dir/data" \
         --name "$name" --initial-cluster "$name=$peer" --initial-advertise-peer-urls "$peer" 2>&1 </dev/null) ||
         fail "${etcdutl##*/} snapshot restore: $(printf '%s' "$output" | tail -n 2)" "apply again to take a new snapshot"
     rm -f "$trial_dir/snapshot"

@@ -27,14 +27,14 @@ copy_external_data() {
     local output client="$manifests/kube-apiserver.yaml"
     [ -z "$backup" ] || client=$trial_dir/kube-apiserver/manifest
     { find_external_member "$client" && find_etcd_tools "$trial_dir/etcd/image"; } || not_tried "the external etcd cannot be copied: $why"
-    output=$(etcdctl 20 auth status)
+    output=$(etcdctl 5 auth status)
     case $output in
         *"Status: false"*) ;;
         *"Status: true"*) not_tried "the external etcd has authentication enabled, and so would its copy" ;;
         *) not_tried "the API server's user may not take a snapshot of the external etcd: $(last_line "$output")" ;;
     esac
     output=$(etcdctl 3000 snapshot save "$trial_dir/snapshot") || not_tried "$etcd_url gave no snapshot: $(last_line "$output")"
-    output=$(timeout 3000 "$(find_etcdutl "$etcd_bin")" snapshot restore "$trial_dir/snapshot" --data-dir "$trial_dir/data" 2>&1 </dev/null) ||
+    output=$(timeout "$((3000 * SLOWNESS))" "$(find_etcdutl "$etcd_bin")" snapshot restore "$trial_dir/snapshot" --data-dir "$trial_dir/data" 2>&1 </dev/null) ||
         not_tried "the snapshot of the external etcd cannot be restored: $(last_line "$output")"
     rm "$trial_dir/snapshot"
     { mkdir -p "$trial_dir/etcd" && _prepare_private_etcd; } || not_tried "etcd's binaries cannot be mounted for the copy"

@@ -6,8 +6,8 @@ include trial-components trial-errors
 # STATUS is `status` if it has that subresource, else `-`. Aggregated APIs are left out: their servers are
 # unreachable in a trial, and store their objects themselves.
 kinds_of() {
-    local end root late
-    end=$(($(seconds_since_boot) + 60))
+    local deadline root late
+    set_deadline 60
     while :; do
         for root in api apis; do
             trial_curl --header "Accept: $(printf 'application/json;g=apidiscovery.k8s.io;v=%s;as=APIGroupDiscoveryList,' v2 v2beta1)application/json" \
@@ -16,7 +16,7 @@ kinds_of() {
         trial_curl "$1/apis/apiregistration.k8s.io/v1/apiservices?pretty=true" | aggregated_apis >"$trial_dir/elsewhere"
         late=$(sed -n 's/^late //p' "$trial_dir/kinds" | grep -Fxvf "$trial_dir/elsewhere")
         [ -n "$late" ] || ! grep -q '^apiservices\.' "$trial_dir/kinds" || break
-        [ "$(seconds_since_boot)" -lt "$end" ] || fail_too_slow "does not serve ${late:-its APIs}"
+        before_deadline || fail_too_slow "does not serve ${late:-its APIs}"
         sleep 0.5
     done
     grep -v '^late ' "$trial_dir/kinds"

@@ -36,7 +36,7 @@ _warn_not_moved() {
 # Take over what an earlier attempt has suspended, so that its unit does not resume it in the middle of this one. Returns 1 if
 # nothing is suspended.
 adopt_suspension() (
-    { exec 7<"$suspension"; } 2>/dev/null && flock -w 30 7 && [ -e "$suspended" ] && _claim
+    { exec 7<"$suspension"; } 2>/dev/null && flock -w "$((30 * SLOWNESS))" 7 && [ -e "$suspended" ] && _claim
 )
 
 _claim() {
@@ -48,7 +48,7 @@ count_other_apiservers() {
     local own server answer code
     own=$(local_apiserver 2>/dev/null) || return 1
     for server in "$own" "$endpoint"; do
-        call_api admin.conf --max-time 4 "$server/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes" || continue
+        call_api admin.conf --max-time "$((4 * SLOWNESS))" "$server/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes" || continue
         printf '%s' "$answer" | tr -d ' \n' | grep -o '"addresses":\["[^"]*"' | grep -Fvc "\"$(host_of "$own")\""
         return 0
     done
@@ -110,8 +110,8 @@ _resume() {
 
 # await_apiserver_stop SECONDS: for an API server that the kubelet is about to replace. The old one is still ready at first.
 await_apiserver_stop() (
-    deadline=$(($(seconds_since_boot) + $1))
-    while [ -e "$suspended" ] && can_serve_endpoint && [ "$(seconds_since_boot)" -lt "$deadline" ]; do sleep 0.3; done
+    set_deadline "$1"
+    while [ -e "$suspended" ] && can_serve_endpoint && before_deadline; do sleep 0.3; done
 )
 
 # Let this node compete for the virtual IP again, as soon as its API server is ready. After two minutes the unit takes over.
