@@ -16,7 +16,7 @@ from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retr
 from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.facts.certificates import CA_PATH, ca_hash
 from kubectl_upgrade.facts.gather import probe_nodes, read_kubeadm_config
-from kubectl_upgrade.facts.nodes import read_nodes
+from kubectl_upgrade.facts.nodes import known_nodes, read_nodes
 from kubectl_upgrade.facts.pods import read_static_pods
 from kubectl_upgrade.model.errors import NodeUnreachableError, PreflightError, StoppedError, UpgradeError
 from kubectl_upgrade.model.names import NAMESPACE
@@ -55,7 +55,11 @@ class _Source:
     ca_hash: str
     version: Version
     """of the oldest API server, so that the backup's name never looks like that of an upgrade"""
-    control_planes: list[NodeObject]
+    nodes: tuple[NodeObject, ...]
+
+    @property
+    def control_planes(self) -> list[NodeObject]:
+        return [node for node in self.nodes if node.control_plane]
 
 
 async def _read_source(cluster: Cluster) -> _Source:
@@ -66,7 +70,7 @@ async def _read_source(cluster: Cluster) -> _Source:
         uid=(await cluster.get(NAMESPACE))["metadata"]["uid"],
         ca_hash=ca_hash(await cluster.get(CA_PATH)),
         version=min(filter(None, map(image_version, images)), default=config.kubernetes_version),
-        control_planes=[node for node in await read_nodes(cluster) if node.control_plane],
+        nodes=await read_nodes(cluster),
     )
 
 
@@ -93,6 +97,7 @@ class OnDemandBackup:
                 "cannot take a backup: no Node has the label node-role.kubernetes.io/control-plane",
                 fix="check the context and the labels: kubectl get nodes --show-labels",
             )
+        await self.world.state.remember_nodes(source.ca_hash, known_nodes(source.nodes))
         self.stop.begun = True
         self.results.update({node.name: NodeResult() for node in source.control_planes})
         self.notify(f"saving the backup {self._name(source)} on {', '.join(self.results)}")

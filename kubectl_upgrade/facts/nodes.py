@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 
 from kubectl_upgrade.facts.shapes import NodeShape
 from kubectl_upgrade.model.errors import NotFoundError, PreflightError
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.world import Cluster, Json
+from kubectl_upgrade.world import Cluster, Json, KnownNodes, Machine
 
 # kubeadm's constants.LabelNodeRoleControlPlane
 CONTROL_PLANE_LABEL = "node-role.kubernetes.io/control-plane"
@@ -16,6 +17,16 @@ _PATH = "/api/v1/nodes"
 _KEEP_AWAY = frozenset({"NoSchedule", "NoExecute"})
 # labels, taints and annotations with which virtual-kubelet, Liqo and KWOK mark their virtual Nodes
 _VIRTUAL = re.compile(r"virtual-kubelet\.io/.*|liqo\.io/type|kwok\.x-k8s\.io/node")
+
+
+def known_nodes(nodes: Sequence[NodeObject]) -> KnownNodes:
+    """The machines of these Nodes."""
+    roles = {
+        Machine(node.name, node.internal_ip): node.control_plane
+        for node in nodes
+        if node.internal_ip and not node.windows
+    }
+    return KnownNodes(tuple(one for one in roles if roles[one]), tuple(one for one in roles if not roles[one]))
 
 
 async def read_nodes(cluster: Cluster) -> tuple[NodeObject, ...]:

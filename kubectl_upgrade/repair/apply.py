@@ -5,30 +5,39 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from hashlib import sha256
+from typing import TypeVar
 
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import ApplyOptions
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
-from kubectl_upgrade.model.errors import PlanError, StoppedError, UpgradeError, UsageError
+from kubectl_upgrade.model.errors import PlanError, StepError, StoppedError, UpgradeError, UsageError
 from kubectl_upgrade.model.names import PLAN_REPAIR, REPAIR_RUN_SUFFIX
 from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.read import document_of
 from kubectl_upgrade.repair.discovery import Leads
 from kubectl_upgrade.repair.drift import leads_of, require_same_diagnosis
-from kubectl_upgrade.repair.plan import RepairPlan
+from kubectl_upgrade.repair.outcome import has_uncovered_etcd_fault
+from kubectl_upgrade.repair.plan import HOP, RepairNode, RepairPlan
 from kubectl_upgrade.repair.plan_file import repair_plan, write_repair
 from kubectl_upgrade.repair.run import RepairRun
 from kubectl_upgrade.repair.stages import Stages
+from kubectl_upgrade.repair.steps import Call, action_of
 from kubectl_upgrade.world import World
+
+T = TypeVar("T")
 
 
 async def apply_repair(
     world: World, plan: RepairPlan, leads: Leads, options: ApplyOptions, *, take_over: str = ""
-) -> None:
-    """Run what is left of the plan. After an error, the fences stay only if the cluster has been changed."""
+) -> dict[str, str]:
+    """Run what is left of the plan, and return the error of each API server that then rejects a write.
+
+    After an error, the fences stay only if the cluster has been changed.
+    """
     leads = leads_of(plan, leads)
     options.stop.begun = True
     run = await (_take_over(world, plan, options, take_over) if take_over else _resume(world, plan, options))
@@ -43,9 +52,9 @@ async def apply_repair(
             if unfinished:
                 await unfinished.history.journal.close()
         start = sha256(f"{options.who} {world.clock.now()}".encode()).hexdigest()[:8]
-        await _in_journal(await _open(world, plan, options, start + _run_suffix(plan)), _execute)
-    else:
-        await _in_journal(run, lambda resumed: _continue(resumed, leads))
+        run = await _open(world, plan, options, start + _run_suffix(plan))
+        return await _in_journal(run, lambda new: _execute(new, leads, diagnosed=True))
+    return await _in_journal(run, lambda resumed: _continue(resumed, leads))
 
 
 async def abort_repair(world: World, plan: RepairPlan, options: ApplyOptions, wanted: str = "") -> None:
@@ -106,14 +115,14 @@ async def _take_over(world: World, plan: RepairPlan, options: ApplyOptions, want
     return run
 
 
-async def _in_journal(run: RepairRun, work: Callable[[RepairRun], Awaitable[None]]) -> None:
+async def _in_journal(run: RepairRun, work: Callable[[RepairRun], Awaitable[T]]) -> T:
     history, cluster = run.history, run.plan.cluster
     try:
         await history.record("apply-begins", run.options.who)
         if not history.digest:
             about = {"cluster": cluster.name, "to": str(cluster.version)}
             await history.record("run-begins", digest(run.plan), plan=write_repair(run.plan), **about)
-        await work(run)
+        return await work(run)
     except UpgradeError as error:
         with suppress(UpgradeError):  # the first error matters more
             how = "stopped" if isinstance(error, StoppedError) else "failed"
@@ -123,35 +132,68 @@ async def _in_journal(run: RepairRun, work: Callable[[RepairRun], Awaitable[None
         await history.journal.close()
 
 
-async def _continue(run: RepairRun, leads: Leads) -> None:
+async def _continue(run: RepairRun, leads: Leads) -> dict[str, str]:
     run.note(f"continuing the repair {run.fence.run[:8]}")
     if not (ending := run.history.ending):
         await run_limited(run.read, run.plan.control_planes)
         # All control planes are fenced before the first step. One that is not has lost its records, so steps that it
         # has done would run again.
         if not run.has_changed() or all(record.run == run.fence.run for record in run.records.values()):
-            await _execute(run, leads)
-            return
+            return await _execute(run, leads, diagnosed=False)
     await run.end(ending or "aborted")
     if ending != "done":
         fix = f"to see whether anything still needs a repair: {PLAN_REPAIR}"
         raise StoppedError("this repair was already ending, and has now ended", fix, resumable=False)
+    return await _recorded_write_errors(run)
 
 
-async def _execute(run: RepairRun, leads: Leads | None = None) -> None:
-    """`leads`: the diagnosis has not been repeated yet."""
+async def _execute(run: RepairRun, leads: Leads, *, diagnosed: bool) -> dict[str, str]:
     nodes = run.plan.control_planes
     try:
         await run_limited(run.upload, nodes)
         for node in nodes:  # in a fixed order, so that one of two clients gets them all
             await run.raise_fence(node)
         await run_limited(run.await_idle, nodes)
-        if leads and not run.has_changed():
+        if not diagnosed and not run.has_changed():
             await require_same_diagnosis(run.world, run.plan, leads)
-        await Stages(run).run_all()
+        await _run_stages(run, leads)
+        await _test_writes(run)
     except UpgradeError:
         if not run.changed and not run.has_changed():
             with suppress(UpgradeError):
                 await run.end("")
         raise
     await run.end("done")
+    return await _recorded_write_errors(run)
+
+
+async def _run_stages(run: RepairRun, leads: Leads) -> None:
+    try:
+        await Stages(run).run_all()
+    except StepError:
+        if not await has_uncovered_etcd_fault(run.world, run.plan, leads):
+            raise
+        run.note("the certificates are renewed, but etcd has another fault")
+
+
+async def _test_writes(run: RepairRun) -> None:
+    errors = {}
+
+    async def test(node: RepairNode) -> None:
+        try:
+            await run.act(
+                StepId(HOP, "result", node.name, "test-write"), action_of("test-write", Call(run.plan, node.name))
+            )
+        except StepError as error:
+            errors[node.name] = error.message
+
+    run.note("testing a write through each API server")
+    stopped = run.plan.renewal.keep_stopped if run.plan.renewal and not run.plan.restore else ()
+    await run_limited(test, [node for node in run.plan.control_planes if node.name not in stopped])
+    await run.history.record("writes-tested", "", errors=errors)
+
+
+async def _recorded_write_errors(run: RepairRun) -> dict[str, str]:
+    """From the journal, because the client may have been killed after the test, while it released the nodes."""
+    tests = [entry for entry in await run.history.journal.entries() if entry["event"] == "writes-tested"]
+    return dict(tests[-1]["errors"]) if tests else {}

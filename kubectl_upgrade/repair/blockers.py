@@ -8,10 +8,11 @@ from fnmatch import fnmatch
 from kubectl_upgrade.checks import Result
 from kubectl_upgrade.model.text import duration, some_of
 from kubectl_upgrade.planfile.plan import PreflightEntry
-from kubectl_upgrade.repair.discovery import Leads, Survey
+from kubectl_upgrade.repair.discovery import Leads
 from kubectl_upgrade.repair.findings import finding, timestamp
 from kubectl_upgrade.repair.node_state import NodeState
 from kubectl_upgrade.repair.plan import EtcdRepair
+from kubectl_upgrade.repair.survey import Survey
 
 _MIB = 1 << 20
 # etcd cannot start without space for its next log file, which has 64 MB
@@ -106,9 +107,3 @@ def cannot_replace_data(survey: Survey, etcd: EtcdRepair, size: int) -> Iterator
             if free < needs.get(purpose, 0):
                 message = f"the repair needs {needs[purpose] // _MIB} MiB in {directory}, but {free // _MIB} are free"
                 yield finding("blocker", "free-space", node.name, message, "free up space there")
-
-
-def stopped_kubelet(node: NodeState) -> PreflightEntry:
-    """Somebody may have stopped it on purpose, and starting it may be all that is needed."""
-    fix = "run systemctl start kubelet on the node"
-    return finding("blocker", "kubelet-stopped", node.name, f"the kubelet is {node.services.kubelet}", fix)

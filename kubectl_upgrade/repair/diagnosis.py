@@ -11,9 +11,10 @@ from kubectl_upgrade.model.text import some_of, visible
 from kubectl_upgrade.planfile.plan import PreflightEntry
 from kubectl_upgrade.planfile.read import MADE_BY
 from kubectl_upgrade.repair import blockers, node_causes
-from kubectl_upgrade.repair.discovery import Leads, Survey
+from kubectl_upgrade.repair.discovery import Leads
 from kubectl_upgrade.repair.etcd_diagnosis import EtcdDiagnosis
 from kubectl_upgrade.repair.findings import finding, timestamp
+from kubectl_upgrade.repair.member_findings import wrong_peer_url
 from kubectl_upgrade.repair.node_state import NodeState, is_node_name
 from kubectl_upgrade.repair.order import stages_for
 from kubectl_upgrade.repair.plan import (
@@ -25,7 +26,9 @@ from kubectl_upgrade.repair.plan import (
     RepairControlPlane,
     RepairNode,
     RepairPlan,
+    is_node_address,
 )
+from kubectl_upgrade.repair.survey import Absent, Survey
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -56,6 +59,7 @@ def diagnose(survey: Survey, leads: Leads, choices: Choices) -> RepairPlan:
     repairs = bool(renewal or etcd or workers or choices.renews_workers)
     findings += node_causes.remaining(survey, findings, repairs=repairs)
     findings += _unfinished_runs(nodes)
+    findings += (one for node in nodes for one in wrong_peer_url(survey, node))
     plan = replace(plan, diagnosis=tuple(findings))
     if _is_blocked(findings):
         return plan
@@ -118,33 +122,51 @@ def _renewal(nodes: list[NodeState], findings: list[PreflightEntry]) -> Renewal 
 
 def _etcd(survey: Survey, choices: Choices, findings: list[PreflightEntry], *, renews: bool) -> EtcdRepair | None:
     etcd = EtcdDiagnosis(survey, findings)
-    if renews and not choices.restore and not etcd.needs_restore:
+    restores = bool(choices.restore) or etcd.needs_restore
+    # A restore founds a new cluster, so it also has to account for what only an outdated source knows.
+    absent = {_name_of(one, choices): one for one in survey.absent() if one.current or restores}
+    if renews and not restores:
         # the members cannot be judged until they can connect to each other again
         fix = "this plan only renews the certificates of the others; plan again afterwards"
-        absent = survey.absent()
-        findings += (finding("warn", "control-plane-gone", m.name, survey.failures.get(m, ""), fix) for m in absent)
+        findings += (
+            finding("warn", "control-plane-gone", n, _why_absent(survey, one), fix) for n, one in absent.items()
+        )
         return None
-    findings += _absent(survey, choices)
+    findings += _absent(survey, absent, choices)
     if _is_blocked(findings):
         return None
-    gone = tuple(sorted(machine.name for machine in survey.absent() if is_node_name(machine.name)))
+    gone = tuple(sorted(filter(is_node_name, absent)))
     if choices.restore:
-        return etcd.from_snapshot(choices.restore, gone, trial=choices.trial)
-    return etcd.from_members(gone, trial=choices.trial) if etcd.needs_restore else etcd.without_restore(gone)
+        repair = etcd.from_snapshot(choices.restore, gone, trial=choices.trial)
+    else:
+        repair = etcd.from_members(gone, trial=choices.trial) if restores else etcd.without_restore(gone)
+    addresses = ((name, address) for name in gone for address in sorted(absent[name].addresses))
+    known = tuple(RepairNode(name=name, address=address) for name, address in addresses if is_node_address(address))
+    return replace(repair, gone_addresses=known) if repair else None
 
 
-def _absent(survey: Survey, choices: Choices) -> Iterator[PreflightEntry]:
+def _name_of(absent: Absent, choices: Choices) -> str:
+    """`--exclude` takes the name of its Node or its member, or its address. A plan cannot have colons in a name."""
+    return min(absent.aliases & choices.excluded, default=absent.machines[0].name).replace(":", "-")
+
+
+def _why_absent(survey: Survey, absent: Absent) -> str:
+    reasons = (survey.failures[machine] for machine in absent.machines if machine in survey.failures)
+    reason = next(reasons, "the machine is no longer a control plane")
+    return reason if absent.current else f"it is a control plane according to {absent.source}; {reason}"
+
+
+def _absent(survey: Survey, absent: dict[str, Absent], choices: Choices) -> Iterator[PreflightEntry]:
     """Unreachable does not mean dead, so only the operator can declare a control plane gone."""
-    absent = survey.absent()
-    for machine in absent:
-        name, reason = machine.name, survey.failures.get(machine, "the machine is no longer a control plane")
-        if machine in survey.damaged:
+    for name, one in absent.items():
+        reason = _why_absent(survey, one)
+        if survey.damaged.intersection(one.machines):
             fix = "restore its files as docs/recovery.md describes, or switch the machine off"
             yield finding("blocker", "control-plane-gone", name, reason, fix)
-        elif survey.listening & survey.hosts_of(machine):
+        elif survey.listening & one.addresses:
             fix = "its etcd member is running, so restore ssh access to it, or switch the machine off"
             yield finding("blocker", "control-plane-gone", name, reason, fix)
-        elif name in choices.excluded and choices.waivers:
+        elif {name, *one.aliases} & choices.excluded and choices.waivers:
             yield finding("waived", "control-plane-gone", name, reason, "the plan removes it from the cluster")
         else:
             fix = (
@@ -152,7 +174,7 @@ def _absent(survey: Survey, choices: Choices) -> Iterator[PreflightEntry]:
                 f"--exclude {name} --waive '{GONE}=REASON@until=YYYY-MM-DD'"
             )
             yield finding("blocker", "control-plane-gone", name, reason, fix)
-    for name in sorted(choices.excluded - {machine.name for machine in absent}):
+    for name in sorted(choices.excluded.difference(absent, *(one.aliases for one in absent.values()))):
         if name in survey.nodes:
             fix = "plan without --exclude, or switch the machine off"
             yield finding("blocker", "control-plane-gone", name, "it is excluded, but it is reachable", fix)

@@ -1,21 +1,22 @@
-"""Finds a cluster's nodes without its API: any control plane knows the others from etcd's member list."""
+"""Finds a cluster's nodes, with or without its API. Every source is followed, because any one of them can be wrong."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.facts.hosts.lines import Lines
-from kubectl_upgrade.facts.nodes import read_nodes
+from kubectl_upgrade.facts.nodes import known_nodes, read_nodes
 from kubectl_upgrade.model.errors import AccessError, UpgradeError
-from kubectl_upgrade.model.text import natural
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.repair.node_state import Damaged, Data, Member, NodeState, observe
+from kubectl_upgrade.repair.node_state import Damaged, NodeState, observe
 from kubectl_upgrade.repair.plan import is_node_address
-from kubectl_upgrade.world import Machine, World
+from kubectl_upgrade.repair.proof import verify_data
+from kubectl_upgrade.repair.survey import Survey
+from kubectl_upgrade.world import KnownNodes, Machine, World
 from kubectl_upgrade.world.bundle import ARGUMENT
 
 _API_SECONDS = 2
@@ -35,89 +36,24 @@ class Leads:
     hosts: tuple[str, ...] = ()
     """from --host"""
     control_planes: tuple[Machine, ...] = ()
-    """from an earlier plan"""
+    """that an earlier command has seen"""
     workers: tuple[Machine, ...] = ()
-
-
-@dataclass(slots=True)
-class Survey:
-    """The nodes that were found."""
-
-    nodes: dict[str, NodeState] = field(default_factory=dict)
-    failures: dict[Machine, str] = field(default_factory=dict)
-    """why each of the other machines could not be inspected"""
-    remembered: tuple[Machine, ...] = ()
-    """the control planes of an earlier plan"""
-    damaged: set[Machine] = field(default_factory=set)
-    """the failures that did answer"""
-    listening: set[str] = field(default_factory=set)
-    """the addresses of absent control planes at which etcd is running"""
-
-    @property
-    def knows_peers(self) -> bool:
-        """Has any node been found that knows the other control planes?"""
-        return bool(self.members or self.listed("control-plane"))
-
-    @property
-    def control_planes(self) -> list[NodeState]:
-        return [self.nodes[name] for name in sorted(self.nodes, key=natural) if self.nodes[name].is_control_plane]
-
-    @property
-    def workers(self) -> list[NodeState]:
-        return [self.nodes[name] for name in sorted(self.nodes, key=natural) if not self.nodes[name].is_control_plane]
-
-    def not_ready(self) -> tuple[str, ...]:
-        """The Nodes that are not Ready, if any API server works."""
-        return next((node.services.not_ready for node in self.control_planes if node.serves), ())
-
-    def listed(self, role: str) -> list[Machine]:
-        """The Nodes with this role, if any API server works."""
-        lists = (node.services.nodes for node in self.control_planes if node.serves and node.services.nodes)
-        return [machine for machine, has in next(lists, {}).items() if has == role and is_node_address(machine.address)]
-
-    @property
-    def members(self) -> tuple[Member, ...]:
-        """etcd's members according to a member with quorum, or else the newest data. Empty if no data is readable."""
-        known = [(n.etcd.quorum, n.data.revision, n.data.members) for n in self.control_planes if n.etcd and n.data]
-        return max(known, key=lambda one: one[:2])[2] if known else ()
-
-    def absent(self) -> list[Machine]:
-        """The control planes that the cluster has, or may have, and that were not found."""
-        urls = {node.etcd.peer_url for node in self.control_planes if node.etcd}
-        expected = self.listed("control-plane")
-        certain = bool(expected or self.members)
-        members = self.members if certain else self._possible_members()
-        expected += [member.machine for member in members if member.peer_url not in urls]
-        expected += [] if certain else self.remembered
-        seen = {word for node in self.control_planes for word in (node.name, node.machine.address)}
-        absent = []
-        for machine in expected:
-            if seen.isdisjoint((machine.name, machine.address)):
-                absent.append(machine)
-                seen |= {machine.name, machine.address}
-        return absent
-
-    def hosts_of(self, machine: Machine) -> set[str]:
-        """etcd may use another network than ssh."""
-        return {machine.address, *(one.machine.address for one in self.members if one.name == machine.name)}
-
-    def _possible_members(self) -> Iterator[Member]:
-        for node in self.control_planes:
-            yield from node.snapshot.members if isinstance(node.snapshot, Data) else ()
-            yield from node.etcd.initial_members if node.etcd else ()
+    from_plan: bool = False
+    """the control planes include those of the plan that is being applied"""
 
 
 async def discover(world: World, leads: Leads, snapshot: str = "", *, workers: bool = True) -> Survey:
     """Inspect every node that can be found. Raises AccessError if none of them is a control plane of this cluster."""
     search = _Search(world, leads, snapshot)
     survey = search.survey
-    await search.from_hosts(leads.hosts)
-    # several clusters can have the same CA, so the hosts that the operator names take precedence
-    if not survey.control_planes or any(node.machine in leads.control_planes for node in survey.control_planes):
+    survey.from_api, _ = await asyncio.gather(_from_api(world), search.from_hosts(leads.hosts))
+    # several clusters can have the same CA, so the remembered nodes may be those of another one
+    known = {one.address for one in (*survey.from_api, *(node.machine for node in survey.control_planes))}
+    if leads.from_plan or not known or known.intersection(one.address for one in leads.control_planes):
         survey.remembered = leads.control_planes
-        await search.follow(leads.control_planes)
-    if not survey.knows_peers:
-        await search.follow(await _from_api(world))
+        # a plan's addresses take precedence over the API's
+        await search.follow(one for one in leads.control_planes if one not in search.tried)
+    await search.follow(())
     if not survey.knows_peers and leads.server:
         await search.from_hosts([leads.server])
     if not survey.control_planes:
@@ -125,18 +61,32 @@ async def discover(world: World, leads: Leads, snapshot: str = "", *, workers: b
             "\n  ".join((f"found no control plane node of {leads.name} over ssh", *survey.failures.values())),
             fix="name one, or several: kubectl upgrade-cp plan --repair --host ADDRESS -o FILE",
         )
-    await run_limited(search.probe_absent_from, survey.control_planes)
+    await verify_data(world, survey)
+    await search.follow(())  # a write-ahead log may know members that its database lacks
+    await run_limited(search.probe_peers_from, survey.control_planes)
     if workers:
         remembered = leads.workers if survey.remembered and not survey.listed("control-plane") else ()
         await run_limited(search.worker, [*survey.listed("worker"), *remembered])
     return survey
 
 
-async def _from_api(world: World) -> list[Machine]:
+async def remember(world: World, survey: Survey, leads: Leads) -> None:
+    """Save the nodes for the next command. A control plane is not forgotten just because it is unreachable."""
+    if len({node.services.service_account_key for node in survey.control_planes}) > 1:
+        return  # a wrong --host has led to another cluster
+    absent = [one.machines[0] for one in survey.absent() if one.current or one.machines[0] in survey.remembered]
+    workers = survey.listed("worker")
+    if not survey.listed("control-plane"):
+        workers = [*(node.machine for node in survey.workers), *(leads.workers if survey.remembered else ())]
+    nodes = KnownNodes((*(node.machine for node in survey.control_planes), *absent), tuple(dict.fromkeys(workers)))
+    await world.state.remember_nodes(survey.control_planes[0].ca_hash, nodes)
+
+
+async def _from_api(world: World) -> tuple[Machine, ...]:
     with suppress(UpgradeError, TimeoutError):
-        nodes = await asyncio.wait_for(read_nodes(world.cluster), _API_SECONDS)
-        return [Machine(node.name, node.internal_ip) for node in nodes if node.control_plane and node.internal_ip]
-    return []
+        nodes = known_nodes(await asyncio.wait_for(read_nodes(world.cluster), _API_SECONDS))
+        return tuple(machine for machine in nodes.control_planes if is_node_address(machine.address))
+    return ()
 
 
 @dataclass(slots=True)
@@ -161,16 +111,27 @@ class _Search:
         async def visit(machine: Machine) -> None:
             self._add(filter(None, [await self._observe(machine)]))
 
-        wanted = [machine for machine in machines if machine.name not in self.survey.nodes]
-        while new := [one for one in dict.fromkeys((*wanted, *self.survey.absent())) if one not in self.tried]:
+        def untried() -> list[Machine]:
+            """One address of each machine at a time."""
+            left = ([m for m in one.machines if m not in self.tried] for one in self.survey.absent())
+            return [machines[0] for machines in left if machines]
+
+        await run_limited(visit, [one for one in machines if one.name not in self.survey.nodes])
+        while new := untried():
             await run_limited(visit, new)
 
-    async def probe_absent_from(self, node: NodeState) -> None:
-        """A node that ssh cannot reach may still run its etcd member."""
-        hosts = [host for one in self.survey.absent() for host in self.survey.hosts_of(one) if ARGUMENT.fullmatch(host)]
-        if hosts and node.etcd:
-            outputs = await self.world.nodes.probe(node.machine, [" ".join(("repair-peers", *hosts))])
-            self.survey.listening.update(Lines(outputs["repair-peers"].text).all("listening"))
+    async def probe_peers_from(self, node: NodeState) -> None:
+        """A node that ssh cannot reach may still run its etcd member, and a member without quorum may be cut off."""
+        if node.etcd is None:
+            return
+        hosts = {host for one in self.survey.absent() for host in one.addresses}
+        if not node.etcd.quorum:
+            hosts |= {member.host for member in self.survey.members if not node.etcd.is_member(member)}
+        if arguments := sorted(filter(ARGUMENT.fullmatch, hosts)):
+            outputs = await self.world.nodes.probe(node.machine, [" ".join(("repair-peers", *arguments))])
+            for result in ("listening", "refused", "silent"):
+                for host in Lines(outputs["repair-peers"].text).all(result):
+                    self.survey.connections[node.name, host] = result
 
     async def worker(self, machine: Machine) -> None:
         """A worker is not trusted to say which node it is: it could claim another's certificate, or the newest data."""

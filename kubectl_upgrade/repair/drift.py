@@ -14,10 +14,11 @@ from kubectl_upgrade.model.errors import PlanError, PreflightError
 from kubectl_upgrade.model.names import PLAN_REPAIR
 from kubectl_upgrade.repair.diagnosis import Choices, diagnose
 from kubectl_upgrade.repair.discovery import Leads, discover
+from kubectl_upgrade.repair.etcd_state import Etcd, etcd
 from kubectl_upgrade.repair.findings import line_of
-from kubectl_upgrade.repair.node_state import Etcd, etcd
 from kubectl_upgrade.repair.plan import MEMBERS, RepairPlan
 from kubectl_upgrade.repair.run import await_record
+from kubectl_upgrade.repair.survey import Survey
 from kubectl_upgrade.world import World
 
 
@@ -28,7 +29,11 @@ def leads_of(plan: RepairPlan, leads: Leads) -> Leads:
             f"the plan is for {plan.cluster.name}, but the kubeconfig's cluster {leads.name} has another CA",
             fix="select the plan's cluster with --context or --kubeconfig",
         )
-    return replace(leads, server="", control_planes=tuple(node.machine for node in plan.control_planes))
+    planned = (*(node.machine for node in plan.control_planes), *plan.gone_machines)
+    if set(planned).isdisjoint(leads.control_planes):  # they are those of another cluster with the same CA
+        leads = replace(leads, control_planes=(), workers=())
+    others = (one for one in leads.control_planes if one.name not in plan.nodes and one not in planned)
+    return replace(leads, server="", control_planes=(*planned, *others), from_plan=True)
 
 
 async def require_same_diagnosis(world: World, plan: RepairPlan, leads: Leads) -> None:
@@ -42,13 +47,14 @@ async def require_same_diagnosis(world: World, plan: RepairPlan, leads: Leads) -
     choices = replace(choices, renews_workers=bool(plan.workers))
     # a node that is rebooting is no reason to refuse the plan
     await run_limited(partial(await_record, world), plan.control_planes)
-    now = diagnose(await discover(world, leads, source, workers=False), leads, choices)
+    survey = await discover(world, leads, source, workers=False)
+    now = diagnose(survey, leads, choices)
     if now.blockers:
         lines = ("the repair is blocked, and nothing was changed:", *map(line_of, now.blockers))
         raise PreflightError("\n  ".join(lines), fix=f"fix that and apply again, or plan again: {PLAN_REPAIR}")
     if (plan.renewal or plan.etcd) and not now.stages:
         raise _recovered()
-    if changes := [*_changes(_pinned(plan), _pinned(now), "")]:
+    if changes := [*_changes(_pinned(plan, survey), _pinned(now, survey), "")]:
         lines = ("the cluster has changed since the plan was made, so the repair was not started:", *changes)
         raise PlanError("\n  ".join(lines), fix=f"plan again: {PLAN_REPAIR}")
 
@@ -69,15 +75,19 @@ def _recovered() -> PlanError:
     )
 
 
-def _pinned(plan: RepairPlan) -> dict[str, Any]:
+def _pinned(plan: RepairPlan, survey: Survey) -> dict[str, Any]:
     """What has to stay the same. The leader may change, and so may the files of a member that crash-loops."""
     pinned: dict[str, Any] = {node.name: encode(node) for node in plan.control_planes}
     pinned["renewal"] = encode(plan.renewal) or {}
     pinned["etcd"] = encode(replace(plan.etcd, healthy=tuple(sorted(plan.etcd.healthy)))) if plan.etcd else {}
+    pinned["etcd"].pop("goneAddresses", None)  # the diagnosis has tried them all
     if plan.restore:
-        pinned["etcd"]["restore"]["copies"] = {
-            copy.node: encode(copy) if copy.fingerprint else {"revision": copy.revision} for copy in plan.restore.copies
+        restore = pinned["etcd"]["restore"]
+        restore["copies"] = {
+            copy.node: {"revision": copy.revision, "fingerprint": copy.fingerprint} for copy in plan.restore.copies
         }
+        if not survey.has_quorum:  # a snapshot that the operator has chosen needs no proof of damage
+            restore.pop("despiteQuorum", None)
     return pinned
 
 

@@ -9,16 +9,17 @@ from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import image_version
 from kubectl_upgrade.planfile.plan import PreflightEntry
-from kubectl_upgrade.repair.blockers import cannot_replace_data, stopped_kubelet, too_old_to_join
-from kubectl_upgrade.repair.discovery import Survey
+from kubectl_upgrade.repair.blockers import cannot_replace_data, too_old_to_join
+from kubectl_upgrade.repair.etcd_state import Data, Etcd
 from kubectl_upgrade.repair.findings import Check, finding, timestamp
-from kubectl_upgrade.repair.node_state import Data, Etcd, NodeState
+from kubectl_upgrade.repair.member_findings import cut_off_from, down_with_its_data, proven_loss, reason_to_replace
+from kubectl_upgrade.repair.node_state import NodeState
 from kubectl_upgrade.repair.plan import MEMBERS, DataCopy, EtcdRepair, Restore
+from kubectl_upgrade.repair.survey import Survey
 
 # A member that is further behind than this many revisions had stopped before the outage. It is never a fallback for a
 # damaged copy, because that would lose more than the review says.
 _STALE_REVISIONS = 1000
-_NETWORK = "check the network and firewalls between the control planes (port 2380), and etcd's log in /var/log/pods"
 
 
 @dataclass(slots=True)
@@ -34,15 +35,10 @@ class EtcdDiagnosis:
         self.members = {node.name: node.etcd for node in self.survey.control_planes if node.etcd}
 
     @property
-    def has_quorum(self) -> bool:
-        return any(member.quorum for member in self.members.values())
-
-    @property
     def needs_restore(self) -> bool:
-        """Would etcd lack quorum even with valid certificates, running kubelets and a working network?"""
-        voters = {member.peer_url for member in self.survey.members if not member.learner}
-        viable = [n for n in self.survey.control_planes if n.etcd and n.etcd.peer_url in voters and _is_viable(n)]
-        return bool(self.members) and not self.has_quorum and len(viable) <= len(voters) // 2
+        """Would etcd lack quorum even if every member ran whose data is not proven to be lost?"""
+        viable = [name for name in self.members if not self._reason_to_replace(name)]
+        return bool(self.members) and not self.survey.has_quorum and len(viable) < self.survey.majority
 
     def without_restore(self, gone: tuple[str, ...]) -> EtcdRepair | None:
         """Replace or remove members, or shrink the database."""
@@ -51,16 +47,15 @@ class EtcdDiagnosis:
             serving = tuple(node.name for node in nodes if node.serves)
             return EtcdRepair(healthy=serving, gone=gone) if gone and serving else None
         alarms = {alarm for member in self.members.values() if member.quorum for alarm in member.alarms}
-        corrupt = {member.peer_url for member in self.survey.members if ("CORRUPT", member.id) in alarms}
-        healthy = {name: one for name, one in self.members.items() if one.quorum and one.peer_url not in corrupt}
-        kept = {member.peer_url for member in healthy.values()}
-        if self.has_quorum and not self._is_one_cluster(alarms, kept):
+        if not self._is_one_cluster() or ("CORRUPT" in alarms and not self._has_compared_hashes()):
             return None
-        rejoin = tuple(n.name for n in nodes if n.etcd and n.name not in healthy and self._is_broken(n, corrupt))
-        if full := any(alarm == "NOSPACE" for alarm, _ in alarms):
+        rejoin = tuple(node.name for node in nodes if node.etcd and self._needs_new_data(node, node.etcd))
+        healthy = {name: one for name, one in self.members.items() if one.quorum and name not in rejoin}
+        kept = {member.id for member in healthy.values()}
+        if full := "NOSPACE" in alarms:
             message = "etcd's database has reached its quota (NOSPACE), so it rejects all writes"
             self.findings.append(finding("warn", "etcd-space", "", message, "the plan compacts and defragments it"))
-        remove = tuple(member.id for member in self.survey.members if member.peer_url not in kept)
+        remove = tuple(member.id for member in self.survey.members if member.id not in kept)
         if not healthy or not (rejoin or remove or alarms or gone):
             return None
         order = tuple(sorted(healthy, key=lambda name: healthy[name].leader))
@@ -69,9 +64,11 @@ class EtcdDiagnosis:
 
     def from_members(self, gone: tuple[str, ...], *, trial: bool) -> EtcdRepair | None:
         """Restore quorum from the newest data that has survived."""
-        for node in self.survey.control_planes:
-            if node.etcd and not _is_viable(node):
-                self.findings.append(finding("warn", "etcd-member", node.name, _fault(node, node.etcd)))
+        if not self._is_one_cluster():
+            return None
+        for name in self.members:
+            if reason := self._reason_to_replace(name):
+                self.findings.append(finding("warn", "etcd-member", name, reason))
         readable = {name: member.data for name, member in self.members.items() if member.data}
         if not readable:
             fix = f"if there are other control planes, name them with --host; otherwise {self._backups()}"
@@ -81,9 +78,10 @@ class EtcdDiagnosis:
         copies = {name: data for name, data in readable.items() if newest - data.revision <= _STALE_REVISIONS}
         fix = "the plan restores it from the newest intact data"
         self.findings.append(finding("warn", "etcd-quorum", "", "etcd has lost its quorum", fix))
-        written = max(data.written for data in copies.values())
-        if any(backup.made > written for node in self.survey.control_planes for backup in node.backups):
-            message = "a backup was taken after the surviving data was last written"
+        backups = [(revision, name) for one in self.members.values() for name, revision in one.backup_revisions.items()]
+        revision, backup = max(backups, default=(0, ""))
+        if revision > newest:
+            message = f"the backup {backup} has revision {revision}, which is newer than the surviving {newest}"
             self.findings.append(finding("warn", "restore-source", "", message, self._backups()))
         return self._restore(MEMBERS, copies, gone, trial=trial)
 
@@ -103,7 +101,7 @@ class EtcdDiagnosis:
         self._require_readable_version(source)
         behind = max((m.data.revision for m in self.members.values() if m.data), default=0)
         if behind > max(data.revision for data in copies.values()):
-            state = "etcd is working, and has" if self.has_quorum else "an etcd member still has"
+            state = "etcd is working, and has" if self.survey.has_quorum else "an etcd member still has"
             message, fix = f"{state} newer data than {source}", "to keep that data, plan without --restore"
             self.findings.append(finding("warn", "restore-source", "", message, fix))
         return self._restore(source, copies, gone, trial=trial)
@@ -126,42 +124,58 @@ class EtcdDiagnosis:
         self.findings += too_old_to_join(self.survey, repair)
         return replace(repair, members=tuple(member.id for member in self.survey.members))
 
-    def _is_one_cluster(self, alarms: set[tuple[str, str]], healthy: set[str]) -> bool:
-        """Is it certain which members have the right data? `healthy`: their peer URLs."""
+    def _is_one_cluster(self) -> bool:
+        """Is it certain which members have the right data? Intact data gives way only to that of more members."""
+        survey = self.survey
         data = {name: member.data for name, member in self.members.items() if member.data}
         clusters: dict[object, list[str]] = {}
         for name in filter(lambda name: self.members[name].quorum, data):
             clusters.setdefault((self.members[name].cluster_id, data[name].members), []).append(name)
-        newest = max((data[name].revision for names in clusters.values() for name in names), default=0)
-        groups = [*clusters.values(), *([n] for n in data if data[n].revision > newest + _STALE_REVISIONS)]
-        if len(groups) > 1:
+        groups = [*clusters.values()]
+        if groups:
+            newest = max(data[name].revision for names in groups for name in names)
+            groups += ([name] for name in data if data[name].revision > newest + _STALE_REVISIONS)
+        listed = [name for name in data if survey.member_of(survey.nodes[name])]
+        others = [
+            name for name in data if name not in listed and not proven_loss(survey.nodes[name], self.members[name])
+        ]
+        if not groups[1:] and 0 < len(listed) <= len(others):
+            groups = [listed, others]
+        if groups[1:]:
             sides = "; ".join(f"{some_of(names)} at revision {data[names[0]].revision}" for names in groups)
             fix = "choose the data to keep: save a snapshot of it as docs/recovery.md says, and use --restore PATH"
             self._block("etcd-quorum", f"the control planes have the data of different etcd clusters: {sides}", fix)
-            return False
-        voters = sum(not member.learner for member in self.survey.members)
-        if ("CORRUPT", "0") in alarms or (any(kind == "CORRUPT" for kind, _ in alarms) and len(healthy) <= voters // 2):
-            self._block("etcd-quorum", "etcd's data differs between members, without a majority", self._backups())
-            return False
-        return True
+        return not groups[1:]
 
-    def _is_broken(self, node: NodeState, corrupt: set[str]) -> bool:
-        """Report a member that is not healthy. True if new data can repair it."""
-        member = self.members[node.name]
-        own = {one.id for one in member.data.members if one.peer_url == member.peer_url} if member.data else set()
-        is_voter = any(one.id in own and not one.learner for one in self.survey.members)
-        if is_voter and _is_viable(node) and member.peer_url not in corrupt:
-            peers = (one.etcd for one in self.survey.control_planes if _is_viable(one))
-            if not member.running:
-                self.findings.append(stopped_kubelet(node))
-            elif self.has_quorum or all(peer and peer.running for peer in peers):
-                message = "etcd is running, but has no leader"
-                self.findings.append(finding("blocker", "etcd-member", node.name, message, _NETWORK))
-            return False
-        fault = "its data differs from the other members' (CORRUPT)" if member.quorum else _fault(node, member)
-        fix = "the plan replaces the member, and no data is lost" if self.has_quorum else ""
-        self.findings.append(finding("warn", "etcd-member", node.name, fault, fix))
-        return True
+    def _has_compared_hashes(self) -> bool:
+        """Is it known which members the alarm CORRUPT is about?"""
+        unknown = {name: one.unverified for name, one in self.members.items() if one.quorum and one.unverified}
+        for name, reason in unknown.items():
+            message = f"etcd has the alarm CORRUPT, and this member's data could not be hashed: {reason}"
+            self.findings.append(finding("blocker", "etcd-member", name, message, "fix that, then plan again"))
+        if not unknown and not self.survey.hashes_agree:
+            message = "etcd has the alarm CORRUPT, and no majority of its members has the same data"
+            down = [name for name, one in self.members.items() if not one.quorum and not self._reason_to_replace(name)]
+            self.findings += (down_with_its_data(self.survey, self.survey.nodes[n], self.members[n]) for n in down)
+            self._block("etcd-quorum", message, f"start etcd on {some_of(down)}" if down else self._backups())
+        return not unknown and self.survey.hashes_agree
+
+    def _reason_to_replace(self, name: str) -> str:
+        return reason_to_replace(self.survey, self.survey.nodes[name], self.members[name])
+
+    def _needs_new_data(self, node: NodeState, member: Etcd) -> bool:
+        """Also reports a member that is not healthy."""
+        if reason := self._reason_to_replace(node.name):
+            fix = "the plan replaces the member, and no data is lost" if self.survey.has_quorum else ""
+            self.findings.append(finding("warn", "etcd-member", node.name, reason, fix))
+        elif not member.quorum and not self._waits_for_peers(node, member):
+            self.findings.append(down_with_its_data(self.survey, node, member))
+        return bool(reason)
+
+    def _waits_for_peers(self, node: NodeState, member: Etcd) -> bool:
+        """Does the member lack a leader only because others are down? Their findings then have the cause."""
+        running = [name for name, one in self.members.items() if one.running and not self._reason_to_replace(name)]
+        return member.running and len(running) < self.survey.majority and not cut_off_from(self.survey, node)
 
     def _require_readable_version(self, source: str) -> None:
         """The manifests stay, and an API server reads only the data of its own minor version and the previous one."""
@@ -183,24 +197,3 @@ class EtcdDiagnosis:
 
     def _block(self, check: Check, message: str, fix: str) -> None:
         self.findings.append(finding("blocker", check, "", message, fix))
-
-
-def _is_viable(node: NodeState) -> bool:
-    """Does the member have data, and either run or have a reason not to that has nothing to do with its data?"""
-    if node.etcd is None or not node.etcd.can_start or node.services.held:
-        return False
-    return node.etcd.running or node.services.kubelet != "active" or bool(node.expired())
-
-
-def _fault(node: NodeState, member: Etcd) -> str:
-    if node.services.held:
-        return "an unfinished repair has stopped this control plane"
-    if member.empty:
-        return "etcd has started without its data, and has formed an empty cluster of its own"
-    if member.data is None:
-        return "etcd's database is missing or unreadable"
-    if not member.has_log:
-        return "etcd's write-ahead log is missing"
-    if member.running:
-        return "etcd is running, but is not a voting member of the cluster"
-    return f"etcd is not running: {member.error or 'its log shows no error'}"

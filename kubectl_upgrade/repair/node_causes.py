@@ -10,9 +10,9 @@ from kubectl_upgrade.checks import Result
 from kubectl_upgrade.model.health import Health, Link
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import PreflightEntry
-from kubectl_upgrade.repair.discovery import Survey
 from kubectl_upgrade.repair.findings import Check, finding
 from kubectl_upgrade.repair.node_state import NodeState
+from kubectl_upgrade.repair.survey import Survey
 
 _CHECKS: dict[Link, Check] = {
     "runtime": "container-runtime",

@@ -1,97 +1,33 @@
-"""What a repair observes on one node, from the facts repair-node, repair-etcd and repair-snapshot."""
+"""What a repair observes on one node, apart from the details of etcd in etcd_state.py."""
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import get_args
-from urllib.parse import urlsplit
 
 from kubectl_upgrade.causes import Cause, first_cause
 from kubectl_upgrade.facts.hosts.certificates import certificates
 from kubectl_upgrade.facts.hosts.health import health
-from kubectl_upgrade.facts.hosts.lines import Lines, parser, read
+from kubectl_upgrade.facts.hosts.lines import Lines, read
 from kubectl_upgrade.facts.hosts.machine import identity
 from kubectl_upgrade.facts.hosts.runs import backups, run
 from kubectl_upgrade.model.certificates import Certificates
 from kubectl_upgrade.model.errors import AccessError
-from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.model.health import Health
 from kubectl_upgrade.model.records import Backup
 from kubectl_upgrade.model.types import NodeName
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
+from kubectl_upgrade.repair.etcd_state import Data, Etcd, etcd, parse_data
 from kubectl_upgrade.repair.steps import source_argument
 from kubectl_upgrade.world import Machine, World
 from kubectl_upgrade.world.ssh_errors import UNKNOWN_HOST_KEY
 
 _NODE_NAME = re.compile(get_args(NodeName)[1].regex)
-_ALARMS = {1: "NOSPACE", 2: "CORRUPT"}
 # a certificate that expires this soon would not last through the repair
 _MARGIN_SECONDS = 3600
-
-
-@dataclass(frozen=True, slots=True)
-class Member:
-    """An entry in etcd's member list."""
-
-    id: str
-    learner: bool
-    peer_url: str
-    name: str
-
-    @property
-    def machine(self) -> Machine:
-        host = urlsplit(self.peer_url).hostname or ""
-        return Machine(self.name if is_node_name(self.name) else host, host)
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Data:
-    """A database or snapshot whose first pages are readable."""
-
-    revision: int
-    size: int
-    written: int
-    members: tuple[Member, ...]
-    fingerprint: str | None = None
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Etcd:
-    """A node's stacked etcd member."""
-
-    peer_url: str
-    endpoint: str
-    data: Data | None
-    """None if the database is missing or unreadable, or if the member has founded an empty cluster"""
-    running: bool
-    empty: bool
-    quorum: bool
-    leader: bool
-    cluster_id: int
-    alarms: frozenset[tuple[str, str]]
-    """each with the ID of its member"""
-    error: str
-    tag: str
-    """of its image"""
-    has_log: bool
-    initial_members: tuple[Member, ...]
-    """from the manifest, so possibly outdated, and without IDs"""
-    unsupported: tuple[str, ...]
-
-    @property
-    def can_start(self) -> bool:
-        """Without its database or its write-ahead log, a member that starts founds a new cluster."""
-        return self.data is not None and self.has_log
-
-    @property
-    def minor(self) -> int:
-        """6 for etcd 3.6; 0 if the tag does not say."""
-        version = etcd_version(self.tag)
-        return version.minor if version else 0
 
 
 class Damaged(Unknown):
@@ -213,7 +149,7 @@ async def observe(world: World, machine: Machine, ca_hashes: frozenset[str], sna
         etcd=member,
         run="" if isinstance(record, Unknown) else record.run,
         backups=() if isinstance(saved, Unknown) else tuple(one for one in saved if one.complete),
-        snapshot=read(outputs["repair-snapshot"], _data) if snapshot else None,
+        snapshot=read(outputs["repair-snapshot"], parse_data) if snapshot else None,
     )
 
 
@@ -237,52 +173,4 @@ def _services(lines: Lines) -> Services:
         readyz=_first(lines, "readyz"),
         not_ready=tuple(filter(is_node_name, lines.all("not-ready"))),
         nodes={Machine(name, address): role for name, role, address in nodes},
-    )
-
-
-def _member(line: str) -> Member:
-    member_id, learner, url, name = line.split(" ")
-    if not urlsplit(url).hostname:
-        raise ValueError(f"{url!r} is not a peer URL")
-    return Member(f"{int(member_id, 16):x}", learner == "true", url, name)
-
-
-def _data(lines: Lines) -> Data | None:
-    status = json.loads(_first(lines, "status") or '[{"Status": {"header": {}}}]')[0]["Status"]
-    revision = int(status["header"].get("revision") or _first(lines, "revision") or 0)
-    if not revision or lines.all("empty"):
-        return None
-    return Data(
-        revision=revision,
-        size=int(status.get("dbSize") or lines.one("bytes")),
-        written=int(_first(lines, "written") or 0),
-        members=tuple(sorted(map(_member, lines.all("member")), key=lambda member: member.id)),
-        fingerprint=_first(lines, "fingerprint") or None,
-    )
-
-
-@parser
-def etcd(lines: Lines) -> Etcd | None:
-    """A node's member; None on a worker, or with an external etcd."""
-    if not lines.all("peer-url"):
-        return None
-    status = json.loads(lines.one("status"))[0]["Status"] if lines.all("status") else {"header": {}}
-    alarms = json.loads(_first(lines, "alarms") or "{}").get("alarms") or ()
-    client = urlsplit(lines.one("client-url"))
-    initial = (line.partition("=") for line in lines.all("initial-member"))
-    return Etcd(
-        peer_url=lines.one("peer-url"),
-        endpoint=f"{client.hostname}:{client.port}",
-        data=_data(lines),
-        running=bool(lines.all("running")),
-        empty=bool(lines.all("empty")),
-        quorum=bool(lines.all("alarms")) and not lines.all("empty"),
-        leader=status.get("leader", 0) == status["header"].get("member_id"),
-        cluster_id=status["header"].get("cluster_id", 0),
-        alarms=frozenset((_ALARMS[one["alarm"]], f"{one.get('memberID', 0):x}") for one in alarms),
-        error=_first(lines, "error"),
-        tag=_first(lines, "tag"),
-        has_log=not lines.all("no-log"),
-        initial_members=tuple(_member(f"0 false {url} {name}") for name, _, url in initial),
-        unsupported=lines.all("unsupported"),
     )

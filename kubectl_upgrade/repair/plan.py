@@ -97,7 +97,7 @@ class DataCopy:
     node: NodeName
     revision: Annotated[int, Range(1, 10**15)]
     written: Time
-    """when its files were last modified"""
+    """when the newest Lease in it was renewed; without one, when its file was last modified"""
     fingerprint: Sha256 | None = None
     """identifies the content of a snapshot"""
 
@@ -139,6 +139,8 @@ class EtcdRepair:
     """the control planes that get a new etcd member"""
     gone: Annotated[tuple[NodeName, ...], Size(0, 20)] = ()
     """the control planes whose Nodes are deleted"""
+    gone_addresses: Annotated[tuple[RepairNode, ...], Size(0, 40)] = ()
+    """identify those Nodes even if only the names of their etcd members are known"""
     restore: Restore | None = None
     members: tuple[MemberId, ...] = ()
     """all members when the plan was made"""
@@ -187,6 +189,10 @@ class RepairPlan:
     @property
     def gone(self) -> tuple[str, ...]:
         return self.etcd.gone if self.etcd else ()
+
+    @property
+    def gone_machines(self) -> tuple[Machine, ...]:
+        return tuple(node.machine for node in self.etcd.gone_addresses) if self.etcd else ()
 
     @property
     def blockers(self) -> list[PreflightEntry]:

@@ -68,6 +68,10 @@ def _etcd_violations(plan: RepairPlan, etcd: EtcdRepair) -> Iterator[str]:
         yield f"a control plane counts as gone only with a waiver for {GONE}"
     if set(etcd.gone) & set(plan.nodes) or set(etcd.healthy) & set(etcd.rejoin):
         yield "a node cannot be both kept and replaced"
+    kept = {node.address for node in plan.nodes.values()}
+    for node in etcd.gone_addresses:
+        if node.name not in etcd.gone or node.address in kept or not is_node_address(node.address):
+            yield f"{node.address} cannot be the address of a control plane that is gone"
     if etcd.restore is None and not etcd.healthy:
         yield "without a restore, the repair needs a healthy control plane"
     if etcd.restore and etcd.restore.source == MEMBERS and etcd.restore.despite_quorum:

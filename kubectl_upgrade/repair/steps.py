@@ -96,7 +96,14 @@ STEPS: Mapping[str, RepairStep] = {
     "defragment-etcd": RepairStep("defragment the member's database"),
     "disarm-etcd-alarms": RepairStep("disarm etcd's alarms, and test a write"),
     "remove-restored-locks": RepairStep("remove the lock and cordons of a run that the snapshot contains"),
-    "delete-nodes": RepairStep("delete the Nodes of the control planes that are gone", lambda call: call.etcd.gone),
+    "delete-nodes": RepairStep(
+        "delete the Nodes of the control planes that are gone",
+        lambda call: (*call.etcd.gone, *(node.address for node in call.etcd.gone_addresses)),
+    ),
+    # follows the stages of every plan
+    "test-write": RepairStep(
+        "create and delete a Lease through the node's API server", lambda call: (call.node,), changes=False
+    ),
 }
 # The actions have their own, shorter limits. This one only ends the wait for a node that hangs.
 LIMIT_SECONDS = 7200

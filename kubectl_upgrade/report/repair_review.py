@@ -58,7 +58,7 @@ def _warnings(plan: RepairPlan, now: datetime) -> Iterator[PlanWarning]:
 
 def _loss(restore: Restore, now: datetime) -> PlanWarning:
     copies = "; ".join(
-        f"{copy.node} has revision {copy.revision}, last modified {copy.written}{_age(copy.written, now)}"
+        f"{copy.node} has revision {copy.revision}, last written {copy.written}{_age(copy.written, now)}"
         for copy in restore.copies
     )
     if restore.source == MEMBERS:
@@ -68,8 +68,6 @@ def _loss(restore: Restore, now: datetime) -> PlanWarning:
         f"Every change since {restore.source} was taken is lost. Deleted objects come back, Jobs can run again, and "
         "volumes, load balancers and credentials may no longer match their objects"
     )
-    if restore.source.startswith("/"):
-        text += ". If the file was copied, its data is older than the file"
     return PlanWarning("objects-lost", text, copies)
 
 

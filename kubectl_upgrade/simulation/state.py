@@ -11,7 +11,7 @@ from typing import Protocol
 from kubectl_upgrade.model.errors import LockedError
 from kubectl_upgrade.simulation import identity
 from kubectl_upgrade.simulation.faults import Point, UnplannedError
-from kubectl_upgrade.world import Json, KnownRun
+from kubectl_upgrade.world import Json, KnownNodes, KnownRun
 
 
 @dataclass(slots=True, kw_only=True)
@@ -45,6 +45,8 @@ class Folder:
         self._words = (seed, operator)
         self.runs: dict[str, list[StoredRun]] = {}
         """by cluster uid, oldest first"""
+        self.nodes: dict[str, KnownNodes] = {}
+        """by the hash of the CA"""
         self._holders: dict[str, Process] = {}
         self._adopted = 0
 
@@ -84,6 +86,9 @@ class MemoryState:
     def __init__(self, process: Process, folder: Folder) -> None:
         self._process = process
         self._folder = folder
+
+    async def remember_nodes(self, ca_hash: str, nodes: KnownNodes) -> None:
+        self._folder.nodes[ca_hash] = nodes
 
     async def unfinished(self) -> Sequence[KnownRun]:
         async with self._process.call(Point(call="state.unfinished")):

@@ -246,11 +246,22 @@ class KnownRun:
     entries: Sequence[Json]
 
 
+@dataclass(frozen=True, slots=True)
+class KnownNodes:
+    """A cluster's nodes, as a command has seen them."""
+
+    control_planes: tuple[Machine, ...]
+    workers: tuple[Machine, ...]
+
+
 class State(Protocol):
     """The local state: one directory per cluster, named by its uid, with one subdirectory per run."""
 
     async def unfinished(self) -> Sequence[KnownRun]:
         """Read the unfinished run of each cluster. Another process may be working on it."""
+
+    async def remember_nodes(self, ca_hash: str, nodes: KnownNodes) -> None:
+        """Save them for a repair without the API. A state directory that cannot be written is no error."""
 
     async def begin(self, cluster_uid: str, digest: str) -> Journal:
         """Start a run with a new id and nonce. LockedError while another local process works on this cluster."""

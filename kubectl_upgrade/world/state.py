@@ -10,10 +10,11 @@ import re
 import secrets
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
+from datetime import UTC, datetime
 from pathlib import Path
 
 from kubectl_upgrade.model.errors import LockedError, PlanError, StepError, UsageError
-from kubectl_upgrade.world import Journal, Json, KnownRun, State
+from kubectl_upgrade.world import Journal, Json, KnownNodes, KnownRun, Machine, State
 from kubectl_upgrade.world.journal import JournalFile, read_entries, sync
 from kubectl_upgrade.world.ownership import is_ours
 
@@ -50,6 +51,7 @@ class DirectoryState(State):
     """ROOT/CLUSTER-UID/{lock, unfinished, RUN/{run.json, journal.jsonl}}, accessible to this user only.
 
     `unfinished` names the run that may be resumed: the newest one that has not finished.
+    ROOT/nodes-CA.json has the nodes of a cluster. Its CA identifies it, because the uid is unknown without the API.
     """
 
     def __init__(self, root: Path) -> None:
@@ -66,6 +68,26 @@ class DirectoryState(State):
 
     async def unfinished(self) -> Sequence[KnownRun]:
         return await asyncio.to_thread(self._unfinished)
+
+    async def remember_nodes(self, ca_hash: str, nodes: KnownNodes) -> None:
+        roles = {"controlPlanes": nodes.control_planes, "workers": nodes.workers}
+        text = json.dumps({role: {one.name: one.address for one in machines} for role, machines in roles.items()})
+        with suppress(OSError, UsageError):
+            private_directory(self._root)
+            await asyncio.to_thread(_write, self._nodes_file(ca_hash), text)
+
+    def remembered_nodes(self, ca_hash: str) -> tuple[KnownNodes, datetime] | None:
+        """The nodes, and when they were saved. None if the file is missing or damaged."""
+        file = self._nodes_file(ca_hash)
+        with suppress(OSError, ValueError, KeyError, TypeError, AttributeError):
+            _require_own_directory(self._root)
+            saved = json.loads(file.read_text())
+            roles = (tuple(Machine(*one) for one in saved[role].items()) for role in ("controlPlanes", "workers"))
+            return KnownNodes(*roles), datetime.fromtimestamp(file.stat().st_mtime, UTC)
+        return None
+
+    def _nodes_file(self, ca_hash: str) -> Path:
+        return self._root / f"nodes-{ca_hash[-32:]}.json"
 
     def _unfinished(self) -> Sequence[KnownRun]:
         known: list[KnownRun] = []

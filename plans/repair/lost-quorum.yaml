@@ -13,6 +13,8 @@ diagnosis:
 - {check: etcd-quorum, result: warn, message: etcd has lost its quorum, fix: the plan restores it from the newest intact data}
 etcd:
   gone: [cp3]
+  goneAddresses:
+  - {name: cp3, address: 192.0.2.13}
   restore:
     source: members
     copies:

@@ -4,18 +4,53 @@ import json
 import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from threading import Event
 
 from tests.e2e.figures import figure
 from tests.e2e.operator import Operator
-from tests.lab import faults
+from tests.lab import faults, snapshots
 from tests.lab.api import Api
 from tests.lab.disasters import ETCDCTL, on_each
 from tests.lab.errors import LabError
+from tests.lab.lab import Lab
 from tests.lab.until import until
 
 SECRETS = "/api/v1/namespaces/default/secrets"
+_HEALTHY = "before-repairs"
+
+
+class DisasterLab:
+    """A cluster for one scenario after another. After a failure, the next scenario starts from a snapshot."""
+
+    def __init__(self, spec, session):
+        self.lab, self.session = Lab(spec), session
+        self.failures = session.testsfailed
+        """at the start of the last scenario; None if an earlier session has left the cluster"""
+
+    @contextmanager
+    def held(self, who):
+        """If a scenario has failed, the nodes are only powered off, so that `pytest --last-failed` can reuse them."""
+        lab, failures = self.lab, self.failures
+        with lab.hold(who):
+            with suppress(LabError, OSError):
+                if Lab.current().spec == lab.spec and _HEALTHY in snapshots.names(lab.place):
+                    self.failures = None
+            if self.failures is not None:
+                lab.up()
+                lab.snapshot(_HEALTHY)
+            yield self
+            if self.session.testsfailed == failures:
+                lab.down()
+            else:
+                for node in lab.nodes:
+                    lab.stop(node.name)
+
+    def repairer(self, directory):
+        if self.failures != self.session.testsfailed:
+            self.lab.restore(_HEALTHY)
+        self.failures = self.session.testsfailed
+        return Repairer(self.lab, directory)
 
 
 class Repairer:

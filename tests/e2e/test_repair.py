@@ -1,15 +1,15 @@
-"""One disaster after another on the same cluster, each repaired by a plan. The tests run in this order."""
+"""One disaster after another on the same cluster, each repaired by a plan. The last test upgrades it."""
 
 import json
+import shutil
 from pathlib import Path
 
 import pytest
 
 from tests.e2e.disturbed_upgrade import assert_clean
 from tests.e2e.operator import FROM, TO, WAIVER
-from tests.e2e.repairs import SECRETS, Repairer
+from tests.e2e.repairs import SECRETS, DisasterLab
 from tests.lab import disasters, faults
-from tests.lab.lab import Lab
 from tests.lab.spec import Spec
 from tests.lab.until import until
 from tests.lab.versions import Version
@@ -17,21 +17,62 @@ from tests.support.lab_clusters import SOURCE
 from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
+ALL = ("cp1", "cp2", "cp3")
 GONE = ("--waive", "control-plane-gone=it is switched off@until=2999-12-31")
 
 
 @pytest.fixture(scope="module")
-def repair(tmp_path_factory):
-    lab = Lab(Spec(control_planes=3, workers=1, version=Version.parse(FROM), also=(Version.parse(TO),), source=SOURCE))
-    with lab.hold("the repairs of a control plane"):
-        lab.up()
-        yield Repairer(lab, tmp_path_factory.mktemp("repair"))
-        lab.down()
+def cluster(request):
+    spec = Spec(control_planes=3, workers=1, version=Version.parse(FROM), also=(Version.parse(TO),), source=SOURCE)
+    with DisasterLab(spec, request.session).held("the repairs of a control plane") as held:
+        yield held
+
+
+@pytest.fixture
+def repair(cluster, tmp_path):
+    return cluster.repairer(tmp_path)
 
 
 def test_a_healthy_cluster_needs_no_steps(repair):
+    repair.lab.wait_settled()
     repair.operator.run("plan", "--repair", "-o", repair.file)
     assert "stages: []" in Path(repair.file).read_text()
+
+
+def test_a_partition_needs_no_new_data(repair):
+    lab, last, ids = repair.lab, repair.write(), repair.cluster_ids(ALL)
+    repair.operator.run("backups", "save")
+    rule = "INPUT -p tcp --dport 2380 -j DROP"
+    disasters.on_each(ALL, lambda name: lab.run(name, f"iptables -I {rule}"))
+    # as the startup probe does after four minutes, until the kubelet waits for 40 s
+    waits = "journalctl -u kubelet -S -20s | grep -E 'back-off (40s|[0-9]m).*container=etcd'"
+    back_off = f"until {waits}; do pkill -KILL -x etcd; sleep 1; done"
+    disasters.on_each(ALL[1:], lambda name: lab.run(name, back_off, limit=300))
+    output = repair.operator.run("plan", "--repair", "-o", repair.file, code=4).stderr
+    assert all(lines_with(output, f"{name}:", "2380", "intact") for name in ALL)
+    assert "stages: []" in Path(repair.file).read_text()
+    disasters.on_each(ALL, lambda name: lab.run(name, f"iptables -D {rule}"))
+    disasters.on_each(ALL[1:], lambda name: lab.run(name, "systemctl restart kubelet"))
+    repair.assert_healthy(last)
+    assert repair.cluster_ids(ALL) == ids
+
+
+def test_a_stopped_empty_member_does_not_lead_to_two_clusters(repair):
+    lab, last = repair.lab, repair.write()
+    backup = json.loads(repair.operator.run("backups", "save", "-o", "json").stdout)["name"]
+    shutil.rmtree(repair.operator.state)
+    # after an upgrade, the manifest lists only its own member
+    url = f"https://{lab.spec.node('cp3').address}:2380"
+    alone = f"s|--initial-cluster=.*|--initial-cluster=cp3={url}|; /--initial-cluster-state/d"
+    lab.run("cp3", f"systemctl stop kubelet; sed -i '{alone}' /etc/kubernetes/manifests/etcd.yaml")
+    disasters.damage_etcd(lab, cp3="wiped")
+    lab.run("cp3", f"until {disasters.ETCDCTL} put /written-to-the-empty-cluster yes; do sleep 1; done; sleep 1")
+    assert len(set(repair.cluster_ids(ALL))) == 2
+    lab.run("cp3", "systemctl stop kubelet; pkill -KILL -x etcd; pkill -KILL -x kube-apiserver; true")
+    assert lines_with(repair.plan("--restore", backup, host="cp3"), "found", *ALL)
+    with repair.never_two_clusters():
+        assert lines_with(repair.apply(), "Repaired")
+    repair.assert_healthy(last)
 
 
 def test_expired_certificates(repair):
@@ -114,10 +155,7 @@ def test_a_full_database(repair):
     assert "NOSPACE" in repair.plan()
     repair.apply()
     repair.assert_healthy(last)
-    for node in repair.lab.spec.control_plane_nodes:
-        repair.lab.run(node.name, "sed -i /--quota-backend-bytes/d /etc/kubernetes/manifests/etcd.yaml")
-        faults.reboot(repair.lab, node.name)
-    repair.lab.wait_ready()
+    disasters.edit_manifests(repair.lab, "etcd", "/--quota-backend-bytes/d")
 
 
 def test_a_control_plane_that_is_gone_is_replaced(repair):

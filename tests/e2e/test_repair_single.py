@@ -6,9 +6,8 @@ import pytest
 
 from tests.e2e.disturbed_upgrade import assert_clean
 from tests.e2e.operator import WAIVER
-from tests.e2e.repairs import Repairer
+from tests.e2e.repairs import DisasterLab
 from tests.lab import disasters
-from tests.lab.lab import Lab
 from tests.lab.spec import Spec
 from tests.lab.versions import Version
 from tests.support.output import lines_with
@@ -19,13 +18,15 @@ ENCRYPTION = "/etc/kubernetes/pki/encryption.yaml"
 
 
 @pytest.fixture(scope="module")
-def repair(tmp_path_factory):
-    lab = Lab(Spec(control_planes=1, workers=1, version=OLD, also=(NEW,), load_balancer=False))
-    with lab.hold("the repairs of a single control plane"):
-        lab.up()
-        assert "etcdutl" not in lab.run("cp1", "ls /proc/$(pgrep -xo etcd)/root/usr/local/bin").out
-        yield Repairer(lab, tmp_path_factory.mktemp("repair"))
-        lab.down()
+def cluster(request):
+    spec = Spec(control_planes=1, workers=1, version=OLD, also=(NEW,), load_balancer=False)
+    with DisasterLab(spec, request.session).held("the repairs of a single control plane") as held:
+        yield held
+
+
+@pytest.fixture
+def repair(cluster, tmp_path):
+    return cluster.repairer(tmp_path)
 
 
 def test_expired_certificates(repair):
@@ -37,6 +38,7 @@ def test_expired_certificates(repair):
 
 
 def test_a_damaged_log(repair):
+    assert "etcdutl" not in repair.lab.run("cp1", "ls /proc/$(pgrep -xo etcd)/root/usr/local/bin").out
     last = repair.write()
     disasters.damage_etcd(repair.lab, cp1="log")
     repair.operator.run("plan", "--repair", "-o", repair.file)

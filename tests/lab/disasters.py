@@ -60,8 +60,15 @@ def fill_etcd(lab):
 
 def add_flag(lab, component, flag):
     """Add a flag to a component's manifest on every control plane, and reboot them."""
-    for node in lab.spec.control_plane_nodes:
-        manifest = f"/etc/kubernetes/manifests/{component}.yaml"
-        lab.run(node.name, f"sed -i 's,^    - {component}$,&\\n    - {flag},' {manifest}")
+    edit_manifests(lab, component, f"s,^    - {component}$,&\\n    - {flag},")
+
+
+def edit_manifests(lab, component, script):
+    """Run sed on a component's manifest on every control plane, and reboot them together."""
+
+    def edit(node):
+        lab.run(node.name, f"sed -i '{script}' /etc/kubernetes/manifests/{component}.yaml")
         faults.reboot(lab, node.name)
+
+    on_each(lab.spec.control_plane_nodes, edit)
     lab.wait_ready()

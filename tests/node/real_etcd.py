@@ -28,8 +28,8 @@ done
 
 
 def built(line: str) -> Path:
-    """The directory with etcd, etcdctl and etcdutl of the newest patch of this minor that the lab has built."""
-    found = [etcd.parent for etcd in Place.default().cache.glob(f"etcd-v{line}.*/etcd")]
+    """The directory with etcd, etcdctl and etcdutl of the newest patch of this minor, or of this patch."""
+    found = [etcd.parent for etcd in Place.default().cache.glob(f"etcd-v{line}[.-]*/etcd")]
     if not found:
         pytest.skip(f"the lab has not built etcd {line} yet")
     return max(found, key=lambda directory: int(directory.name.split("-")[1].rpartition(".")[2]))

@@ -139,4 +139,9 @@ class Actions:
 
     async def delete_nodes(self, *names):
         await self._quorum()
-        self.cluster.listed -= set(names)
+        nodes = (node for node in self.cluster.nodes.values() if node.control_plane)
+        self.cluster.listed -= {node.name for node in nodes if {node.name, node.address}.intersection(names)}
+
+    async def test_write(self, name):
+        await self._quorum()
+        require(not self.node.data.alarms and name not in self.cluster.rejects_writes, "the write was rejected")

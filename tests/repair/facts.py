@@ -6,7 +6,7 @@ from kubectl_upgrade.simulation.identity import certificate
 from tests.repair.model import BACKUP, CA, NOW, YEAR
 
 
-def fact(cluster, node, now, name, *_arguments):
+def fact(cluster, node, now, name, *arguments):
     """What the script prints."""
     scripts = {
         "identity": lambda: [f"kubelet {certificate(0, 1, f'system:node:{node.name}')}", f"authority {node.ca}"],
@@ -15,7 +15,9 @@ def fact(cluster, node, now, name, *_arguments):
         "repair-etcd": lambda: _etcd(cluster, node) if node.control_plane else [],
         "repair-snapshot": lambda: [*_data(cluster, node.backup, 86400), f"fingerprint {CA}"] if node.backup else [],
         "backups": lambda: [f"backup {BACKUP} {NOW - 86400} 9 yes api:v1.36.1 -"] if node.backup else [],
-        "repair-peers": lambda: [f"listening {one.address}" for one in cluster.nodes.values() if one.runs_etcd],
+        "repair-peers": lambda: _peers(cluster, node, arguments),
+        "repair-data": lambda: _opened_copy(cluster, node.data),
+        "repair-hash": lambda: [_hash(node.data)],
         "health": lambda: _health(cluster, node, now),
         "run": node.records,
         "last-output": list,
@@ -41,6 +43,7 @@ def _health(cluster, node, now):
     if node.control_plane and not node.runs_etcd:
         yield "down etcd exited"
         yield from [] if node.data else ["no-etcd-data yes"]
+        yield from [f"log etcd {now - 12} {node.crash}"] if node.crash else []
         if node.data and node.data.damage:
             yield f"log etcd {now - 12} panic: freepages: failed to get all reachable pages"
     elif node.control_plane and not cluster.has_quorum(node):
@@ -71,13 +74,46 @@ def _etcd(cluster, node):
     data = node.data or (node.old_data[-1] if node.held and node.old_data else None)
     if data and data.damage != "header":
         yield from _data(cluster, data, 600)
+    yield from (f"member-id {data.member}", f"cluster-id {data.cluster:x}") if data else ()
+    yield from ["empty yes"] if data and not data.objects else []
+    yield from [f"backup-revision {node.backup.revision} {BACKUP}"] if node.backup else []
     if not node.runs_etcd:
-        yield "error panic: freepages: failed to get all reachable pages"
         return
     status = {"header": {"cluster_id": data.cluster, "member_id": int(data.member, 16), "revision": data.revision}}
     if cluster.has_quorum(node):
         status["leader"] = int(cluster.connected(node)[0].data.member, 16)
         alarms = [{"memberID": int(member, 16), "alarm": alarm} for alarm, member in data.alarms]
         yield f"alarms {json.dumps({'alarms': alarms})}"
+    else:
+        yield _member_list(cluster, data)
     yield from ("running yes", f"status {json.dumps([{'Status': status}])}")
-    yield from [] if data.objects else ["empty yes"]
+
+
+def _member_list(cluster, data):
+    members = [
+        {
+            "id": int(member, 16),
+            "peerURLs": [f"https://{cluster.nodes[name].address}:2380"],
+            "isLearner": learner,
+            "name": name,
+        }
+        for member, name, learner in data.members
+    ]
+    return f"peers {json.dumps(members)}"
+
+
+def _hash(data):
+    return f"hash {json.dumps({'header': {'revision': data.revision}, 'hash': data.hash, 'compact_revision': 100})}"
+
+
+def _opened_copy(cluster, data):
+    if data.damage:
+        return ["damaged panic: freepages: failed to get all reachable pages"]
+    return ["intact yes", _member_list(cluster, data), _hash(data)]
+
+
+def _peers(cluster, node, hosts):
+    for peer in cluster.nodes.values():
+        if peer.address in hosts:
+            silent = node.isolated or peer.isolated or not peer.up
+            yield f"{'silent' if silent else 'listening' if peer.runs_etcd else 'refused'} {peer.address}"

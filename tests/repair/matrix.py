@@ -18,7 +18,7 @@ SCENARIOS = {
     "certificates": (lambda: Cluster(workers=2).change("cp1 cp2 cp3 w1 w2", expired=True), {}),
     "member": (lambda: Cluster().change("cp2", damage="pages"), {}),
     "wiped-member": (lambda: Cluster().change("cp1", data=EMPTY), {}),
-    "corrupt": (lambda: Cluster().change("cp1 cp2 cp3", alarms=frozenset({(2, "a2")})), {}),
+    "corrupt": (lambda: Cluster().change("cp1 cp2 cp3", alarms=frozenset({(2, "a1")})).change("cp3", hash=2), {}),
     "two-of-five": (lambda: Cluster(5).change("cp1 cp4", damage="header"), {}),
     "gone": (lambda: Cluster().change("cp3", up=False), {"excluded": {"cp3"}, "waivers": WAIVERS}),
     "full": (lambda: Cluster().change("cp1 cp2 cp3", full=True, alarms=frozenset({(1, "a0")})), {}),
@@ -55,6 +55,7 @@ async def run_case(scenario, fault="", point=-1):
     assert (site.cluster.violations, after.diagnosis, after.stages, site.holder) == ([], (), (), "")
     assert len(after.control_planes) == len(plan.control_planes)
     for node in map(site.cluster.nodes.get, after.nodes):
+        assert node.data.hash == 1
         assert node.data.objects == ({"first"} if "restore" in choices else {"first", "last"})
         assert node.name not in before or before[node.name].member in {
             one.member for one in (node.data, *node.old_data)

@@ -27,6 +27,8 @@ class Data:
     damage: str = ""
     """`header`: visible in the first pages; `pages`: only when all are read"""
     full: bool = False
+    hash: int = 1
+    """differs if a value was changed on disk"""
 
 
 @dataclass
@@ -44,6 +46,8 @@ class Node(NodeWithHelper):
     stopped: bool = False
     """an operator has stopped the kubelet"""
     isolated: bool = False
+    crash: str = ""
+    """the error with which etcd exits, although its data may be intact"""
     expired: bool = False
     ca: str = CA
     edits: dict[str, str] = field(default_factory=dict)
@@ -58,7 +62,7 @@ class Node(NodeWithHelper):
 
     @property
     def runs_etcd(self):
-        return bool(self.up and self.kubelet == "active" and self.data and not self.data.damage)
+        return bool(self.up and self.kubelet == "active" and self.data and not self.data.damage and not self.crash)
 
 
 class Cluster:
@@ -74,6 +78,8 @@ class Cluster:
         self.ids = count(0xB0)
         self.served_revision = 50_000
         self.undecryptable = False
+        self.rejects_writes = set()
+        """the nodes whose API servers do"""
         self.violations = []
 
     def change(self, names, **fields):
@@ -113,7 +119,7 @@ class Cluster:
         elif serving:
             leader = max(serving, key=lambda node: node.data.revision)
             for node in self.connected(leader):
-                node.data = replace(leader.data, member=node.data.member, full=node.data.full)
+                node.data = replace(leader.data, member=node.data.member, full=node.data.full, hash=node.data.hash)
             if leader.data.revision < self.served_revision:
                 self.violations.append("the revision went backwards")
             if sum(learner for _, _, learner in leader.data.members) > 1:

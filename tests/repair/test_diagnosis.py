@@ -57,7 +57,11 @@ BLOCKED = {
     "no data": (Cluster().change(ALL, damage="header"), {}, "etcd-quorum"),
     "only an empty cluster": (Cluster(1).change("cp1", data=EMPTY), {}, "etcd-quorum"),
     "two clusters": (Cluster().change("cp1", data=replace(EMPTY, objects={"first"})), {}, "etcd-quorum"),
-    "no majority": (Cluster().change(ALL, alarms={(2, "0")}), {}, "etcd-quorum"),
+    "no majority": (
+        Cluster().change(ALL, alarms={(2, "0")}).change("cp1", hash=2).change("cp2", hash=3),
+        {},
+        "etcd-quorum",
+    ),
     "no such backup": (Cluster().change(ALL, backup=None), {"restore": BACKUP}, "restore-source"),
     "newer backup": (edited("api:v1.36", "api:v1.37"), {"restore": BACKUP}, "restore-source"),
     "external etcd": (Cluster().change(ALL, edits={"peer-url": "-"}), {"restore": BACKUP}, "restore-source"),

@@ -111,9 +111,12 @@ async def checked_upgrade(
     """Inspect the cluster, choose the versions and run the checks."""
     await require_api(world)
     notify("checking the cluster and its nodes; this changes nothing")
+    from kubectl_upgrade.facts.nodes import known_nodes
     from kubectl_upgrade.planning import check_upgrade
 
-    return await check_upgrade(world, requested, options, probe_workers=probe_workers.value)
+    checked = await check_upgrade(world, requested, options, probe_workers=probe_workers.value)
+    await world.state.remember_nodes(checked.facts.ca_hash, known_nodes(checked.facts.nodes))
+    return checked
 
 
 def printed(checked: CheckedUpgrade, output: Output) -> str:

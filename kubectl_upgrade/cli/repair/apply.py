@@ -6,7 +6,7 @@ from contextlib import nullcontext
 
 from kubectl_upgrade.cli.connecting.connection import Connection, who
 from kubectl_upgrade.cli.flags.apply import ApplyFlags
-from kubectl_upgrade.cli.repair.leads import from_kubeconfig
+from kubectl_upgrade.cli.repair.leads import from_kubeconfig, with_known_nodes
 from kubectl_upgrade.cli.repair.plan import print_findings, print_repair
 from kubectl_upgrade.cli.terminal.output import ProgressForm, notify
 from kubectl_upgrade.cli.terminal.progress import JsonProgress, PlainProgress
@@ -16,9 +16,9 @@ from kubectl_upgrade.model.errors import PreflightError, StoppedError, UpgradeEr
 from kubectl_upgrade.model.names import PLAN_REPAIR
 from kubectl_upgrade.model.text import duration
 from kubectl_upgrade.repair.apply import abort_repair, apply_repair
-from kubectl_upgrade.repair.diagnosis import Choices, diagnose
-from kubectl_upgrade.repair.discovery import Leads, discover
+from kubectl_upgrade.repair.discovery import Leads
 from kubectl_upgrade.repair.drift import leads_of
+from kubectl_upgrade.repair.outcome import await_outcome, require_success
 from kubectl_upgrade.repair.plan import HOP, RepairPlan
 from kubectl_upgrade.repair.summary import next_steps, repairs
 from kubectl_upgrade.world import World
@@ -41,14 +41,15 @@ def run_repair(world: World, plan: RepairPlan, connection: Connection, flags: Ap
     watch = events or PlainProgress(world.clock, verbose=flags.verbose)
     options = ApplyOptions(who=who(), watch=watch, stop=Stop(), limits=Limits(pause_after=flags.pause_after))
     with events.begin_and_end(plan) if events else nullcontext():
-        leads = leads_of(plan, from_kubeconfig(connection))
-        summary = wait_for(world, _perform(world, plan, leads, options, flags), options.stop)
+        leads = leads_of(plan, with_known_nodes(from_kubeconfig(connection)))
+        summary = wait_for(world, perform(world, plan, leads, options, flags), options.stop)
     for line in summary:
         notify(line)
     return summary
 
 
-async def _perform(world: World, plan: RepairPlan, leads: Leads, options: ApplyOptions, flags: ApplyFlags) -> list[str]:
+async def perform(world: World, plan: RepairPlan, leads: Leads, options: ApplyOptions, flags: ApplyFlags) -> list[str]:
+    """Confirm and apply the plan, and return the summary. Raises StepError if the fault remains."""
     if plan.blockers:
         print_findings(plan.blockers)
         raise PreflightError("the plan has blockers", f"fix them, then plan again: {PLAN_REPAIR}", resumable=False)
@@ -58,22 +59,22 @@ async def _perform(world: World, plan: RepairPlan, leads: Leads, options: ApplyO
     if flags.confirm and await ask("Type `yes` to continue: ") != "yes":
         raise StoppedError("not confirmed; nothing was changed", resumable=False)
     began = world.clock.monotonic()
-    await apply_repair(world, plan, leads, options, take_over=flags.take_over)
-    done = f"Repaired {plan.cluster.name} in {duration(world.clock.monotonic() - began)}: {'; '.join(repairs(plan))}."
-    notify("all steps are done; inspecting the cluster again")
-    return [done, *next_steps(plan), await _what_remains(world, leads)]
-
-
-async def _what_remains(world: World, leads: Leads) -> str:
-    """Some faults, such as those of workers, can only be seen once the API works."""
+    failed_writes = await apply_repair(world, plan, leads, options, take_over=flags.take_over)
+    done = f"{plan.cluster.name} in {duration(world.clock.monotonic() - began)}: {'; '.join(repairs(plan))}."
+    notify("inspecting the cluster again")
+    options.stop.begun = False  # nothing is left to finish after Ctrl-C
     try:
-        now = diagnose(await discover(world, leads), leads, Choices())
+        outcome = await await_outcome(world, plan, leads, failed_writes)
     except UpgradeError as error:
-        return f"The cluster could not be inspected again: {error.message}. Try: {PLAN_REPAIR}"
-    print_findings(now.diagnosis)
-    if now.stages or now.blockers:
-        return f"The cluster has further faults (see above). Plan again now: {PLAN_REPAIR}"
-    return "The control plane needs no further repair."
+        require_success([*failed_writes.values()])
+        last = f"The cluster could not be inspected again: {error.message}. Try: {PLAN_REPAIR}"
+    else:
+        print_findings(outcome.next_plan.diagnosis)
+        require_success(outcome.failures)
+        if not outcome.has_other_faults:
+            return [f"Repaired {done}", *next_steps(plan), "Every API server has accepted a write."]
+        last = f"The cluster has further faults (see above). Plan again now: {PLAN_REPAIR}"
+    return [f"Applied the plan for {done}", *next_steps(plan), last]
 
 
 def end_repair(world: World, plan: RepairPlan, wanted: str) -> None:

@@ -13,11 +13,11 @@ from kubectl_upgrade.model.errors import AccessError, UpgradeError
 from kubectl_upgrade.planfile.targets import node_targets
 from kubectl_upgrade.repair.apply import stored_plan
 from kubectl_upgrade.repair.discovery import Leads
-from kubectl_upgrade.repair.plan import RepairPlan, state_key
+from kubectl_upgrade.repair.plan import RepairPlan, is_node_address, state_key
 from kubectl_upgrade.repair.plan_file import load_any
 from kubectl_upgrade.world import Machine
 from kubectl_upgrade.world.kubeconfig import read
-from kubectl_upgrade.world.state import default_root
+from kubectl_upgrade.world.state import DirectoryState, default_root
 from kubectl_upgrade.world.stored_runs import stored_runs
 from kubectl_upgrade.world.transport import ca_certificates
 
@@ -41,10 +41,24 @@ def from_kubeconfig(connection: Connection) -> Leads:
     )
 
 
-def with_last_run(leads: Leads) -> Leads:
+def with_known_nodes(leads: Leads) -> Leads:
+    """Add the nodes that the last command has seen, and those of a later run, whose plan may come from elsewhere."""
+    state = DirectoryState(default_root())
+    for ca_hash in sorted(leads.ca_hashes):
+        if saved := state.remembered_nodes(ca_hash):
+            nodes, when = saved
+            run = _with_last_run(leads, since=when.isoformat())
+            control_planes = {one.name: one for one in (*nodes.control_planes, *run.control_planes)}
+            valid = tuple(one for one in control_planes.values() if is_node_address(one.address))
+            workers = tuple(one for one in run.workers or nodes.workers if is_node_address(one.address))
+            return replace(leads, control_planes=valid, workers=workers)
+    return _with_last_run(leads)
+
+
+def _with_last_run(leads: Leads, since: str = "") -> Leads:
     """Add the control planes of the cluster's last run, and the workers of its last upgrade."""
     for run in stored_runs(default_root()):
-        if not any(ca_hash in run.plan_text for ca_hash in leads.ca_hashes):
+        if run.last < since or not any(ca_hash in run.plan_text for ca_hash in leads.ca_hashes):
             continue
         with suppress(UpgradeError):
             plan = load_any(run.plan_text.encode(), "the run's plan", checked=False)

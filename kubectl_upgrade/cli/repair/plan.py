@@ -12,7 +12,7 @@ from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.cli.flags.planning import waivers_of
 from kubectl_upgrade.cli.flags.repair import RepairFlags
 from kubectl_upgrade.cli.plan_file import print_next_commands, write_text
-from kubectl_upgrade.cli.repair.leads import from_kubeconfig, with_last_run
+from kubectl_upgrade.cli.repair.leads import from_kubeconfig, with_known_nodes
 from kubectl_upgrade.cli.terminal.findings import finding_lines
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.signals import wait_for
@@ -20,10 +20,12 @@ from kubectl_upgrade.model.errors import PreflightError, UsageError
 from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.planfile.plan import PreflightEntry
 from kubectl_upgrade.repair.diagnosis import Choices, diagnose
-from kubectl_upgrade.repair.discovery import discover
+from kubectl_upgrade.repair.discovery import Leads, discover, remember
 from kubectl_upgrade.repair.plan import GONE, SNAPSHOT, GoneWaiver, RepairPlan
 from kubectl_upgrade.repair.plan_file import write_repair
+from kubectl_upgrade.repair.survey import Survey
 from kubectl_upgrade.report.repair_review import grouped_findings, repair_review
+from kubectl_upgrade.world import World
 
 
 def choices_of(flags: RepairFlags, exclude: Sequence[str], waive: list[str], until: str, *, trial: bool) -> Choices:
@@ -57,9 +59,9 @@ def plan_repair(connection: Connection, flags: RepairFlags, choices: Choices, fi
                 fix="give the user with --ssh-user, and a port in your ssh configuration",
             )
     world = connection.world()
-    leads = replace(with_last_run(from_kubeconfig(connection)), hosts=hosts)
+    leads = replace(with_known_nodes(from_kubeconfig(connection)), hosts=hosts)
     notify(f"inspecting the nodes of {leads.name} over ssh")
-    survey = wait_for(world, discover(world, leads, choices.restore))
+    survey = wait_for(world, _inspect(world, leads, choices.restore))
     plan = diagnose(survey, leads, choices)
     notify(f"found {some_of([node.name for node in plan.control_planes])} and {several(len(survey.workers), 'worker')}")
     print_findings(plan.diagnosis)
@@ -77,6 +79,12 @@ def plan_repair(connection: Connection, flags: RepairFlags, choices: Choices, fi
             "nothing to repair: all nodes and control plane components are Ready. If kubectl still fails, check your "
             f"network, or copy a new kubeconfig from /etc/kubernetes/admin.conf on {plan.control_planes[0].name}"
         )
+
+
+async def _inspect(world: World, leads: Leads, snapshot: str) -> Survey:
+    survey = await discover(world, leads, snapshot)
+    await remember(world, survey, leads)
+    return survey
 
 
 def print_findings(entries: Sequence[PreflightEntry]) -> None:

@@ -2,6 +2,19 @@
 
 include repair-member
 
+# Like member_is_empty, but from the file, so that it needs neither a running member nor the API server's manifest.
+database_is_empty() {
+    timeout "$((10 * SLOWNESS))" grep -qaF -e /configmaps/kube-system/kubeadm-config -e /clusterrolebindings/kubeadm:kubelet-bootstrap "$member_dir/snap/db"
+    [ "$?" = 1 ]
+}
+
+print_backup_revisions() {
+    local directory revision
+    find /var/backups/upgrade-cp -maxdepth 2 -name etcd.db -printf '%T@ %h\n' 2>/dev/null | sort -rn | head -n 3 | while read -r _ directory; do
+        ! revision=$(database_revision "$directory/etcd.db") || echo "backup-revision $revision ${directory##*/}"
+    done
+}
+
 [ -e "$etcd_manifest" ] || exit 0
 read_etcd_manifest || die "$etcd_manifest does not specify etcd's name, peer URL and data directory"
 echo "peer-url ${peer_url%%,*}"
@@ -11,20 +24,27 @@ manifest_flag etcd initial-cluster | tr ',' '\n' | sed 's/^/initial-member /'
 manifest_value etcd word | grep -E '^--(wal-dir|config-file|force-new-cluster)' | grep -v '=false$' | sed 's/=.*//; s/^/unsupported /'
 
 if database=$(read_database "$member_dir/snap/db"); then
-    echo "$database" | grep '^revision '
+    echo "$database" | grep -E '^(revision|removed) '
     ls "$member_dir"/wal/*.wal >/dev/null 2>&1 || echo "no-log yes"
-    echo "bytes $(stat -c %s "$member_dir/snap/db")"
-    echo "written $({ stat -c %Y "$member_dir"/wal/*.wal 2>/dev/null || stat -c %Y "$member_dir/snap/db"; } | sort -n | tail -n 1)"
+    echo "bytes $(stat -L -c %s "$member_dir/snap/db")"
+    echo "written $(last_write "$member_dir/snap/db")"
 fi
+read_identity "$member_dir"
 members=$(echo "$database" | grep '^member ')
 if member_answers; then
     echo "status $(printf '%s\n' "$status" | tail -n 1)"
-    ! member_is_empty || echo "empty yes"
+    # A wrong --etcd-prefix on one node must not make one member of several look empty.
+    if member_is_empty && { [ "$(echo "$members" | wc -l)" = 1 ] || database_is_empty; }; then echo "empty yes"; fi
     if member_has_quorum; then
         echo "alarms $(printf '%s\n' "$alarms" | tail -n 1)"
         ! listed=$(list_members) || members=$listed
+    elif peers=$(query_member "${peer_url%%,*}/members" --http1.1); then
+        printf 'peers %s\n' "$peers"
     fi
+elif [ -n "$database" ] && database_is_empty; then
+    echo "empty yes"
 fi
 # A member that crash-loops has already exited again.
-if [ -n "$member" ] && [ -e "$member/exe" ]; then echo "running yes"; else echo "error $(last_error etcd)"; fi
+[ -z "$member" ] || [ ! -e "$member/exe" ] || echo "running yes"
+print_backup_revisions
 echo "$members"

@@ -7,5 +7,5 @@ file=$(snapshot_path "${1-}")
 is_protected "$file" || die "$file must be a file that root owns and nobody else can write: chown root $file; chmod 600 $file"
 read_database "$file" || die "$file is not an etcd snapshot, or it is truncated or compressed"
 echo "bytes $(stat -L -c %s "$file")"
-echo "written $(stat -L -c %Y "$file")"
+echo "written $(last_write "$file")"
 echo "fingerprint $(snapshot_fingerprint "$file")"

@@ -2,7 +2,8 @@
 # members of a file, and etcdutl waits for the lock that a member without quorum holds, and then reads gigabytes. This reads a few
 # pages of the file's B+tree (https://github.com/etcd-io/bbolt, internal/common), so it does not prove that the rest is intact.
 
-# read_database FILE: print `revision NUMBER`, and `member ID LEARNER PEER_URL NAME` for each member. Returns 1 if it is unreadable.
+# read_database FILE: print `revision NUMBER`, `member ID LEARNER PEER_URL NAME` for each member, and `removed ID` for each former member.
+# Returns 1 if it is unreadable. etcd 3.5.1 to 3.5.19 store neither a member's name nor its promotion in the database.
 read_database() {
     [ -f "$1" ] || return 1
     # A running member may reuse a page while it is read.
@@ -14,8 +15,37 @@ database_revision() {
     read_database "$1" | sed -n 's/^revision //p' | grep .
 }
 
+# last_write FILE: print when the newest Lease in it was renewed, which happens every few seconds. Without a Lease, print when the file
+# was modified. That can be much later, because each start of etcd changes the file.
+last_write() {
+    _read_pages "$1" lease | grep . || stat -L -c %Y "$1"
+}
+
+# read_identity MEMBER_DIRECTORY: print `member-id ID` and `cluster-id ID`. They are in the second record of each write-ahead log.
+read_identity() {
+    set -- "$1"/wal/*.wal
+    od -An -v -tu1 -N 96 "$1" 2>/dev/null | awk '
+        # A varint has more bits than a number in awk, so it is converted four bits at a time.
+        function varint(    hex, value, bits) {
+            do {
+                value += bytes[at] % 128 * 2 ^ bits
+                for (bits += 7; bits >= 4; bits -= 4) { hex = sprintf("%x", value % 16) hex; value = int(value / 16) }
+            } while (bytes[at++] >= 128)
+            return sprintf("%x", value) hex
+        }
+        function field(tag) { if (bytes[at++] != tag) exit; return varint() }
+        { for (i = 1; i <= NF; i++) bytes[count++] = $i + 0 }
+        END {
+            at = 16 + int((bytes[0] + 7) / 8) * 8
+            if (field(8) != "01") exit
+            field(16); field(26); member = field(8); cluster = field(16)
+            print "member-id " member "\ncluster-id " cluster
+        }
+    '
+}
+
 _read_pages() {
-    DATABASE=$1 awk -v size="$(stat -L -c %s "$1")" '
+    DATABASE=$1 awk -v wanted="${2-}" -v size="$(stat -L -c %s "$1")" '
         function byte(offset,    block, command, line, count, values, i, filled) {
             if (offset >= size + 0 || ++reads > 1000000) exit 1
             block = int(offset / 4096)
@@ -55,6 +85,24 @@ _read_pages() {
             sub(/".*/, "", json)
             return json == "" ? "-" : json
         }
+        # The field renewTime: the tag 34, a length, the tag 8, five bytes of seconds, and the tag 16. It is the last such field.
+        function renew_time(start, width,    at, i, seconds) {
+            if (width < 64 || !index(text(start, 64), "/leases/")) return 0
+            for (at = start + width - 9; at > start; at--) {
+                if (byte(at) != 34 || byte(at + 2) != 8 || byte(at + 7) > 127 || byte(at + 8) != 16) continue
+                for (i = 7; i > 2; i--) seconds = seconds * 128 + byte(at + i) % 128
+                return seconds
+            }
+        }
+        function newest_lease(start, depth,    i, element, seconds) {
+            for (i = number(start + 10, 2) - 1; i >= 0 && !seconds; i--) {
+                if (depth > 16 || ++records > 300) exit 1
+                element = start + 16 + 16 * i
+                if (number(start + 8, 2) == 1) seconds = newest_lease(page(number(element + 8, 8)), depth + 1)
+                else seconds = renew_time(value_of(element), number(element + 12, 4))
+            }
+            return seconds
+        }
         BEGIN {
             magic = 3977042669
             page_size = number(16, 4) == magic ? number(24, 4) : 4096
@@ -66,6 +114,10 @@ _read_pages() {
             if (!meta || number(meta + 40, 8) * page_size > size + 0) exit 1
             walk(bucket(meta + 16), buckets)
             if (!("key" in buckets) || !("members" in buckets)) exit 1
+            if (wanted == "lease") {
+                if (renewed = newest_lease(bucket(value_of(buckets["key"])))) printf "%.0f\n", renewed
+                exit
+            }
             walk(bucket(value_of(buckets["key"])), last, 1)
             for (key in last) for (i = 0; i < 8; i++) revision = revision * 256 + byte(key_of(last[key]) + i)
             if (!revision || revision > 1e15) exit 1
@@ -75,6 +127,8 @@ _read_pages() {
                 json = text(value_of(members[key]), number(members[key] + 12, 4))
                 result = result "\nmember " key " " (json ~ /"isLearner":true/ ? "true" : "false") " " field(json, "peerURLs") " " field(json, "name")
             }
+            if ("members_removed" in buckets) walk(bucket(value_of(buckets["members_removed"])), removed)
+            for (key in removed) result = result "\nremoved " key
             print result
         }
     '

@@ -1,0 +1,80 @@
+"""Says what is wrong with one etcd member, and whether that justifies new data."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from urllib.parse import urlsplit
+
+from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.planfile.plan import PreflightEntry
+from kubectl_upgrade.repair.etcd_state import Etcd
+from kubectl_upgrade.repair.findings import finding
+from kubectl_upgrade.repair.node_causes import why_etcd_is_down
+from kubectl_upgrade.repair.node_state import NodeState
+from kubectl_upgrade.repair.survey import Survey
+
+
+def proven_loss(node: NodeState, member: Etcd) -> str:
+    """Why the member cannot run with its data, whatever the others do. Empty without proof."""
+    if node.services.held:
+        return "an unfinished repair has stopped this control plane"
+    if member.empty:
+        return "etcd has started without its data, and has formed an empty cluster of its own"
+    if member.data is None:
+        return "etcd's database is missing or unreadable"
+    if not member.has_log and not member.quorum:
+        return "etcd's write-ahead log is missing"
+    return member.damage
+
+
+def reason_to_replace(survey: Survey, node: NodeState, member: Etcd) -> str:
+    """Empty if the member has to keep its data."""
+    if (loss := proven_loss(node, member)) or member.quorum:
+        return loss
+    listed = survey.member_of(node)
+    if listed is None and member.id:
+        return f"etcd has the data of the member {member.id}, which is not in the cluster's member list"
+    return "etcd is a learner that has not finished joining" if listed and listed.learner else ""
+
+
+def down_with_its_data(survey: Survey, node: NodeState, member: Etcd) -> PreflightEntry:
+    """The blocker for a member that has no quorum, although nothing shows that its data is damaged."""
+    cause = why_etcd_is_down(node)
+    data = "etcd's data is intact, so it is not replaced"
+    if member.unverified:
+        data = f"etcd's data is not replaced, because it could not be tested: {member.unverified}"
+    if peers := cut_off_from(survey, node):
+        port = urlsplit(member.peer_url).port
+        message = f"it cannot connect to port {port} of {some_of(peers)}, and {cause.message}"
+        fix = f"allow TCP port {port} between all control planes, in both directions"
+        if cause.check != "etcd-member":
+            fix += f"; then {cause.fix}"
+        elif not member.running:
+            fix += "; then run `systemctl restart kubelet` on the node to skip etcd's back-off"
+        cause = replace(cause, message=message, fix=fix)
+    entry = finding("blocker", "etcd-member", node.name, f"{cause.message.rstrip('.')}. {data}", cause.fix)
+    return replace(entry, check=cause.check)
+
+
+def cut_off_from(survey: Survey, node: NodeState) -> list[str]:
+    """The control planes whose peer port is filtered. One at which no etcd listens refuses connections anyway."""
+    return [
+        peer.name
+        for peer in survey.control_planes
+        if peer.etcd and (member := survey.member_of(peer))
+        if survey.connections.get((node.name, member.host))
+        in ({"silent", "refused"} if peer.etcd.answers else {"silent"})
+    ]
+
+
+def wrong_peer_url(survey: Survey, node: NodeState) -> Iterator[PreflightEntry]:
+    """A member's manifest does not update its entry in the member list."""
+    listed = survey.member_of(node)
+    if node.etcd and listed and listed.peer_url != node.etcd.peer_url:
+        message = f"etcd's member list has the peer URL {listed.peer_url}, but its manifest has {node.etcd.peer_url}"
+        fix = (
+            f"if the manifest is right, run `etcdctl member update {listed.id} --peer-urls={node.etcd.peer_url}` "
+            "as docs/recovery.md describes"
+        )
+        yield finding("warn", "etcd-member", node.name, message, fix)

@@ -1,0 +1,110 @@
+"""Decides whether a repair whose steps are done has succeeded."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.model.names import PLAN_REPAIR
+from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.repair.diagnosis import Choices, diagnose
+from kubectl_upgrade.repair.discovery import Leads, discover, remember
+from kubectl_upgrade.repair.plan import RepairPlan
+from kubectl_upgrade.repair.survey import Survey
+from kubectl_upgrade.world import World
+from kubectl_upgrade.world.pending import waiting
+
+# Nodes, components and load balancers need some time to notice that the API is back.
+_SETTLE_SECONDS = 90
+_POLL_SECONDS = 3
+_MAY_SETTLE = frozenset({"etcd-member", "static-pods", "load-balancer", "node-not-ready", "pod-network"})
+
+
+@dataclass(frozen=True, slots=True)
+class Outcome:
+    """The cluster after a repair."""
+
+    next_plan: RepairPlan
+    failures: tuple[str, ...]
+    """what the plan should have repaired, and has not"""
+
+    @property
+    def has_other_faults(self) -> bool:
+        return bool(self.next_plan.stages or self.next_plan.blockers)
+
+
+def require_success(failures: Sequence[str]) -> None:
+    """Raise StepError if there are any."""
+    if failures:
+        message = "\n  ".join(("the steps have ended, but the repair has failed:", *failures))
+        raise StepError(message, fix=f"plan again: {PLAN_REPAIR}", resumable=False)
+
+
+async def await_outcome(world: World, plan: RepairPlan, leads: Leads, failed_writes: Mapping[str, str]) -> Outcome:
+    """Diagnose the cluster until it is healthy, needs another plan, or has had time to settle."""
+    gone = {*plan.gone, *(machine.address for machine in plan.gone_machines)}
+    remaining = tuple(one for one in leads.control_planes if gone.isdisjoint((one.name, one.address)))
+    leads = replace(leads, control_planes=remaining)
+    end = world.clock.monotonic() + _SETTLE_SECONDS
+    while True:
+        survey = await discover(world, leads)
+        outcome = Outcome(
+            diagnose(survey, leads, Choices()), (*_second_cluster(plan, survey), *_own_faults(plan, survey))
+        )
+        blockers = outcome.next_plan.blockers
+        pending = [*outcome.failures]
+        if all(one.check in _MAY_SETTLE for one in blockers):
+            pending += (f"{one.node}: {one.check}" for one in blockers)
+        if not pending or failed_writes or world.clock.monotonic() >= end:
+            break
+        with waiting(f"waiting for the cluster to settle ({pending[0]})", None, routine=True):
+            await world.clock.sleep(_POLL_SECONDS)
+    await remember(world, survey, leads)
+    if outcome.has_other_faults and not _expects_writes(plan, survey):
+        return outcome
+    return replace(outcome, failures=(*outcome.failures, *failed_writes.values()))
+
+
+def _expects_writes(plan: RepairPlan, survey: Survey) -> bool:
+    """Should writes work now? New certificates may only have uncovered that etcd or an API server is broken."""
+    return bool(plan.etcd) or all(
+        node.serves and not (node.etcd and node.etcd.alarms) for node in survey.control_planes
+    )
+
+
+async def has_uncovered_etcd_fault(world: World, plan: RepairPlan, leads: Leads) -> bool:
+    """Has a plan that only renews certificates renewed those of the control planes, and etcd still lacks quorum?"""
+    if plan.etcd or not plan.renewal:
+        return False
+    nodes = (await discover(world, leads, workers=False)).control_planes
+    is_renewed = {node.name for node in nodes if not node.expired()} >= {node.name for node in plan.control_planes}
+    return is_renewed and any(node.etcd and not node.etcd.quorum and not node.services.held for node in nodes)
+
+
+def _second_cluster(plan: RepairPlan, survey: Survey) -> Iterator[str]:
+    clusters: dict[str, list[str]] = {}
+    for node in survey.control_planes:
+        if node.etcd and node.etcd.answers:
+            # the first control plane founds an empty cluster with the ID of the original one
+            clusters.setdefault(node.etcd.cluster_id + " (empty)" * node.etcd.empty, []).append(node.name)
+    if len(clusters) > 1:
+        sides = "; ".join(f"{cluster} on {some_of(names)}" for cluster, names in clusters.items())
+        yield f"there is more than one etcd cluster: {sides}"
+    for one in survey.absent():
+        if plan.restore and one.addresses & survey.listening:
+            yield f"etcd is running on {one.machines[0].name}, which is not a member of the repaired cluster"
+
+
+def _own_faults(plan: RepairPlan, survey: Survey) -> Iterator[str]:
+    for name in plan.nodes:
+        node = survey.nodes.get(name)
+        if node and node.expired():
+            yield f"{name} still has expired certificates: {some_of([*node.expired()])}"
+        if node and node.etcd and plan.etcd:
+            if not node.etcd.quorum:
+                yield f"etcd on {name} has no quorum"
+            yield from (f"etcd on {name} has the alarm {alarm}" for alarm in sorted(node.etcd.alarms))
+    for one in survey.absent():
+        if one.current and one.aliases.intersection(plan.gone):
+            yield f"{one.source} still lists {one.machines[0].name}"

@@ -1,0 +1,99 @@
+"""Tests the data of etcd's members. That a member does not run proves nothing, and neither does the ID in an alarm."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from typing import Any, TypeVar
+
+from kubectl_upgrade.facts.hosts.lines import Lines, read
+from kubectl_upgrade.model.errors import AccessError
+from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.unknown import Maybe, Unknown
+from kubectl_upgrade.repair.etcd_state import Etcd, KeyHash, parse_copy, parse_hash
+from kubectl_upgrade.repair.survey import Survey
+from kubectl_upgrade.world import World
+from kubectl_upgrade.world.pending import waiting
+
+T = TypeVar("T")
+
+
+async def verify_data(world: World, survey: Survey) -> None:
+    """Record in the survey which members have damaged data, and which could not be tested."""
+    tests = _DataTests(world, survey)
+    silent = [name for name, member in tests.members.items() if member.can_start and not member.answers]
+    await asyncio.gather(*(tests.open_copy(name) for name in silent if not survey.nodes[name].services.held))
+    if any("CORRUPT" in member.alarms for member in tests.members.values()):
+        await tests.compare_running_members()
+
+
+@dataclass(frozen=True, slots=True)
+class _DataTests:
+    world: World
+    survey: Survey
+
+    @property
+    def members(self) -> dict[str, Etcd]:
+        return {node.name: node.etcd for node in self.survey.control_planes if node.etcd}
+
+    async def open_copy(self, name: str) -> None:
+        copy = await self._probe(name, "repair-data", parse_copy, f"opening a copy of etcd's data on {name}")
+        if isinstance(copy, Unknown):
+            self._record(name, unverified=copy.reason)
+        elif copy.error:
+            self._record(name, damage=f"etcd cannot open a copy of its data: {copy.error}")
+        else:
+            if data := self.members[name].data:
+                self._record(name, data=replace(data, members=copy.members))
+            if copy.hash:
+                await self._compare_copy(name, copy.hash)
+
+    async def compare_running_members(self) -> None:
+        """During the alarm CORRUPT, etcd applies no write and no compaction, so intact members are identical."""
+        hashes = await self._hashes(0)
+        expected, majority = self._majority(hashes)
+        self.survey.hashes_agree = expected is not None
+        for name, found in hashes.items():
+            if isinstance(found, Unknown):
+                self._record(name, unverified=found.reason)
+            elif expected and found != expected:
+                self._record(name, damage=_differs(expected, majority))
+
+    async def _compare_copy(self, name: str, found: KeyHash) -> None:
+        """kubeadm lets etcd make the same comparison when it starts, and exit if it fails."""
+        expected, majority = self._majority(await self._hashes(found.revision))
+        if expected and expected.compacted == found.compacted < found.revision and expected.value != found.value:
+            self._record(name, damage=_differs(expected, majority))
+
+    async def _hashes(self, revision: int) -> dict[str, Maybe[KeyHash]]:
+        """Of the members with quorum. Revision 0 is each member's current one."""
+
+        async def hash_of(name: str) -> Maybe[KeyHash]:
+            found = await self._probe(name, f"repair-hash {revision}", parse_hash, f"hashing etcd's data on {name}")
+            return found if isinstance(found, Unknown) else replace(found, revision=revision or found.revision)
+
+        names = [name for name, member in self.members.items() if member.quorum]
+        return dict(zip(names, await asyncio.gather(*map(hash_of, names)), strict=True))
+
+    def _majority(self, hashes: dict[str, Maybe[KeyHash]]) -> tuple[KeyHash | None, list[str]]:
+        for found, count in Counter(one for one in hashes.values() if isinstance(one, KeyHash)).items():
+            if count >= self.survey.majority:
+                return found, [name for name in hashes if hashes[name] == found]
+        return None, []
+
+    async def _probe(self, name: str, fact: str, parse: Callable[[Lines], T], doing: str) -> Maybe[T]:
+        try:
+            with waiting(doing, None, routine=True):
+                outputs = await self.world.nodes.probe(self.survey.nodes[name].machine, [fact])
+        except AccessError as error:
+            return Unknown(error.message)
+        return read(outputs[fact.partition(" ")[0]], parse)
+
+    def _record(self, name: str, **fields: Any) -> None:
+        self.survey.nodes[name] = replace(self.survey.nodes[name], etcd=replace(self.members[name], **fields))
+
+
+def _differs(expected: KeyHash, majority: list[str]) -> str:
+    return f"etcd's data differs from that of {some_of(majority)}, whose hashes agree at revision {expected.revision}"

@@ -1,0 +1,135 @@
+"""The nodes that a repair has found, and the control planes that are missing according to any source."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+from kubectl_upgrade.model.text import natural
+from kubectl_upgrade.repair.etcd_state import Data, Member
+from kubectl_upgrade.repair.node_state import NodeState, is_node_name
+from kubectl_upgrade.repair.plan import is_node_address
+from kubectl_upgrade.world import Machine
+
+# the peer URL of a member that was restored with etcd's defaults
+_LOOPBACK = frozenset({"localhost", "127.0.0.1", "::1"})
+
+
+@dataclass(slots=True)
+class Absent:
+    """A control plane that was not found."""
+
+    machines: list[Machine]
+    """as each source knows it; its Node and its etcd member can differ in name and address"""
+    source: str
+    """what says that it exists"""
+    current: bool
+    """False if only a source that may be outdated knows it"""
+
+    @property
+    def aliases(self) -> set[str]:
+        return {word for machine in self.machines for word in (machine.name, machine.address)}
+
+    @property
+    def addresses(self) -> set[str]:
+        return {machine.address for machine in self.machines}
+
+
+@dataclass(slots=True)
+class Survey:
+    """The nodes that were found."""
+
+    nodes: dict[str, NodeState] = field(default_factory=dict)
+    failures: dict[Machine, str] = field(default_factory=dict)
+    """why each of the other machines could not be inspected"""
+    from_api: tuple[Machine, ...] = ()
+    """the control planes according to the kubeconfig's API server"""
+    remembered: tuple[Machine, ...] = ()
+    """the control planes that an earlier command has seen"""
+    damaged: set[Machine] = field(default_factory=set)
+    """the failures that did answer"""
+    connections: dict[tuple[str, str], str] = field(default_factory=dict)
+    """a node and a peer's host → whether etcd's peer port there is `listening`, `refused` or `silent`"""
+    hashes_agree: bool = False
+    """during the alarm CORRUPT: a majority of the members has the same data"""
+
+    @property
+    def knows_peers(self) -> bool:
+        """Has any node been found that knows the other control planes?"""
+        return bool(self.members or self.listed("control-plane"))
+
+    @property
+    def control_planes(self) -> list[NodeState]:
+        return [self.nodes[name] for name in sorted(self.nodes, key=natural) if self.nodes[name].is_control_plane]
+
+    @property
+    def workers(self) -> list[NodeState]:
+        return [self.nodes[name] for name in sorted(self.nodes, key=natural) if not self.nodes[name].is_control_plane]
+
+    @property
+    def has_quorum(self) -> bool:
+        return any(node.etcd and node.etcd.quorum for node in self.control_planes)
+
+    @property
+    def listening(self) -> set[str]:
+        return {host for (_, host), result in self.connections.items() if result == "listening"}
+
+    def not_ready(self) -> tuple[str, ...]:
+        """The Nodes that are not Ready, if any API server works."""
+        return next((node.services.not_ready for node in self.control_planes if node.serves), ())
+
+    def listed(self, role: str) -> list[Machine]:
+        """The Nodes with this role, according to all API servers that work."""
+        roles = {one: has for node in self.control_planes if node.serves for one, has in node.services.nodes.items()}
+        return [machine for machine, has in roles.items() if has == role and is_node_address(machine.address)]
+
+    @property
+    def members(self) -> tuple[Member, ...]:
+        """etcd's members according to a member with quorum, or else the newest data. Empty if no data is readable."""
+        known = [
+            ((node.etcd.quorum, node.data.revision, not node.etcd.damage), node.data.members)
+            for node in self.control_planes
+            if node.etcd and node.data
+        ]
+        return max(known, key=lambda one: one[0])[1] if known else ()
+
+    @property
+    def majority(self) -> int:
+        return sum(not member.learner for member in self.members) // 2 + 1
+
+    def member_of(self, node: NodeState) -> Member | None:
+        return next((member for member in self.members if node.etcd and node.etcd.is_member(member)), None)
+
+    def absent(self) -> list[Absent]:
+        """The control planes that any source knows, and that were not found."""
+        found = {word for node in self.control_planes for word in (node.name, node.machine.address)}
+        absent: list[Absent] = []
+        for machine, source, current in self._expected():
+            aliases = {machine.name, machine.address}
+            if aliases & found or (machine.name in self.nodes and not current):
+                continue
+            if same := next((one for one in absent if one.aliases & aliases), None):
+                same.machines.append(machine)
+                if current and not same.current:
+                    same.source, same.current = source, True
+            else:
+                absent.append(Absent([machine], source, current))
+        return absent
+
+    def _expected(self) -> Iterator[tuple[Machine, str, bool]]:
+        """Nodes come before members, because the operator knows a machine by the name of its Node."""
+        nodes = self.control_planes
+        yield from ((machine, "the API", True) for machine in (*self.listed("control-plane"), *self.from_api))
+        yield from ((machine, "an earlier command", not self.knows_peers) for machine in self.remembered)
+        lists = [(self.members, "etcd", True)]
+        for node in nodes:
+            lists += [(node.data.members, f"the database on {node.name}", False)] if node.data else []
+            lists += [(node.snapshot.members, "the snapshot", False)] if isinstance(node.snapshot, Data) else []
+            if node.etcd and not self.knows_peers:
+                lists.append((node.etcd.initial_members, f"etcd's manifest on {node.name}", True))
+        removed = {member_id for node in nodes if node.data for member_id in node.data.removed}
+        for members, source, current in lists:
+            for one in members:
+                is_found = any(n.etcd and (n.etcd.is_member(one) or n.etcd.peer_url == one.peer_url) for n in nodes)
+                if not is_found and one.host not in _LOOPBACK and (current or one.id not in removed):
+                    yield Machine(one.name if is_node_name(one.name) else one.host, one.host), source, current
