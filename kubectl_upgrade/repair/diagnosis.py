@@ -14,7 +14,7 @@ from kubectl_upgrade.repair import blockers, node_causes
 from kubectl_upgrade.repair.discovery import Leads
 from kubectl_upgrade.repair.etcd_diagnosis import EtcdDiagnosis
 from kubectl_upgrade.repair.findings import finding, timestamp
-from kubectl_upgrade.repair.member_findings import wrong_peer_url
+from kubectl_upgrade.repair.member_findings import proven_loss, wrong_peer_url
 from kubectl_upgrade.repair.node_state import NodeState, is_node_name
 from kubectl_upgrade.repair.order import stages_for
 from kubectl_upgrade.repair.plan import (
@@ -116,7 +116,7 @@ def _renewal(nodes: list[NodeState], findings: list[PreflightEntry]) -> Renewal 
         together=tuple(node.name for node in expired if not node.serves),
         in_turn=tuple(node.name for node in expired if node.serves),
         kubelets=tuple(node.name for node in expired if {"kubelet", "kubelet.conf"} & node.expired().keys()),
-        keep_stopped=tuple(n.name for n in expired if n.etcd and (n.services.held or not n.etcd.can_start)),
+        keep_stopped=tuple(n.name for n in expired if n.etcd and proven_loss(n, n.etcd)),
     )
 
 
@@ -170,7 +170,7 @@ def _absent(survey: Survey, absent: dict[str, Absent], choices: Choices) -> Iter
             yield finding("waived", "control-plane-gone", name, reason, "the plan removes it from the cluster")
         else:
             fix = (
-                "start it if you can; if it is switched off for good and will be wiped, add "
+                "start it, or fix the login. Only if it is switched off for good and will be wiped, add "
                 f"--exclude {name} --waive '{GONE}=REASON@until=YYYY-MM-DD'"
             )
             yield finding("blocker", "control-plane-gone", name, reason, fix)

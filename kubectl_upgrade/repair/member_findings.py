@@ -53,6 +53,10 @@ def down_with_its_data(survey: Survey, node: NodeState, member: Etcd) -> Preflig
         elif not member.running:
             fix += "; then run `systemctl restart kubelet` on the node to skip etcd's back-off"
         cause = replace(cause, message=message, fix=fix)
+    elif not member.running and "tocommit" in cause.message:
+        # The leader remembers entries that this member has lost, for example because its disk was rolled back.
+        fix = "to replace its outdated data, stop the kubelet, rename /var/lib/etcd/member, and plan again"
+        cause = replace(cause, fix=fix)
     entry = finding("blocker", "etcd-member", node.name, f"{cause.message.rstrip('.')}. {data}", cause.fix)
     return replace(entry, check=cause.check)
 

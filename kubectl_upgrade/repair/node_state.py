@@ -121,8 +121,10 @@ async def observe(world: World, machine: Machine, ca_hashes: frozenset[str], sna
     try:
         outputs = await world.nodes.probe(machine, facts)
     except AccessError as error:
-        hint = f"; log in once to confirm its key: ssh {machine.address}" if UNKNOWN_HOST_KEY in error.message else ""
-        return Unknown(error.message + hint)
+        # `host-keys`, which the error suggests, needs the API
+        confirm = f"log in once to confirm its key: ssh {machine.address}"
+        fix = confirm if UNKNOWN_HOST_KEY in error.message else error.fix
+        return Unknown(f"{error.message}; {fix}" if fix else error.message)
     after = int(world.clock.now().timestamp())
     who, found = identity(outputs["identity"]), certificates(outputs["certificates"])
     services, member = read(outputs["repair-node"], _services), etcd(outputs["repair-etcd"])

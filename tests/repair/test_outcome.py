@@ -87,6 +87,13 @@ async def test_a_fault_behind_expired_certificates_needs_another_plan(hidden):
     assert (first.startswith("Repaired"), "--repair" in last, site.holder) == (False, True, "")
 
 
+async def test_a_renewal_does_not_wait_for_a_damaged_member():
+    site = Site(Cluster().change(ALL, expired=True).change("cp2", damage="pages"))
+    assert "--repair" in (await summary(site, await site.plan()))[-1]
+    assert ("wait-api-server", "cp2") not in site.started
+    assert (await summary(site, await site.plan()))[0].startswith("Repaired")
+
+
 async def test_a_component_that_is_still_starting_is_awaited():
     site, plan = await planned("member")
 

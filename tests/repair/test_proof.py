@@ -23,6 +23,7 @@ UNPROVEN = {
     "typo on a single node": (Cluster(1).change("cp1", crash=TYPO), "8Gi"),
     "only a minority is damaged": (Cluster().change("cp1", damage="pages").change("cp2", crash=TYPO), "8Gi"),
     "the copy cannot be tested": (Cluster().change("cp2", damage="pages", edits={"damaged panic": "?"}), "cp2"),
+    "a disk was rolled back": (Cluster().change("cp2", crash="panic: tocommit(9) is out of range"), "rename"),
     "a hash is missing": (Cluster().change(ALL, alarms={(2, "a1")}).change("cp2", edits={"hash {": "?"}), "CORRUPT"),
     "one restored member against two stopped ones": (
         Cluster().change("cp1", data=replace(EMPTY, objects={"first"}, revision=10**9)).change("cp2 cp3", stopped=True),
