@@ -55,7 +55,9 @@ def _problems(offers: Offers | Unknown, version: Version, family: str) -> Iterat
         yield Level.WARN, f"could not check whether the repository offers {version}: {offers.reason}", _UNKNOWN_FIX
     elif version.line in offers.refused:
         why = offers.refused[version.line]
-        fix = "fix the cause on the node or the mirror; the check repository-key explains problems with the signing key"
+        fix = offers.fix_for(version.line) or (
+            "fix the cause on the node or the mirror; the check repository-key explains problems with the signing key"
+        )
         if family == "binary":
             fix = (
                 "update the mirror, or specify one with --binaries-url; /etc/upgrade-cp/binaries on a node overrides "
@@ -64,6 +66,8 @@ def _problems(offers: Offers | Unknown, version: Version, family: str) -> Iterat
         yield Level.BLOCKER, f"the package repository cannot be used for {version.line}: {why}", fix
     elif version in offers.versions:
         return
+    elif offers.retired_source:
+        yield Level.BLOCKER, offers.why_not(version.line), offers.fix_for(version.line)
     elif version.line in offers.silent:
         yield (
             Level.WARN,
@@ -84,7 +88,8 @@ def _problems(offers: Offers | Unknown, version: Version, family: str) -> Iterat
         )
     else:
         message = f"{version} is not in the node's package lists, which may be out of date"
-        yield Level.WARN, message, f"refresh the package lists on the node, then plan again; {_UNKNOWN_FIX}"
+        fix = offers.fix_for(version.line) or "refresh the package lists on the node, then plan again"
+        yield Level.WARN, message, f"{fix}; {_UNKNOWN_FIX}"
 
 
 _PULL_FIX = "the step pull-images pulls the images before anything changes, and stops the upgrade if that fails"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
+from fnmatch import fnmatchcase
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering, finding_on, systems
 from kubectl_upgrade.model.facts import Facts, HostFacts
@@ -155,16 +156,18 @@ def package_lock(facts: Facts, _: CheckContext) -> Iterator[Finding]:
             yield Finding(Level.INFO, message, node.name)
 
 
-@Check(levels=(Level.INFO,), reads=("nodes",), on_nodes=("host", "packages"))
+@Check(levels=(Level.WARN, Level.INFO), reads=("nodes",), on_nodes=("host", "packages"))
 def package_holds(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Lists held packages, because the upgrade replaces them despite the hold.
 
     The Kubernetes installation guide holds or excludes the Kubernetes packages. If you upgrade them manually and forget
     to restore the hold, the next `apt upgrade` replaces the kubelet. A plan upgrades held packages and restores their
-    holds afterwards. This check only informs you of that.
+    holds afterwards. It does not edit version pins in apt's preferences, so this check warns about those that the
+    target does not match.
     """
     if context.same_version:
         return
+    yield from _outdated_pins(facts, context)
     where = defaultdict[str, list[str]](list)
     asked = 0
     for node, host in answering(facts):
@@ -181,6 +184,21 @@ def package_holds(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         yield Finding(
             Level.INFO, f"held {'; '.join(parts)}; the packages are upgraded despite the hold, which is then restored"
         )
+
+
+def _outdated_pins(facts: Facts, context: CheckContext) -> Iterator[Finding]:
+    alike = defaultdict[tuple[str, str], list[str]](list)
+    for node, host in answering(facts):
+        for file, pattern in host.packages.pins if isinstance(host.packages, Packages) else ():
+            if not fnmatchcase(context.target.bare, pattern.partition("-")[0]):
+                alike[file, pattern].append(node.name)
+    for (file, pattern), names in alike.items():
+        message = (
+            f"{file} pins the Kubernetes packages to {pattern}; the plan installs {context.target} and leaves the pin "
+            "unchanged, so a later `apt upgrade` may replace that version, even with an older one"
+        )
+        fix = f"afterwards, change the pin to {context.target.bare}-*, also in the playbook that writes this file"
+        yield finding_on(names, Level.WARN, message, fix)
 
 
 def _on_which_nodes(names: list[str], asked: int) -> str:

@@ -20,8 +20,9 @@ def repository_key(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
     Kubernetes extends the expiry date of its signing key, but the copy on a node keeps the old date. Once that date has
     passed, apt rejects the repository with EXPKEYSIG (https://github.com/kubernetes/release/issues/3818). This check
-    compares the node's copy with the repository's Release.key, and warns 60 days before it expires. A plan refreshes a
-    key whose fingerprint is unchanged. It never installs a different key, because only you can verify one.
+    compares the node's copy with the repository's Release.key, and warns 60 days before it expires. Minor versions past
+    their end of life keep the old date too, so later ones are also searched. A plan refreshes a key whose fingerprint
+    is unchanged. It never installs a different key, because only you can verify one.
     """
     installs = not context.same_version or bool(context.updates)
     alike = defaultdict[tuple[Level, str, str], list[str]](list)
@@ -51,15 +52,18 @@ def _problems(key: RepositoryKey, now: float, *, refused: bool, installs: bool) 
             fix,
         )
     elif key.refreshed != key.current:
-        message = f"{expiry}; the same key in the {key.line} repository {_expiry(key.refreshed, now)}"
+        line = key.renewed_line or key.line
+        message = f"{expiry}; the same key in the {line} repository {_expiry(key.refreshed, now)}"
         level = Level.WARN if key.expires_soon(now) or not installs else Level.INFO
         yield level, message, f"{_STEP} refreshes it" if installs else "the next upgrade refreshes it"
     elif key.expires_soon(now):
-        why = "has no later expiry date" if key.published else "could not be downloaded"
-        fix = f"update Release.key on your mirror, or copy a newer minor's Release.key to {key.keyring}"
+        why = "no minor version's Release.key has a later expiry date"
+        if not key.published:
+            why = f"Release.key of the {key.line} repository could not be downloaded"
+        fix = key.how_to_renew
         yield (
             Level.WARN,
-            f"{expiry}, and Release.key of the {key.line} repository {why}",
+            f"{expiry}, and {why}",
             f"{fix}; {_STEP} tries again" if installs else fix,
         )
 

@@ -120,7 +120,7 @@ class ControlPlane:
     packages: PackageFamily
     """how Kubernetes is installed on the node, such as `apt`"""
     repository: MinorLine
-    """the minor version that the node's package repository serves; `none` if it serves all of them"""
+    """the minor version that the node's package repository serves; `none` if it serves several"""
     held: tuple[PackageName, ...] = ()
     cordoned: bool = False
     ready: bool = True

@@ -34,6 +34,10 @@ class RepositoryKey:
     """the minor whose repository was asked for its Release.key (`v1.35`)"""
     published: tuple[SigningKey, ...] = ()
     """the keys in Release.key; empty if it could not be downloaded"""
+    renewed_line: str = ""
+    """another minor whose repository has a later expiry date; others are only asked while the key expires soon"""
+    renewed: tuple[SigningKey, ...] = ()
+    """the trusted keys with the signatures from that repository"""
 
     @property
     def current(self) -> SigningKey:
@@ -45,7 +49,7 @@ class RepositoryKey:
     def refreshed(self) -> SigningKey:
         """`current` after a refresh, which never shortens its validity."""
         current = self.current
-        copies = [key for key in self.published if key.fingerprint == current.fingerprint]
+        copies = [key for key in (*self.published, *self.renewed) if key.fingerprint == current.fingerprint]
         return max((current, *copies), key=lambda key: key.valid_until)
 
     @property
@@ -70,4 +74,12 @@ class RepositoryKey:
         return (
             f"the {self.line} repository publishes the signing key {', '.join(self.untrusted)}, but {self.keyring} "
             f"has {self.current.fingerprint}"
+        )
+
+    @property
+    def how_to_renew(self) -> str:
+        """The fix for a key that no repository has extended."""
+        return (
+            f"copy Release.key of the newest minor version on pkgs.k8s.io to the {self.line} repository of your "
+            f"mirror, or install it on the nodes as {self.keyring} (see docs/packages.md)"
         )

@@ -131,12 +131,19 @@ class Packages:
     family: str
     """a name in packages.py, `sysext` if the kubelet comes from a systemd-sysext image, or `unknown`"""
     repository: str
-    """minor that the repository serves (`v1.34`); `none` when it serves all minors or when there is no repository"""
+    """minor that the repository serves (`v1.34`); `none` when it serves several minors, or there is no repository"""
     held: tuple[str, ...]
     installed: Mapping[str, str]
     """package → version as the package manager writes it"""
     trouble: str = ""
     """why the package manager cannot install anything now; empty when it can"""
+    pins: tuple[tuple[str, str], ...] = ()
+    """file and version pattern (`1.33.*`) of apt's pins that prefer a version of kubeadm or the kubelet"""
+
+
+_REFRESH_COMMANDS = {"apt": "apt-get update", "dnf": "dnf makecache --refresh", "zypper": "zypper refresh"}
+# how apt reports it with gpgv and with sqv
+_KEY_EXPIRED = ("EXPKEYSIG", "Expired on")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -155,12 +162,34 @@ class Offers:
     """minor → why the download of its index timed out"""
     key: RepositoryKey | None = None
     """None unless apt verifies the repository with a key"""
+    cached_by: str = ""
+    """the package manager, if no source has a minor in its URL, so that only its cached package lists were read"""
+    retired_source: str = ""
+    """in that case, the file that names apt.kubernetes.io, yum.kubernetes.io or a copy of them"""
 
     def why_not(self, line: str) -> str:
         """Why nothing is known about a minor. Empty when something is."""
+        if self.retired_source:
+            return f"{self.retired_source} names the retired Kubernetes repository, which ends at v1.28.2"
         if line in self.refused and self.key and self.key.mismatch:
             return f"{self.refused[line]}; {self.key.mismatch}: verify the new fingerprint with the key's publisher"
         return self.refused.get(line) or self.silent.get(line, "")
+
+    def fix_for(self, line: str) -> str:
+        """What to do about a missing release of this minor. Empty unless the node's configuration may be the cause."""
+        if self.retired_source:
+            return (
+                f"replace the repository in {self.retired_source} with https://pkgs.k8s.io/core:/stable:/{line}/"
+                f"{'deb' if self.cached_by == 'apt' else 'rpm'}/ and its signing key (see docs/packages.md)"
+            )
+        if self.cached_by in _REFRESH_COMMANDS:
+            return (
+                f"run `{_REFRESH_COMMANDS[self.cached_by]}` on the nodes, because only their cached package lists "
+                "were read; if the release is still missing, publish it in their repository"
+            )
+        if self.key and not self.key.mismatch and any(word in self.refused.get(line, "") for word in _KEY_EXPIRED):
+            return f"the repository's signing key has expired: {self.key.how_to_renew}"
+        return ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -119,10 +119,12 @@ def newest_patch(offers: Mapping[str, Maybe[Offers]], line: str, reason: str) ->
                 fix=f"publish a later patch of {line} in the repositories of these nodes; if the defect does not "
                 "affect this cluster, choose that release with --to or --via, and waive the check known-bad-patch",
             )
+        fixes = {one.fix_for(line) for name, one in offers.items() if isinstance(one, Offers) and not known[name]}
         raise PreflightError(
             f"no usable release of {line} ({reason}) is available to every control plane:\n"
             + "\n".join(_offered(offers, known, line)),
-            fix=f"publish {line} in the repositories of these nodes (a mirror may be out of date), or choose a "
+            fix="; ".join(sorted(fixes - {""}))
+            or f"publish {line} in the repositories of these nodes (a mirror may be out of date), or choose a "
             f"version with --to: {LATEST_PATCH}, vX.Y or vX.Y.Z",
         )
     return max(common)

@@ -16,12 +16,13 @@ from kubectl_upgrade.steps.base import Action, NodeTarget, Step, step
 )
 class RefreshRepositoryKey(Step):
     """Download Release.key from the node's apt repository, and update the expiry date of the key that the node already
-    trusts. Other keys in that file are ignored. The keyring is replaced only after apt has verified the repository with
-    it. On nodes without apt, this step does nothing.
+    trusts. If that date is near or has passed, the repositories of other minor versions are searched for a later one.
+    Other keys in these files are ignored. The keyring is replaced only after apt has verified the repository with it.
+    On nodes without apt, this step does nothing.
     """
 
     line: Annotated[str, Pattern(r"v1\.(0|[1-9][0-9]{0,3})", "a minor such as v1.35")]
-    """the minor version whose repository is used; repositories of older versions may serve an outdated key"""
+    """the minor version whose repository is asked first, and is verified with the refreshed key"""
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
-        return Action(self.NAME, (self.line,), 300)
+        return Action(self.NAME, (self.line,), 900)

@@ -122,8 +122,8 @@ def test_sources_that_apt_cannot_read_are_an_error(bare: Machine) -> None:
     assert "Failed: apt cannot read its sources" in text
 
 
-def test_two_sources_are_refused_by_action_and_fact(machine: Machine) -> None:
-    write(machine, {"a.list": OFFICIAL, "b.list": OFFICIAL.replace("v1.34/deb", "v1.33/deb")})
+def test_two_different_repositories_are_refused_by_action_and_fact(machine: Machine) -> None:
+    write(machine, {"a.list": OFFICIAL, "b.list": OFFICIAL.replace("stable:/v1.34", "prerelease:/v1.33")})
     code, text = switch(machine)
     assert code == 1
     assert "several apt sources serve Kubernetes" in text

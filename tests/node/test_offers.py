@@ -29,9 +29,6 @@ Suites: ./
 """
 
 
-TENS = "n=$(($(cat /slept 2>/dev/null || echo 0) + 10)); echo $n >/slept; echo $n\n"
-
-
 def test_the_current_minor_is_read_from_apts_lists_and_later_ones_from_the_repository(machine: Machine) -> None:
     hooks = [f'APT::Update::{when} {{ "touch /hook-ran"; }};' for when in ("Pre-Invoke", "Post-Invoke-Success")]
     # as on most machines, except in container images
@@ -63,16 +60,6 @@ def test_a_repository_that_does_not_answer_is_reported(machine: Machine) -> None
     found = ask(machine)
     assert found.versions == ()
     assert "Connection refused" in found.refused["v1.35"]
-
-
-def test_a_slow_repository_leaves_time_to_clean_up(machine: Machine) -> None:
-    """Each look at the clock takes ten seconds."""
-    clock = f'#!/bin/sh\nfor last; do :; done\n[ "$last" = /proc/uptime ] || exec /usr/bin/cut "$@"\n{TENS}'
-    machine.program("cut", clock)
-    found = ask(machine)
-    assert versions(found) == ["v1.34.4", "v1.35.4"]
-    assert found.silent == dict.fromkeys(("v1.36", "v1.37"), "the repository answers too slowly")
-    assert "upgrade-cp" not in machine.must("ls -A /run")
 
 
 def test_a_node_with_a_newer_repository_reports_both_minors(machine: Machine) -> None:
@@ -110,7 +97,7 @@ def test_a_repository_for_all_minors_offers_each_of_them(machine: Machine) -> No
     ("script", "reason"),
     [
         ("dpkg --purge --force-all kubeadm kubelet", ".* neither as packages nor as binaries"),
-        (f"sed s/v1.34/v1.36/ {SOURCE}.list >{SOURCE}-2.list", "several apt sources serve Kubernetes"),
+        (f"sed s/repo/mirror/ {SOURCE}.list >{SOURCE}-2.list", "several apt sources serve Kubernetes"),
     ],
 )
 def test_a_source_that_cannot_be_asked_is_unknown(machine: Machine, script: str, reason: str) -> None:

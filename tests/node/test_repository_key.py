@@ -2,84 +2,22 @@
 
 from __future__ import annotations
 
-import hashlib
-import subprocess
-import time
-from collections.abc import Iterator
-from dataclasses import dataclass
-from pathlib import Path
-
 import pytest
 
 from kubectl_upgrade.facts.hosts.openpgp import signing_keys
+from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.repository_key import SigningKey
 from kubectl_upgrade.model.system import Offers
+from kubectl_upgrade.node import fact
+from kubectl_upgrade.planner.choose_target import newest_patch
+from tests.support.checks import TARGET, findings_of, with_host, with_system
 from tests.support.node.machine import Machine, Result
 from tests.support.node.offers import ask, versions, written
+from tests.support.node.publisher import DAY, KEYRING, NOW, SOURCE, URL, Publisher, publisher
+from tests.support.output import lines_with
+from tests.support.sample_facts import sample_facts
 
-DAY = 86_400
-NOW = int(time.time())  # noqa: TID251 - apt uses the real clock
-CREATED = NOW - 400 * DAY
-SOURCE = "/etc/apt/sources.list.d/kubernetes"
-URL = "file:/signed/core:/stable:/v1.34/deb/"
-KEYRING = "/etc/apt/keyrings/kubernetes.gpg"
-
-
-@dataclass(frozen=True)
-class Publisher:
-    """Has the secret keys of `own`, the repository's key, and of `other`."""
-
-    home: Path
-    copies: dict[str, bytes]
-    """binary exports: `expired`, `expiring`, `extended`, `subkey` and `revoked` of the own key, and `other`"""
-
-    def gpg(self, *words: str, at: int = NOW, stdin: bytes = b"") -> bytes:
-        options = ["--batch", "--quiet", "--passphrase=", f"--homedir={self.home}", f"--faked-system-time={at}!"]
-        return subprocess.run(
-            ["gpg", *options, *words], input=stdin, check=True, capture_output=True, timeout=60
-        ).stdout
-
-    def fingerprints(self, name: str) -> list[str]:
-        listed = self.gpg("--with-colons", "--list-keys", f"{name}@example.invalid").decode()
-        return [line.split(":")[9] for line in listed.splitlines() if line.startswith("fpr:")]
-
-    def armored(self, *copies: str) -> str:
-        text = self.gpg("--enarmor", stdin=b"".join(self.copies[copy] for copy in copies)).decode()
-        return text.replace("ARMORED FILE", "PUBLIC KEY BLOCK")
-
-    def publish(self, node: Machine, *copies: str, signer: str = "") -> None:
-        """Sign the repositories. That of v1.35 has these copies in Release.key; that of v1.34 is outdated."""
-        for line, keys in (("v1.34", ("expired",)), ("v1.35", copies)):
-            directory = node.file(f"/signed/core:/stable:/{line}/deb")
-            index = (directory / "Packages").read_bytes()
-            date = time.strftime("%a, %d %b %Y %H:%M:%S UTC", time.gmtime(NOW - DAY))
-            release = f"Date: {date}\nSHA256:\n {hashlib.sha256(index).hexdigest()} {len(index)} Packages\n"
-            user = f"--local-user={signer or self.fingerprints('own')[0]}!"
-            (directory / "InRelease").write_bytes(self.gpg(user, "--clearsign", stdin=release.encode()))
-            (directory / "Release.key").write_text(self.armored(*keys))
-
-
-@pytest.fixture(scope="module")
-def publisher(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Publisher]:
-    made = Publisher(tmp_path_factory.mktemp("gpg"), {})
-    try:
-        for name, days in (("own", "390d"), ("other", "never")):
-            made.gpg("--quick-generate-key", f"{name}@example.invalid", "rsa2048", "sign", days, at=CREATED)
-        (own,) = made.fingerprints("own")
-        made.copies.update(expired=made.gpg("--export", own), other=made.gpg("--export", "other@example.invalid"))
-        for copy, ago, days in (("expiring", 30, "33d"), ("extended", 20, "720d")):
-            made.gpg("--quick-set-expire", own, days, at=NOW - ago * DAY)
-            made.copies[copy] = made.gpg("--export", own)
-        made.gpg("--quick-add-key", own, "rsa2048", "sign", "never", at=NOW - 10 * DAY)
-        made.copies["subkey"] = made.gpg("--export", own)
-        certificate = (made.home / f"openpgp-revocs.d/{own}.rev").read_bytes().partition(b":-----BEGIN")[2]
-        revocation = made.gpg("--dearmor", stdin=b"-----BEGIN" + certificate)
-        expiring = made.copies["expiring"]
-        key_size = 3 + int.from_bytes(expiring[1:3])
-        made.copies["revoked"] = expiring[:key_size] + revocation + expiring[key_size:]
-        yield made
-    finally:
-        subprocess.run(["gpgconf", f"--homedir={made.home}", "--kill", "all"], check=True, timeout=60)
+__all__ = ["publisher"]
 
 
 @pytest.fixture
@@ -218,3 +156,60 @@ def test_a_mirror_without_a_usable_key_file_still_works(
 def test_a_source_without_a_key_is_left_alone(machine: Machine) -> None:
     assert offers(machine).key is None
     assert "nothing to refresh" in refresh(machine).text
+
+
+def publish_key(node: Machine, line: str, text: str) -> None:
+    node.write(f"/signed/core:/stable:/{line}/deb/Release.key", text, 0o644)
+
+
+@pytest.mark.parametrize("copy", ["expired", "expiring"])
+def test_a_target_past_its_end_of_life_uses_the_key_of_a_later_minor(
+    node: Machine, publisher: Publisher, copy: str
+) -> None:
+    publisher.publish(node, copy)
+    publish_key(node, "v1.36", publisher.armored("other"))
+    publish_key(node, "v1.41", publisher.armored("other", "extended"))
+    found = offers(node)
+    assert newest_patch({"cp1": found}, "v1.35", "as requested") == TARGET
+    facts = with_host(with_system(sample_facts(), "cp1", clock=NOW), "cp1", offers=found)
+    (finding,) = findings_of(facts, "repository-key")
+    assert (finding.level.value, "v1.41" in finding.message) == ("info", True)
+    assert lines_with(refresh(node).text, KEYRING, "v1.41")
+    assert signing_keys(node.file(KEYRING).read_bytes()) == signing_keys(publisher.copies["extended"])
+    done = node.act("apt-install-kubeadm", "1.35.4", "v1.35")
+    assert done.code == 0, done.text
+
+
+def test_a_rollback_works_after_the_key_has_expired(node: Machine, publisher: Publisher) -> None:
+    node.file(KEYRING).write_bytes(publisher.copies["expiring"])
+    assert node.act("apt-install-kubeadm", "1.35.4", "v1.35").code == 0
+    node.file(KEYRING).write_bytes(publisher.copies["expired"])
+    node.must("rm -r /var/lib/apt/lists/*")
+    assert ask(node, "v1.34").served == ("v1.34",)
+    refresh(node, "v1.34")
+    done = node.act("apt-install-kubeadm", "1.34.4", "v1.34", "back")
+    assert done.code == 0, done.text
+
+
+def test_a_key_that_no_minor_has_renewed_is_named_as_the_cause(node: Machine, publisher: Publisher) -> None:
+    publisher.publish(node, "expired")
+    with pytest.raises(PreflightError) as caught:
+        newest_patch({"cp1": offers(node)}, "v1.35", "as requested")
+    assert lines_with(caught.value.fix, "expired", "Release.key", "v1.35", KEYRING)
+
+
+def test_other_minors_are_not_used_while_the_key_is_valid(node: Machine, publisher: Publisher) -> None:
+    publish_key(node, "v1.36", publisher.armored("extended"))
+    node.write("/fact", fact("offers"))
+    trace = node.must("sh -x /fact v1.35")
+    assert ("v1.35/deb/Release.key" in trace, "v1.36" in trace) == (True, False)
+
+
+def test_the_keyrings_of_all_minors_in_the_sources_are_refreshed(node: Machine) -> None:
+    second = "/etc/apt/keyrings/next.gpg"
+    node.must(f"cp {KEYRING} {second}; echo 'deb [signed-by={second}] {URL.replace('34', '35')} /' >>{SOURCE}.list")
+    found = offers(node)
+    assert found.key is not None
+    assert (found.key.keyring, found.served) == (second, ("v1.35",))
+    refresh(node)
+    assert apt_accepts(node)

@@ -6,10 +6,7 @@ import subprocess
 
 import pytest
 
-from kubectl_upgrade import node as facts_of_nodes
-from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.model.system import Offers, Packages, System
-from kubectl_upgrade.world import FactOutput
 from tests.node.rpm_roots import DNF, REPO_FILES, REVISION
 from tests.support.node.apt_fetch import UNIT
 from tests.support.node.kubelet_unit import EXTRA
@@ -31,23 +28,16 @@ DNF5_LOCK = "os.makedirs('/run/dnf', exist_ok=True); f = open('/run/dnf/rpmtrans
 RPM_LOCK = "f = open('/var/lib/rpm/.rpm.lock', 'w'); fcntl.lockf(f, 2)"
 
 
-def observed(node: Node, fact: str, *arguments: str) -> object:
-    # this machine may be slow
-    node.file("/fact").write_text(facts_of_nodes.fact(fact).replace("answer_seconds=8", "answer_seconds=100"))
-    done = node.run(f"exec sh /fact {' '.join(arguments)}")
-    return FACTS[fact](FactOutput(done.code, done.text))
-
-
 def test_installed_held_and_available_packages(node: Node) -> None:
     node.program("cut", CLOCK["cut"])
     before = node.must(SYSTEM)
-    found = observed(node, "packages")
+    found = node.fact("packages")
     assert isinstance(found, Packages)
     assert (found.family, found.repository) == (node.family, "v1.34")
     assert found.installed == dict.fromkeys(("kubeadm", "kubectl", "kubelet"), OLD)
     excluded = ("cri-tools", "kubeadm", "kubectl", "kubelet", "kubernetes-cni")
     assert found.held == (excluded if node.family == "dnf" else ("kubeadm", "kubelet"))
-    offers = observed(node, "offers", "v1.36")
+    offers = node.fact("offers", "v1.36")
     assert isinstance(offers, Offers)
     assert [str(version) for version in offers.versions] == ["v1.34.4", "v1.35.4"]
     assert {str(version): package for version, package in offers.partly.items()} == {"v1.36.0": "kubeadm"}
@@ -55,7 +45,7 @@ def test_installed_held_and_available_packages(node: Node) -> None:
     assert node.must(SYSTEM) == before
     assert "upgrade-cp" not in node.must("ls -A /run")
     node.must("umount /repo")
-    offers = observed(node, "offers", "v1.36")
+    offers = node.fact("offers", "v1.36")
     assert isinstance(offers, Offers)
     assert list(offers.refused) == ["v1.35", "v1.36"]
     assert [str(version) for version in offers.versions] == ["v1.34.4"], (
@@ -68,7 +58,7 @@ def test_the_holder_of_a_lock_is_reported(node: Node) -> None:
     holder = subprocess.Popen(node.command("python3", "-u", "-c", program), stdout=subprocess.PIPE)
     assert holder.stdout is not None
     holder.stdout.readline()
-    found = observed(node, "system")
+    found = node.fact("system")
     node.must("pkill -f '[i]mport fcntl, os, time'")
     holder.communicate()
     assert isinstance(found, System)
@@ -212,7 +202,7 @@ def test_stops_at_a_half_installed_package_of_others(node: Node) -> None:
     done = node.install("kubeadm")
     assert done.code == 1
     assert lines_with(done.text, "kubectl", "interrupted", "before"), done.text
-    system = observed(node, "system")
+    system = node.fact("system")
     assert isinstance(system, System)
     assert system.broken == ("kubectl installed-twice",)
     assert "v1.34" in node.source
@@ -266,24 +256,6 @@ def test_an_unsigned_package_is_neither_run_nor_installed(node: Node) -> None:
         assert "sign" in done.text.replace("signed-not", "")
     assert not node.file(f"{KEEP}/kubeadm").exists()
     assert node.revisions("kubeadm") == [OLD]
-
-
-# only dnf's copy has the secret key; zypper works the same way
-@pytest.mark.parametrize("node", ["dnf"], indirect=True)
-def test_a_key_with_a_later_expiry_is_imported_again(node: Node) -> None:
-    key = node.must("rpm -q gpg-pubkey")
-    node.must(
-        "export GNUPGHOME=/root/gpg; mkdir /new; gpg --batch --quiet --quick-set-expire "
-        "$(gpg --list-keys --with-colons | sed -n 's/^fpr:*\\([0-9A-F]*\\):/\\1/p') 5y; gpg --export --armor >/new/key;"
-        f"mkdir -p {KEEP}/rpm/repos; echo gpgkey=file:///new/key >{KEEP}/rpm/repos/kubernetes.repo"
-    )
-    sourced = ". $lib/action.sh; include dnf"
-    renew = f"UPGRADE_CP_KEEP={KEEP} lib=/srv/lib; {sourced}; reimport_keys"
-    before = node.must("rpm -q --qf '%{DESCRIPTION}' gpg-pubkey")
-    assert node.run(renew).code == 0
-    assert node.must("rpm -q gpg-pubkey") == key
-    assert node.must("rpm -q --qf '%{DESCRIPTION}' gpg-pubkey") != before
-    assert node.run(renew).code == 1
 
 
 @pytest.mark.parametrize("node", ["dnf"], indirect=True)

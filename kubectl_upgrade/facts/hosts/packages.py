@@ -24,6 +24,7 @@ def packages(lines: Lines) -> Packages:
         held=tuple(sorted(lines.all("held"))),
         installed=dict(sorted(pairs)),
         trouble="; ".join(lines.all("trouble")),
+        pins=tuple(line.partition(" ")[::2] for line in lines.all("pin")),
     )
 
 
@@ -56,6 +57,8 @@ def offers(lines: Lines) -> Offers:
         refused=_reasons(lines.all("refused")),
         silent=_reasons(lines.all("silent")),
         key=_repository_key(lines),
+        cached_by="".join(lines.all("cached-by")),
+        retired_source="".join(lines.all("retired")),
     )
     if listed and not by_version:
         raise ValueError(f"no version among {sorted({revision for _, revision in listed})}")
@@ -71,9 +74,15 @@ def _repository_key(lines: Lines) -> RepositoryKey | None:
     return RepositoryKey(
         keyring=lines.one("keyring"),
         trusted=trusted,
-        line=f"v1.{int(lines.one('key-line').removeprefix('v1.'))}",
+        line=_minor(lines.one("key-line")),
         published=_keys(lines.all("published-keys")),
+        renewed_line="".join(map(_minor, lines.all("renewed-line"))),
+        renewed=_keys(lines.all("renewed-keys")),
     )
+
+
+def _minor(text: str) -> str:
+    return f"v1.{int(text.removeprefix('v1.'))}"
 
 
 def _keys(encoded: Sequence[str]) -> tuple[SigningKey, ...]:

@@ -1,15 +1,15 @@
 # Files of the packages kubeadm and kubelet that were modified on this node, according to the package manager. Configuration
 # files are skipped, because an upgrade keeps them.
+# Time limit: 120 s.
 
 include common package-family
 
 find_family || family=none
 case $family in
-    apt) found=$(timeout 20 dpkg --verify kubeadm kubelet 2>&1 </dev/null) ;;
+    apt) found=$(dpkg --verify kubeadm kubelet 2>&1 </dev/null) ;;
     none) found= ;;
-    *) found=$(timeout 20 rpm --verify --nodeps kubeadm kubelet 2>&1 </dev/null) ;;
+    *) found=$(rpm --verify --nodeps kubeadm kubelet 2>&1 </dev/null) ;;
 esac
-[ "$?" -ne 124 ] || die "the package manager did not verify its files within 20 s"
 # both write `..5......   /usr/bin/kubelet`, with a letter before the path for configuration and documents
 printf '%s\n' "$found" | awk '$1 ~ /^..5/ && $2 ~ "^/" { print $2 }' | while read -r file; do
     case $file in

@@ -1,13 +1,14 @@
 # Versions of kubeadm and kubelet that this node's repository offers: those in its package lists, and those that the repository
 # serves now for each minor up to the argument (v1.35). With apt, also the repository's signing key. If that key can be
 # refreshed, the indexes are verified with the refreshed copy, as they will be in the upgrade.
+# Time limit: 300 s.
 
 include common package-family apt-key rpm-offers binary-facts
 
-answer_seconds=8
-key_seconds=4
-# a fact is killed after 30 s, and could not clean up then
-last_second=15
+# After one timeout, the repository is not asked again, so that a node without a network is reported quickly.
+unresponsive=
+# the lines about the signing key, and whether that key can be refreshed
+key_lines='' key_refreshable=''
 
 # Print the lower minor of kubeadm and kubelet, which differ in the middle of an upgrade.
 installed_minor() {
@@ -35,13 +36,12 @@ proxy_hint() {
 # and return 1.
 query_repository() {
     local packages='' error="$source_file cannot be switched to it"
-    if [ $(($(seconds_since_boot) - started)) -gt "$last_second" ]; then
-        echo "silent $1 the repository answers too slowly"
-        return 1
+    if [ -z "$unresponsive" ]; then
+        if [ "$family" = apt ]; then query_apt_repository "$1"; else query_rpm_repository "$1"; fi
+        [ "$?" -ne 124 ] || unresponsive=yes
     fi
-    if [ "$family" = apt ]; then query_apt_repository "$1" "$answer_seconds"; else query_rpm_repository "$1" "$answer_seconds"; fi
-    if [ "$?" -eq 124 ]; then
-        echo "silent $1 no answer within $answer_seconds s$(proxy_hint)"
+    if [ -n "$unresponsive" ]; then
+        echo "silent $1 the connection to the repository timed out$(proxy_hint)"
         return 1
     elif [ -z "$packages" ]; then
         echo "refused $1 ${error:-its index lists no kubeadm}$(proxy_hint)"
@@ -51,8 +51,22 @@ query_repository() {
     printf '%s\n' "$packages" | sed 's/^/listed /'
 }
 
+# inspect_key v1.N: each of several sources may have its own keyring. One that can be refreshed is reported rather than one that
+# cannot, because the plan then includes the step that refreshes them all.
+inspect_key() {
+    [ "$family" = apt ] && [ -z "$unresponsive" ] || return 0
+    if compare_keys "$1" && { [ -n "$refreshed_keyring" ] || [ -z "$key_refreshable" ]; }; then
+        key_refreshable=$refreshed_keyring
+        key_lines=$(
+            printf '%s\n' "keyring $keyring" "key-line $key_minor" "trusted-keys $(base64 -w 0 "$scratch/trusted")" \
+                "published-keys $(base64 -w 0 "$scratch/published")"
+            [ -z "$renewed_from" ] || printf '%s\n' "renewed-line $renewed_from" "renewed-keys $(base64 -w 0 "$scratch/refreshed")"
+        )
+    fi
+    unresponsive=$key_timed_out
+}
+
 wanted=$(expr "${1:-}" : 'v1\.\([0-9]\{1,3\}\)$') || die "not a minor: ${1:-}"
-started=$(seconds_since_boot)
 if ! find_family; then
     binary_family >/dev/null || die "kubeadm and kubelet are installed on this node neither as packages nor as binaries"
     print_binary_offers "$wanted"
@@ -62,20 +76,21 @@ current=$(installed_minor)
 [ -n "$current" ] || die "the packages of kubeadm and kubelet on this node are not the Kubernetes project's"
 find_source || die "$source_error"
 if [ -z "$source_file" ]; then # one repository for all minors
+    echo "cached-by $family"
+    retired_source | sed 's/^/retired /'
     print_listed
     exit 0
 fi
 make_scratch offers
-if [ "$family" = apt ] && compare_keys "$1" "$key_seconds"; then
-    printf '%s\n' "keyring $keyring" "key-line $key_minor" "trusted-keys $(base64 -w 0 "$scratch/trusted")" \
-        "published-keys $(base64 -w 0 "$scratch/published")"
-fi
+[ -n "$source_minors" ] || inspect_key "$1"
 lists_needed=yes
 minor=$((current < wanted ? current + 1 : wanted))
 while [ "$minor" -le "$wanted" ]; do
+    [ -z "$source_minors" ] || { find_source "v1.$minor" && inspect_key "v1.$minor"; }
     if query_repository "v1.$minor" && [ "v1.$minor" = "$source_minor" ]; then
         lists_needed=no
     fi
     minor=$((minor + 1))
 done
+[ -z "$key_lines" ] || printf '%s\n' "$key_lines"
 [ "$lists_needed" = no ] || print_listed -o "Dir::Etc::sourcelist=$source_file" -o Dir::Etc::sourceparts=-

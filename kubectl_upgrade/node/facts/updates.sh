@@ -1,5 +1,6 @@
 # Which updates of the operating system this node would get; the argument is `security` or `all`. Only the node's package lists
 # are read, because querying every repository would take minutes.
+# Time limit: 120 s.
 
 include common updates
 

@@ -1,26 +1,18 @@
 # The key that verifies the Kubernetes repository, and a refreshed copy of it. Call find_source first. Files are written only
 # to the directory `scratch`.
 
-include apt-offers openpgp
+include apt-offers key-renewal
 
-largest_keyring=65536
+# apt_download URL FILE: with apt's own proxies and credentials.
+apt_download() {
+    # shellcheck disable=SC2086 # a list of words
+    /usr/lib/apt/apt-helper $probe_options download-file "$1" "$2"
+}
 
-# download_key v1.N: save the repository's Release.key as $scratch/published, and its packets as published.packets. apt
-# downloads it, with its own proxies and credentials.
-download_key() {
-    local url name=Release.key
-    write_probe_source "$1" || return 1
-    url=$(apt_uris "$probe_source" | sed -n "s#/dists/.*/InRelease'#/InRelease'#; s#^'\(.*/\)InRelease' .*#\1#p" | head -n 1)
-    rm -f "$scratch/$name"
-    (
-        ulimit -f $((largest_keyring / 512))
-        timeout -k 1 "$key_seconds" /usr/lib/apt/apt-helper -o APT::Sandbox::User=root -o Acquire::Retries=0 \
-            download-file "$url$name" "$scratch/$name"
-    ) >/dev/null 2>&1 </dev/null || return
-    ! grep -qs -e '-----BEGIN PGP' "$scratch/$name" || name=Release.asc
-    head -c "$largest_keyring" "$scratch/Release.key" >"$scratch/copy-$name" &&
-        read_keyring "$scratch/copy-$name" >"$scratch/published" &&
-        list_packets <"$scratch/published" >"$scratch/published.packets" && grep -q '^6 ' "$scratch/published.packets"
+# key_url v1.N: print the URL of that repository's Release.key.
+key_url() {
+    write_probe_source "$1" && apt_uris "$probe_source" |
+        sed -n "s#/dists/.*/InRelease'#/InRelease'#; s#^'\(.*/\)InRelease' .*#\1Release.key#p" | head -n 1
 }
 
 # load_keyring FILE: save its keys as $scratch/trusted and its packets as trusted.packets, and set `keyring`.
@@ -51,21 +43,35 @@ find_keyring() {
     esac
 }
 
-# compare_keys v1.N SECONDS: download the key of that minor's repository or, if it has none, of the node's current one. Set
-# `key_minor` to the minor that it came from. If the key has new signatures for `keyring`, set `refreshed_keyring` to an updated copy, which
-# query_apt_repository uses from then on. Returns 1 if the source has no keyring.
-compare_keys() {
-    local key_seconds="$2" status=0
+# download_published_key v1.N: save Release.key of that minor's repository or, if it has none, of the source's own minor as
+# $scratch/published, which is empty if neither has one. Sets `key_minor` to the minor that it came from. Returns 124 after a timeout.
+download_published_key() {
+    local minor
     key_minor=$1
-    download_key "$1" || status=$?
-    if [ "$status" -ne 0 ] && [ "$status" -ne 124 ] && [ "$1" != "$source_minor" ] && download_key "$source_minor"; then
-        key_minor=$source_minor
-    elif [ "$status" -ne 0 ]; then
-        : >"$scratch/published" 2>"$scratch/published.packets"
-    fi
-    find_keyring || return 1
-    merge_signatures "$scratch/trusted.packets" "$scratch/published.packets" >"$scratch/merged" &&
-        mkdir -p "$scratch/keyrings" && write_keyring "$keyring" <"$scratch/merged" >"$scratch/keyrings/${keyring##*/}" &&
+    : >"$scratch/published" 2>"$scratch/published.packets"
+    for minor in "$1" "$source_minor"; do
+        download_key apt_download "$(key_url "$minor")"
+        case $? in 0) ;; 124) return 124 ;; *) continue ;; esac
+        key_minor=$minor
+        cp "$key_file" "$scratch/published" && cp "$key_file.packets" "$scratch/published.packets"
+        return
+    done
+}
+
+# compare_keys v1.N: look for new signatures on the source's keys, in that minor's repository and if necessary in others. If
+# there are any, set `refreshed_keyring` to an updated copy of `keyring`, which query_apt_repository uses from then on. Its keys
+# are in $scratch/refreshed. Sets `key_timed_out` if the repository did not respond. Returns 1 if the source has no keyring.
+compare_keys() {
+    local refreshed="$scratch/refreshed"
+    keyring='' refreshed_keyring='' renewed_from='' key_timed_out=''
+    download_published_key "$1"
+    [ "$?" -ne 124 ] || key_timed_out=yes
+    find_keyring && cp "$scratch/trusted" "$refreshed" && cp "$scratch/trusted.packets" "$refreshed.packets" || return 1
+    [ -z "$key_timed_out" ] || return 0
+    add_signatures "$refreshed" "$scratch/published.packets"
+    renew_from_other_minors "$refreshed" apt_download "$(key_url "$1")" "$(printf '%s\n' "$1" "$source_minor" | sort -V | head -n 1)"
+    ! cmp -s "$scratch/trusted" "$refreshed" && mkdir -p "$scratch/keyrings" &&
+        write_keyring "$keyring" <"$refreshed" >"$scratch/keyrings/${keyring##*/}" &&
         refreshed_keyring=$scratch/keyrings/${keyring##*/}
     return 0
 }

@@ -1,7 +1,8 @@
 # Download the index of one Kubernetes minor to the directory `scratch`, without changing the node. Call find_source first.
 
-include apt-repository package-family
+include apt-repository package-family repository-timeout
 
+probe_options="-o APT::Sandbox::User=root -o Acquire::Retries=0 -o Acquire::http::Timeout=$idle_seconds -o Acquire::https::Timeout=$idle_seconds"
 # set by compare_keys (apt-key.sh)
 keyring='' refreshed_keyring=''
 
@@ -21,23 +22,23 @@ apt_listed() {
     apt-cache -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= "$@" madison kubeadm kubelet </dev/null | sed 's/ //g' | cut -d '|' -f 1,2
 }
 
-# query_apt_repository v1.N SECONDS: set `packages` to what the repository's index lists, and `error` to apt's first error. Returns 124
+# query_apt_repository v1.N: set `packages` to what the repository's index lists, and `error` to apt's first error. Returns 124
 # after a timeout.
 query_apt_repository() {
-    local seconds="$2" hook
+    local started hook
     write_probe_source "$1" && rm -rf "$scratch/lists" && mkdir -p "$scratch/lists/partial" || return 1
     # a query must not run the hooks of `apt-get update`
     for hook in Pre-Invoke Post-Invoke Post-Invoke-Success Post-Invoke-Stats; do
         echo "#clear APT::Update::$hook;"
     done >"$scratch/apt.conf"
     set -- -c "$scratch/apt.conf" -o "Dir::Etc::sourcelist=$probe_source" -o Dir::Etc::sourceparts=- \
-        -o "Dir::State::lists=$scratch/lists" -o APT::Sandbox::User=root -o Acquire::Languages=none
+        -o "Dir::State::lists=$scratch/lists" -o Acquire::Languages=none
     # for a source without Signed-By
     [ -z "$refreshed_keyring" ] || set -- "$@" -o "Dir::Etc::trusted=$scratch/none.gpg" -o "Dir::Etc::trustedparts=$scratch/keyrings"
-    error=$(timeout -k 1 "$seconds" apt-get -q -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= "$@" \
-        -o APT::Update::Error-Mode=any -o Acquire::Retries=0 -o "Acquire::http::Timeout=$seconds" \
-        -o "Acquire::https::Timeout=$seconds" update 2>&1 </dev/null)
-    [ "$?" -ne 124 ] || return 124
+    started=$(seconds_since_boot)
+    # shellcheck disable=SC2086 # a list of words
+    error=$(apt-get -q -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= "$@" $probe_options \
+        -o APT::Update::Error-Mode=any update 2>&1 </dev/null) || ! timed_out "$started" "$error" || return 124
     packages=$(apt_listed "$@")
-    error=$(printf '%s\n' "$error" | sed -n 's/^[EW]: //p' | head -n 1 | cut -c 1-300)
+    error=$(printf '%s\n' "$error" | sed -n 's/^[EW]: //p' | head -n 1 | cut -c 1-500)
 }

@@ -20,3 +20,24 @@ apt_sources() {
         ! grep -qs '/v1\.' "$file" || urls_in "$file" || return 1
     done
 }
+
+# Print the files with an enabled source that is apt.kubernetes.io or a copy of it.
+retired_apt_sources() {
+    local file pattern='apt\.kubernetes\.io|kubernetes-xenial'
+    for file in /etc/apt/sources.list /etc/apt/sources.list.d/*.list /etc/apt/sources.list.d/*.sources; do
+        ! grep -Eqs "$pattern" "$file" || ! apt_uris "$file" | grep -Eq "$pattern" || echo "$file"
+    done
+}
+
+# stanzas_with URL v1.N: print the stanzas of the .sources file on stdin that have this URL and minor, without its other minors.
+stanzas_with() {
+    URL=$1$2 awk -v RS= -v ORS='\n\n' 'index($0, ENVIRON["URL"])' | URL=$1 awk -v minor="$2" '
+        index($0, ENVIRON["URL"]) && !/^#/ {
+            indent = /^[ \t]/ ? " " : ""
+            for (i = 1; i <= NF; i++) if (index($i, ENVIRON["URL"]) == 1 && !index($i, ENVIRON["URL"] minor)) $i = ""
+            if (/[^ \t]/) print indent $0
+            next
+        }
+        { print }
+    '
+}

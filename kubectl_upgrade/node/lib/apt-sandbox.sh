@@ -7,7 +7,7 @@ run_sandbox=$UPGRADE_CP_KEEP/apt
 
 create_sandbox() {
     local file copy switched=''
-    require_source
+    require_source "$1"
     make_empty_directory "$run_sandbox/sources"
     mkdir "$run_sandbox/sources/sources.list.d" || fail_to_write "$run_sandbox"
     for file in /etc/apt/sources.list /etc/apt/sources.list.d/*.list /etc/apt/sources.list.d/*.sources; do
@@ -25,12 +25,12 @@ create_sandbox() {
         urls_in "$switched" | grep -q " $1\$" ||
             fail "$source_file cannot be switched to $1" "correct the URLs in that file, then apply again"
         # the index of Kubernetes is always downloaded again
-        for file in $(apt_uris "$switched" | sed -n "s/^'[^']*' \([^ ]*\)InRelease .*/\1/p"); do
+        for file in $(apt_uris "$switched" | grep -F "/$1/" | sed -n "s/^'[^']*' \([^ ]*\)InRelease .*/\1/p"); do
             find "$run_sandbox/lists" -maxdepth 1 -type f -name "$file*" -delete
         done
     fi
     sandbox=$run_sandbox
-    update_index "$switched"
+    update_index "$1"
 }
 
 # Copy the system's package lists into the sandbox, as hard links where possible.

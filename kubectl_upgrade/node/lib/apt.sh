@@ -110,20 +110,25 @@ search_revision() {
     revision=$(offered_revisions "$1" | grep -m 1 "^$2-")
     [ -z "$revision$sandbox" ] || return 0
     # the system's lists may be outdated, or those of another minor
-    require_source
-    update_index "$source_file"
+    require_source "$(minor_of "$2")"
+    update_index "$source_minor"
     revision=$(offered_revisions "$1" | grep -m 1 "^$2-")
 }
 
-# update_index FILE: download the index of this source file only; of all sources if FILE is empty.
+# update_index v1.N: download only the index of that minor, because other sources in the same file may be broken. Without a source
+# that has a minor, download all indexes.
 update_index() {
-    info "fetching the package index${1:+ of $1}"
-    if [ -z "$1" ]; then
+    local entries="$UPGRADE_CP_KEEP/index.${source_file##*.}"
+    info "fetching the package index${source_file:+ of $source_file for $1}"
+    if [ -z "$source_file" ]; then
         retry_while_locked run_apt apt-get -q update
-    elif ! apt_get update -o "Dir::Etc::sourcelist=$1" -o Dir::Etc::sourceparts=- -o APT::Get::List-Cleanup=0; then
+        return
+    fi
+    kubernetes_entries "$1" <"$source_file" >"$entries" || fail_to_write "$entries"
+    if ! apt_get update -o "Dir::Etc::sourcelist=$entries" -o Dir::Etc::sourceparts=- -o APT::Get::List-Cleanup=0; then
         ! grep -Eq 'EXPKEYSIG|Expired on' "$manager_output" || fail "the repository's signing key has expired on this node" \
             "make a new plan, which either includes the step refresh-repository-key or explains why the key cannot be refreshed"
-        fail "apt-get update of $1 failed" "$fix_repository"
+        fail "apt-get update of $source_file failed for $1" "$fix_repository"
     fi
 }
 

@@ -38,7 +38,6 @@ print_binary_packages() {
 # a distant server needs a second or more for each answer.
 last_patch=24
 connections=5
-answer_seconds_of_server=20
 
 # request_patches PATTERN PATCH…: print `found PATCH` for each of these that has a kubeadm. Print `silent WHY` or `refused WHY`
 # unless every request was answered.
@@ -55,11 +54,11 @@ request_patches() {
         esac
     done
     [ "$#" -gt 0 ] || return 0
-    codes=$(curl_binaries "$answer_seconds_of_server" --head --fail-early --write-out '%{http_code}\n' "$@" 2>&1)
+    codes=$(curl_binaries 0 --head --fail-early --write-out '%{http_code}\n' "$@" 2>&1)
     status=$?
     case $status in
         0) ;;
-        28 | 124) echo "silent $pattern did not answer in time" && return ;;
+        28) echo "silent $pattern did not answer in time" && return ;;
         *) echo "refused $pattern: $(printf '%s\n' "$codes" | grep -v '^[0-9]*$' | head -n 1)" && return ;;
     esac
     # shellcheck disable=SC2086 # a list of numbers

@@ -47,5 +47,5 @@ curl_binaries() {
     local seconds="$1"
     shift
     HOME=/root timeout "$seconds" curl --silent --show-error --location --globoff --proto =https,file --proto-redir =https \
-        --connect-timeout 10 --speed-limit 1000 --speed-time 30 "$@" </dev/null
+        --connect-timeout 30 --speed-limit 1000 --speed-time 30 "$@" </dev/null
 }

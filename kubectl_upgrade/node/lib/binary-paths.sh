@@ -12,7 +12,7 @@ binary_version() {
             ;;
         kubectl) set -- "$2" version --client ;;
     esac
-    timeout 30 "$@" 2>/dev/null </dev/null | sed -En 's/^(Kubernetes |Client Version: )?v([0-9][^ ]*)$/\2/p' | head -n 1
+    timeout "$((30 * SLOWNESS))" "$@" 2>/dev/null </dev/null | sed -En 's/^(Kubernetes |Client Version: )?v([0-9][^ ]*)$/\2/p' | head -n 1
 }
 
 # binary_path NAME: print the path by which the binary is started. A missing kubeadm belongs next to the kubelet.

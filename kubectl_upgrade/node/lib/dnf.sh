@@ -58,8 +58,12 @@ install_offline() {
     run_manager '--disablerepo=*' install "$@"
 }
 
+# dnf keeps the key for a repository's index in its cache, so a renewed key stays in use after the run.
 accept_keys() {
-    run_manager '--disablerepo=*' "--enablerepo=$(echo "$*" | tr ' ' ,)" makecache
+    local keys
+    keys=$(repository_option gpgkey "$run_sandbox/repos/kubernetes.repo" | paste -s -d ,)
+    case $keys in *"file://$run_sandbox/"*) ;; *) keys= ;; esac
+    run_manager ${keys:+"--setopt=*.gpgkey=$keys"} '--disablerepo=*' "--enablerepo=$(echo "$*" | tr ' ' ,)" makecache
 }
 
 # Excludes stay in effect, but a version lock still names the previous version.

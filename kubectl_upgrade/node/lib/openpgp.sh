@@ -1,4 +1,4 @@
-# Read and merge OpenPGP keyrings (RFC 4880) without gpg, which nodes may lack. Nothing is verified here: apt does that.
+# Read and merge OpenPGP keyrings (RFC 4880) without gpg, which nodes may lack. Nothing is verified here: the package manager does that.
 
 # read_keyring FILE: print its keys in binary. As for apt, the file name decides whether they are armored.
 read_keyring() {
@@ -19,13 +19,25 @@ read_keyring() {
 write_keyring() {
     local block
     case $1 in *.asc | *.sources) ;; *) cat && return ;; esac
-    block=$(echo && base64 -w 64 && echo '-----END PGP PUBLIC KEY BLOCK-----')
+    block=$(armor_keys | sed 1d)
     case $1 in *.sources) block=$(printf '%s\n' "$block" | sed 's/^$/./; s/^/ /') ;; esac
     BLOCK=$block awk '
         /-----BEGIN PGP/ { inside = 1; if (!written++) print $0 "\n" ENVIRON["BLOCK"] }
         !inside
         /-----END PGP/ { inside = 0 }
     ' "$1"
+}
+
+# Print the binary keys on stdin as text, with the CRC-24 that rpm requires.
+armor_keys() {
+    local text byte _ crc=$((0xB704CE))
+    text=$(base64 -w 64)
+    for byte in $(printf '%s\n' "$text" | base64 -d | od -An -v -tu1); do
+        crc=$((crc ^ byte << 16))
+        for _ in 1 2 3 4 5 6 7 8; do crc=$((crc << 1 ^ (crc >> 23) * 0x1864CFB)); done
+    done
+    crc=$(printf '%b' "$(printf '\\0%o' $((crc >> 16)) $((crc >> 8 & 255)) $((crc & 255)))" | base64)
+    printf '%s\n' '-----BEGIN PGP PUBLIC KEY BLOCK-----' '' "$text" "=$crc" '-----END PGP PUBLIC KEY BLOCK-----'
 }
 
 # Print `TAG SIZE HEADER BODY` for each packet on stdin, with the bytes escaped for `printf %b`. Fails if one is malformed.
@@ -79,4 +91,41 @@ merge_signatures() {
         }
         END { for (i = 1; i <= count; i++) printf "%s", text[i]; exit !added }
     ' "$1" "$2") && printf '%b' "$merged"
+}
+
+# key_expiries PACKETS: print `SECONDS_SINCE_1970 BODY` for each key and subkey, according to its newest self-signature. Without
+# the fingerprint, a self-signature is recognized by its key flags or its lifetime, which other signatures do not have.
+key_expiries() {
+    awk '
+        function number(at, count,    value, octal) {
+            for (value = 0; count-- > 0; at++) {
+                octal = byte[at + 2] + 0
+                value = value * 256 + int(octal / 100) * 64 + int(octal / 10) % 10 * 8 + octal % 10
+            }
+            return value
+        }
+        { split($4, byte, /\\/) }
+        $1 == 6 || $1 == 14 { key = $4; created[key] = number(1, 4) }
+        $1 == 2 && number(0, 1) == 4 {
+            signed = seconds = own = 0
+            for (at = 6; at < 6 + number(4, 2) && at < $2; at += size) {
+                size = number(at++, 1)
+                if (size == 255) { size = number(at, 4); at += 4 }
+                else if (size >= 192) size = (size - 192) * 256 + number(at++, 1) + 192
+                type = number(at, 1) % 128
+                if (type == 2) signed = number(at + 1, 4)
+                if (type == 9) seconds = number(at + 1, 4)
+                if (type == 9 || type == 27) own = 1
+            }
+            if (own && signed >= newest[key]) { newest[key] = signed; lifetime[key] = seconds }
+        }
+        # no key can expire as late as 2 ^ 33
+        END { for (key in created) printf "%.0f %s\n", lifetime[key] ? created[key] + lifetime[key] : 2 ^ 33, key }
+    ' "$1"
+}
+
+# extends_keys TRUSTED PUBLISHED: both are lists of packets. Does the second have a later expiry date for a key of the first?
+extends_keys() {
+    { key_expiries "$1" && key_expiries "$2"; } |
+        awk '($2 in expiry) && $1 > expiry[$2] { later = 1 } { expiry[$2] = $1 } END { exit !later }'
 }

@@ -20,22 +20,37 @@ find_family() {
     fi
 }
 
-# Find the package source whose URL contains a Kubernetes minor. Sets these, which are empty if there is none:
+# find_source [v1.N]: find the package source whose URL contains a Kubernetes minor. Sets these, which are empty if there is none:
 #   source_file    the file that defines it
 #   source_url     its URL up to the minor
 #   source_minor   v1.N
 #   source_urls    `FILE URL MINOR` for each URL in use, such as those of mirrors and of the key
-# Returns 1 and sets `source_error` if the sources cannot be read, or if there are several.
+#   source_minors  the minors of all sources, if there are several
+# apt may have several sources that differ only in their minor. Then the one for v1.N is chosen, or else the one for the installed
+# kubeadm, so that a rollback switches the same source as its upgrade, or else the newest.
+# Returns 1 and sets `source_error` if the sources cannot be read, or if there are other combinations of several.
 find_source() {
-    local sources
-    source_error="$family cannot read its sources"
+    local sources minor chosen
+    source_error="$family cannot read its sources" source_minors=
     source_urls=$(if [ "$family" = apt ]; then apt_sources; else rpm_sources; fi) || return 1
     sources=$(printf '%s\n' "$source_urls" | cut -d ' ' -f 1,3 | sort -u)
-    source_error="several $family sources serve Kubernetes, keep one of them: $(printf '%s' "$sources" | tr '\n' ' ')"
-    [ "$(printf '%s\n' "$sources" | wc -l)" -eq 1 ] || return 1
+    if [ "$(printf '%s\n' "$sources" | wc -l)" -gt 1 ]; then
+        source_error="several $family sources serve Kubernetes, keep one of them: $(printf '%s' "$sources" | tr '\n' ' ')"
+        [ "$family" = apt ] && [ "$(printf '%s\n' "$source_urls" | cut -d ' ' -f 2 | sort -u | wc -l)" -eq 1 ] || return 1
+        source_minors=$(printf '%s\n' "$sources" | cut -d ' ' -f 2 | sort -ruV)
+        for minor in "${1-}" "$(dpkg-query -W -f 'v${Version}' kubeadm 2>/dev/null | cut -d . -f 1,2)" $source_minors; do
+            ! chosen=$(printf '%s\n' "$source_urls" | grep -m 1 " $minor\$") || break
+        done
+        source_urls=$chosen
+    fi
     read -r source_file source_url source_minor <<END
 $source_urls
 END
+}
+
+# Print the file that names the repository which pkgs.k8s.io has replaced. Returns 1 if there is none.
+retired_source() {
+    if [ "$family" = apt ]; then retired_apt_sources; else retired_rpm_sources; fi | grep -m 1 .
 }
 
 # with_minor v1.N: copy a source file from stdin to stdout, with this minor in the URLs that find_source found.
@@ -60,7 +75,7 @@ with_minor() {
 kubernetes_entries() {
     with_minor "$1" | case $source_file in
         *.repo) sections_with "$source_url$1" ;;
-        *.sources) URL=$source_url$1 awk -v RS= -v ORS='\n\n' 'index($0, ENVIRON["URL"])' ;;
+        *.sources) stanzas_with "$source_url" "$1" ;;
         *) grep -F "$source_url$1" ;;
     esac
 }

@@ -18,13 +18,20 @@ include kubelet-flags package-family
 manager_output=$UPGRADE_CP_KEEP/packages.out
 fix_package_error="fix the package manager's error above, then apply again"
 fix_repository="make the repository reachable from this node, then apply again"
+fix_missing_version="publish it in the repository (a mirror may lag behind), then apply again"
 # `back` in a rollback
 direction=
 # the version for which all_fetched has succeeded
 fetched_version=
 
+# require_source v1.N
 require_source() {
-    find_source || fail "$source_error" "correct the package sources on this node, then apply again"
+    local file
+    find_source "$1" || fail "$source_error" "correct the package sources on this node, then apply again"
+    if [ -z "$source_file" ] && file=$(retired_source); then
+        fix_repository="$file names the retired Kubernetes repository: replace it with pkgs.k8s.io (see docs/packages.md), then plan again"
+        fix_missing_version=$fix_repository
+    fi
 }
 
 # set_direction [back]: only a rollback may downgrade packages.
@@ -62,7 +69,7 @@ kubectl_needs_change() {
 }
 
 # retry_while_locked COMMAND…: run a package manager, with its output in $manager_output. While another process holds one of
-# its locks, retry for up to 300 s, then return 75.
+# its locks, retry for up to 300 s, or longer on a slow node, then return 75.
 retry_while_locked() {
     local tries=0 holder
     while ! "$@" >"$manager_output" 2>&1 </dev/null; do
@@ -70,8 +77,8 @@ retry_while_locked() {
         if ! holder=$(lock_holder); then
             tail -n 30 "$manager_output"
             return 1
-        elif [ "$tries" -ge 150 ]; then
-            info "timed out after 300 s waiting for another package manager: $holder"
+        elif [ "$tries" -ge $((150 * SLOWNESS)) ]; then
+            info "timed out after $((tries * 2)) s waiting for another package manager: $holder"
             return 75
         elif [ "$((tries % 15))" -eq 1 ]; then
             info "waiting for another package manager: $holder"
@@ -121,8 +128,7 @@ find_revision() {
 # require_revision PACKAGE VERSION [WHERE]: like find_revision, but fail if there is none.
 require_revision() {
     find_revision "$1" "$2"
-    [ -n "$revision" ] || fail "no repository of this node offers $1 $2${3:+: $3}" \
-        "publish it in the repository (a mirror may lag behind), then apply again"
+    [ -n "$revision" ] || fail "no repository of this node offers $1 $2${3:+: $3}" "$fix_missing_version"
 }
 
 # check_kubelet_flags REVISION [FILE]: fail unless this kubelet accepts every flag that the node starts it with, except those in FILE.

@@ -4,7 +4,7 @@ include packages
 
 # switch_repository v1.N: the original file is kept in the run's directory.
 switch_repository() {
-    require_source
+    require_source "$1"
     if [ -z "$source_file" ]; then
         info "no $family source of this node has a minor version in its URL: nothing to switch"
         return
@@ -18,7 +18,7 @@ switch_repository() {
     fi
     replace_file "$source_file" with_minor "$1"
     info "switched $source_file from $source_minor to $1"
-    require_source
+    require_source "$1"
     [ "$source_minor" = "$1" ] || fail "$source_file still does not serve $1" "correct the file; its original is in $UPGRADE_CP_KEEP"
     after_switch
 }

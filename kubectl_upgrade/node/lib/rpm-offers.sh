@@ -1,6 +1,6 @@
 # What dnf and zypper offer, for the fact `offers`. Call find_source first.
 
-include package-family
+include package-family repository-timeout
 
 # query_rpms COMMAND…: the command is dnf or zypper with options. Among its output is `PACKAGE|REVISION` for each kubeadm and
 # kubelet.
@@ -19,23 +19,26 @@ rpms_listed() {
     query_rpms "$@" 2>/dev/null </dev/null | grep -E '^(kubeadm|kubelet)[|]'
 }
 
-# query_rpm_repository v1.N SECONDS: like query_apt_repository. The index is not verified here; packages are, when they are downloaded.
+# query_rpm_repository v1.N: like query_apt_repository. The index is not verified here; packages are, when they are downloaded.
 query_rpm_repository() {
+    # dnf and zypper retry for minutes despite their own timeouts
+    local started seconds=$((2 * idle_seconds * SLOWNESS))
     mkdir -p "$scratch/repos" || return 1
     kubernetes_entries "$1" <"$source_file" | sed '/^repo_gpgcheck/d' >"$scratch/repos/kubernetes.repo"
     [ -s "$scratch/repos/kubernetes.repo" ] || return 1
     export ZYPP_READONLY_HACK=1 ZYPP_LOGFILE=/dev/null
-    set -- timeout -k 1 "$2"
+    started=$(seconds_since_boot)
     if [ "$family" = dnf ]; then
-        set -- "$@" dnf --assumeyes --refresh --setopt=retries=1 "--setopt=reposdir=$scratch/repos" \
-            "--setopt=cachedir=$scratch/cache" "--setopt=logdir=$scratch"
+        set -- timeout -k 1 "$seconds" dnf --assumeyes --refresh --setopt=retries=1 "--setopt=timeout=$seconds" \
+            --setopt=repo_gpgcheck=0 "--setopt=reposdir=$scratch/repos" "--setopt=cachedir=$scratch/cache" "--setopt=logdir=$scratch"
         error=$(query_rpms "$@" 2>&1 </dev/null)
     else
-        set -- "$@" zypper --reposd-dir "$scratch/repos" --cache-dir "$scratch/cache"
-        error=$("$@" --non-interactive --quiet --no-gpg-checks refresh --force 2>&1 </dev/null) &&
+        set -- zypper --reposd-dir "$scratch/repos" --cache-dir "$scratch/cache"
+        error=$(timeout -k 1 "$seconds" "$@" --non-interactive --quiet --no-gpg-checks refresh --force 2>&1 </dev/null) &&
             error=$(query_rpms "$@" 2>&1 </dev/null)
     fi
-    [ "$?" -ne 124 ] || return 124
+    case $? in 124 | 137) return 124 ;; esac
     packages=$(printf '%s\n' "$error" | grep -E '^(kubeadm|kubelet)[|]')
+    [ -n "$packages" ] || ! timed_out "$started" "$error" || return 124
     error=$(printf '%s\n' "$error" | grep -Ev '^(kubeadm|kubelet)[|]|^$' | tail -n 1 | cut -c 1-300)
 }

@@ -45,6 +45,20 @@ rpm_sources() {
     done | sort -u
 }
 
+# Print the files with an enabled repository that is yum.kubernetes.io or a copy of it.
+retired_rpm_sources() {
+    local file
+    for file in $(repository_files); do
+        awk '
+            function end() { if (retired && !disabled) print FILENAME; retired = disabled = 0 }
+            /^\[/ { end() }
+            /^enabled[ \t]*=[ \t]*(0|no|false|off)/ { disabled = 1 }
+            /^[^#;]*(yum\.kubernetes\.io|\/kubernetes-el7)/ { retired = 1 }
+            END { end() }
+        ' "$file"
+    done
+}
+
 # sections_with URL: print the sections of the .repo file on stdin that contain it.
 sections_with() {
     URL=$1 awk '

@@ -8,7 +8,7 @@
 #   install_offline FILE…                      also downgrades; all repositories are disabled
 #   accept_keys REPOSITORY…                    refresh the system's index of these repositories, and accept their keys
 
-include packages rpm-versions file-locks
+include packages rpm-key rpm-versions file-locks
 
 run_sandbox=$UPGRADE_CP_KEEP/rpm
 sandbox=
@@ -74,20 +74,26 @@ recover_transaction() {
     done
 }
 
-# A second sandbox, `before`, serves the minor of the installed kubelet.
+# write_sandbox_source SANDBOX v1.N
+write_sandbox_source() {
+    mkdir -p "$1/repos" "$run_sandbox/keys" || fail_to_write "$1"
+    kubernetes_entries "$2" <"$source_file" >"$1/repos/kubernetes.repo"
+    [ -s "$1/repos/kubernetes.repo" ] || fail "$source_file cannot be switched to $2" "correct the URLs in that file, then apply again"
+    renew_keys "$1" "$2"
+}
+
 create_sandbox() {
-    require_source
-    mkdir -p "$run_sandbox/repos" "$run_sandbox/packages" "$run_sandbox/before/repos" || fail_to_write "$run_sandbox"
+    require_source "$1"
+    mkdir -p "$run_sandbox/packages" || fail_to_write "$run_sandbox"
     sandbox=
     if [ -n "$source_file" ]; then
-        kubernetes_entries "$1" <"$source_file" >"$run_sandbox/repos/kubernetes.repo"
-        kubernetes_entries "$(minor_of "$(installed_revision kubelet)")" <"$source_file" >"$run_sandbox/before/repos/kubernetes.repo"
-        [ -s "$run_sandbox/repos/kubernetes.repo" ] ||
-            fail "$source_file cannot be switched to $1" "correct the URLs in that file, then apply again"
+        make_empty_directory "$run_sandbox/keys"
+        write_sandbox_source "$run_sandbox" "$1"
+        update_imported_keys
         sandbox=$run_sandbox
     fi
     info "fetching the package index of ${source_file:-every repository}${source_file:+ for $1}"
-    refresh_index || fail "cannot download the index of ${source_url:-a repository}${source_url:+$1}" "$fix_repository"
+    refresh_index || fail "cannot download the index of ${source_url:-a repository}${source_url:+$1}" "${fix_download:-$fix_repository}"
     indexed=yes
 }
 
@@ -116,7 +122,7 @@ download_packages() {
     local new="$run_sandbox/new" files others file
     require_free_space "$UPGRADE_CP_KEEP" "$estimated_bytes" "to download $*"
     make_empty_directory "$new"
-    download_to "$new" "$@" || { reimport_keys && download_to "$new" "$@"; } || fail "cannot download $*" "$fix_package_error"
+    download_to "$new" "$@" || fail "cannot download $*" "${fix_download:-$fix_package_error}"
     files=$(find "$new" -name '*.rpm')
     others=$(other_changes "$files" "$@")
     [ -z "$others" ] || fail "this would also change other packages: $others" \
@@ -126,24 +132,6 @@ download_packages() {
             fail_to_write "$run_sandbox/packages"
     done
     rm -r "$new"
-}
-
-# Import a key of `gpgkey` again if it has changed, for example in its expiry date: dnf and zypper skip keys that rpm already
-# has. Returns 0 if at least one key was replaced.
-reimport_keys() {
-    local keys="$run_sandbox/keys" status=1 url key old
-    for url in $(sed -n 's/^gpgkey[ \t]*=//p' "$run_sandbox/repos/kubernetes.repo" 2>/dev/null | tr ',' ' '); do
-        make_empty_directory "$keys"
-        curl --silent --show-error --fail --location --max-time 30 --output "$keys/key" "$url" </dev/null || continue
-        rpmkeys --dbpath "$keys/db" --import "$keys/key" 2>/dev/null || continue
-        for key in $(rpm --dbpath "$keys/db" -q gpg-pubkey); do
-            old=$(rpm -q --qf '%{DESCRIPTION}' "$key") || continue
-            [ "$old" != "$(rpm --dbpath "$keys/db" -q --qf '%{DESCRIPTION}' "$key")" ] || continue
-            warn "the signing key $key has changed at $url: importing it again"
-            retry_while_locked rpm -e "$key" && retry_while_locked rpmkeys --import "$keys/key" && status=0
-        done
-    done
-    return "$status"
 }
 
 # other_changes FILES PACKAGE=REVISION…: print the packages that these files would add or replace, besides the named ones and
@@ -167,7 +155,10 @@ unpacked_bytes() {
 
 download_installed() {
     mkdir here
-    [ -z "$sandbox" ] || sandbox=$run_sandbox/before
+    if [ -n "$sandbox" ]; then
+        sandbox=$run_sandbox/before
+        write_sandbox_source "$sandbox" "$(minor_of "$1")"
+    fi
     redownload_to "$PWD/here" "kubelet=$1" || return 1
     find here -name '*.rpm' -exec mv '{}' "$(basename "$(kubelet_file "$1")")" ';'
 }
@@ -222,7 +213,7 @@ install_file() {
 # Refresh the index now, so that dnf and zypper do not ask the operator for the key later. The packages may have been downloaded
 # long ago, so the repository need not be reachable.
 after_switch() {
-    local time_limit='timeout 60'
+    local time_limit="timeout $((60 * SLOWNESS))"
     sandbox=
     # shellcheck disable=SC2046 # a list of words
     accept_keys $(sections_with "$source_url$source_minor" <"$source_file" | sed -n 's/^\[\(.*\)\].*/\1/p') ||

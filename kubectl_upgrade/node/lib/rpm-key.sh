@@ -1,0 +1,92 @@
+# Renew the keys that `gpgkey` names for the Kubernetes repository of dnf or zypper. rpm.sh includes this file.
+
+include key-renewal packages
+
+# the fix for a failed download, if an expired key is its probable cause
+fix_download=
+
+# repository_option NAME FILE…: print the words of the first value of this option.
+repository_option() {
+    local name="$1"
+    shift
+    cat "$@" 2>/dev/null | awk -v name="$name" '
+        /^[ \t]*([#;]|$)/ { next }
+        /^[^ \t]/ { if (found) exit; found = sub("^" name "[ \t]*=", "") }
+        found { gsub(/[,"]/, " "); for (i = 1; i <= NF; i++) print $i }
+    '
+}
+
+# Print the package manager's proxy, certificates and credentials as a configuration of curl, because any user can read arguments.
+curl_configuration() {
+    local pair user
+    if [ "$family" = zypper ]; then
+        set -- /etc/sysconfig/proxy
+        [ "$(repository_option PROXY_ENABLED "$1")" = yes ] || return 0
+        echo "proxy = \"$(repository_option "$(echo "${source_url%%:*}" | tr '[:lower:]' '[:upper:]')_PROXY" "$1")\""
+        echo "noproxy = \"$(repository_option NO_PROXY "$1" | paste -s -d ,)\""
+        return
+    fi
+    set -- "$run_sandbox/repos/kubernetes.repo" /etc/dnf/dnf.conf
+    for pair in proxy=proxy sslcacert=cacert sslclientcert=cert sslclientkey=key; do
+        repository_option "${pair%=*}" "$@" | sed "/^_none_\$/d; s/^/${pair#*=} = /"
+    done
+    for pair in '=user' proxy_=proxy-user; do
+        user=$(repository_option "${pair%=*}username" "$@")
+        [ -z "$user" ] || echo "${pair#*=} = $user:$(repository_option "${pair%=*}password" "$@")"
+    done
+}
+
+# curl_download URL FILE
+curl_download() {
+    { curl_configuration && echo "url = $1"; } | curl --config - --silent --show-error --fail --location --globoff \
+        --connect-timeout "$idle_seconds" --speed-limit 1 --speed-time "$idle_seconds" --output "$2"
+}
+
+# renew_keys SANDBOX v1.N: if a key of this sandbox's repository expires soon and another minor has extended it, make `gpgkey`
+# name a renewed copy. That copy has no keys besides those of the original.
+renew_keys() {
+    local scratch="$run_sandbox/keys" file="$1/repos/kubernetes.repo" url published renewed
+    for url in $(repository_option gpgkey "$file"); do
+        download_key curl_download "$url" || continue
+        renewed=$key_file-renewed
+        { cp "$key_file" "$renewed" && cp "$key_file.packets" "$renewed.packets"; } || fail_to_write "$renewed"
+        case $url in
+            */v1.[0-9]*/*) published=$url ;;
+            *) published=$(repository_option baseurl "$file" | sed 's#/*$#/repodata/repomd.xml.key#; q') ;;
+        esac
+        renew_from_other_minors "$renewed" curl_download "$published" "$2"
+        if ! key_expiries "$renewed.packets" | awk -v now="$(date +%s)" '$1 > now { valid = 1 } END { exit !valid }'; then
+            fix_download="the repository's signing key has expired, and no minor has renewed it: copy repodata/repomd.xml.key of the \
+newest minor on pkgs.k8s.io to the $2 repository of your mirror, then apply again"
+        fi
+        [ -n "$renewed_from" ] || continue
+        armor_keys <"$renewed" >"$renewed.asc" || fail_to_write "$renewed.asc"
+        # shellcheck disable=SC2016 # a program of awk
+        replace_file "$file" awk -v old="$url" -v new="file://$renewed.asc" \
+            '(at = index($0, old)) { $0 = substr($0, 1, at - 1) new substr($0, at + length(old)) } { print }'
+        rm -rf "$1/cache" # dnf keeps the key of an earlier attempt there
+        info "verifying the $2 repository with the renewed signing key from $renewed_from; its fingerprint is unchanged"
+    done
+}
+
+# Update the keys in rpm's database that `gpgkey` has with a later expiry date: dnf and zypper skip keys that rpm already has.
+update_imported_keys() {
+    local scratch="$run_sandbox/keys" imported="$run_sandbox/keys/imported" url key
+    for url in $(repository_option gpgkey "$run_sandbox/repos/kubernetes.repo"); do
+        download_key curl_download "$url" || continue
+        for key in $(rpm -q gpg-pubkey 2>/dev/null | grep -v ' '); do
+            rpm -q --qf '%{DESCRIPTION}\n' "$key" >"$imported.asc" || continue
+            read_keyring "$imported.asc" | tee "$imported" | list_packets >"$imported.packets" || continue
+            extends_keys "$imported.packets" "$key_file.packets" || continue
+            add_signatures "$imported" "$key_file.packets" || continue
+            armor_keys <"$imported" >"$imported-new.asc" || fail_to_write "$imported-new.asc"
+            retry_while_locked rpmkeys --import "$imported-new.asc" || continue
+            # older versions of rpm cannot update a key in place
+            if rpm -q --qf '%{DESCRIPTION}\n' "$key" | cmp -s - "$imported.asc"; then
+                { retry_while_locked rpm -e "$key" && retry_while_locked rpmkeys --import "$imported-new.asc"; } ||
+                    fail "cannot replace the signing key $key" "$fix_package_error"
+            fi
+            warn "refreshed the signing key $key in rpm's database; its fingerprint is unchanged"
+        done
+    done
+}
