@@ -12,6 +12,8 @@ class Family:
 
     name: str
     """its name in plans and in a node's fact `packages`: `apt`"""
+    file_format: str
+    """what nodes download: `deb`"""
 
     @property
     def fetch_packages(self) -> str:
@@ -34,9 +36,9 @@ class Family:
         return f"{self.name}-install-kubelet"
 
 
-APT = Family("apt")  # Debian, Ubuntu and their derivatives
-DNF = Family("dnf")  # RHEL, Rocky, Alma, CentOS Stream, Fedora, Amazon Linux 2023 and similar
-ZYPPER = Family("zypper")  # SLES and openSUSE
-BINARY = Family("binary")  # nodes with plain binaries, such as Flatcar's
+APT = Family("apt", "deb")  # Debian, Ubuntu and their derivatives
+DNF = Family("dnf", "rpm")  # RHEL, Rocky, Alma, CentOS Stream, Fedora, Amazon Linux 2023 and similar
+ZYPPER = Family("zypper", "rpm")  # SLES and openSUSE
+BINARY = Family("binary", "binary")  # nodes with plain binaries, such as Flatcar's
 
 FAMILIES: Mapping[str, Family] = {family.name: family for family in (APT, DNF, ZYPPER, BINARY)}

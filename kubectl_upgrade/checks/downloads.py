@@ -93,7 +93,9 @@ def _problems(offers: Offers | Unknown, version: Version, family: str) -> Iterat
 
 
 _PULL_FIX = "the step pull-images pulls the images before anything changes, and stops the upgrade if that fails"
-
+_LIST_FIX = "`kubectl upgrade-cp show --downloads PLAN` lists all images to mirror"
+# all images of one hop
+_IMAGES_NAMED = 7
 
 _MESSAGES: dict[ImageState, tuple[Level, str, str]] = {
     "absent": (
@@ -135,7 +137,7 @@ def images_offered(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             alike[state, tuple(names), why].append(name)
     for (state, lacking, why), names in alike.items():
         level, message, fix = _MESSAGES[state]
-        yield finding_on(names, level, f"{message} {some_of(lacking)}: {why}", fix)
+        yield finding_on(names, level, f"{message} {some_of(lacking, _IMAGES_NAMED)}: {why}", f"{fix}; {_LIST_FIX}")
     for version in versions if asked else ():
         unknown = unknown_images(facts.kubeadm_config, version)
         if unknown:

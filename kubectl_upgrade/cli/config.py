@@ -20,7 +20,7 @@ import typer
 
 from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, notify, write_data
 from kubectl_upgrade.model.errors import UsageError
-from kubectl_upgrade.model.names import HOOK_VARIABLES
+from kubectl_upgrade.model.names import HOOK_VARIABLES, OFFICIAL_BINARIES_URL, OFFICIAL_CONTAINERD_URL
 
 
 class Action(Enum):
@@ -140,12 +140,12 @@ SETTINGS = {
     "binariesUrl": Setting(
         "where nodes download plain binaries, unless they have /etc/upgrade-cp/binaries",
         _matching(_BINARIES_URL, "an https:// or file:/// URL with {version} in its path, and without credentials"),
-        "https://dl.k8s.io/release/v{version}/bin/linux/{arch}",
+        OFFICIAL_BINARIES_URL,
     ),
     "containerdUrl": Setting(
         "where nodes download the tarball of containerd, unless they have /etc/upgrade-cp/containerd",
         _matching(_BINARIES_URL, "an https:// or file:/// URL with {version} in its path, and without credentials"),
-        "https://github.com/containerd/containerd/releases/download/v{version}/containerd-{version}-linux-{arch}.tar.gz",
+        OFFICIAL_CONTAINERD_URL,
     ),
     "hooks": Setting(
         "directory of your own scripts that run around each drain and hop, and when apply ends",

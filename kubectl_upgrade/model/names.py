@@ -71,3 +71,9 @@ MANIFESTS_FOLDER = "/etc/kubernetes/manifests"
 CONTROL_PLANE_COMPONENTS = ("kube-apiserver", "kube-controller-manager", "kube-scheduler")
 # the packages that every upgrade installs at its target version
 KUBERNETES_PACKAGES = ("kubeadm", "kubelet", "kubectl")
+
+# where the projects publish their releases
+OFFICIAL_BINARIES_URL = "https://dl.k8s.io/release/v{version}/bin/linux/{arch}"
+OFFICIAL_CONTAINERD_URL = (
+    "https://github.com/containerd/containerd/releases/download/v{version}/containerd-{version}-linux-{arch}.tar.gz"
+)

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from functools import cache
 from importlib import resources
-from typing import TypeVar
+from typing import TypeAlias, TypeVar
 
 from kubectl_upgrade.documents.codec import decoder
 from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.documents.yaml import DocumentError, read_yaml
+from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.versions import Version
@@ -113,41 +115,47 @@ def _order(minor: str) -> tuple[int, int]:
     return int(major), int(number)
 
 
-_KUBERNETES_OWN = "registry.k8s.io"
+OFFICIAL_REGISTRY = "registry.k8s.io"
+# as the cluster has them, or as a plan pins them
+ImageSettings: TypeAlias = KubeadmConfig | ClusterConfiguration
 
 
-def needed_images(config: KubeadmConfig, version: Version) -> tuple[str, ...]:
-    """Images of Kubernetes itself, tagged with its version, and all others whose tags are known."""
+def needed_images(config: ImageSettings, version: Version, listed: Mapping[str, str] | None = None) -> tuple[str, ...]:
+    """Images of Kubernetes itself, tagged with its version, and all others whose tags are known.
+
+    `listed`: image name → tag, according to the kubeadm of that version. It takes the place of the rules.
+    """
     repository = config.image_repository
     own = (*CONTROL_PLANE_COMPONENTS, *([] if config.proxy_disabled else ["kube-proxy"]))
     found = [f"{repository}/{name}:{version}" for name in own]
-    found += [f"{_repositories(config)[name]}:{tag}" for name, tag in _tags(config, version).items() if tag]
+    found += [f"{_repositories(config)[name]}:{tag}" for name, tag in _tags(config, version, listed).items() if tag]
     return tuple(found)
 
 
-def unknown_images(config: KubeadmConfig, version: Version) -> tuple[str, ...]:
+def unknown_images(config: ImageSettings, version: Version, listed: Mapping[str, str] | None = None) -> tuple[str, ...]:
     """Names of the images whose tags only kubeadm of that version knows: `("etcd", "pause")`."""
-    return tuple(name for name, tag in _tags(config, version).items() if not tag)
+    return tuple(name for name, tag in _tags(config, version, listed).items() if not tag)
 
 
-def etcd_repository(config: KubeadmConfig) -> str:
+def etcd_repository(config: ImageSettings) -> str:
     """Where kubeadm finds etcd: `registry.k8s.io/etcd`."""
     return _repositories(config)["etcd"]
 
 
-def _tags(config: KubeadmConfig, version: Version) -> dict[str, str]:
+def _tags(config: ImageSettings, version: Version, listed: Mapping[str, str] | None) -> dict[str, str]:
     rule = images_with(version)
-    tags = {} if config.dns_disabled else {"coredns": _given(config.dns_image_tag, rule.coredns if rule else "")}
+    default = listed or ({"coredns": rule.coredns, "etcd": rule.etcd, "pause": rule.pause} if rule else {})
+    tags = {} if config.dns_disabled else {"coredns": _given(config.dns_image_tag, default.get("coredns", ""))}
     if config.etcd == "stacked":
-        tags["etcd"] = _given(config.etcd_image_tag, rule.etcd if rule else "")
-    return {**tags, "pause": rule.pause if rule else ""}
+        tags["etcd"] = _given(config.etcd_image_tag, default.get("etcd", ""))
+    return {**tags, "pause": default.get("pause", "")}
 
 
-def _repositories(config: KubeadmConfig) -> dict[str, str]:
+def _repositories(config: ImageSettings) -> dict[str, str]:
     repository = config.image_repository
     dns = _given(config.dns_image_repository, repository)
     return {
-        "coredns": f"{dns}/coredns/coredns" if dns == _KUBERNETES_OWN else f"{dns}/coredns",
+        "coredns": f"{dns}/coredns/coredns" if dns == OFFICIAL_REGISTRY else f"{dns}/coredns",
         "etcd": f"{_given(config.etcd_image_repository, repository)}/etcd",
         "pause": f"{repository}/pause",
     }

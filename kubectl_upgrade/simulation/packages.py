@@ -58,7 +58,7 @@ async def pull_images(action: Action, version: str, repository: str, etcd: str, 
             return
         much = role == "control-plane" and wanted not in node.images
         await action.takes(12, 26) if much else await action.takes(4, 12)
-        if not cluster.registry_up or any(why_refused(cluster, node, tag) for tag in further):
+        if not cluster.registry_up or any(why_refused(node, tag) for tag in further):
             raise ActionFailedError(REFUSED, f"pulling the images of {version} from {repository}: connection refused")
         node.images.add(wanted)
         node.etcd_images |= further
@@ -120,19 +120,16 @@ def _image_line(cluster: ModelCluster, node: Node, image: str) -> str:
     name, _, tag = image.rpartition("/")[2].partition(":")
     if tag in (node.etcd_images | {cluster.configuration.etcd_tag} if name == "etcd" else map(str, node.images)):
         return f"here {image}"
-    refusal = why_refused(cluster, node, tag) if name == "etcd" else _connection_failure(cluster)
-    state = {"": "offered", "404": "absent"}.get(refusal, "unknown")
-    return f"{state} {image} https://registry.k8s.io answered {refusal}" if refusal else f"{state} {image}"
+    if not cluster.registry_up:
+        return f"unknown {image} https://registry.k8s.io did not respond: Could not resolve host: registry.k8s.io"
+    refusal = why_refused(node, tag) if name == "etcd" else ""
+    return f"absent {image} https://registry.k8s.io answered {refusal}" if refusal else f"offered {image}"
 
 
-def _connection_failure(cluster: ModelCluster) -> str:
-    return "" if cluster.registry_up else "000"
-
-
-def why_refused(cluster: ModelCluster, node: Node, tag: str) -> str:
+def why_refused(node: Node, tag: str) -> str:
     """The registry's HTTP status when it does not give a node this tag of etcd; empty when it does."""
     known = PROMOTED | {release.etcd for release in RELEASES.values()}
-    return _connection_failure(cluster) or ("" if tag in known and tag not in node.lacks else "404")
+    return "" if tag in known and tag not in node.lacks else "404"
 
 
 def offers_fact(cluster: ModelCluster, node: Node, line: str) -> list[str]:

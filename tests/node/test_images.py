@@ -102,7 +102,7 @@ def test_registries_are_asked_as_containerd_does(containerd_node: Machine, regis
         "3.5.99-0": "absent",
     }
     why = found["3.5.26-0"].why
-    assert re.match(f"http://127.0.0.1:1 answered {PORT_1_REFUSED}", why)
+    assert re.match(f"http://127.0.0.1:1 did not respond: {PORT_1_REFUSED}", why)
     assert why.endswith(f"; {registry} answered 401")
     assert {command for command, _, _ in Registry.asked} == {"HEAD"}
     assert "/v2/k8s/etcd/manifests/3.5.40-0?ns=registry.example.com" in {path for _, path, _ in Registry.asked}

@@ -57,6 +57,20 @@ def show(
             help="With -o markdown: shorten the review to N bytes, to fit into a comment. Warnings are kept longest.",
         ),
     ] = None,
+    downloads: Annotated[
+        bool,
+        typer.Option(
+            "--downloads", help="Print only the images and packages to mirror, as lines of KIND NAME VERSION SOURCE."
+        ),
+    ] = False,
+    kubeadm: Annotated[
+        list[Path] | None,
+        typer.Option(
+            "--kubeadm",
+            metavar="FILE",
+            help="With --downloads: ask this kubeadm binary for the image tags of its version. Can be repeated.",
+        ),
+    ] = None,
     hooks: HooksFlag = None,
 ) -> None:
     """Print a plan for review. Does not contact the cluster.
@@ -67,6 +81,25 @@ def show(
     For a directory, the first screen has each warning once, with its clusters. Plans that differ only in names are then
     reviewed as one group, and one digest covers all plans.
     """
+    if max_bytes is not None and (output is not Output.MARKDOWN or text):
+        raise UsageError("--max-bytes shortens only Markdown without scripts", fix="use -o markdown, without --text")
+    if kubeadm and not downloads:
+        raise UsageError("--kubeadm is only used for the list of downloads", fix="add --downloads")
+    if downloads:
+        from kubectl_upgrade.cli.commands.show_downloads import show_downloads
+
+        if node or text or output is Output.MARKDOWN:
+            raise UsageError("--downloads cannot be used with --node, --text or -o markdown", fix="remove that flag")
+        show_downloads(file, output.value, kubeadm or ())
+    elif is_wave(file):
+        if node:
+            raise UsageError("--node cannot be used with a directory", fix="name the plan file of that node's cluster")
+        _show_wave(file, output, hooks, max_bytes, text=text)
+    else:
+        _show_plan(file, output, hooks, max_bytes, node=node, text=text)
+
+
+def _show_plan(file: Path, output: Output, hooks: Path | None, max_bytes: int | None, *, node: str, text: bool) -> None:
     from kubectl_upgrade.planfile.targets import node_targets
     from kubectl_upgrade.repair.plan import RepairPlan
     from kubectl_upgrade.repair.plan_file import load_any
@@ -76,13 +109,6 @@ def show(
     from kubectl_upgrade.report.review import review
     from kubectl_upgrade.report.stage_details import stages
 
-    if max_bytes is not None and (output is not Output.MARKDOWN or text):
-        raise UsageError("--max-bytes shortens only Markdown without scripts", fix="use -o markdown, without --text")
-    if is_wave(file):
-        if node:
-            raise UsageError("--node cannot be used with a directory", fix="name the plan file of that node's cluster")
-        _show_wave(file, output, hooks, max_bytes, text=text)
-        return
     data = plan_bytes(file)
     plan = load_any(data, name_of(file))
     if isinstance(plan, RepairPlan):

@@ -103,7 +103,7 @@ public_token() {
 # registry_has REPOSITORY TAG SECONDS: does any server have the manifest? If not, sets `message` to their responses, and `answer` to
 # absent, guarded (it needs credentials, which the runtime may have) or unknown.
 registry_has() {
-    local hosts own_ca codes host url namespace manifest token code
+    local hosts own_ca codes host url namespace manifest token code result
     message=
     codes=
     find_hosts_file "${1%%/*}"
@@ -120,10 +120,11 @@ registry_has() {
         code=${answer##*[!0-9]}
         [ "$code" != 200 ] || return 0
         codes="$codes $code"
-        [ "$code" != 000 ] || code=$(printf '%s\n' "$answer" | sed -n '/^curl: /{ s/^curl: ([0-9]*) //; s/ after [0-9]* m[a-z]*//; p; }' |
-            head -n 1 | cut -c 1-150)
+        result="answered $code"
+        [ "$code" != 000 ] || result="did not respond: $(printf '%s\n' "$answer" |
+            sed -n '/^curl: /{ s/^curl: ([0-9]*) //; s/ after [0-9]* m[a-z]*//; p; }' | head -n 1 | cut -c 1-150)"
         # remove credentials from the URL
-        message="$message${message:+; }$(printf '%s answered %s' "${url%/v2}" "$code" | sed 's,//[^/@]*@,//,g')"
+        message="$message${message:+; }$(printf '%s %s' "${url%/v2}" "$result" | sed 's,//[^/@]*@,//,g')"
     done
     answer=unknown
     case $codes in
