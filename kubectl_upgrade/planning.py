@@ -27,6 +27,7 @@ from kubectl_upgrade.facts.hosts.kubeadm import configured_paths_question
 from kubectl_upgrade.facts.hosts.packages import images_question, offers_question, updates_question
 from kubectl_upgrade.model.errors import AccessError, ApiError, PreflightError
 from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.logins import control_plane_login_error
 from kubectl_upgrade.model.records import Backup
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.model.unknown import Unknown
@@ -78,13 +79,16 @@ async def check_upgrade(
 
 async def check_gathered(world: World, facts: Facts, requested: RequestedVersion, options: Options) -> CheckedUpgrade:
     """The second half of `check_upgrade`, for the facts from `gather_for_upgrade`."""
+    failed_login = control_plane_login_error(facts)
+    if failed_login and requested.version is None:
+        raise failed_login
     options = with_containerd_release(options, facts)
     choice = choose_target(facts, offers_of(facts), requested)
     intermediate_error = None
     try:
         intermediate_versions = choose_stops(facts, choice.target, options.via)
     except PreflightError as error:
-        intermediate_versions, intermediate_error = options.via, error
+        intermediate_versions, intermediate_error = options.via, failed_login or error
     facts = await _with_images(world, facts, (*intermediate_versions, choice.target))
     facts = await _with_compatibility(world, await ask_others_for_objects(world, facts), choice.target)
     context = context_of_options(replace(options, via=intermediate_versions), facts, choice.target)
@@ -205,7 +209,7 @@ class CheckedUpgrade:
     """why these versions were chosen, in lines to print; empty if the user named them all"""
     context: CheckContext
     check_results: tuple[CheckResult, ...]
-    intermediate_error: PreflightError | None
+    intermediate_error: PreflightError | AccessError | None
     """set if an intermediate minor has no installable release, in which case no plan can be created"""
 
 
@@ -283,6 +287,8 @@ async def plan_rollback(world: World, options: Options, short_run_id: str = "") 
     """
     options = await _with_hooks(world, options)
     facts = await gather(world, probe_workers="none", on_demand=("backups",))
+    if failed_login := control_plane_login_error(facts):
+        raise PreflightError(failed_login.message, failed_login.fix)
     names = [node.name for node in leader_first(facts)]
     chosen = choose_backups(newest_apiserver(facts), backups_of(facts.hosts, names), short_run_id)
     target = target_of(chosen)

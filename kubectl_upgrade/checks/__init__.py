@@ -48,6 +48,7 @@ from kubectl_upgrade.checks import (
 )
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.logins import FailedLogin
 from kubectl_upgrade.model.text import visible
 from kubectl_upgrade.model.unknown import Unknown
 
@@ -87,6 +88,7 @@ _ALL = (
     hosts.failed_units,
     updates.os_updates,
     reboots.survives_reboot,
+    reboots.client_survives_reboot,
     reboots.other_rebooters,
     other_upgrades.leftovers,
     etcd.quorum,
@@ -199,7 +201,8 @@ def _missing_facts(check: Check, facts: Facts, found: Sequence[Finding]) -> Iter
         if node in reported or not check.on_nodes:
             continue
         if isinstance(host, Unknown):
-            yield Finding(Level.INFO, f"could not read the node's facts: {host.reason}", node)
+            reason = host.error.cause if isinstance(host, FailedLogin) else host.reason
+            yield Finding(Level.INFO, f"could not read the node's facts: {reason}", node)
             continue
         for name in check.on_nodes:
             yield from _unreadable(name, getattr(host, name), node)

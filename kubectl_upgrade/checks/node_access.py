@@ -10,6 +10,7 @@ from kubectl_upgrade.model.certificates import Identity
 from kubectl_upgrade.model.endpoint import EndpointSeen, host_and_port, joined, may_be_a_node
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm
 from kubectl_upgrade.model.kubeadm_config import AddOns
+from kubectl_upgrade.model.logins import FailedLogin, login_problems
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.quorum import external_etcd_problem
 from kubectl_upgrade.model.system import Host
@@ -23,16 +24,19 @@ def nodes_reachable(facts: Facts, _: CheckContext) -> Iterator[Finding]:
 
     If a login fails halfway through an upgrade, the cluster is left with mixed versions.
     """
+    for problem in login_problems(facts.hosts):
+        for name in problem.nodes:
+            yield Finding(Level.BLOCKER, f"could not log in: {problem.message}", name, problem.fix)
     for name, host in facts.hosts.items():
         answer = host if isinstance(host, Unknown) else host.host
         if answer == NOT_ASKED:
             continue  # only the run's record was read from this node
-        if not isinstance(answer, Host):
+        if not isinstance(answer, Host | FailedLogin):
             yield Finding(
                 Level.BLOCKER,
                 f"not reachable over ssh: {answer.reason}",
                 node=name,
-                fix="make sure that `ssh ADDRESS sudo -n true` works, where ADDRESS is the INTERNAL-IP in `kubectl "
+                fix="make sure that `ssh ADDRESS true` works, where ADDRESS is the INTERNAL-IP in `kubectl "
                 "get nodes -o wide`; use `kubectl upgrade-cp host-keys` to confirm unknown host keys",
             )
     for node in facts.control_planes:

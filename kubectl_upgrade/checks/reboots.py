@@ -36,6 +36,22 @@ def survives_reboot(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         yield finding_on(names, level, message, fix)
 
 
+@Check(levels=(Level.WARN,), reads=("client_node", "nodes"), only_reboots=True)
+def client_survives_reboot(facts: Facts, _: CheckContext) -> Iterator[Finding]:
+    """The plan does not reboot the machine on which you run it.
+
+    That reboot ends `apply`. It is safe, but the node stays cordoned and the upgrade waits until you run `apply` again.
+    """
+    if any(node.name == facts.client_node for node in facts.nodes):
+        yield Finding(
+            Level.WARN,
+            "this command runs on a node that the plan may reboot, which ends `apply` there",
+            facts.client_node,
+            "after the reboot, log in as the same user and run the same `apply` command to continue. Keep the plan "
+            "outside /tmp, which a reboot may empty",
+        )
+
+
 def _problems(
     node: NodeObject, host: HostFacts, reboot: Reboot, facts: Facts, context: CheckContext
 ) -> Iterator[tuple[Level, str, str]]:

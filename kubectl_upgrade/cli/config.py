@@ -18,6 +18,7 @@ from typing import Annotated, Any
 
 import typer
 
+from kubectl_upgrade.cli.config_directory import in_config_directory
 from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, notify, write_data
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.names import HOOK_VARIABLES, OFFICIAL_BINARIES_URL, OFFICIAL_CONTAINERD_URL
@@ -76,7 +77,7 @@ class Setting:
     what: str
     read: Callable[[str], Any]
     default: str | Callable[[], str] | None = None
-    """None: ssh's own configuration decides"""
+    """None: there is none, or ssh's own configuration decides"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,6 +115,13 @@ def _matching(pattern: str, expected: str) -> Callable[[str], str]:
     return read
 
 
+def _destinations(text: str) -> str:
+    from kubectl_upgrade.world.login.destination import parse_destinations
+
+    parse_destinations(text)
+    return text
+
+
 def _count(text: str) -> int:
     if re.fullmatch("[1-9][0-9]{0,2}", text) is None:
         raise ValueError("expected: a number from 1 to 999")
@@ -133,10 +141,9 @@ SETTINGS = {
     "ssh.jump": Setting(
         "ssh jump hosts for reaching the nodes", _matching(f"{_HOST}(,{_HOST})*", "[USER@]HOST[:PORT]")
     ),
-    "ssh.to": Setting(
-        "whether ssh connects to a node's address or name", _matching("address|name", "address or name"), "address"
-    ),
+    "ssh.to": Setting("the host that ssh connects to for each node", _destinations, "address"),
     "ssh.connections": Setting("maximum number of concurrent ssh connections, across all nodes", _count, "32"),
+    "sudoPasswordFile": Setting("file with the sudo password, for unattended runs", _path),
     "binariesUrl": Setting(
         "where nodes download plain binaries, unless they have /etc/upgrade-cp/binaries",
         _matching(_BINARIES_URL, "an https:// or file:/// URL with {version} in its path, and without credentials"),
@@ -150,7 +157,7 @@ SETTINGS = {
     "hooks": Setting(
         "directory of your own scripts that run around each drain and hop, and when apply ends",
         _path,
-        lambda: str(config_path().with_name("hooks")),
+        lambda: str(in_config_directory("hooks")),
     ),
     "osUpdates": Setting(
         "operating system updates that plans include",
@@ -177,12 +184,8 @@ def variable_of(key: str) -> str:
 
 
 def config_path() -> Path:
-    """The settings file: ~/.config/upgrade-cp/config.yaml on Linux, in the system's usual directory elsewhere."""
-    from platformdirs import user_config_path
-
-    path = user_config_path("upgrade-cp", appauthor=False) / "config.yaml"
-    # a relative XDG_CONFIG_HOME is invalid, and would differ in each working directory
-    return path if path.is_absolute() else Path.home() / ".config" / "upgrade-cp" / "config.yaml"
+    """The settings file."""
+    return in_config_directory("config.yaml")
 
 
 class Settings:
@@ -213,7 +216,7 @@ class Settings:
                 except ValueError as error:
                     raise UsageError(f"{location}: {text!r} is not valid; {error}") from error
         if setting.default is None:
-            return Chosen("", None, "ssh's own configuration")
+            return Chosen("", None, "ssh's own configuration" if key.startswith("ssh.") else "default")
         text = setting.default if isinstance(setting.default, str) else setting.default()
         return Chosen(text, setting.read(text), "default")
 

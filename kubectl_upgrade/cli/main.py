@@ -11,6 +11,7 @@ from pathlib import Path
 
 from kubectl_upgrade import __version__
 from kubectl_upgrade.cli.app import PROG, app
+from kubectl_upgrade.cli.connecting.password_sources import take_from_environment
 from kubectl_upgrade.model.errors import UpgradeError, UsageError
 
 BUG_IN_DIFF = 70
@@ -32,6 +33,7 @@ def main() -> None:
 
 def run_command() -> None:
     """Run the command and exit with a code of model/errors.py. Tracebacks go to a file, never to the terminal."""
+    take_from_environment()
     # if the caller has closed a stream, use /dev/null, so that messages cannot end up in the data output
     for stream in ("stdout", "stderr"):
         if getattr(sys, stream) is None:

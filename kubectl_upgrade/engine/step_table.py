@@ -17,6 +17,7 @@ from kubectl_upgrade.engine.gates.settling import wait_for_control_plane, wait_f
 from kubectl_upgrade.engine.on_nodes.backups import fetch_backups
 from kubectl_upgrade.engine.on_nodes.forecast import run_forecast
 from kubectl_upgrade.engine.on_nodes.hooks import has_run, returning_to_service, run_planned_hook
+from kubectl_upgrade.engine.on_nodes.own_reboot import announce_own_reboot
 from kubectl_upgrade.engine.on_nodes.step_call import StepCall
 from kubectl_upgrade.engine.pod_test.in_run import run_pod_baseline, run_pod_test, skips_pod_baseline, skips_pod_test
 from kubectl_upgrade.engine.run_state.run import Run
@@ -27,7 +28,7 @@ from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.etcd import AllowEtcdDowngrade, BackupEtcd
 from kubectl_upgrade.steps.forecast import ForecastDrains
 from kubectl_upgrade.steps.hooks import BeforeDrain, Hook
-from kubectl_upgrade.steps.maintenance import WaitMachine
+from kubectl_upgrade.steps.maintenance import RebootNode, WaitMachine
 from kubectl_upgrade.steps.pod_test import TakePodBaseline, TryPod
 from kubectl_upgrade.steps.rollback import RestoreManifests
 from kubectl_upgrade.steps.waits import WaitControlPlane, WaitEtcd
@@ -70,6 +71,7 @@ STEP_TABLE: tuple[Handling[Any], ...] = (
     Handling(BeforeDrain, before=require_drain_allowed),
     Handling(DrainNode, around=returning_to_service),
     Handling(DrainNode, around=turn_to_drain),
+    Handling(RebootNode, before=announce_own_reboot),
     Handling(WaitMachine, after=require_health_after_boot),
     Handling(WaitControlPlane, run=wait_for_control_plane),
     Handling(WaitEtcd, run=wait_for_etcd),

@@ -112,6 +112,7 @@ async def gather(
         virtual_nodes=virtual,
         static_pods=pods,
         hosts=hosts,
+        client_node=next((one.name for one in nodes if world.runs_on(Machine(one.name, one.internal_ip))), ""),
         add_ons=add_ons,
         unsigned_kubelets=await read_unsigned_kubelets(api) if kubelet_config.server_tls_bootstrap(kubelets) else (),
         configured={"kubelet-config": kubelet_config.feature_gates(kubelets), **kube_proxy_gates(add_ons)},

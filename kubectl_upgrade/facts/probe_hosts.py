@@ -8,8 +8,9 @@ from dataclasses import replace
 from typing import Any
 
 from kubectl_upgrade.facts.hosts import FACTS
-from kubectl_upgrade.model.errors import AccessError
+from kubectl_upgrade.model.errors import AccessError, LoginError
 from kubectl_upgrade.model.facts import HostFacts
+from kubectl_upgrade.model.logins import FailedLogin
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.world import Clock, FactOutput, Machine, Nodes
 
@@ -34,6 +35,8 @@ async def probe_hosts(
                 before = read() if read else 0
                 found = host_facts(await nodes.probe(machine, facts), facts)
                 return replace(found, asked=(before, read())) if read else found
+            except LoginError as error:
+                return FailedLogin(error.message, error=error)
             except AccessError as error:
                 return Unknown(error.message)
 

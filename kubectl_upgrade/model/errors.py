@@ -8,6 +8,7 @@ UpgradeError
 │   └── NodeSkippedError   a worker could not be drained and is skipped
 ├── AccessError         6  a node or the API cannot be reached
 │   ├── NodeUnreachableError
+│   │   └── LoginError
 │   └── ApiError
 │       ├── NotFoundError
 │       └── ConflictError
@@ -96,6 +97,27 @@ class AccessError(UpgradeError):
 
 class NodeUnreachableError(AccessError):
     """ssh did not connect, or sudo refused."""
+
+    final = False
+
+
+class LoginError(NodeUnreachableError):
+    """The client could not get a root shell on a node.
+
+    `cause` and `advice` are the same for all nodes with this problem. `output` is what ssh or sudo printed, and
+    `command` follows the advice for this node. `final`: another attempt by this process cannot succeed.
+    """
+
+    def __init__(  # noqa: PLR0913 - the parts of the message
+        self, doing: str, cause: str, advice: str, *, output: str = "", command: str = "", final: bool = False
+    ) -> None:
+        message = f"{doing}: {cause}" + (f"; {output}" if output else "")
+        super().__init__(message, f"{advice}: {command}" if command else advice)
+        self.cause = cause
+        self.advice = advice
+        self.output = output
+        self.command = command
+        self.final = final
 
 
 class ApiError(AccessError):

@@ -58,6 +58,8 @@ class Facts:
     static_pods: tuple[StaticPod, ...]
     hosts: Mapping[str, Maybe[HostFacts]]
     """by node name; nodes that were not probed are missing"""
+    client_node: str = ""
+    """the node on which this command runs, if any"""
     add_ons: Maybe[AddOns] = NOT_ASKED
     unsigned_kubelets: Maybe[tuple[str, ...]] = ()
     """nodes whose kubelets wait for a serving certificate, if kubelet-config sets serverTLSBootstrap"""

@@ -40,7 +40,7 @@ class Host:
     os_version: str
     cgroup: Literal["v1", "v2"]
     host_key: str
-    """SHA256 fingerprint of the ed25519 host key; of the first host key if there is no such one"""
+    """SHA256 fingerprint of the ed25519 host key, or else of the first host key; `none` without any"""
     cgroup_v1: CgroupV1 | None = None
 
 

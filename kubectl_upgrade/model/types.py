@@ -66,7 +66,9 @@ Uid = Annotated[
 # an IP address, never a host name: a plan must not be able to pass an option or an alias to ssh
 Address = Annotated[str, Pattern(r"([0-9]{1,3}\.){3}[0-9]{1,3}|[0-9a-f:]{2,39}", "an IP address such as 10.0.0.11")]
 Sha256 = Annotated[str, Pattern(r"sha256:[0-9a-f]{64}", "sha256: and 64 hexadecimal digits")]
-HostKey = Annotated[str, Pattern(r"SHA256:[A-Za-z0-9+/]{43}", "a fingerprint as `ssh-keygen -l` prints it: SHA256:…")]
+HostKey = Annotated[
+    str, Pattern(r"SHA256:[A-Za-z0-9+/]{43}|none", "a fingerprint as `ssh-keygen -l` prints it (SHA256:…), or none")
+]
 EtcdMemberId = Annotated[
     str, Pattern(r"[0-9a-f]{1,16}|external", "an etcd member id such as 2f79956f264cfa13, or external")
 ]

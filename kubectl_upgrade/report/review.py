@@ -102,10 +102,13 @@ def with_their_nodes(found: Iterable[tuple[FindingText, str | None]]) -> list[tu
     Texts that differ only in the name of their node count as equal. That name is then replaced by `NODE`.
     """
     once: dict[FindingText, dict[str, FindingText]] = {}
+    found = list(found)
+    counts = Counter(finding for finding, _ in found)
     for finding, node in found:
         alike = (
             finding
-            if node is None
+            # a text that several nodes share may name one of them
+            if node is None or counts[finding] > 1
             else finding._replace(message=_of_any(finding.message, node), fix=_of_any(finding.fix, node))
         )
         once.setdefault(alike, {})[node or ""] = finding

@@ -322,6 +322,8 @@ class World:
     """a client that never retries, for the availability probe; None: `cluster` never retries either"""
     pod_uid: str = ""
     """uid of the pod in which this process runs; empty outside of a pod"""
+    runs_on: Callable[[Machine], bool] = lambda _: False
+    """whether this process runs directly on that node"""
 
     async def close(self) -> None:
         """Close all connections, ignoring errors."""

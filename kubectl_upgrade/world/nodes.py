@@ -338,6 +338,7 @@ class Download:
 
     def take(self, stream: BinaryIO) -> None:
         """Read `stream` to its end; StepError when the file cannot be written."""
+        self.head = b""  # an attempt without the sudo password may have come first
         for line in iter(lambda: stream.readline(_LONGEST_HEAD), b""):
             self.head += line
             if line.startswith(self._mark) or len(self.head) > _LONGEST_HEAD:

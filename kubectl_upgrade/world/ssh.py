@@ -11,6 +11,8 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
+from dataclasses import replace
+from functools import partial
 from random import uniform
 from typing import Any, BinaryIO
 
@@ -18,30 +20,14 @@ import sh
 
 from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError
 from kubectl_upgrade.world import Machine
+from kubectl_upgrade.world.login.root_shell import remote_program, remote_shell
+from kubectl_upgrade.world.login.sudo import Sudo, demands_password
+from kubectl_upgrade.world.login.sudo_password import SudoPassword
+from kubectl_upgrade.world.login.this_machine import LOCAL_SHELL, ThisMachine
 from kubectl_upgrade.world.pending import waiting
-from kubectl_upgrade.world.ssh_errors import (
-    SSH_FAILED,
-    SYSTEMD_SILENT,
-    is_refused_by_jump_host,
-    is_refused_handshake,
-    last_lines,
-    no_answer,
-    not_root,
-    systemd_silent,
-    unreachable,
-)
+from kubectl_upgrade.world.ssh_errors import SSH_FAILED, is_refused_by_jump_host, is_refused_handshake, require_success
 from kubectl_upgrade.world.ssh_options import SshOptions, socket_directory
-from kubectl_upgrade.world.ssh_session import (
-    LONGEST_ANSWER,
-    Answer,
-    ErrorOutput,
-    IdleSessions,
-    Session,
-    kill,
-    remote_program,
-    remote_shell,
-    wait_or_kill,
-)
+from kubectl_upgrade.world.ssh_session import Answer, ErrorOutput, IdleSessions, Session, kill, wait_or_kill
 
 # sshd allows 10 sessions per connection (MaxSessions); ssh would open another connection for the 11th
 _SESSIONS_PER_NODE = 8
@@ -50,7 +36,6 @@ _HANDSHAKES = 8
 # seconds to wait after each refused handshake, at most; the wait is random, but at least half of it
 _PAUSES = (1, 1, 2, 2, 4, 4, 4, 4, 4, 4)
 _WORD = re.compile(r"[A-Za-z0-9/][A-Za-z0-9._,:=+/-]{0,255}")
-_NOT_ROOT = re.compile(r"(sudo|sudo-rs|doas): ")
 _EXIT_TIMEOUT_SECONDS = 5
 _OPEN_TIMEOUT_SECONDS = 60
 _CHUNK = 65536
@@ -62,12 +47,15 @@ class Ssh:
     The ssh clients have process groups of their own, so that Ctrl-C in the terminal does not reach them.
     """
 
-    def __init__(self, options: SshOptions) -> None:
+    def __init__(self, options: SshOptions, password: SudoPassword | None = None) -> None:
+        self._options = options
         self._destination = options.destination_of
-        self._become = options.become
+        self._sudo = Sudo(password)
         program = _program()
         self._directory = socket_directory(options.folder)
-        self._ssh = _command(program, options.arguments(self._directory))
+        arguments = options.arguments(self._directory)
+        self._ssh = _command(program, arguments)
+        self._this_machine = ThisMachine(arguments)
         self._pool = ThreadPoolExecutor(options.connections, "ssh", initializer=_block_signals)
         self._sessions = defaultdict[Machine, asyncio.Semaphore](lambda: asyncio.Semaphore(_SESSIONS_PER_NODE))
         self._handshakes = asyncio.Semaphore(_HANDSHAKES)
@@ -97,24 +85,39 @@ class Ssh:
         text = " ".join(_word(word) for word in words)
         what = f"{doing} on {machine.name} ({machine.address})"
         with waiting(what, limit_seconds, usual_seconds=usual_seconds, routine=True):
-            answer = await self._in_thread(
-                machine, lambda destination: self._ask_session(machine, destination, text, program, limit_seconds)
-            )
-        _check(machine, doing, answer, limit_seconds)
-        return answer
+            request = partial(self._ask_session, machine, lambda session: session.ask(text, program, limit_seconds))
+            return await self._as_root(machine, doing, request, limit_seconds)
 
     async def stream(
         self, machine: Machine, doing: str, words: list[str], take: Callable[[BinaryIO], None], limit_seconds: float
     ) -> Answer:
         """Like `call`, but `take` reads the output to its end, in a thread. The output may have any size."""
         text = " ".join(_word(word) for word in words)
-        answer = await self._in_thread(
-            machine, lambda destination: self._stream(destination, text, take, limit_seconds)
+        request = partial(self._stream, machine, text, lambda session: session.stream(take, limit_seconds))
+        return await self._as_root(machine, doing, request, limit_seconds)
+
+    def is_this_machine(self, machine: Machine) -> bool:
+        """Whether the client runs on this node."""
+        with suppress(NodeUnreachableError):  # its address is invalid
+            return self._this_machine.is_node(machine, self._destination(machine))
+        return False
+
+    async def _as_root(
+        self, machine: Machine, doing: str, request: Callable[[bytes, str], Answer], limit_seconds: float
+    ) -> Answer:
+        """`request` takes the sudo password, which may be empty, and the destination."""
+        answer = await self._sudo.run(
+            machine,
+            doing,
+            lambda password: self._in_thread(machine, partial(request, password)),
+            lambda password: self._in_thread(machine, partial(self._ask_session, machine, _do_nothing, password)),
         )
-        _check(machine, doing, answer, limit_seconds)
+        require_success(machine, doing, answer, limit_seconds, self._options)
         return answer
 
     async def _in_thread(self, machine: Machine, run: Callable[[str], Answer]) -> Answer:
+        if self._this_machine.needs_no_ssh(machine, self._destination(machine)):
+            return await self._run(machine, run)
         first = machine not in self._masters
         master = self._masters.setdefault(machine, asyncio.Event())
         if not first:  # wait until the first call has opened the master, or each would open a connection of its own
@@ -166,24 +169,47 @@ class Ssh:
         shutil.rmtree(self._directory, ignore_errors=True)
 
     def _ask_session(
-        self, machine: Machine, destination: str, words: str, program: bytes, limit_seconds: float
+        self, machine: Machine, use: Callable[[Session], Answer], password: bytes, destination: str
     ) -> Answer:
-        session = self._idle.take(machine)
-        if session is None:
-            self._close_surplus_sessions()
-            session = Session(self._ssh, destination, remote_shell(self._become))
+        """Send a request to an idle session or a new one."""
+        command = remote_shell(self._options.become, password=bool(password))
+        idle = self._idle.take((machine, command))
+        session = idle or self._open_session(machine, destination, command)
         good = False
         try:
-            with self._killed_on_close(session.kill):
-                answer = session.ask(words, program, limit_seconds)
-            good = not (answer.late or answer.full or answer.cut)
+            answer = self._log_in_and_use(session, b"" if idle else password, use)
+            good = not (answer.late or answer.full or answer.cut or demands_password(answer))
             return answer
         finally:
             if good:
-                self._idle.keep(machine, session)
+                self._idle.keep((machine, command), session)
             else:
                 session.kill()
                 session.close()
+
+    def _stream(
+        self, machine: Machine, words: str, use: Callable[[Session], Answer], password: bytes, destination: str
+    ) -> Answer:
+        command = remote_program(self._options.become, words, password=bool(password))
+        session = self._open_session(machine, destination, command)
+        try:
+            return self._log_in_and_use(session, password, use)
+        finally:
+            session.kill()
+            session.close()
+
+    def _open_session(self, machine: Machine, destination: str, command: str) -> Session:
+        # close idle sessions until one more ssh client fits the limit
+        self._idle.shrink(self._connections - len(self._killers) - 1)
+        local = self._this_machine.needs_no_ssh(machine, destination)
+        return Session(_local_shell() if local else self._ssh, destination, command, local=local)
+
+    def _log_in_and_use(self, session: Session, password: bytes, use: Callable[[Session], Answer]) -> Answer:
+        with self._killed_on_close(session.kill):
+            if not password:
+                return use(session)
+            login = session.log_in(password, _OPEN_TIMEOUT_SECONDS)
+            return replace(use(session), sudo="accepted") if login.sudo == "accepted" else login
 
     def _open_master(self, destination: str, *options: str) -> Answer:
         stderr = ErrorOutput()
@@ -191,24 +217,6 @@ class Ssh:
         with self._killed_on_close(lambda: kill(process)):
             late = wait_or_kill(process, _OPEN_TIMEOUT_SECONDS)
         return Answer(process.process.exit_code, b"", stderr.text(), late=late)
-
-    def _stream(self, destination: str, words: str, take: Callable[[BinaryIO], None], limit_seconds: float) -> Answer:
-        self._close_surplus_sessions()
-        reading, writing = os.pipe()
-        stderr = ErrorOutput()
-        with os.fdopen(reading, "rb") as output:
-            try:
-                remote = remote_program(self._become, words)
-                process = self._ssh("--", destination, remote, _out=writing, _err=stderr, _bg=True)
-            finally:
-                os.close(writing)  # ssh has a copy; the output ends when that is closed, too
-            with self._killed_on_close(lambda: kill(process)):
-                late = wait_or_kill(process, limit_seconds, lambda: take(output))
-        return Answer(process.process.exit_code, b"", stderr.text(), late=late)
-
-    def _close_surplus_sessions(self) -> None:
-        """Close idle sessions until one more ssh client fits the limit."""
-        self._idle.shrink(self._connections - len(self._killers) - 1)
 
     @contextmanager
     def _killed_on_close(self, end: Callable[[], None]) -> Iterator[None]:
@@ -226,11 +234,22 @@ class Ssh:
             wait_or_kill(process, _EXIT_TIMEOUT_SECONDS)
 
 
+def _do_nothing(session: Session) -> Answer:
+    """This consumes what login scripts have printed, so that the session can be reused."""
+    return session.ask("", b":", _OPEN_TIMEOUT_SECONDS)
+
+
 def _program() -> Any:
     try:
         return sh.Command("ssh")
     except sh.CommandNotFound as error:
         raise AccessError("ssh was not found on this machine's PATH", "install the OpenSSH client") from error
+
+
+def _local_shell() -> Any:
+    """Takes the place of ssh for this machine. Like a login, it does not inherit the client's environment."""
+    environment = {"PATH": f"/usr/sbin:/usr/bin:/sbin:/bin:{os.environ.get('PATH', os.defpath)}"}
+    return _command(sh.Command("/bin/sh"), ["-c", LOCAL_SHELL]).bake(_env=environment, _cwd="/")
 
 
 def _command(program: Any, arguments: list[str]) -> Any:
@@ -243,7 +262,7 @@ def _command(program: Any, arguments: list[str]) -> Any:
         _new_session=True,
         _out_bufsize=_CHUNK,
         _err_bufsize=_CHUNK,
-        _ok_code=list(range(-64, 256)),  # `_check` looks at the exit code; a negative one is a signal
+        _ok_code=list(range(-64, 256)),  # `require_success` looks at the exit code; a negative one is a signal
         _preexec_fn=_unblock_signals,
     )
 
@@ -261,33 +280,3 @@ def _word(word: str) -> str:
     if not _WORD.fullmatch(word):
         raise ValueError(f"{word!r} may not be part of a remote command")
     return word
-
-
-def _check(machine: Machine, doing: str, answer: Answer, limit_seconds: float) -> None:
-    if answer.late:
-        raise no_answer(machine, doing, f"within {limit_seconds:.0f} seconds", answer.stderr)
-    if answer.exit_code < 0:
-        raise no_answer(
-            machine, doing, f"before the ssh client was killed by signal {-answer.exit_code}", answer.stderr
-        )
-    if answer.cut and answer.exit_code == 0:
-        raise no_answer(machine, doing, "before the session ended", answer.stderr)
-    if answer.full:
-        raise AccessError(
-            f"{doing} on {machine.name} ({machine.address}): it sent more than {LONGEST_ANSWER >> 20} MiB, which our "
-            "scripts never do",
-            f"check whether a login script prints endlessly, or a machine other than {machine.name} has this address",
-        )
-    if answer.exit_code == SSH_FAILED:
-        raise unreachable(machine, doing, answer.stderr)
-    if answer.exit_code == SYSTEMD_SILENT:
-        raise systemd_silent(machine, doing, answer.stderr)
-    if answer.exit_code in (1, 127) and _NOT_ROOT.search(answer.stderr):
-        raise not_root(machine, doing, answer.stderr)
-    if answer.exit_code:
-        # nologin prints its message to standard output
-        output = answer.stderr.strip() or answer.stdout.decode(errors="replace")
-        raise AccessError(
-            f"{doing} on {machine.name} ({machine.address}): exit {answer.exit_code}; output: {last_lines(output)}",
-            "read the output above; on the node, check for a full disk (df) and check systemctl status",
-        )

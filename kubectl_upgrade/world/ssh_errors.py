@@ -2,15 +2,22 @@
 
 from __future__ import annotations
 
-from kubectl_upgrade.model.errors import NodeUnreachableError
+import re
+import shlex
+
+from kubectl_upgrade.model.errors import AccessError, LoginError, NodeUnreachableError
 from kubectl_upgrade.world import Machine
-from kubectl_upgrade.world.ssh_session import Answer
+from kubectl_upgrade.world.ssh_options import SshOptions
+from kubectl_upgrade.world.ssh_session import LONGEST_ANSWER, Answer
 
 SSH_FAILED = 255
 # the exit code of our scripts when systemd does not respond, for example while the node shuts down
 SYSTEMD_SILENT = 69
 UNKNOWN_HOST_KEY = "its host key is not in known_hosts"
 SHOW_FINGERPRINT = "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub"
+_NOT_ROOT = re.compile(r"(sudo|sudo-rs|doas): ")
+# with the methods that the server offers. After a refusal by a jump host, more lines follow
+_DENIED = re.compile(r"Permission denied \(([a-z,-]+)\)\.\s*\Z")
 _CLOSED = "the connection was closed"
 # parts of OpenSSH's messages -> what went wrong, what to do; the first match counts
 _CAUSES: tuple[tuple[tuple[str, ...], str, str], ...] = (
@@ -77,13 +84,58 @@ def is_refused_by_jump_host(answer: Answer) -> bool:
     return is_refused_handshake(answer) and answer.stderr.count("kex_exchange_identification") > 1
 
 
-def unreachable(machine: Machine, doing: str, stderr: str) -> NodeUnreachableError:
+def require_success(machine: Machine, doing: str, answer: Answer, limit_seconds: float, options: SshOptions) -> None:
+    """Raise the error that describes a failed call."""
+    if answer.late:
+        raise no_answer(machine, doing, f"within {limit_seconds:.0f} seconds", answer.stderr)
+    if answer.exit_code < 0:
+        raise no_answer(
+            machine, doing, f"before the ssh client was killed by signal {-answer.exit_code}", answer.stderr
+        )
+    if answer.cut and answer.exit_code == 0:
+        raise no_answer(machine, doing, "before the session ended", answer.stderr)
+    if answer.full:
+        raise AccessError(
+            f"{doing} on {machine.name} ({machine.address}): it sent more than {LONGEST_ANSWER >> 20} MiB, which our "
+            "scripts never do",
+            f"check whether a login script prints endlessly, or a machine other than {machine.name} has this address",
+        )
+    if answer.exit_code == SSH_FAILED:
+        raise unreachable(machine, doing, answer.stderr, options)
+    if answer.exit_code == SYSTEMD_SILENT:
+        raise systemd_silent(machine, doing, answer.stderr)
+    if answer.sudo == "denied" or (answer.exit_code in (1, 127) and _NOT_ROOT.search(answer.stderr)):
+        raise not_root(machine, doing, answer.stderr)
+    if answer.exit_code:
+        # nologin prints its message to standard output
+        output = answer.stderr.strip() or answer.stdout.decode(errors="replace")
+        raise AccessError(
+            f"{doing} on {machine.name} ({machine.address}): exit {answer.exit_code}; output: {last_lines(output)}",
+            "read the output above; on the node, check for a full disk (df) and check systemctl status",
+        )
+
+
+def unreachable(machine: Machine, doing: str, stderr: str, options: SshOptions) -> LoginError:
     """The error for an ssh client that exited with 255."""
-    cause, fix = _cause(stderr)
-    fix = fix or f"try it manually: ssh {machine.address} true"
-    return NodeUnreachableError(
-        f"{doing} on {machine.name} ({machine.address}): {cause}; ssh: {last_lines(stderr)}", fix
-    )
+    cause, advice = _cause(stderr)
+    command = ""
+    methods = set(denied[1].split(",")) if (denied := _DENIED.search(stderr)) else set()
+    if methods & {"password", "keyboard-interactive"}:
+        cause = "authentication failed: the node accepts a password, but none of your ssh keys"
+        advice = "check --ssh-user, or install your key (ssh-keygen creates one)"
+        if "publickey" not in methods:
+            cause = "authentication failed: the node accepts only a password"
+            advice = "set `PubkeyAuthentication yes` in its sshd_config, reload sshd, and install your key"
+        command = shlex.join(["ssh-copy-id", *options.as_typed(machine)])
+    elif not advice:
+        advice, command = "try it manually", shlex.join(["ssh", *options.as_typed(machine), "true"])
+    if options.misses_entry_of(machine):
+        advice = f"{options.config} lists nodes by name, so add `--ssh-to name`. Otherwise, {advice}"
+    return LoginError(_on(machine, doing), cause, advice, output=f"ssh: {last_lines(stderr)}", command=command)
+
+
+def _on(machine: Machine, doing: str) -> str:
+    return f"{doing} on {machine.name} ({machine.address})"
 
 
 def systemd_silent(machine: Machine, doing: str, stderr: str) -> NodeUnreachableError:
@@ -100,13 +152,32 @@ def _cause(stderr: str) -> tuple[str, str]:
     return next(known, ("ssh failed", ""))
 
 
-def not_root(machine: Machine, doing: str, stderr: str) -> NodeUnreachableError:
+def not_root(machine: Machine, doing: str, stderr: str) -> LoginError:
     """The error for a user who is not root and cannot become root."""
     become, rule = ("doas", "permit nopass") if "doas: " in stderr else ("sudo", "NOPASSWD, !requiretty")
-    return NodeUnreachableError(
-        f"{doing} on {machine.name} ({machine.address}): {become} refused; stderr: {last_lines(stderr)}",
-        f"allow the ssh user to run {become} without a password or a terminal ({rule}), or use --ssh-user root",
+    return LoginError(
+        _on(machine, doing),
+        f"{become} refused",
+        f"allow the ssh user to run /bin/sh with {become} and without a terminal (for example: {rule}), or choose "
+        "another user with --ssh-user",
+        output=f"stderr: {last_lines(stderr)}",
     )
+
+
+def password_missing(machine: Machine, doing: str) -> LoginError:
+    """The error for a sudo that demands a password which the user has not given."""
+    advice = "run the command in a terminal and enter it, or use --sudo-password-file or $UPGRADE_CP_SUDO_PASSWORD"
+    return LoginError(_on(machine, doing), "sudo requires a password", advice, final=True)
+
+
+def password_rejected(machine: Machine, doing: str, *, accepted_before: bool) -> LoginError:
+    """The error for a wrong sudo password. It is not tried again, because that could lock the account."""
+    cause = "sudo rejected the password, which was tried once and on only one node"
+    advice = "run the command again with the correct password"
+    if accepted_before:
+        cause = "sudo rejected the password, although it has worked on another node or earlier"
+        advice = "give the ssh user the same password on all nodes, or NOPASSWD in sudoers; then run the command again"
+    return LoginError(_on(machine, doing), cause, advice, final=True)
 
 
 def no_answer(machine: Machine, doing: str, when: str, stderr: str) -> NodeUnreachableError:

@@ -6,18 +6,20 @@ import os
 import re
 import stat
 import tempfile
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
 
 from kubectl_upgrade.documents.limits import read_limited
-from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError, UsageError
+from kubectl_upgrade.model.errors import AccessError, UsageError
 from kubectl_upgrade.world import Machine
+from kubectl_upgrade.world.login import kept_host_keys
+from kubectl_upgrade.world.login.destination import destination_of
 
 # The path of a socket has at most 104 bytes on macOS and 108 on Linux, with the null byte at its end. ssh adds `/%C`
 # (40 hexadecimal digits) and, while it creates the socket, a suffix of 17 bytes.
 _LONGEST_DIRECTORY = 104 - 1 - 1 - 40 - 17
-_DESTINATION = re.compile(r"[A-Za-z0-9:][A-Za-z0-9.:-]{0,252}")
 _OTHERS_MAY_WRITE = stat.S_IWGRP | stat.S_IWOTH
 
 
@@ -32,8 +34,10 @@ class SshOptions:
     """the command that a non-root user runs to become root"""
     jump: str | None = None
     """jump hosts, as for `ssh -J`"""
-    destination: Literal["address", "name"] = "address"
-    """whether to connect to the Node's address or its name; known_hosts and the ssh configuration must match"""
+    destination: str = "address"
+    """the value of --ssh-to"""
+    host_keys: Path | None = None
+    """the directory for confirmed host keys that the ssh configuration would discard"""
     connect_timeout_seconds: int = 10
     connections: int = 32
     """the maximum number of concurrent ssh clients, across all nodes"""
@@ -49,13 +53,21 @@ class SshOptions:
 
     def destination_of(self, machine: Machine) -> str:
         """The name or address that ssh connects to. NodeUnreachableError if it is neither."""
-        destination = machine.name if self.destination == "name" else machine.address
-        if not _DESTINATION.fullmatch(destination):
-            raise NodeUnreachableError(
-                f"connecting to {machine.name}: {destination!r} is not an address",
-                "check its InternalIP with kubectl get nodes -o wide, or connect by name (--ssh-to name)",
-            )
-        return destination
+        return destination_of(machine, self.destination)
+
+    def as_typed(self, machine: Machine) -> list[str]:
+        """The arguments with which the user's own ssh or ssh-copy-id reaches the node."""
+        config = ["-F", str(self.config)] if self.config else []
+        jump = ["-o", f"ProxyJump={self.jump}"] if self.jump else []
+        return [*config, *jump, (f"{self.user}@" if self.user else "") + self.destination_of(machine)]
+
+    def misses_entry_of(self, machine: Machine) -> bool:
+        """Whether ssh connects by address, although --ssh-config has an entry for the node's name alone."""
+        with suppress(OSError):
+            if self.config and self.destination == "address" and machine.name != machine.address:
+                entry = rf"(?im)^\s*Host\s+{re.escape(machine.name)}\s*$"
+                return bool(re.search(entry, os.fsdecode(read_limited(self.config))))
+        return False
 
     def arguments(self, folder: Path, *, ask: bool = False) -> list[str]:
         """Write the configuration file, and return the options that come before `--` in every call.
@@ -69,7 +81,6 @@ class SshOptions:
             "ClearAllForwardings": "yes",
             "PermitLocalCommand": "no",
             "RemoteCommand": "none",
-            "LogLevel": "ERROR",
         }
         file = folder / "config"
         file.write_text(self._configuration(ask=ask), errors="surrogateescape")
@@ -86,6 +97,7 @@ class SshOptions:
         settings = {
             "BatchMode": "yes",
             "StrictHostKeyChecking": "yes",
+            "NoHostAuthenticationForLocalhost": "no",
             "UpdateHostKeys": "no",
             "ConnectTimeout": str(self.connect_timeout_seconds),
             "ServerAliveInterval": "15",
@@ -94,12 +106,14 @@ class SshOptions:
             "GSSAPIDelegateCredentials": "no",
             "Tunnel": "no",
             "ForwardX11": "no",
+            "LogLevel": "ERROR",
         }
         if ask:
             # the time that the user needs to confirm a jump host's key counts towards ConnectTimeout
             settings |= {"BatchMode": "no", "StrictHostKeyChecking": "ask", "ConnectTimeout": "120"}
             settings["NumberOfPasswordPrompts"] = "0"
         lines = "".join(f"{name} {value}\n" for name, value in settings.items())
+        lines += kept_host_keys.configuration(self.host_keys)
         if self.config is None:  # what ssh reads without -F
             return f"{lines}Include ~/.ssh/config\nInclude /etc/ssh/ssh_config\n"
         return lines + _included(self.config)

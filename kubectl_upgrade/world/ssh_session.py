@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 import os
+import re
 import select
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Hashable
 from contextlib import suppress
-from dataclasses import dataclass, field
-from io import BytesIO
+from dataclasses import dataclass, field, replace
+from io import BufferedReader, BytesIO, RawIOBase
 from secrets import token_hex
 from threading import Event, Lock, Timer
-from typing import Any
+from typing import Any, BinaryIO, Literal
 
-from kubectl_upgrade.world import Machine
+from kubectl_upgrade.world.login.root_shell import BEGIN, IS_ROOT, SUDO_PROMPT
 
 LONGEST_ANSWER = 8 * 2**20  # bytes: twenty facts at their maximum size, plus error output
 
@@ -31,6 +32,8 @@ class Answer:
     """it printed more than LONGEST_ANSWER bytes"""
     cut: bool = False
     """ssh ended before the answer was complete; the exit code is ssh's own"""
+    sudo: Literal["", "accepted", "rejected", "denied"] = ""
+    """what became of the password; `denied`: sudo has refused for another reason"""
 
 
 class ErrorOutput(BytesIO):
@@ -44,21 +47,18 @@ class ErrorOutput(BytesIO):
         return self.getvalue().decode(errors="replace")
 
 
-def kill(process: Any) -> None:
+def kill(process: Any, *, group: bool = True) -> None:
     """Kill an ssh client and its process group, because with ProxyJump it has started another ssh.
 
     The master is not in that group. Commands on the node keep running.
     """
     if process.process.exit_code is None:
         with suppress(ProcessLookupError):
-            process.kill_group()
+            (process.kill_group if group else process.kill)()
 
 
-def wait_or_kill(process: Any, limit_seconds: float, meanwhile: Callable[[], None] = lambda: None) -> bool:
-    """Wait for an ssh client, and kill it after the limit; return whether that was needed.
-
-    `meanwhile` reads its output.
-    """
+def wait_or_kill(process: Any, limit_seconds: float) -> bool:
+    """Wait for an ssh client, and kill it after the limit; return whether that was needed."""
     late = Event()
 
     def stop() -> None:
@@ -68,11 +68,6 @@ def wait_or_kill(process: Any, limit_seconds: float, meanwhile: Callable[[], Non
     timer = Timer(limit_seconds, stop)  # sh's own time limit would slow down every call by up to 0.1 s
     timer.start()
     try:
-        meanwhile()
-    except BaseException:
-        kill(process)
-        raise
-    else:
         process.wait()
     finally:
         timer.cancel()
@@ -81,44 +76,18 @@ def wait_or_kill(process: Any, limit_seconds: float, meanwhile: Callable[[], Non
 
 _CHUNK = 65536
 _EXIT_TIMEOUT_SECONDS = 5
-
-
-# One constant line, quoted so that any login shell passes it on unchanged. A user who is not root runs the requests by
-# sudo or doas. The login may have exported variables with these names: they are unset.
-_COMMAND = (
-    "/bin/sh -c 'set -f; unset mark size words program code TMOUT; "
-    """become="{become} -n --"; if [ "$(id -u)" = 0 ]; then become=; fi; {then}' upgrade-cp"""
-)
-# No request may leave a process behind that still prints: its output would become part of the next answer.
-_EACH_REQUEST = (
-    "while read -r mark size words; do "
-    'if [ "$size" = 0 ]; then $become /bin/sh $words </dev/null; '
-    r'else program=$(head -c "$size"); printf "%s\n" "$program" | $become /bin/sh $words; fi; '
-    r'code=$?; printf "\n%s %s\n" "$mark" "$code"; printf "\n%s\n" "$mark" >&2; '
-    "done"
-)
-
-
-def remote_shell(become: str) -> str:
-    """The command that starts a session.
-
-    It reads requests `MARK SIZE WORDS…`, each followed by a script of SIZE bytes, and runs /bin/sh with the words as
-    root. After each request it prints the mark to both outputs. The script does not know the mark, so it cannot fake
-    the end of its response. No shell expands the words. A script is received completely before it runs, and a truncated
-    one does nothing, because bundle.py wraps it in braces.
-    """
-    return _COMMAND.format(become=become, then=_EACH_REQUEST)
-
-
-def remote_program(become: str, words: str) -> str:
-    """The command that runs /bin/sh once as root, with these words as arguments."""
-    return " ".join([_COMMAND.format(become=become, then='exec $become /bin/sh "$@"'), words])
+# how soon a session notices that it was killed, although a local command keeps its pipes open
+_KILL_NOTICE_SECONDS = 0.5
+# what sudo and sudo-rs print if they do not prompt again
+_WRONG_PASSWORD = re.compile("incorrect (password|authentication) attempt|Authentication failed")
 
 
 class Session:
     """One ssh client that handles one request at a time. Its methods block, so they belong in threads."""
 
-    def __init__(self, ssh: Any, destination: str, remote: str) -> None:
+    def __init__(self, ssh: Any, destination: str, remote: str, *, local: bool = False) -> None:
+        self._local = local
+        self._killed = False
         (stdin, self._in), (self._out, stdout), (self._err, stderr) = os.pipe(), os.pipe(), os.pipe()
         try:
             self._process = ssh("--", destination, remote, _in=stdin, _out=stdout, _err=stderr, _bg=True)
@@ -130,6 +99,44 @@ class Session:
                 os.close(theirs)
         os.set_blocking(self._in, False)
         os.set_blocking(self._err, False)
+
+    def log_in(self, password: bytes, limit_seconds: float) -> Answer:
+        """Answer sudo's first prompt, and wait for the root shell. Use the session only if sudo has accepted."""
+        err, sent = _Stream(self._err), False
+        end = time.monotonic() + limit_seconds
+        while IS_ROOT not in (text := err.text()):
+            if text.count(SUDO_PROMPT) > 1 or (sent and _WRONG_PASSWORD.search(text)):
+                return Answer(1, b"", "", cut=True, sudo="rejected")
+            if SUDO_PROMPT in text and not sent:
+                self._send(password)
+                sent = True
+            if err.ended:
+                ended = self._cut(_Stream(self._out), err)
+                reason = ended.stderr.rpartition(SUDO_PROMPT)[2]
+                return replace(ended, stderr=reason, sudo="denied" if ended.exit_code == 1 else "")
+            if err.full or not self._wait([self._err], [], end):
+                return Answer(0, b"", text, late=not err.full, full=err.full)
+            err.read()
+        self._send(f"\n{BEGIN}\n".encode())
+        return Answer(0, b"", "", sudo="accepted")
+
+    def stream(self, take: Callable[[BinaryIO], None], limit_seconds: float) -> Answer:
+        """Let `take` read the output of a session that runs a single command, and wait for its end."""
+        err = _Stream(self._err)
+        end = time.monotonic() + limit_seconds
+
+        def read(size: int) -> bytes:
+            while not (err.full or self._killed) and time.monotonic() < end:
+                ready = self._wait([self._out] if err.ended else [self._out, self._err], [], end)
+                if self._out in ready:
+                    return os.read(self._out, size)
+                err.drain()
+            return b""
+
+        take(BufferedReader(_Reader(read)))
+        if err.full or time.monotonic() >= end:
+            return Answer(0, b"", err.text(), late=not err.full, full=err.full)
+        return replace(self._cut(_Stream(self._out), err, end - time.monotonic()), cut=False)
 
     def ask(self, words: str, program: bytes, limit_seconds: float) -> Answer:
         """Send one request and return its answer. Do not use the session again if that is late, full or cut."""
@@ -143,7 +150,7 @@ class Session:
             if out.ended or (out.marked and err.ended):
                 return self._cut(out, err)
             reading = {stream.descriptor: stream for stream in (out, err) if not (stream.marked or stream.ended)}
-            ready = _ready(reading, [self._in] if rest else [], end - time.monotonic())
+            ready = self._wait(reading, [self._in] if rest else [], end)
             if not ready:
                 return Answer(0, bytes(out.kept), err.text(), late=True)
             for descriptor in ready:
@@ -153,8 +160,16 @@ class Session:
                     rest = self._send(rest)
         return Answer(int(out.after), bytes(out.kept), err.text())
 
-    def _cut(self, out: _Stream, err: _Stream) -> Answer:
-        late = wait_or_kill(self._process, _EXIT_TIMEOUT_SECONDS)
+    def _wait(self, reading: Any, writing: list[int], end: float) -> list[int]:
+        """The descriptors that are ready; none if the time is up or the session was killed."""
+        while True:
+            left = end - time.monotonic()
+            ready = _ready(reading, writing, min(left, _KILL_NOTICE_SECONDS))
+            if ready or left <= 0 or self._killed:
+                return ready
+
+    def _cut(self, out: _Stream, err: _Stream, limit_seconds: float = _EXIT_TIMEOUT_SECONDS) -> Answer:
+        late = wait_or_kill(self._process, limit_seconds)
         err.drain()
         return Answer(self._process.process.exit_code, bytes(out.kept), err.text(), late=late, cut=True)
 
@@ -175,7 +190,23 @@ class Session:
 
     def kill(self) -> None:
         """Kill our ssh client. What runs on the node continues."""
-        kill(self._process)
+        self._killed = True
+        kill(self._process, group=not self._local)
+
+
+class _Reader(RawIOBase):
+    """Turns a function that returns up to that many bytes into a file."""
+
+    def __init__(self, read: Callable[[int], bytes]) -> None:
+        self._read = read
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int:
+        chunk = self._read(len(buffer))
+        buffer[: len(chunk)] = chunk
+        return len(chunk)
 
 
 def _ready(reading: Any, writing: list[int], seconds: float) -> list[int]:
@@ -193,7 +224,7 @@ class _Stream:
     """The output read from one descriptor, up to the line with the mark."""
 
     descriptor: int
-    mark: bytes
+    mark: bytes = b""
     kept: bytearray = field(default_factory=bytearray)
     after: bytes = b""
     """the rest of the mark's line"""
@@ -210,7 +241,7 @@ class _Stream:
         searched = max(0, len(self.kept) - len(self.mark) - 8)
         self.kept += chunk
         start = self.kept.find(b"\n" + self.mark, searched)
-        if start >= 0 and self.kept.endswith(b"\n", start + 1):
+        if self.mark and start >= 0 and self.kept.endswith(b"\n", start + 1):
             self.after = bytes(self.kept[start + 1 + len(self.mark) :]).partition(b"\n")[0].strip()
             del self.kept[start:]
             self.marked = True
@@ -230,13 +261,13 @@ class IdleSessions:
 
     def __init__(self) -> None:
         self._lock = Lock()
-        self._sessions: list[tuple[Machine, Session]] = []
+        self._sessions: list[tuple[Hashable, Session]] = []
 
-    def take(self, machine: Machine) -> Session | None:
-        """Remove and return a session to this machine that still seems connected; None without one."""
+    def take(self, key: Hashable) -> Session | None:
+        """Remove and return a session with this key that still seems connected; None without one."""
         while True:
             with self._lock:
-                found = next((kept for kept in reversed(self._sessions) if kept[0] == machine), None)
+                found = next((kept for kept in reversed(self._sessions) if kept[0] == key), None)
                 if found is None:
                     return None
                 self._sessions.remove(found)
@@ -244,9 +275,9 @@ class IdleSessions:
                 return found[1]
             found[1].close()
 
-    def keep(self, machine: Machine, session: Session) -> None:
+    def keep(self, key: Hashable, session: Session) -> None:
         with self._lock:
-            self._sessions.append((machine, session))
+            self._sessions.append((key, session))
 
     def shrink(self, most: int) -> None:
         """Close the sessions that were unused longest, until at most `most` are left."""

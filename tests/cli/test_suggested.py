@@ -9,12 +9,11 @@ import pytest
 
 from kubectl_upgrade.cli.app import COMMANDS, command
 from kubectl_upgrade.cli.connecting.connection import Connection
-from kubectl_upgrade.cli.connecting.ssh_flags import SshTo
 from kubectl_upgrade.cli.terminal import suggested
 from kubectl_upgrade.cli.terminal.output import for_display
 from tests.support import golden
 
-TYPED = Connection(context="prod eu", ssh_to=SshTo.NAME, ssh_config=Path("lab/ssh"), as_group=["a", "b"], level=6)
+TYPED = Connection(context="prod eu", ssh_to="name", ssh_config=Path("lab/ssh"), as_group=["a", "b"], level=6)
 FOR_KUBECTL = "--context 'prod eu' --as-group a --as-group b"
 FOR_US = f"{FOR_KUBECTL} --ssh-config lab/ssh --ssh-to name"
 

@@ -47,9 +47,9 @@ def test_the_host_fact_prefers_an_ed25519_key(bare: Machine) -> None:
     assert ed25519.boot_id == bare.must("cat /proc/sys/kernel/random/boot_id").strip()
 
 
-def test_a_host_without_an_ssh_key_is_unknown(bare: Machine) -> None:
+def test_a_host_without_an_ssh_key_is_known(bare: Machine) -> None:
     bare.must("rm -rf /etc/ssh")
-    assert bare.fact("host") == Unknown("no ssh host key under /etc/ssh")
+    assert bare.fact("host").host_key == "none"
 
 
 def test_installed_packages_and_holds_are_read(machine: Machine) -> None:

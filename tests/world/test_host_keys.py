@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import pty
 import subprocess
 import sys
 
@@ -12,27 +10,14 @@ import pytest
 from tests.support import golden
 from tests.support.local_node import Sshd
 from tests.support.output import lines_with
+from tests.support.prompts import answer_on_a_terminal
 
 MAIN = "from kubectl_upgrade.cli.main import main; main()"
 QUESTION = b"Are you sure you want to continue connecting"
 
 
-def _on_a_terminal(command: list[str], answer: str) -> tuple[int, str]:
-    """Run the command and answer each question of ssh. Returns the exit code and what the terminal showed."""
-    ours, theirs = pty.openpty()
-    process = subprocess.Popen(["setsid", "--wait", "--ctty", *command], stdin=theirs, stdout=theirs, stderr=theirs)
-    os.close(theirs)
-    shown, answered = b"", 0
-    with process, os.fdopen(ours, "r+b", buffering=0) as terminal:
-        try:
-            while chunk := terminal.read(4096):
-                shown += chunk
-                if shown.count(QUESTION) > answered:
-                    terminal.write(f"{answer}\n".encode())
-                    answered += 1
-        except OSError:  # Linux reports a closed terminal as an error
-            pass
-        return process.wait(), shown.decode()
+def _on_a_terminal(command, answer):
+    return answer_on_a_terminal(command, QUESTION, f"{answer}\n")
 
 
 @pytest.fixture
@@ -68,6 +53,34 @@ def test_a_changed_key_is_not_replaced(sshd: Sshd, command: list[str]) -> None:
     assert (code, sshd.known_hosts.read_text()) == (6, other)
     assert lines_with(shown, "host key differs", "known_hosts")
     assert QUESTION.decode() not in shown
+
+
+@pytest.fixture
+def vagrant(sshd, command, tmp_path, monkeypatch):
+    """The command, with a configuration as `vagrant ssh-config` prints it."""
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "my 100% state"))
+    entry = (
+        f"  HostName 127.0.0.1\n  User root\n  Port {sshd.port}\n  UserKnownHostsFile /dev/null\n"
+        f"  StrictHostKeyChecking no\n  PasswordAuthentication no\n  IdentityFile {sshd.config.with_name('login')}\n"
+        "  IdentitiesOnly yes\n  LogLevel FATAL\n"
+    )
+    sshd.config.write_text("\n".join(f"Host {name}\n{entry}" for name in ("cp1", "master", "cp1.teleport.example")))
+    return command
+
+
+@pytest.mark.parametrize("flags", ["{name}.teleport.example", "name --ssh-jump root@master"])
+def test_a_key_that_the_configuration_would_discard_is_kept_and_verified(sshd, vagrant, flags, tmp_path):
+    command = [*vagrant, "--ssh-to", *flags.split()]
+    assert _on_a_terminal(command, "no")[0] == 6
+    code, shown = _on_a_terminal(command, "yes")
+    assert code == 0, shown
+
+    host_key, other = (sshd.config.with_name(name).read_text().split()[1] for name in ("host.pub", "login.pub"))
+    for file in tmp_path.glob("*/upgrade-cp/known-hosts-*/*"):
+        file.write_text(file.read_text().replace(host_key, other))
+    code, shown = _on_a_terminal(command, "yes")
+    assert code == 6
+    assert lines_with(shown, "host key differs", "known-hosts-"), shown
 
 
 def test_an_answer_from_a_pipe_does_not_count(sshd: Sshd, command: list[str]) -> None:

@@ -14,9 +14,10 @@ import pytest
 
 from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError
 from kubectl_upgrade.world import Machine
+from kubectl_upgrade.world.login.root_shell import remote_program, remote_shell
 from kubectl_upgrade.world.ssh import Ssh
 from kubectl_upgrade.world.ssh_options import SshOptions
-from kubectl_upgrade.world.ssh_session import IdleSessions, Session, remote_program, remote_shell
+from kubectl_upgrade.world.ssh_session import IdleSessions, Session
 from tests.lab.until import until
 from tests.support import golden
 from tests.support.local_node import Sshd, Stub
@@ -105,8 +106,12 @@ def test_a_truncated_program_does_not_run(tmp_path: Path, shell: str) -> None:
 
 def test_the_command_works_with_every_login_shell() -> None:
     """Csh allows no quoted newline, and csh and fish interpret backslashes and quotes within single quotes."""
-    for command in (remote_shell("sudo"), remote_program("doas", "/a/helper.sh present")):
-        quoted = command.removeprefix("/bin/sh -c '")
+    for command in (
+        remote_shell("sudo"),
+        remote_shell("sudo", password=True),
+        remote_program("doas", "/a/helper.sh present"),
+    ):
+        quoted = command.partition("/bin/sh -c '")[2]
         assert "\n" not in command
         assert not {"\\\\", "\\'", "!"} & {quoted[at : at + size] for at in range(len(quoted)) for size in (1, 2)}
         assert quoted.count("'") == 1

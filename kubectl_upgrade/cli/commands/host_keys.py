@@ -12,10 +12,11 @@ from kubectl_upgrade.engine.run_state.api_reachable import require_api
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import AccessError
+from kubectl_upgrade.model.logins import FailedLogin, login_problems
 from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.world import Machine
-from kubectl_upgrade.world.host_keys import ask_about_host_key
+from kubectl_upgrade.world.login.host_keys import ask_about_host_key
 from kubectl_upgrade.world.ssh_errors import SHOW_FINGERPRINT, UNKNOWN_HOST_KEY
 
 if TYPE_CHECKING:
@@ -31,7 +32,7 @@ def host_keys(*, connection: Connection) -> None:
     """
     world = connection.world()
     failures = wait_for(world, _failed_logins(world))
-    unknown = [machine for machine, reason in failures.items() if UNKNOWN_HOST_KEY in reason]
+    unknown = [machine for machine, failure in failures.items() if UNKNOWN_HOST_KEY in failure.reason]
     if unknown and not sys.stdin.isatty():
         raise AccessError(
             f"known_hosts has no host key for {some_of([machine.name for machine in unknown])}",
@@ -46,8 +47,11 @@ def host_keys(*, connection: Connection) -> None:
             ask_about_host_key(connection.ssh_options(), machine)
         world = connection.world()
         failures = wait_for(world, _failed_logins(world))
-    for reason in failures.values():
-        notify(reason)
+    for problem in login_problems({machine.name: failure for machine, failure in failures.items()}):
+        notify(f"{some_of(problem.nodes)}: {problem.message}\n   -> {problem.fix}")
+    for failure in failures.values():
+        if not isinstance(failure, FailedLogin):
+            notify(failure.reason)
     if failures:
         raise AccessError(
             f"{several(len(failures), 'node')} cannot be reached over ssh",
@@ -56,9 +60,9 @@ def host_keys(*, connection: Connection) -> None:
     notify("Every node has a known host key and is reachable over ssh.")
 
 
-async def _failed_logins(world: World) -> dict[Machine, str]:
+async def _failed_logins(world: World) -> dict[Machine, Unknown]:
     """The nodes that are unreachable over ssh, with the reason. Nodes without an address are left to `check`."""
     await require_api(world)
     machines = [Machine(node.name, node.internal_ip) for node in await read_nodes(world.cluster) if node.internal_ip]
     hosts = await probe_hosts(world.nodes, machines, ("host",))
-    return {machine: host.reason for machine in machines if isinstance(host := hosts[machine.name], Unknown)}
+    return {machine: host for machine in machines if isinstance(host := hosts[machine.name], Unknown)}

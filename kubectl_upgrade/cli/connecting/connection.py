@@ -25,7 +25,7 @@ from kubectl_upgrade.model.text import escape_for_terminal, redacted
 if TYPE_CHECKING:
     from kubectl_upgrade.world import World
     from kubectl_upgrade.world.hooks import HooksDirectory
-    from kubectl_upgrade.world.kubeconfig import KubernetesOptions
+    from kubectl_upgrade.world.kubeconfig import Kubeconfig, KubernetesOptions
     from kubectl_upgrade.world.ssh_options import SshOptions
 
 _EPILOG = "More flags, such as kubectl's connection flags and --ssh-user: `kubectl upgrade-cp options`."
@@ -87,7 +87,7 @@ class Connection(SshFlags, KubectlFlags):
         containerd_url = settings.chosen("containerdUrl", self.containerd_url).value
         options = self.options(settings.chosen("requestTimeout", self.request_timeout).value)
         kubeconfig = read(options)
-        ssh = for_context(ssh, kubeconfig.context)
+        ssh = _for_cluster(ssh, kubeconfig)
         if kubeconfig.insecure:
             notify(f"warning: the certificate of {kubeconfig.url} is not verified (insecure-skip-tls-verify)")
         if self.level >= _REQUESTS_LEVEL:
@@ -98,9 +98,11 @@ class Connection(SshFlags, KubectlFlags):
         # the availability probe has its own connections and never retries: it must notice every failed request
         probing = replace(options, request_timeout_seconds=_PROBE_SECONDS, connections=2, retry=False)
         credentials = Credentials(kubeconfig)
+        # the rule for restricted sudo needs no password, so a demand for one means that the rule does not match
+        shells = Ssh(ssh, None if installed else self.configured_password(settings))
         return World(
             nodes=SshNodes(
-                Ssh(ssh),
+                shells,
                 Bundle.lasting() if installed else Bundle.ours(binaries_url, containerd_url),
                 installed=installed,
             ),
@@ -111,13 +113,20 @@ class Connection(SshFlags, KubectlFlags):
             hooks=hooks_directory(settings, self.hooks, options),
             probe=KubernetesCluster(probing, credentials),
             pod_uid=own_pod_uid(),
+            runs_on=shells.is_this_machine,
         )
 
     def ssh_options(self) -> SshOptions:
         """How to reach the nodes of the selected context."""
         from kubectl_upgrade.world.kubeconfig import read
 
-        return for_context(self.configured_ssh(Settings(config_path())), read(self.options(0)).context)
+        return _for_cluster(self.configured_ssh(Settings(config_path())), read(self.options(0)))
+
+
+def _for_cluster(options: SshOptions, kubeconfig: Kubeconfig) -> SshOptions:
+    from kubectl_upgrade.world.login.kept_host_keys import directory_of
+
+    return replace(for_context(options, kubeconfig.context), host_keys=directory_of(kubeconfig))
 
 
 def hooks_directory(

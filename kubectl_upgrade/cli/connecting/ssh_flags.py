@@ -12,9 +12,11 @@ import typer
 from kubectl_upgrade.cli import topics
 from kubectl_upgrade.cli.config import Settings
 from kubectl_upgrade.cli.connecting.kubectl_flags import CONTEXT_NAME, CONTEXT_NAME_RULE
+from kubectl_upgrade.cli.connecting.password_sources import sudo_password
 from kubectl_upgrade.model.errors import UsageError
 
 if TYPE_CHECKING:
+    from kubectl_upgrade.world.login.sudo_password import SudoPassword
     from kubectl_upgrade.world.ssh_options import SshOptions
 
 _CONTEXT = "{context}"
@@ -32,13 +34,6 @@ class ScriptSource(Enum):
 
     BROUGHT = "brought"
     INSTALLED = "installed"
-
-
-class SshTo(Enum):
-    """Whether ssh connects to a node's address or to its name."""
-
-    ADDRESS = "address"
-    NAME = "name"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -59,7 +54,17 @@ class SshFlags:
         Become | None,
         typer.Option(
             "--ssh-become",
-            help="Become root with this command, without a password.  [default: sudo]",
+            help="Become root with this command.  [default: sudo]",
+            rich_help_panel=topics.NODES,
+            hidden=True,
+        ),
+    ] = None
+    sudo_password_file: Annotated[
+        Path | None,
+        typer.Option(
+            "--sudo-password-file",
+            metavar="FILE",
+            help="Read the sudo password from this file.  [default: $UPGRADE_CP_SUDO_PASSWORD, or ask]",
             rich_help_panel=topics.NODES,
             hidden=True,
         ),
@@ -94,10 +99,12 @@ class SshFlags:
         ),
     ] = None
     ssh_to: Annotated[
-        SshTo | None,
+        str | None,
         typer.Option(
             "--ssh-to",
-            help="Connect to a node's InternalIP or to its name.  [default: address]",
+            metavar="HOST",
+            help="Connect to a node's `address`, its `name`, a pattern such as {name}.example.com, or "
+            "NODE=HOST,NODE=HOST.  [default: address]",
             rich_help_panel=topics.NODES,
             hidden=True,
         ),
@@ -113,6 +120,11 @@ class SshFlags:
         ),
     ] = None
 
+    def configured_password(self, settings: Settings) -> SudoPassword:
+        """The sudo password, for nodes that demand one."""
+        flag = str(self.sudo_password_file.absolute()) if self.sudo_password_file else None
+        return sudo_password(settings.chosen("sudoPasswordFile", flag).value)
+
     def configured_ssh(self, settings: Settings) -> SshOptions:
         """How to reach the nodes, from flags, environment variables and the settings file."""
         from kubectl_upgrade.world.ssh_options import SshOptions
@@ -123,7 +135,7 @@ class SshFlags:
             config=config,
             become=settings.chosen("ssh.become", self.ssh_become.value if self.ssh_become else None).value,
             jump=settings.chosen("ssh.jump", self.ssh_jump).value,
-            destination=settings.chosen("ssh.to", self.ssh_to.value if self.ssh_to else None).value,
+            destination=settings.chosen("ssh.to", self.ssh_to).value,
             connections=settings.chosen("ssh.connections", self.ssh_connections).value,
         )
 

@@ -15,6 +15,7 @@ from rich.table import Table
 from rich.text import Text
 
 from kubectl_upgrade.cli.terminal.output import notify
+from kubectl_upgrade.cli.terminal.password_prompt import is_prompting
 from kubectl_upgrade.engine.run_state.events import Note, StageBegins, StepEnds, StepSays, TargetEnds
 from kubectl_upgrade.model.text import duration, escape_for_terminal, redacted, some_of
 from kubectl_upgrade.report.progress import ProgressTracker
@@ -108,7 +109,7 @@ class LiveProgress:
     def draw(self) -> None:
         """Redraw the live part."""
         self._drawn = time.monotonic()
-        self._live.update(Group(*self._live_part()), refresh=True)
+        self._live.update(Group(*self._live_part()), refresh=not is_prompting())
 
     def _line(self, event: Event, now: float) -> Text | None:
         """The line that an event leaves on the terminal, or None."""

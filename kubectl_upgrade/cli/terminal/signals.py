@@ -12,6 +12,7 @@ from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from kubectl_upgrade.cli.terminal.output import notify
+from kubectl_upgrade.cli.terminal.password_prompt import is_prompting
 from kubectl_upgrade.model.errors import StoppedError, TerminatedError
 from kubectl_upgrade.model.text import duration
 from kubectl_upgrade.world.pending import Wait, open_waits
@@ -84,7 +85,7 @@ async def _print_waits() -> None:
         await asyncio.sleep(_LOOK_SECONDS)
         now = time.monotonic()
         late = [wait for wait in open_waits() if now - wait.late >= _LATE_SECONDS]
-        if not late:
+        if not late or is_prompting():
             said = "" if now - at >= _AGAIN_SECONDS else said
             continue
         first = late[0]

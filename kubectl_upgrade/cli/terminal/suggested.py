@@ -22,7 +22,7 @@ _COMMAND = re.compile(
 # flags that do not affect which cluster is contacted
 _OTHERS = {"level", "namespace", "cache_dir", "disable_compression"}
 # flags of this plugin that kubectl does not have
-_OURS = re.compile("ssh_.*|proxy_url|binaries_url|containerd_url|hooks")
+_OURS = re.compile("ssh_.*|sudo_password_file|proxy_url|binaries_url|containerd_url|hooks")
 # name of a parameter → its flag, as it was typed
 _typed: dict[str, str] = {}
 

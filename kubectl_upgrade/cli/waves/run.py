@@ -138,7 +138,9 @@ def _load_for_children(connection: Connection) -> None:
     """Import and build once what every child needs. They then share that memory with the parent."""
     for module in _USED_BY_CHILDREN:
         import_module(f"kubectl_upgrade.{module}")
-    connection.configured_ssh(Settings(config_path()))  # report invalid settings once, not for each cluster
+    settings = Settings(config_path())
+    connection.configured_ssh(settings)  # report invalid settings once, not for each cluster
+    connection.configured_password(settings).share_with_children()
     remember(connection)
     gc.freeze()  # a garbage collection in a child would write to every object, and so copy its page
 

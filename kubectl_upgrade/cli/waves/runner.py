@@ -11,6 +11,7 @@ from dataclasses import replace
 from functools import partial
 
 from kubectl_upgrade.cli.terminal.output import notify
+from kubectl_upgrade.cli.terminal.password_prompt import is_prompting
 from kubectl_upgrade.cli.waves.children import STOP_SIGNALS, Children, Exit, Line
 from kubectl_upgrade.cli.waves.counter import QUIET_SECONDS, REPEAT_SECONDS
 from kubectl_upgrade.cli.waves.directory import Member, Wave
@@ -123,7 +124,7 @@ class Runner:
 
     def _break_silence(self) -> None:
         now = time.monotonic()
-        if not self._running or now - self._printed_at < QUIET_SECONDS:
+        if not self._running or is_prompting() or now - self._printed_at < QUIET_SECONDS:
             return
         line = f"waiting for {some_of(list(self._running))}; {self._counts()}"
         if line != self._summary[0] or now - self._summary[1] >= REPEAT_SECONDS:

@@ -152,6 +152,8 @@ class ActionRunner:
         try:
             return await retry_ssh(self.clock, call, deadline - self.clock.monotonic(), lost, expected=rebooting)
         except NodeUnreachableError as error:
+            if error.final:
+                raise
             raise StepError(
                 f"{self.id}: {self.machine.name} is still unreachable {action.limit_seconds} s after its reboot: "
                 f"{error.message}",

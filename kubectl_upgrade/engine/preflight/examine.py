@@ -18,6 +18,7 @@ from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import AccessError, PlanError, PreflightError
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.inventory import PoolNode
+from kubectl_upgrade.model.logins import control_plane_login_error
 from kubectl_upgrade.model.names import NAMESPACE
 from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.model.text import several
@@ -87,9 +88,13 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
     if not half_done:
         _require_valid_waivers(world, plan)
     if drifts.unknown:
-        raise AccessError(
+        error = control_plane_login_error(facts) or AccessError(
             f"cannot compare the cluster with the plan:\n{_indented(drifts.unknown)}",
-            fix="run the same command again when the nodes listed above are reachable"
+            fix="run the same command again when the nodes listed above are reachable",
+        )
+        raise AccessError(
+            error.message,
+            fix=error.fix
             + (
                 "; if one of them is lost for good, run `kubectl upgrade-cp abort --without NODE`, then replace it"
                 if found.run

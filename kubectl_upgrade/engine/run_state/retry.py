@@ -128,7 +128,7 @@ async def retry_ssh(
             try:
                 return await call()
             except NodeUnreachableError as error:
-                if clock.monotonic() >= end:
+                if error.final or clock.monotonic() >= end:
                     raise
                 if not tries.what:
                     lost(error)

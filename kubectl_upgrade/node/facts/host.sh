@@ -23,7 +23,8 @@ cgroup_v1() {
 for file in /etc/ssh/ssh_host_ed25519_key.pub /etc/ssh/ssh_host_*_key.pub; do
     [ ! -r "$file" ] || break
 done
-key=$(ssh-keygen -l -f "$file" 2>/dev/null </dev/null | cut -d ' ' -f 2 | grep .) || die "no ssh host key under /etc/ssh"
+# the node on which the client runs needs no sshd, and neither does one behind Teleport
+key=$(ssh-keygen -l -f "$file" 2>/dev/null </dev/null | cut -d ' ' -f 2 | grep .) || key=none
 boot_id=$(cat /proc/sys/kernel/random/boot_id) || exit 1
 echo "hostname $(uname -n)"
 echo "boot-id $boot_id"

@@ -1,0 +1,75 @@
+"""Decides which nodes get the sudo password: only those whose sudo demands it, and none that has rejected it."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Awaitable, Callable
+
+from kubectl_upgrade.world import Machine
+from kubectl_upgrade.world.login.sudo_password import Status, SudoPassword
+from kubectl_upgrade.world.ssh_errors import password_missing, password_rejected
+from kubectl_upgrade.world.ssh_session import Answer
+
+# what `sudo -n` and sudo-rs print
+_DEMANDS = (": a password is required", ": interactive authentication is required")
+
+
+def demands_password(answer: Answer) -> bool:
+    """Whether sudo has refused a request for lack of a password. Nothing has run then."""
+    return answer.exit_code == 1 and any(text in answer.stderr for text in _DEMANDS)
+
+
+class Sudo:
+    """Remembers how sudo has answered on each node of a cluster."""
+
+    def __init__(self, password: SudoPassword | None) -> None:
+        """With None, a node that demands a password is an error."""
+        self._password = password
+        self._accepted: dict[Machine, bool] = {}
+        self._first_attempt = defaultdict[Machine, asyncio.Lock](asyncio.Lock)
+
+    async def run(
+        self,
+        machine: Machine,
+        doing: str,
+        request: Callable[[bytes], Awaitable[Answer]],
+        log_in: Callable[[bytes], Awaitable[Answer]],
+    ) -> Answer:
+        """Send a request, with the password if the node needs it. `log_in` tries the password, and runs nothing.
+
+        Both functions take the line for sudo, which is empty for `sudo -n`.
+        """
+        password = self._password
+        if password is None:
+            return await request(b"")
+        if machine not in self._accepted:
+            answer = await request(b"")
+            if not demands_password(answer):
+                return answer
+            if failure := await self._try_once(password, machine, doing, log_in):
+                return failure
+        if self._accepted[machine]:
+            answer = await request(password.line)
+            if answer.sudo != "rejected":
+                return answer
+            self._accepted[machine] = False
+        raise password_rejected(machine, doing, accepted_before=password.status is Status.ACCEPTED)
+
+    async def _try_once(
+        self, password: SudoPassword, machine: Machine, doing: str, log_in: Callable[[bytes], Awaitable[Answer]]
+    ) -> Answer | None:
+        """Find out whether the node accepts the password. Returns the answer if the login failed for another reason."""
+        async with self._first_attempt[machine], password.turn(machine.name):
+            if password.status is Status.MISSING:
+                raise password_missing(machine, doing)
+            if password.status is Status.REJECTED:
+                self._accepted[machine] = False
+            if machine in self._accepted:
+                return None
+            answer = await log_in(password.line)
+            if answer.sudo not in {"accepted", "rejected"}:
+                return answer
+            self._accepted[machine] = answer.sudo == "accepted"
+            password.record(accepted=self._accepted[machine])
+            return None

@@ -1,0 +1,79 @@
+"""A failed login is reported once for all nodes that share its cause, with its fix."""
+
+import sys
+from dataclasses import replace
+
+import pytest
+
+from kubectl_upgrade.checks import blockers
+from kubectl_upgrade.cli.terminal.findings import print_check_results
+from kubectl_upgrade.model.errors import AccessError
+from kubectl_upgrade.model.versions import RequestedVersion
+from kubectl_upgrade.planfile.read import load_checked
+from kubectl_upgrade.planfile.write import write
+from kubectl_upgrade.planning import check_upgrade, plan_upgrade
+from kubectl_upgrade.simulation import loop
+from kubectl_upgrade.simulation.sample import sample
+from kubectl_upgrade.simulation.world import simulated_world
+from kubectl_upgrade.world import Machine
+from kubectl_upgrade.world.ssh_errors import unreachable
+from kubectl_upgrade.world.ssh_options import SshOptions
+from tests.support import golden
+
+DENIED = "ops@{}: Permission denied (publickey,password).\r\n"
+UNKNOWN = "No ED25519 host key is known for {} and you have requested strict checking.\r\n"
+
+
+class FailingLogins:
+    def __init__(self, nodes, errors):
+        self.nodes, self.errors = nodes, errors
+
+    async def probe(self, machine, facts):
+        if stderr := self.errors.get(machine.name):
+            raise unreachable(machine, "gathering facts", stderr.format(machine.address), SshOptions(user="ops"))
+        return await self.nodes.probe(machine, facts)
+
+
+def checked(to="", **errors):
+    async def check():
+        world = simulated_world(sample(1, 7, "v1.35.4"))
+        requested = RequestedVersion.parse(to) if to else RequestedVersion()
+        return await check_upgrade(replace(world, nodes=FailingLogins(world.nodes, errors)), requested)
+
+    return loop.run(check())
+
+
+@pytest.mark.parametrize("to", ["", "v1.37.3"])
+def test_a_control_plane_that_cannot_list_its_versions_gives_the_exit_code_for_access(to):
+    with pytest.raises(AccessError) as caught:
+        plan_upgrade(checked(to, cp1=DENIED, w1=DENIED, w2=UNKNOWN))
+    assert caught.value.exit_code == 6
+    golden.check([caught.value.message, caught.value.fix], "cp1, w1", "ssh-copy-id ops@192.0.2.11", "host-keys")
+
+
+def test_with_a_version_it_stays_a_blocker():
+    found = blockers(checked("v1.36.3", cp1=DENIED).check_results)
+    assert ("nodes-reachable", "cp1") in [(one.check, one.finding.node) for one in found]
+
+
+def test_workers_are_blockers_in_the_plan_and_share_one_line(capsys):
+    workers = [f"w{number}" for number in range(1, 8)]
+    result = checked(**dict.fromkeys(workers, DENIED))
+    assert [one.finding.node for one in blockers(result.check_results)] == workers
+    assert load_checked(write(plan_upgrade(result)).encode(), "p.yaml").hops
+    print_check_results(result.check_results, sys.stdout)
+    printed = capsys.readouterr().out
+    assert printed.count("authentication failed") == 1
+    golden.check_lines(printed, "ssh-copy-id")
+
+
+def test_a_jump_host_that_wants_a_password_is_not_mistaken_for_the_node():
+    stderr = DENIED.format("bastion") + "kex_exchange_identification: Connection closed by remote host\r\n"
+    assert not unreachable(Machine("w1", "192.0.2.1"), "looking", stderr, SshOptions(jump="bastion")).command
+
+
+@pytest.mark.parametrize(("destination", "suggested"), [("address", True), ("name", False)])
+def test_a_configuration_that_lists_names_gets_its_flag(tmp_path, destination, suggested):
+    (tmp_path / "config").write_text("Host w1\r\n  HostName 127.0.0.1\r\n")
+    options = SshOptions(config=tmp_path / "config", destination=destination)
+    assert ("--ssh-to name" in unreachable(Machine("w1", "192.0.2.1"), "looking", UNKNOWN, options).fix) == suggested
