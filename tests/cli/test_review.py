@@ -72,8 +72,10 @@ def test_show_wraps_every_line_between_words_on_a_terminal(monkeypatch: pytest.M
     assert max(map(len, wrapped.splitlines())) <= 80 < max(map(len, piped.splitlines()))
 
 
-def test_show_prints_markdown_for_a_pull_request() -> None:
-    plan = ROOT / "plans" / "with-a-waiver.yaml"
+def test_show_prints_markdown_for_a_pull_request(tmp_path: Path) -> None:
+    plan = tmp_path / "plan.yaml"
+    # `show` compares the waiver's date with the real clock
+    plan.write_text((ROOT / "plans" / "with-a-waiver.yaml").read_text().replace("2027-03-31", "2999-03-31"))
     out = _run("show", "-o", "markdown", plan).stdout
     (waiver,) = load_checked(plan.read_bytes(), "").waivers
     assert f"| Waivers | {waiver.check} until {waiver.until} ({waiver.reason})" in out

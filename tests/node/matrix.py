@@ -9,13 +9,14 @@ import sys
 
 from tests.node.systems import VARIABLE
 
-_WITHOUT_RPM = ("tests/node", "--ignore-glob=*/test_rpm_packages.py", "--ignore-glob=*/test_rpm_updates.py")
+_RPM = ("test_rpm_key.py", "test_rpm_packages.py", "test_rpm_updates.py")
+_WITHOUT_RPM = ("tests/node", *(f"--ignore-glob=*/{name}" for name in _RPM))
 # system -> arguments of pytest
 FULL = {
     "debian-13": _WITHOUT_RPM,
     "bash-gawk": ("tests/node",),
     "uutils": _WITHOUT_RPM,
-    "dnf5": ("tests/node/test_rpm_packages.py", "tests/node/test_rpm_updates.py"),
+    "dnf5": tuple(f"tests/node/{name}" for name in _RPM),
 }
 # needs no other root file system; these files run many awk programs and few slow binaries
 _QUICK_FILES = ("facts", "system", "rpm_sources", "apt_sources", "static_pod", "put_back", "repository_key")

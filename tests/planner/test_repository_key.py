@@ -15,6 +15,7 @@ from kubectl_upgrade.planner.repository_key import with_key_refresh
 from kubectl_upgrade.simulation.sample import sample
 from tests.support.checks import TARGET
 from tests.support.operator import Operator
+from tests.support.rollback import rollback_plan, upgraded
 from tests.support.signing_keys import EXPIRED, EXPIRING, EXTENDED, OTHER, with_key
 
 
@@ -44,3 +45,12 @@ async def test_a_plan_with_the_refresh_can_be_applied() -> None:
     await operator.apply(plan)
     assert plan.hops[0].stages[0].stage == "refresh-repository-key"
     assert {node.packages["kubelet"] for node in operator.model.nodes.values()} == {TARGET}
+
+
+async def test_a_rollback_with_the_refresh_can_be_applied() -> None:
+    operator, *_ = await upgraded(1, 1)
+    plan = await rollback_plan(operator)
+    plan = replace(plan, hops=with_key_refresh(plan.hops, with_key(EXPIRED, EXTENDED)))
+    assert (plan.hops[0].stages[0].stage, check(plan)) == ("refresh-repository-key", [])
+    await operator.apply(plan)
+    assert {node.packages["kubelet"] for node in operator.model.nodes.values()} == {plan.cluster.to}
