@@ -9,8 +9,9 @@ from kubectl_upgrade.checks.base import CheckContext, Level
 from kubectl_upgrade.checks.machines import managed_control_plane
 from kubectl_upgrade.checks.packages import os_supported
 from kubectl_upgrade.checks.versions import too_old
-from kubectl_upgrade.model.errors import AccessError, PreflightError
+from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.logins import control_plane_login_error
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.system import Offers
 from kubectl_upgrade.model.text import some_of, visible
@@ -51,7 +52,8 @@ def choose_target(facts: Facts, offers: Mapping[str, Maybe[Offers]], requested: 
     """Return the requested version, or the newest patch of the requested minor that every control plane can install.
     Never choose a pre-release, or an older patch than the cluster has.
 
-    PreflightError when there is no such version, or when a control plane could not list its versions.
+    PreflightError when there is no such version, or when a control plane could not list its versions. AccessError if
+    that is because its login failed.
     """
     if requested.version is not None:
         return Choice(requested.version)
@@ -59,9 +61,9 @@ def choose_target(facts: Facts, offers: Mapping[str, Maybe[Offers]], requested: 
     line, reason = _line(facts, current, requested)
     try:
         return _newest_offered(offers, current, line, reason)
-    except (PreflightError, AccessError):
+    except PreflightError as error:
         _require_upgradable_in_place(facts)
-        raise
+        raise control_plane_login_error(facts) or error from None
 
 
 def _require_upgradable_in_place(facts: Facts) -> None:
