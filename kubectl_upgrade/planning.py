@@ -79,16 +79,13 @@ async def check_upgrade(
 
 async def check_gathered(world: World, facts: Facts, requested: RequestedVersion, options: Options) -> CheckedUpgrade:
     """The second half of `check_upgrade`, for the facts from `gather_for_upgrade`."""
-    failed_login = control_plane_login_error(facts)
-    if failed_login and requested.version is None:
-        raise failed_login
     options = with_containerd_release(options, facts)
     choice = choose_target(facts, offers_of(facts), requested)
     intermediate_error = None
     try:
         intermediate_versions = choose_stops(facts, choice.target, options.via)
     except PreflightError as error:
-        intermediate_versions, intermediate_error = options.via, failed_login or error
+        intermediate_versions, intermediate_error = options.via, control_plane_login_error(facts) or error
     facts = await _with_images(world, facts, (*intermediate_versions, choice.target))
     facts = await _with_compatibility(world, await ask_others_for_objects(world, facts), choice.target)
     context = context_of_options(replace(options, via=intermediate_versions), facts, choice.target)
@@ -184,13 +181,16 @@ async def _gather_for_maintenance(world: World, options: Options, probe_workers:
     objects = await read_replaced_objects(world.cluster) if options.reconfigure else None
     config = await read_kubeadm_config(world.cluster)
     paths = configured_paths_question(config) if options.reconfigure else ()
+    # an expired key of the Kubernetes repository also fails the download of other updates
+    updates = options.maintenance and options.maintenance.updates
+    key = (offers_question(config.kubernetes_version.line),) if updates else ()
     facts = await gather(
         world,
         probe_workers=probe_workers,
         # with a version, pods are read only if a kubelet of another minor would be drained
         target=config.kubernetes_version if options.renews and options.maintenance is None else None,
         config=config,
-        on_demand=(*_maintenance_questions(options), *paths),
+        on_demand=(*_maintenance_questions(options), *paths, *key),
     )
     if not options.reconfigure:
         return facts

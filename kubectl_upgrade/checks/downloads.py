@@ -32,7 +32,7 @@ def packages_offered(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     nodes_by_problem = defaultdict[tuple[Level, str, str], list[str]](list)
     for node, host in answering(facts):
         # `apply` does not read this fact, because it downloads the packages before it changes anything
-        if host.offers == NOT_ASKED or node.name in context.left_out:
+        if context.same_version or host.offers == NOT_ASKED or node.name in context.left_out:
             continue
         if not isinstance(host.packages, Packages) or host.packages.family not in FAMILIES or host.packages.trouble:
             continue  # os-supported reports it

@@ -7,12 +7,16 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.model.repository_key import SigningKey
+from kubectl_upgrade.model.system import Offers
+from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.planfile.invariants import check
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Maintenance, Options
 from kubectl_upgrade.planner.repository_key import with_key_refresh
+from kubectl_upgrade.planning import check_upgrade
 from kubectl_upgrade.simulation.sample import sample
+from kubectl_upgrade.simulation.world import simulated_world
 from tests.support.checks import TARGET
 from tests.support.operator import Operator
 from tests.support.rollback import rollback_plan, upgraded
@@ -36,6 +40,12 @@ def test_plans_that_download_packages_start_with_the_refresh(published: SigningK
         assert "line: v1.35" in write(plan)
         assert check(plan) == []
     assert "refresh-repository-key" not in write(make_plan(facts, current, (), reboot))
+
+
+async def test_the_repository_is_queried_for_os_updates_without_an_upgrade() -> None:
+    options = Options(same_version=True, maintenance=Maintenance(updates="all"))
+    checked = await check_upgrade(simulated_world(sample(1, 1)), RequestedVersion(), options)
+    assert [type(host.offers) for host in checked.facts.hosts.values()] == [Offers, Offers]
 
 
 async def test_a_plan_with_the_refresh_can_be_applied() -> None:
