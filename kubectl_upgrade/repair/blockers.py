@@ -11,7 +11,7 @@ from kubectl_upgrade.planfile.plan import PreflightEntry
 from kubectl_upgrade.repair.discovery import Leads
 from kubectl_upgrade.repair.findings import finding, timestamp
 from kubectl_upgrade.repair.node_state import NodeState
-from kubectl_upgrade.repair.plan import EtcdRepair
+from kubectl_upgrade.repair.plan import EtcdRepair, Restore
 from kubectl_upgrade.repair.survey import Survey
 
 _MIB = 1 << 20
@@ -46,6 +46,12 @@ def broken_machine(node: NodeState) -> Iterator[PreflightEntry]:
     """What keeps a control plane from running, whatever its certificates and data."""
     name, services = node.name, node.services
     yield from wrong_clock(node, "blocker")
+    for directory in node.limits.read_only:
+        fix = (
+            "look for I/O errors in dmesg, repair the file system, and mount it read-write; "
+            f"if the disk has failed, switch the machine off and add --exclude {name}"
+        )
+        yield finding("blocker", "free-space", name, f"etcd's data directory is read-only: {directory}", fix)
     if full := [directory for free, directory in services.free.values() if free < _FULL]:
         fix = "free up space without deleting etcd's files"
         fix += ", then run systemctl restart kubelet" if not node.etcd or node.etcd.can_start else ""
@@ -90,14 +96,41 @@ def external_ca(node: NodeState, needed: set[str]) -> Iterator[PreflightEntry]:
         yield finding("blocker", "certificate-authority", node.name, message, fix)
 
 
+def _cannot_try(survey: Survey, restore: Restore, size: int) -> Iterator[PreflightEntry]:
+    """The trial runs on the node with the newest copy."""
+    node = survey.nodes[min(restore.copies, key=lambda copy: (-copy.revision, copy.node)).node]
+    if sockets := node.limits.abstract_sockets:
+        message = f"the trial's private network cannot reach the KMS plugin at the abstract socket {some_of(sockets)}"
+        fix = "add --no-trial; the repair then cannot verify in advance that the Secrets can be decrypted"
+        yield finding("blocker", "restore-source", node.name, message, fix)
+    # the snapshot, and what try-restore.sh asks for
+    needed, spare = size * 21 // 10 // _MIB + 512, node.limits.spare_mib
+    if spare is not None and spare < needed:
+        message = (
+            f"the trial needs {needed} MiB in /var/lib/upgrade-cp, but only {max(spare, 0)} MiB can be used "
+            "before the kubelet starts to remove images"
+        )
+        fix = f"free up {needed - spare} MiB there, or add --no-trial"
+        yield finding("blocker", "free-space", node.name, message, fix)
+
+
 def cannot_replace_data(survey: Survey, etcd: EtcdRepair, size: int) -> Iterator[PreflightEntry]:
     """Nodes need space for the new data, its copies and the backup. `size`: of the database, in bytes."""
     sources = {copy.node for copy in etcd.restore.copies} if etcd.restore else set()
+    if etcd.restore and etcd.restore.trial:
+        yield from _cannot_try(survey, etcd.restore, size)
     for node in survey.control_planes:
         replaced = bool(etcd.restore) or node.name in etcd.rejoin
         if replaced and node.etcd and node.etcd.unsupported:
             message = f"the data of an etcd that runs with {some_of(node.etcd.unsupported)} cannot be replaced"
-            yield finding("blocker", "static-pods", node.name, message, "remove the flag, or repair etcd by hand")
+            yield finding("blocker", "static-pods", node.name, message, "remove the setting, or repair etcd by hand")
+        if node.name in etcd.rejoin and not etcd.defragment and node.limits.quota and node.limits.quota < size:
+            message = (
+                f"etcd's quota is {node.limits.quota // _MIB} MiB here, but the database has {size // _MIB} MiB, "
+                "so this member would make the whole cluster read-only"
+            )
+            fix = "set --quota-backend-bytes in /etc/kubernetes/manifests/etcd.yaml as on the other control planes"
+            yield finding("blocker", "etcd-space", node.name, message, fix)
         needs = {
             "data": size + 256 * _MIB if replaced else 0,
             "work": 2 * size + 640 * _MIB if node.name in sources else 0,

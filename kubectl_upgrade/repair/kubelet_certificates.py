@@ -3,19 +3,19 @@
 from __future__ import annotations
 
 import asyncio
-from contextlib import suppress
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.engine.on_nodes.actions import StillRuns
-from kubectl_upgrade.model.errors import NodeUnreachableError, StepError
+from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.repair.node_state import observe
 from kubectl_upgrade.repair.plan import RepairNode
 from kubectl_upgrade.repair.run import RepairRun
+from kubectl_upgrade.repair.steps import LIMIT_SECONDS
 from kubectl_upgrade.steps.base import Action
 
-ISSUE = Action("issue-kubelet-certificates", (), 600)
+ISSUE = Action("issue-kubelet-certificates", (), LIMIT_SECONDS)
 
 
 @dataclass(slots=True)
@@ -76,13 +76,6 @@ class KubeletCertificates:
         run, replies = self.run, [b""]
 
         async def send(still_runs: StillRuns) -> None:
-            while True:
-                with suppress(NodeUnreachableError):
-                    reply = await run.world.nodes.ask(run.plan.nodes[step_id.target].machine, run.fence, message)
-                    if reply is not None:
-                        replies.append(reply)
-                        return
-                if not await still_runs():
-                    return
+            replies.append(await run.send(step_id.target, message, still_runs))
 
         return await run.act(step_id, action, send), replies[-1]

@@ -21,6 +21,7 @@ from kubectl_upgrade.model.types import NodeName
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.repair.etcd_state import Data, Etcd, etcd, parse_data
+from kubectl_upgrade.repair.node_limits import NodeLimits, node_limits
 from kubectl_upgrade.repair.steps import source_argument
 from kubectl_upgrade.world import Machine, World
 from kubectl_upgrade.world.ssh_errors import UNKNOWN_HOST_KEY
@@ -67,6 +68,7 @@ class NodeState:
     ca_hash: str
     clock_offset: int
     """how many seconds its clock is ahead of this machine's, at least"""
+    limits: NodeLimits
     certificates: Certificates
     services: Services
     health: Maybe[Health]
@@ -115,7 +117,7 @@ def is_node_name(text: str) -> bool:
 
 async def observe(world: World, machine: Machine, ca_hashes: frozenset[str], snapshot: str = "") -> Maybe[NodeState]:
     """Inspect a machine. The result has the node's own name, and is Unknown unless it trusts one of these CAs."""
-    facts = ["certificates", "identity", "run", "repair-etcd", "repair-node", "health", "backups"]
+    facts = ["certificates", "identity", "run", "repair-etcd", "repair-node", "repair-limits", "health", "backups"]
     facts += [f"repair-snapshot {source_argument(snapshot)}"] if snapshot else []
     before = int(world.clock.now().timestamp())
     try:
@@ -145,6 +147,7 @@ async def observe(world: World, machine: Machine, ca_hashes: frozenset[str], sna
         machine=Machine(name, machine.address),
         ca_hash=trusted[0],
         clock_offset=found.now - min(max(found.now, before), after),
+        limits=node_limits(outputs["repair-limits"]),
         certificates=found,
         services=services,
         health=links,

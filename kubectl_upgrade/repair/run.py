@@ -5,10 +5,11 @@ The fences on the control planes are the only lock, and the nodes' records say w
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 
-from kubectl_upgrade.engine.on_nodes.actions import ActionRunner, Attempt, Attend, newest_attempt, unit_stem
+from kubectl_upgrade.engine.on_nodes.actions import ActionRunner, Attempt, Attend, StillRuns, newest_attempt, unit_stem
 from kubectl_upgrade.engine.on_nodes.fences import require_identity
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.events import Note, StepSays
@@ -125,6 +126,16 @@ class RepairRun:
             progress=lambda line: self.options.watch(StepSays(step_id, line)),
         )
         return await runner(action, attend)
+
+    async def send(self, node: str, message: bytes, still_runs: StillRuns) -> bytes:
+        """Send a message to the node's action as soon as it listens. The reply is empty if the action ends first."""
+        while True:
+            with suppress(NodeUnreachableError):
+                reply = await self.world.nodes.ask(self.plan.nodes[node].machine, self.fence, message)
+                if reply is not None:
+                    return reply
+            if not await still_runs():
+                return b""
 
     async def earlier_output(self, step_id: StepId) -> str | None:
         """What the step printed, if an earlier apply has completed it."""

@@ -17,6 +17,7 @@ from kubectl_upgrade.repair.drift import require_no_quorum
 from kubectl_upgrade.repair.kubelet_certificates import KubeletCertificates
 from kubectl_upgrade.repair.order import targets_of
 from kubectl_upgrade.repair.plan import HOP, MEMBERS, RepairStage, Restore
+from kubectl_upgrade.repair.ports import PortTest
 from kubectl_upgrade.repair.run import RepairRun
 from kubectl_upgrade.repair.steps import STEPS, Call, action_of
 from kubectl_upgrade.steps.base import Action
@@ -33,6 +34,8 @@ class Stages:
     revisions: dict[StepId, int] = field(default_factory=dict)
     """of each copy, and of each stopped member's database"""
     highest_revision: int = 0
+    damaged: set[str] = field(default_factory=set)
+    """the nodes on which etcd could not open the copy, so that it consists of the database alone"""
 
     async def run_all(self) -> None:
         run, restore = self.run, self.run.plan.restore
@@ -48,6 +51,8 @@ class Stages:
             work = partial(self._target, stage, act, begun=begun)
             for group in [targets] if stage.parallel else zip(targets):
                 await run_limited(work, group)
+            if stage.stage == "prepare" and run.plan.etcd and not begun:
+                await PortTest(run, run.plan.etcd).require_open()
             if stage.stage == "copy":
                 await self._choose_source()
             if run.options.limits.pause_after in {stage.stage, f"{HOP}/{stage.stage}"}:
@@ -61,7 +66,9 @@ class Stages:
                 fix="choose other data: kubectl upgrade-cp plan --repair --restore BACKUP-OR-PATH -o FILE",
                 resumable=False,
             )
-        self.source = max(sorted(copies), key=copies.__getitem__)
+        # a restore that has begun keeps its node, even if an earlier release has chosen it by another rule
+        begun = [name for name in copies if self.run.attempt(StepId(HOP, "restore", name, "restore-etcd"))]
+        self.source = max(sorted(begun or copies), key=lambda name: (copies[name], name not in self.damaged))
         self.run.note(f"the newest intact copy is on {self.source}, at revision {copies[self.source]}")
         await self.run.history.record("restore-source", self.source)
 
@@ -88,7 +95,7 @@ class Stages:
             # until something has changed, copies and trials are repeated, because they may be outdated
             earlier = await run.earlier_output(step_id) if begun else None
             if earlier is not None and str(step_id) in run.history.steps_done:
-                self._read_revisions(step_id, earlier)
+                self._read_output(step_id, earlier)
                 run.options.watch(StepEnds(step_id, "already", 0))
             else:
                 await self._step(step_id, partial(self._work, step_id, act, earlier))
@@ -116,13 +123,15 @@ class Stages:
             run.changed |= STEPS[step_id.step].changes
             call = Call(run.plan, step_id.target, self.source, self.highest_revision, run.fence.run[:8])
             output = await act(step_id, action_of(step_id.step, call))
-        self._read_revisions(step_id, output)
+        self._read_output(step_id, output)
         lines = tagged(output.splitlines(), Tag.WARNING, Tag.TRIED, Tag.NOT_SAVED)
         for line in lines:
             run.note(f"{step_id.target}: {line}")
         return StepResult(lines, already=earlier is not None)
 
-    def _read_revisions(self, step_id: StepId, output: str) -> None:
+    def _read_output(self, step_id: StepId, output: str) -> None:
+        if step_id.stage == "copy" and Tag.WARNING.texts(output.splitlines()):
+            self.damaged.add(step_id.target)
         for text in filter(str.isdecimal, Tag.REVISION.texts(output.splitlines())):
             self.revisions.setdefault(step_id, int(text))
             self.highest_revision = max(self.highest_revision, int(text))

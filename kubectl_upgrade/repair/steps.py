@@ -76,7 +76,9 @@ STEPS: Mapping[str, RepairStep] = {
         changes=False,
     ),
     "prepare-etcd-repair": RepairStep(
-        "copy etcd's binaries from its image", lambda call: ("restore" if _copy(call) else "join",), changes=False
+        "test the node's disks, manifests and ports, and copy etcd's binaries",
+        lambda call: ("restore" if _copy(call) else "join",),
+        changes=False,
     ),
     "copy-etcd-data": RepairStep("copy and verify the data to restore", _copy, changes=False),
     "try-restore": RepairStep(
@@ -105,8 +107,8 @@ STEPS: Mapping[str, RepairStep] = {
         "create and delete a Lease through the node's API server", lambda call: (call.node,), changes=False
     ),
 }
-# The actions have their own, shorter limits. This one only ends the wait for a node that hangs.
-LIMIT_SECONDS = 7200
+# The actions have their own limits, which grow with the database. This one only ends the wait for a node that hangs.
+LIMIT_SECONDS = 6 * 3600
 
 
 def action_of(step: str, call: Call) -> Action:

@@ -27,7 +27,8 @@ def test_no_script_flushes_every_file_system() -> None:
 
 
 def test_every_fact_has_a_script_and_a_parser() -> None:
-    parsed_by_repair = {"repair-node", "repair-etcd", "repair-snapshot", "repair-peers"}
+    topics = ("node", "etcd", "snapshot", "peers", "data", "hash", "ports", "limits")
+    parsed_by_repair = {f"repair-{topic}" for topic in topics}
     assert {script.stem for script in SCRIPTS if script.parent.name == "facts"} == {*FACTS, *parsed_by_repair}
 
 

@@ -57,12 +57,18 @@ class Actions:
     async def prepare_etcd_repair(self, purpose):
         self.node.keep["tools"] = purpose
 
+    async def listen_on_etcd_ports(self):
+        while await self._message() != b"stop\n":
+            pass
+
     async def copy_etcd_data(self, source, _fingerprint=""):
         require(self.node.keep["tools"] == "restore", "no etcdutl")
         self.node.keep.pop("snapshot", None)
         await self.durable()
         data = (self.node.data or self.node.old_data[-1]) if source == "member" else self.node.backup
-        if not data.damage:
+        if data.damage == "log":
+            self.log("Attention: etcd cannot replay its write-ahead log")
+        if data.damage in {"", "log"}:
             self.node.keep["snapshot"] = data
             self.log(f"etcd-revision {data.revision}")
 

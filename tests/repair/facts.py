@@ -21,12 +21,23 @@ def fact(cluster, node, now, name, *arguments):
         "health": lambda: _health(cluster, node, now),
         "run": node.records,
         "last-output": list,
+        "repair-limits": lambda: node.limits,
+        "repair-ports": lambda: _ports(cluster, node, arguments),
         "evidence": lambda: [unit.output.decode() for unit in node.units.values()],
     }
     text = "\n".join(scripts[name]())
     for old, new in node.edits.items():
         text = text.replace(old, new)
     return text
+
+
+def _ports(cluster, node, addresses):
+    yield from (f"peer-url https://{node.address}:2380", f"client-url https://{node.address}:2379")
+    for address in addresses:
+        peer = next(one for one in cluster.nodes.values() if address.startswith(f"{one.address}:"))
+        listens = peer.runs_etcd or (peer.running_unit and peer.running_unit.action == "listen-on-etcd-ports")
+        if not listens or address in node.blocked or (peer is not node and (node.isolated or peer.isolated)):
+            yield f"closed {address} Couldn't connect to server"
 
 
 def _certificates(node, now):

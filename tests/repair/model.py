@@ -25,7 +25,7 @@ class Data:
     objects: frozenset[str]
     alarms: frozenset[tuple[int, str]] = frozenset()
     damage: str = ""
-    """`header`: visible in the first pages; `pages`: only when all are read"""
+    """`header`: visible in the first pages; `pages`: only when all are read; `log`: the database is usable"""
     full: bool = False
     hash: int = 1
     """differs if a value was changed on disk"""
@@ -54,6 +54,10 @@ class Node(NodeWithHelper):
     """replacements in the output of its facts"""
     health: tuple[str, ...] = ()
     """further lines of that fact"""
+    limits: tuple[str, ...] = ()
+    """lines of the fact repair-limits"""
+    blocked: tuple[str, ...] = ()
+    """each HOST:PORT that a firewall keeps it from connecting to"""
     keep: dict = field(default_factory=dict)
 
     @property

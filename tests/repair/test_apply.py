@@ -97,6 +97,12 @@ async def test_the_newest_intact_copy_is_restored():
     assert ("restore-etcd", "cp4") in site.started
 
 
+async def test_a_damaged_member_is_not_the_source_if_an_intact_one_is_as_new():
+    site = Site(Cluster().change("cp1 cp3", damage="log"))
+    await site.apply(await site.plan())
+    assert ("restore-etcd", "cp2") in site.started
+
+
 async def test_writes_since_the_copy_are_not_discarded():
     site, plan = await planned("quorum")
     later = {"damage": "", "revision": 50_009, "stopped": True}

@@ -217,6 +217,8 @@ def _bundle(details: list[StageReview]) -> None:
     actions = dict.fromkeys(f"actions/{step.action.split()[0]}.sh" for step in steps)
     if "actions/renew-kubelet-certificate.sh" in actions:  # its other half runs on a control plane
         actions["actions/issue-kubelet-certificates.sh"] = None
+    if "actions/prepare-etcd-repair.sh" in actions:  # the test of the ports follows it
+        actions["actions/listen-on-etcd-ports.sh"] = None
     shared = [path for path in node.bundle() if not path.startswith("actions/")]
     for path in [*actions, *shared]:
         typer.echo(f"\n===== {path} =====\n{node.bundle()[path].decode()}")

@@ -7,7 +7,7 @@
 # VERSION ID KEEP also deletes all but the newest KEEP of the backups that were taken with KEEP.
 
 . "${0%/*}/../lib/action.sh"
-include await-etcd etcd-snapshot etcd-tools on-demand-backups saved-objects
+include await-etcd etcd-snapshot etcd-tools on-demand-backups repair-member saved-objects
 
 # Everything written here holds Secrets.
 umask 077
@@ -93,10 +93,26 @@ require_backup_space() {
         "free up space there, then apply again; $prune"
 }
 
+# A backup that replaces older ones must have the cluster's current data.
+require_sound_member() {
+    local kept="so the existing backups were kept" diagnose="find the cause: kubectl upgrade-cp plan --repair -o FILE"
+    ! etcd_is_external || diagnose="check the members of the external etcd, then apply again"
+    case $status in
+        *"etcdserver: no leader"*) fail "etcd at $etcd_url has no leader, $kept" "$diagnose" ;;
+        *alarm:CORRUPT* | *"alarm: CORRUPT"*) fail "etcd has the alarm CORRUPT, $kept" "$diagnose" ;;
+    esac
+    member_is_empty
+    case $? in
+        0) fail "etcd at $etcd_url has lost the cluster's data, $kept" "$diagnose" ;;
+        2) fail "cannot read from etcd at $etcd_url, $kept: $why" "$diagnose" ;;
+    esac
+}
+
 # The backup includes the binary that restores the snapshot: when etcd is down, its image may be gone and the registry unreachable.
 # It is always named etcdutl, so that the same commands restore every backup.
 save_snapshot() {
     local output etcdutl expected revision keys
+    [ -z "$keep" ] || require_sound_member
     require_backup_space
     # No time limit of etcdctl's own: it notices a member that dies, and a large database takes long.
     output=$(etcdctl 3000 snapshot save "$partial/etcd.db") || fail_unless_forbidden "snapshot save" "$output" || return 1
@@ -106,8 +122,8 @@ save_snapshot() {
             "To restore it, you need etcdutl from a release of etcd"
         return 0
     fi
-    output=$(timeout "$((1800 * SLOWNESS))" "$etcdutl" snapshot status "$partial/etcd.db" -w json </dev/null 2>&1) ||
-        fail "${etcdutl##*/} snapshot status: $output" "apply again to take a new snapshot"
+    output=$("$etcdutl" snapshot status "$partial/etcd.db" -w json </dev/null 2>&1) ||
+        fail "${etcdutl##*/} snapshot status: $(printf '%s\n' "$output" | error_summary)" "apply again to take a new snapshot; if that fails too, this member's database is damaged"
     expected=$(json_number revision "$status") revision=$(json_number revision "$output") keys=$(json_number totalKey "$output")
     if [ "${revision:-0}" -lt "${expected:-1}" ] || [ "${keys:-0}" -eq 0 ]; then
         fail "the snapshot is empty or older than etcd's revision $expected: $output" "apply again to take a new snapshot"
@@ -193,10 +209,6 @@ if is_saved; then
 fi
 if ! etcd_is_external; then
     await_member
-    # The data of an isolated member may be outdated, and must not replace good backups.
-    case ${keep:+$status} in *"etcdserver: no leader"*)
-        fail "this node's etcd member has no leader" "check etcd's log on this node ($etcd_logs), then apply again" ;;
-    esac
 elif [ ! -e "$manifests/kube-apiserver.yaml" ]; then
     fail "this node has neither $etcd_manifest nor an API server" "restore its manifests, or remove the node from this step"
 elif [ -z "${UPGRADE_CP_STAGE-}" ]; then

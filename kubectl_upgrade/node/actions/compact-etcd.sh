@@ -6,6 +6,6 @@ include repair
 
 await_quorum
 revision=$(json_number revision "$status")
-etcd_request 1800 compaction --physical "$revision" ||
+etcd_request "$(database_seconds 1800 "$(json_number dbSize "$status")")" compaction --physical "$revision" ||
     case $output in *"has been compacted"*) ;; *) fail "etcdctl compaction: $(last_line "$output")" "$fix_error_above" ;; esac
 info "compacted up to revision $revision"

@@ -7,6 +7,9 @@
 include repair-data repair-snapshot etcd-snapshot
 
 copy=$UPGRADE_CP_KEEP/member-copy
+member_bytes=$(($(du -skL "$member_dir" 2>/dev/null | sum_lines) * 1024))
+# the exit code of replay_log if etcd rejects the data
+cannot_replay=3
 
 unusable() {
     rm -f "$snapshot"
@@ -14,13 +17,28 @@ unusable() {
     exit 0
 }
 
+# require_not_killed PROGRAM EXIT_CODE: a signal, such as that of the OOM killer, says nothing about the data.
+require_not_killed() {
+    [ "$2" -le 128 ] || fail "$1 was killed by signal $(($2 - 128)) while it read the copy" "check this node's free memory and dmesg, then apply again"
+    return "$2"
+}
+
 is_consistent() {
-    output=$(timeout 1800 "$tools/etcdutl" snapshot status "$snapshot" 2>&1 </dev/null) && database_revision "$snapshot" >/dev/null
+    output=$("$tools/etcdutl" snapshot status "$snapshot" 2>&1 </dev/null)
+    require_not_killed etcdutl "$?" && database_revision "$snapshot" >/dev/null
 }
 
 copy_answers() {
-    [ -e "/proc/$replaying/exe" ] || exit 1
-    etcd_request 1 alarm list
+    if [ ! -e "/proc/$replaying/exe" ]; then
+        wait "$replaying"
+        require_not_killed etcd "$?"
+        exit "$cannot_replay"
+    fi
+    query_member "$etcd_url/version" >/dev/null && etcd_request 10 alarm list
+}
+
+save_snapshot() {
+    etcd_request "$(database_seconds 600 "$member_bytes")" snapshot save "$snapshot"
 }
 
 # In a network namespace of its own: let etcd apply the writes that are only in its write-ahead log, and take a snapshot.
@@ -28,24 +46,29 @@ replay_log() {
     ip link set lo up
     "$tools/etcd" --name "$member_name" --data-dir "$copy" --force-new-cluster --heartbeat-interval 20 --election-timeout 200 \
         --listen-client-urls http://127.0.0.1:2379 --advertise-client-urls http://127.0.0.1:2379 --listen-peer-urls http://127.0.0.1:2380 \
-        >"$copy/log" 2>&1 </dev/null &
+        --quota-backend-bytes=-1 >"$copy/log" 2>&1 </dev/null &
     replaying=$!
     # shellcheck disable=SC2016 # expanded on exit
     on_exit 'kill -KILL "$replaying" 2>/dev/null'
     etcd_bin=$tools etcd_url=http://127.0.0.1:2379 etcd_ca='' etcd_cert=''
-    retry_for 300 0.2 copy_answers && etcd_request 3000 snapshot save "$snapshot"
+    # etcd never becomes the leader if its log says that it is a learner, or has been removed.
+    retry_for "$(database_seconds 300 "$member_bytes")" 0.2 copy_answers || exit "$cannot_replay"
+    save_snapshot || fail "etcdctl snapshot save: $(last_line "$output")" "$fix_error_above"
 }
 
 copy_member() {
     local error
-    member_answers && etcd_request 3000 snapshot save "$snapshot" && is_consistent && return
+    member_answers && save_snapshot && is_consistent && return
     [ -e "$member_dir/snap/db" ] || unusable "$member_dir has no database"
     make_empty_directory "$copy"
     # shellcheck disable=SC2016 # expanded on exit
     on_exit 'rm -rf "$copy"'
-    require_free_space "$copy" $(($(du -sk "$member_dir" | cut -f 1) * 1024 + $(stat -c %s "$member_dir/snap/db"))) "for a copy of etcd's data"
-    cp -a "$member_dir/." "$copy/member" 2>"$copy/log" && ls "$copy"/member/wal/*.wal >"$copy/log" 2>&1 &&
-        UPGRADE_CP_STAGE=replay unshare --net /bin/sh "$0" member && is_consistent && return
+    require_free_space "$copy" $((member_bytes + $(stat -L -c %s "$member_dir/snap/db"))) "for a copy of etcd's data"
+    # Through a link in the copy, etcd would change the member's own files.
+    if cp -RL "$member_dir/." "$copy/member" 2>"$copy/log" && ls "$copy"/member/wal/*.wal >"$copy/log" 2>&1; then
+        UPGRADE_CP_STAGE=replay unshare --net /bin/sh "$0" member
+        case $? in 0) is_consistent && return ;; "$cannot_replay") ;; *) exit 1 ;; esac
+    fi
     error=$(error_summary <"$copy/log")
     rm -rf "$copy"
     { cp "$member_dir/snap/db" "$snapshot" && is_consistent; } || unusable "the database in $member_dir is damaged: $error"

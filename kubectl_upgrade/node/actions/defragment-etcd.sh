@@ -14,10 +14,10 @@ compaction_is_done() {
 
 require_etcd_manifest
 in_use=
-retry_for 900 1 compaction_is_done
+until compaction_is_done; do sleep "$SLOWNESS"; done
 before=$(json_number dbSize "$status")
 require_free_space "$data_dir" "$in_use" "for the defragmented database"
-require_etcd 1800 defrag
+require_etcd "$(database_seconds 1800 "$before")" defrag
 await_quorum
 size=$(json_number dbSize "$status")
 quota=$(etcd_option "$member" quota-backend-bytes | grep -x '[1-9][0-9]*') || quota=2147483648

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Give this stopped node a new etcd member, in the cluster that serves clients at HOST and PORT. The member first runs outside its pod,
-# until it has received the data. It remains a learner, which does not count towards quorum, until the kubelet has started it.
+# until it has received the data and its hash matches the other members'. It remains a learner, which does not count towards quorum,
+# until the kubelet has started it.
 
 . "${0%/*}/../lib/action.sh"
 include repair-data
@@ -16,6 +17,11 @@ $(echo "$members" | grep -F " ${peer_url%%,*} ")
 MEMBER
 }
 
+find_new_member() {
+    find_own_member || return 1
+    [ -n "$id" ] || fail "this node's new member was removed from etcd" "$fix_plan_again"
+}
+
 # A learner of an interrupted attempt may have acknowledged data that it no longer has, so it is replaced.
 add_learner() {
     find_own_member || return 1
@@ -24,16 +30,54 @@ add_learner() {
     etcd_request 10 member add "$member_name" --learner --peer-urls "$peer_url"
 }
 
-# at_own_member COMMAND…
-at_own_member() {
+# Set `output` to its status. etcdctl would wait longer and longer between its attempts to connect.
+own_member_answers() {
     local etcd_url="$own_url"
-    "$@"
+    can_connect "${own_url#*://}" || { output=$why && return 1; }
+    etcd_request 10 endpoint status -w json
 }
 
 # has_caught_up_or_exited PID INDEX
 has_caught_up_or_exited() {
     [ -e "/proc/$1/exe" ] || return 0
-    at_own_member etcd_request 1 endpoint status -w json && [ "$(json_number raftAppliedIndex "$output" | grep . || echo 0)" -ge "$2" ] && received=yes
+    own_member_answers && [ "$(json_number raftAppliedIndex "$output" | grep . || echo 0)" -ge "$2" ] && received=yes
+}
+
+# hash_at PEER_URL REVISION: set `output` to a member's hash. A learner answers this request only on its peer port.
+hash_at() {
+    output=$(peer_curl "$1/members/hashkv" --max-time "$((seconds * SLOWNESS))" --request GET --data "{\"revision\":$2}")
+}
+
+# note_difference NAME: compare the hash in `output` with `own`. Returns 1 if a compaction in between has made them incomparable.
+note_difference() {
+    [ "$(json_number compact_revision "$output")" = "$(json_number compact_revision "$own")" ] || return 1
+    [ "$(json_number hash "$output")" = "$(json_number hash "$own")" ] || differing="$differing $1"
+}
+
+# Set `differing` to the members that have other data than the learner. It has received the leader's, which may be the damaged one.
+compare_hashes() {
+    local own revision members url
+    differing=''
+    find_new_member && members=$(list_members) && hash_at "${peer_url%%,*}" 0 || return 1
+    own=$output revision=$(json_number revision "$output")
+    # Until the first write after a restore, the current revision counts as compacted, and can only be requested as 0.
+    [ "$revision" != "$(json_number compact_revision "$own")" ] || revision=0
+    etcd_request "$seconds" endpoint hashkv --rev "$revision" -w json || return 1
+    [ "$revision" != 0 ] || [ "$(json_number revision "$output")" = "$(json_number revision "$own")" ] || return 1
+    note_difference "$etcd_url" || return 1
+    for url in $(echo "$members" | awk '$3 == "false" { print $4 }' | grep -vF "${etcd_url%:*}:"); do
+        [ "$revision" = 0 ] || ! hash_at "$url" "$revision" || note_difference "$url" || return 1
+    done
+}
+
+require_same_data() {
+    local differing
+    for _ in 1 2; do
+        retry_for "$seconds" 1 compare_hashes || fail "cannot compare the new member's data with $etcd_url: $(last_line "$output")" "check the other members, then apply again"
+        [ -n "$differing" ] || return 0
+    done
+    [ "$learner" = false ] || etcd_request 10 member remove "$id"
+    fail "the data from etcd's leader differs from that at$differing, so the new member was not promoted" "to find the damaged member, $fix_plan_again"
 }
 
 receive_data() {
@@ -43,43 +87,42 @@ receive_data() {
     members=$(printf '%s\n' "$output" | sed -n 's/^ETCD_INITIAL_CLUSTER="\(.*\)"/\1/p')
     require_etcd 5 endpoint status -w json
     index=$(json_number raftIndex "$output")
-    exec_etcd --data-dir "$staging" --initial-cluster "$members" --initial-cluster-state existing >"$log" 2>&1 &
+    exec_etcd "--data-dir=$staging" "--initial-cluster=$members" --initial-cluster-state=existing >"$log" 2>&1 &
     pid=$!
     started=$(process_start "$pid")
-    retry_for 900 0.2 has_caught_up_or_exited "$pid" "$index"
+    on_exit "kill -KILL $pid 2>/dev/null"
+    retry_for "$seconds" 0.2 has_caught_up_or_exited "$pid" "$index"
+    [ -z "$received" ] || require_same_data
     kill -TERM "$pid" 2>/dev/null
     await_exit "$pid" "$started" 30 || kill -KILL "$pid"
     wait "$pid" 2>/dev/null
+    on_exit :
     [ -n "$received" ]
 }
 
 # The leader would also promote a learner that has stopped, and with two members that would cost the quorum.
 promote() {
-    find_own_member || return 1
-    [ -n "$id" ] || fail "this node's new member was removed from etcd" "$fix_plan_again"
-    [ "$learner" = false ] || { at_own_member etcd_request 1 endpoint status && etcd_request 10 member promote "$id"; }
-}
-
-# A compaction between the two requests also changes the hash, so the caller retries.
-has_same_data() {
-    local revision hash
-    at_own_member etcd_request 5 endpoint status -w json && revision=$(json_number revision "$output") &&
-        etcd_request 300 endpoint hashkv --rev "$revision" -w json && hash=$(json_number hash "$output") &&
-        at_own_member etcd_request 300 endpoint hashkv --rev "$revision" -w json && [ "$(json_number hash "$output")" = "${hash:-none}" ]
+    find_new_member || return 1
+    [ "$learner" = false ] || { own_member_answers && etcd_request 10 member promote "$id"; }
 }
 
 check_argument HOST "${1-}" '[A-Za-z0-9.:-]+'
 check_argument PORT "${2-}" '[0-9]{1,5}'
 own_url=$(manifest_flag etcd advertise-client-urls | cut -d , -f 1)
 etcd_bin=$tools etcd_url=https://$(local_host "$1"):$2
-if ! is_staged; then
+require_etcd 10 endpoint status -w json
+seconds=$(database_seconds 600 "$(json_number dbSize "$output")")
+if is_staged; then
+    start_with_staged_data
+    # An earlier version of this action may have staged the data without comparing it.
+    require_same_data
+else
     require_stopped
     receive_data || receive_data ||
         fail "the new member did not receive the data: $(error_summary <"$log")" "see $log, and check that the other members can reach $peer_url; then apply again"
     mark_staged
+    start_with_staged_data
 fi
-start_with_staged_data
-retry_for 300 0.2 promote || fail "the learner could not be promoted within 300 s: $(last_line "$output"). Its log: $(last_error etcd)" \
+retry_for "$seconds" 0.2 promote || fail "the learner could not be promoted within $seconds s: $(last_line "$output"). Its log: $(last_error etcd)" \
     "see journalctl -u kubelet on this node, then apply again; or $fix_plan_again"
-retry_for 120 1 has_same_data || fail "the new member does not have the same data as $etcd_url: $(last_line "$output")" "apply again to repeat the comparison"
 info "$member_name is a voting member with the ID $id"

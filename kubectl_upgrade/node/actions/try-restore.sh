@@ -8,6 +8,8 @@ include repair-data trial-stages trial-components pem
 # shellcheck disable=SC2034 # the trial's libraries expect them
 backup='' emulated='' new_snapshot='' version='' without_trial=''
 components="etcd kube-apiserver"
+snapshot_bytes=$(stat -c %s "$snapshot")
+max_seconds=$(database_seconds 180 "$snapshot_bytes")
 as_table='Accept: application/json;as=Table;v=v1;g=meta.k8s.io'
 
 not_tried() {
@@ -15,7 +17,7 @@ not_tried() {
 }
 
 fail_to_decrypt() {
-    fail "the API server cannot decrypt or decode the restored objects: $1" \
+    fail "the API server cannot decrypt or decode the restored objects: $(printf '%s\n' "$1" | omit_records)" \
         "add the keys from the time of the snapshot to the API server's --encryption-provider-config on every control plane"
 }
 
@@ -54,8 +56,8 @@ prepare_copy() {
     { mkdir "$trial_dir/etcd/root/restored" && mount --bind "$trial_dir/data" "$trial_dir/etcd/root/restored"; } || not_tried "cannot mount the restored data"
     # A full database can be restored, and then compacted.
     printf 'word %s\n' --data-dir=/restored --quota-backend-bytes=-1 >>"$trial_dir/etcd/pod"
-    if [ "$1" = older ] && member_answers; then
-        etcdctl 60 --command-timeout 55s get --consistency s --prefix --keys-only "$(registry_prefix)/" | lasting_keys >"$trial_dir/current-keys"
+    if [ "$1" = older ] && member_answers && etcd_request "$max_seconds" get --consistency s --prefix --keys-only "$(registry_prefix)/"; then
+        printf '%s\n' "$output" | lasting_keys >"$trial_dir/current-keys"
     fi
     ip -o address show | awk '{ sub(/\/.*/, "", $4); print $4 }' >"$trial_dir/addresses"
     exec env UPGRADE_CP_STAGE=start unshare --net /bin/sh "$0" "$@"
@@ -84,10 +86,11 @@ require_this_cluster() {
 }
 
 run_components() {
+    etcd_bin=$tools etcd_url=$(manifest_flag etcd advertise-client-urls | cut -d , -f 1)
     set_up_network
-    start_and_wait etcd trial_etcdctl --command-timeout 1s alarm disarm
-    if [ -s "$trial_dir/current-keys" ]; then
-        trial_etcdctl --command-timeout 55s get --prefix --keys-only "$(registry_prefix)/" | lasting_keys >"$trial_dir/keys"
+    start_and_wait etcd trial_etcdctl --command-timeout "$((2 * SLOWNESS))s" alarm disarm
+    if [ -s "$trial_dir/current-keys" ] && etcd_request "$max_seconds" get --prefix --keys-only "$(registry_prefix)/"; then
+        printf '%s\n' "$output" | lasting_keys >"$trial_dir/keys"
         report_tried "objects that the restore removes: $(comm -23 "$trial_dir/current-keys" "$trial_dir/keys" | wc -l);" \
             "deleted objects that it brings back: $(comm -13 "$trial_dir/current-keys" "$trial_dir/keys" | wc -l)"
     fi
@@ -106,7 +109,10 @@ case ${UPGRADE_CP_STAGE-} in
     copy) prepare_copy "$@" ;;
     start) run_components ;;
     *)
-        disk=$(($(stat -c %s "$snapshot") * 11 / 10485760 + margin_mib))
+        # repair/blockers.py predicts this size.
+        disk=$((snapshot_bytes * 11 / 10485760 + margin_mib))
+        # The real API server may be down, so its memory is no guide. etcd and the API server's cache each hold the objects once.
+        require_disk_and_memory "$disk" $((2 * (snapshot_bytes >> 20) + 512))
         # After a reboot, the container runtime may start later than this action.
         [ "$client" = none ] || retry_for 20 1 has_image "$(manifest_image kube-apiserver)"
         run_with_private_mounts "$@"

@@ -21,7 +21,7 @@ echo "peer-url ${peer_url%%,*}"
 echo "client-url $(manifest_flag etcd advertise-client-urls | cut -d , -f 1)"
 echo "tag $(manifest_tag etcd)"
 manifest_flag etcd initial-cluster | tr ',' '\n' | sed 's/^/initial-member /'
-manifest_value etcd word | grep -E '^--(wal-dir|config-file|force-new-cluster)' | grep -v '=false$' | sed 's/=.*//; s/^/unsupported /'
+unsupported_settings | sed 's/^/unsupported /'
 
 if database=$(read_database "$member_dir/snap/db"); then
     echo "$database" | grep -E '^(revision|removed) '

@@ -33,6 +33,11 @@ free_space() {
     }
 }
 
+# spare_mib DIRECTORY: print how much a trial may use. The kubelet removes images when less than 15 % are free, and evicts pods below 10 %.
+spare_mib() {
+    df -Pk "$1" | awk 'NR == 2 { print int(($4 - $2 * 0.15) / 1024) }'
+}
+
 # Print the directories of the kubelet and kubeadm, with links resolved: /usr/local may be on /var while /usr is read-only.
 binary_directories() {
     readlink -m "$(kubelet_binary || echo /usr/bin/kubelet)" "$(command -v kubeadm)" 2>/dev/null | sed 's,/[^/]*$,,' | sort -u

@@ -3,7 +3,7 @@
 # kubeadm's manifest makes a member without data found a new, empty cluster. So the new data is completed next to the old data, and
 # both are renamed only while the kubelet is held, which lasts through a reboot. The manifest is never changed.
 
-include repair
+include repair repair-ports
 
 # prepare-etcd-repair copies these from etcd's image.
 tools=$UPGRADE_CP_KEEP/etcd-tools
@@ -11,10 +11,22 @@ snapshot=$UPGRADE_CP_KEEP/snapshot.db
 require_etcd_manifest
 staging=$data_dir/upgrade-cp-new
 
-# exec_etcd FLAG…: become etcd, with the flags of its manifest and then these.
+# on_node SETTING: print a flag or variable of etcd's manifest, with the node's path instead of the container's.
+on_node() {
+    local value="${1#*=}" path=''
+    case $value in /*) path=$(host_path etcd "$value") ;; esac
+    printf '%s\n' "${1%"$value"}${path:-$value}"
+}
+
+# exec_etcd --NAME=VALUE…: become etcd, with the flags and the environment of its manifest. These flags override both.
 exec_etcd() {
-    local word extra="$#"
-    while IFS= read -r word; do set -- "$@" "$word"; done <<WORDS
+    local word extra overridden
+    set -- "$@" --log-outputs=stderr --enable-log-rotation=false
+    extra=$#
+    # etcd refuses to start if a setting is both a flag and a variable.
+    overridden=$(printf '%s\n' "$@" | sed 's/^--/^ETCD_/; s/=.*/=/' | tr 'a-z-' 'A-Z_')
+    set -- "$@" "$tools/etcd"
+    while IFS= read -r word; do set -- "$@" "$(on_node "$word")"; done <<WORDS
 $(manifest_value etcd word | sed 1d)
 WORDS
     while [ "$extra" -gt 0 ]; do
@@ -22,7 +34,26 @@ WORDS
         shift
         extra=$((extra - 1))
     done
-    exec "$tools/etcd" "$@" </dev/null
+    # Not as arguments of env, which audit logs record.
+    while IFS= read -r word; do [ -z "$word" ] || export "${word?}"; done <<VARIABLES
+$(manifest_environment etcd | grep -v -e "$overridden" | while IFS= read -r word; do on_node "$word"; done)
+VARIABLES
+    exec "$@" </dev/null
+}
+
+# peer_curl URL [OPTION…]: like etcd_curl, with the certificates of this member as a peer.
+peer_curl() {
+    local etcd_ca etcd_cert etcd_key
+    etcd_ca=$(on_node "$(manifest_flag etcd peer-trusted-ca-file)")
+    etcd_cert=$(on_node "$(manifest_flag etcd peer-client-cert-file | grep . || manifest_flag etcd peer-cert-file)")
+    etcd_key=$(on_node "$(manifest_flag etcd peer-client-key-file | grep . || manifest_flag etcd peer-key-file)")
+    # The peer port offers HTTP/2, but serves only gRPC with it.
+    etcd_curl "$@" --fail --http1.1
+}
+
+# Print --initial-cluster for a cluster of this member alone.
+own_initial_cluster() {
+    echo "$member_name=$peer_url" | sed "s/,/,$member_name=/g"
 }
 
 # restore_snapshot DIRECTORY REVISION: create the data of a new cluster, with this member alone and at that revision. All earlier
@@ -31,8 +62,8 @@ restore_snapshot() {
     local output revision
     revision=$(database_revision "$snapshot") || fail "the snapshot $snapshot is missing or damaged" "$fix_plan_again"
     # copy-etcd-data has verified the hash, unless the file is a member's database, which has none.
-    output=$(timeout 3000 "$tools/etcdutl" snapshot restore "$snapshot" --data-dir "$1" --skip-hash-check --name "$member_name" \
-        --initial-cluster "$(echo "$member_name=$peer_url" | sed "s/,/,$member_name=/g")" --initial-advertise-peer-urls "$peer_url" \
+    output=$("$tools/etcdutl" snapshot restore "$snapshot" --data-dir "$1" --skip-hash-check --name "$member_name" \
+        --initial-cluster "$(own_initial_cluster)" --initial-advertise-peer-urls "$peer_url" \
         --initial-cluster-token "repair-$(cat /proc/sys/kernel/random/uuid)" --bump-revision "$(($2 - revision))" --mark-compacted 2>&1 </dev/null) ||
         fail "etcdutl snapshot restore: $(printf '%s\n' "$output" | error_summary)" "$fix_error_above"
     [ "$(database_revision "$1/member/snap/db" || echo 0)" -ge "$2" ] ||
@@ -71,6 +102,7 @@ start_with_staged_data() {
         require_stopped
         if [ -e "$data_dir/member" ]; then
             old=$data_dir/member.before-repair-$(date -u +%Y%m%dT%H%M%S)
+            [ -z "$(find "$data_dir/member" -type l)" ] || warn "the previous etcd data uses symbolic links, but all new data is in $data_dir"
             commit_file "$data_dir/member" "$old" || fail "cannot rename $data_dir/member" "$fix_error_above"
             warn "the previous etcd data is kept in $old; delete it when you no longer need it"
         fi

@@ -1,15 +1,19 @@
 # Give a kubelet a new client certificate without the API. The kubelet rotates it like any other.
 
-include repair kubelet-config pem
+include repair repair-key-type repair-messages kubelet-config pem
 
 # issue_kubelet_certificate NODE: on a control plane, print a certificate and its key. Needs `scratch`, which is in memory.
 issue_kubelet_certificate() {
-    local output
+    local node="$1" output
     rm -f "$scratch/kubelet.conf"
-    output=$(kubeadm init phase kubeconfig kubelet --node-name "$1" --kubeconfig-dir "$scratch" --cert-dir "$(certificates_directory)" \
-        --kubernetes-version "$(kubeadm version -o short </dev/null)" \
-        --apiserver-advertise-address "$(manifest_flag kube-apiserver advertise-address)" 2>&1 </dev/null) ||
-        fail "kubeadm cannot issue a certificate for the kubelet of $1: $(printf '%s' "$output" | one_line)" "$fix_error_above" >&2
+    if write_offline_config "$scratch/kubeadm.yaml" "$node"; then
+        set -- --config "$scratch/kubeadm.yaml"
+    else
+        set -- --node-name "$node" --cert-dir "$(certificates_directory)" --kubernetes-version "$(kubeadm version -o short </dev/null)" \
+            --apiserver-advertise-address "$(manifest_flag kube-apiserver advertise-address)"
+    fi
+    output=$(kubeadm init phase kubeconfig kubelet --kubeconfig-dir "$scratch" "$@" 2>&1 </dev/null) ||
+        fail "kubeadm cannot issue a certificate for the kubelet of $node: $(printf '%s' "$output" | one_line)" "$fix_error_above" >&2
     kubeconfig_pem "$scratch/kubelet.conf" client-certificate && kubeconfig_pem "$scratch/kubelet.conf" client-key
 }
 
@@ -30,18 +34,4 @@ install_kubelet_certificate() {
         cp -p "$conf" "$conf.before-repair-$now" || fail_to_write "$conf.before-repair-$now"
         replace_file "$conf" sed -E "s#^( *client-(certificate|key))(-data)?:.*#\\1: $current#"
     fi
-}
-
-# receive_message FILE: wait for the client's message (`ask` in helper.sh). Arguments and output are logged, so they cannot carry keys.
-receive_message() {
-    make_empty_directory "$UPGRADE_CP_KEEP/pipes"
-    mkfifo "$UPGRADE_CP_KEEP/pipes/out" "$UPGRADE_CP_KEEP/pipes/in" || fail_to_write "$UPGRADE_CP_KEEP/pipes"
-    timeout 120 head -c 65536 "$UPGRADE_CP_KEEP/pipes/in" >"$1"
-    rm "$UPGRADE_CP_KEEP/pipes/in"
-    [ -s "$1" ] || fail "the client has sent nothing for 120 s" "apply again"
-}
-
-# Send stdin as the reply.
-send_reply() {
-    timeout 20 dd of="$UPGRADE_CP_KEEP/pipes/out" bs=64k conv=nocreat status=none
 }

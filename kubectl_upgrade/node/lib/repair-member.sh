@@ -19,11 +19,21 @@ read_etcd_manifest() {
     [ -n "$data_dir" ] && [ -n "$peer_url" ] && [ -n "$member_name" ]
 }
 
+# Print the flags and variables with which etcd would not use new data in its data directory, or would leave its cluster.
+unsupported_settings() {
+    { manifest_value etcd word && manifest_environment etcd; } | grep -Ei '^(--?|ETCD_)(wal.dir|config.file|force.new.cluster)' | grep -v '=false$' | sed 's/=.*//'
+}
+
+# etcd_request SECONDS ARGUMENT…: run etcdctl, and set `output`.
+etcd_request() {
+    output=$(etcdctl "$@")
+}
+
 # Set `status` to the member's own status, which needs no quorum. A member that was started without quorum may not answer at all.
 # shellcheck disable=SC2034 # `why` is for the caller
 member_answers() {
     find_member || return 1
-    status=$(etcdctl 4 --command-timeout 3s endpoint status -w json) || { why="etcd does not answer: $(last_line "$status")" && return 1; }
+    status=$(etcdctl 3 endpoint status -w json) || { why="etcd does not answer: $(last_line "$status")" && return 1; }
 }
 
 # After member_answers: set `alarms`. That request goes through Raft, and unlike a read or a write it works during any alarm.
@@ -31,7 +41,7 @@ member_answers() {
 member_has_quorum() {
     why="etcd has no leader"
     [ -n "$(json_number leader "$status")" ] || return 1
-    alarms=$(etcdctl 6 --command-timeout 5s alarm list -w json) || { why="etcd has no quorum: $(last_line "$alarms")" && return 1; }
+    alarms=$(etcdctl 5 alarm list -w json) || { why="etcd has no quorum: $(last_line "$alarms")" && return 1; }
 }
 
 # Print the key below which the API server stores its objects.
@@ -42,11 +52,13 @@ registry_prefix() {
 }
 
 # Has this member started without its data, and founded a new cluster? kubeadm creates both of these objects, and an
-# operator may have deleted one of them.
+# operator may have deleted one of them. If the member does not answer, sets `why` and returns 2.
+# shellcheck disable=SC2034 # `why` is for the caller
 member_is_empty() {
-    local key
+    local key output
     for key in configmaps/kube-system/kubeadm-config clusterrolebindings/kubeadm:kubelet-bootstrap; do
-        etcdctl 4 get --consistency s --count-only -w fields "$(registry_prefix)/$key" | grep -qx '"Count" : 0' || return 1
+        etcd_request 4 get --consistency s --count-only -w fields "$(registry_prefix)/$key" || { why=$(last_line "$output") && return 2; }
+        echo "$output" | grep -qx '"Count" : 0' || return 1
     done
 }
 
@@ -62,7 +74,7 @@ listening_peers() (
     while read -r kind _ _ url _; do
         case $kind:$url in member:http://* | member:https://*) ;; *) continue ;; esac
         {
-            case $(etcd_curl "$url/version" --max-time 2 --output /dev/null --write-out '\n%{time_connect}' | tail -n 1) in
+            case $(etcd_curl "$url/version" --max-time "$((2 * SLOWNESS))" --output /dev/null --write-out '\n%{time_connect}' | tail -n 1) in
                 *[1-9]*) echo "$url" ;;
             esac
         } &
@@ -78,7 +90,7 @@ last_error() {
     [ -z "$log" ] || tail -n 300 "$log" | cut -d ' ' -f 4- | error_summary
 }
 
-# Like fatal_line, without the time and stack trace of etcd's JSON.
+# Like fatal_line, without the time and stack trace of etcd's JSON. etcd reports a wrong setting as a warning, and then exits.
 error_summary() {
-    grep -aEv '^[{]"level":"(info|warn)"' | fatal_line | sed 's/^{"level".*"msg"://; s/,"stacktrace".*//' | cut -c 1-300
+    sed '/^{"level":"info"/d; $!{ /^{"level":"warn"/d; }' | fatal_line | sed 's/^{"level".*"msg"://; s/,"stacktrace".*//' | cut -c 1-300
 }

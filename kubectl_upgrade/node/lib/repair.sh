@@ -30,15 +30,16 @@ member_is_healthy() {
 }
 
 await_quorum() {
-    retry_for 300 0.3 member_is_healthy ||
-        fail "this node's etcd member is not healthy after 300 s: $why. Its log: $(last_error etcd)" "apply again to keep waiting, or $fix_plan_again"
+    local seconds
+    read_etcd_manifest
+    seconds=$(database_seconds 300 "$(stat -L -c %s "$member_dir/snap/db" 2>/dev/null)")
+    retry_for "$seconds" 0.3 member_is_healthy ||
+        fail "this node's etcd member is not healthy after $seconds s: $why. Its log: $(last_error etcd)" "apply again to keep waiting, or $fix_plan_again"
 }
 
-# etcd_request SECONDS ARGUMENT…: run etcdctl, and set `output`.
-etcd_request() {
-    local seconds="$1"
-    shift
-    output=$(etcdctl "$((seconds + 5))" --command-timeout "${seconds}s" "$@")
+# database_seconds SECONDS BYTES: print a time limit for work on a whole database. It allows for a disk or network of 1 MiB/s.
+database_seconds() {
+    echo $(($1 + (${2:-0} >> 20)))
 }
 
 # require_etcd SECONDS ARGUMENT…: like etcd_request, but retry, and then fail. etcd refuses changes of its membership for some seconds

@@ -9,6 +9,7 @@ manifests=/etc/kubernetes/manifests
 #   image IMAGE
 #   word TEXT                an element of command or args
 #   env NAME
+#   env-value NAME=VALUE     follows a variable that has a value of one line
 #   user UID                 runAsUser of the container, or else of the pod
 #   grace SECONDS            terminationGracePeriodSeconds
 #   annotation NAME TEXT
@@ -39,6 +40,11 @@ manifest_tag() {
 # manifest_flag COMPONENT NAME [FILE]
 manifest_flag() {
     manifest_value "$1" word "${3-}" | flag_value "$2"
+}
+
+# manifest_environment COMPONENT: print NAME=VALUE for each variable that a shell can export. The values may be secret.
+manifest_environment() {
+    manifest_value "$1" env-value | grep -E '^[A-Za-z_][A-Za-z0-9_]*='
 }
 
 # Print certificatesDir of kubeadm's ClusterConfiguration, which kubeadm mounts into the API server as k8s-certs.
@@ -167,7 +173,10 @@ _parse_manifest() {
             show("image", get(container "/image"))
             for (i = 1; (p = container "/command/" i) in found; i++) show("word", found[p])
             for (i = 1; (p = container "/args/" i) in found; i++) show("word", found[p])
-            for (i = 1; (p = container "/env/" i) in found; i++) show("env", get(p "/name"))
+            for (i = 1; (p = container "/env/" i) in found; i++) {
+                show("env", get(p "/name"))
+                if (get(p "/value") ~ /^[^\n]+$/) show("env-value", get(p "/name") "=" found[p "/value"])
+            }
             user = get(container "/securityContext/runAsUser")
             show("user", user == "" ? get("/spec/securityContext/runAsUser") : user)
             show("grace", get("/spec/terminationGracePeriodSeconds"))

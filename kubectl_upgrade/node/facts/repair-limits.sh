@@ -1,0 +1,16 @@
+# What could keep this control plane from getting new etcd data, or from trying a restore. Prints nothing without a stacked etcd.
+
+include repair-member free-space
+
+read_etcd_manifest || exit 0
+# For root, only a read-only file system or an immutable directory is not writable.
+find_existing "$data_dir"
+[ -w "$existing" ] || echo "read-only $existing"
+{
+    manifest_environment etcd | sed -n 's/^ETCD_QUOTA_BACKEND_BYTES=//p'
+    manifest_flag etcd quota-backend-bytes
+} | tail -n 1 | grep -Ex -e '-?[0-9]+' | sed 's/^/quota /'
+find_existing /var/lib/upgrade-cp
+echo "spare-mib $(spare_mib "$existing")"
+encryption=$(host_path kube-apiserver "$(manifest_flag kube-apiserver encryption-provider-config)")
+[ ! -f "$encryption" ] || sed -n 's,^[^#]*\(unix:///@[A-Za-z0-9._/-]*\).*,abstract-socket \1,p' "$encryption"

@@ -1,0 +1,41 @@
+"""What could keep a control plane from getting new etcd data, from the fact repair-limits."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from kubectl_upgrade.facts.hosts.lines import Lines, read
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.world import FactOutput
+
+_DEFAULT_QUOTA = 2 << 30
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NodeLimits:
+    """The defaults restrict nothing."""
+
+    read_only: tuple[str, ...] = ()
+    """directories"""
+    quota: int | None = None
+    """of etcd's database, in bytes"""
+    spare_mib: int | None = None
+    """the disk space that a trial may use before the kubelet removes images"""
+    abstract_sockets: tuple[str, ...] = ()
+    """the endpoints of KMS plugins that exist only in the node's network namespace"""
+
+
+def node_limits(output: FactOutput) -> NodeLimits:
+    """A fact that fails blocks no repair, because the actions test the disk and the trial before anything stops."""
+    found = read(output, _limits)
+    return NodeLimits() if isinstance(found, Unknown) else found
+
+
+def _limits(lines: Lines) -> NodeLimits:
+    quota = next(map(int, lines.all("quota")), 0) or _DEFAULT_QUOTA
+    return NodeLimits(
+        read_only=lines.all("read-only"),
+        quota=quota if quota > 0 else None,
+        spare_mib=next(map(int, lines.all("spare-mib")), None),
+        abstract_sockets=lines.all("abstract-socket"),
+    )
