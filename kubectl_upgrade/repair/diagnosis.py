@@ -14,7 +14,7 @@ from kubectl_upgrade.repair import blockers, node_causes
 from kubectl_upgrade.repair.discovery import Leads
 from kubectl_upgrade.repair.etcd_diagnosis import EtcdDiagnosis
 from kubectl_upgrade.repair.findings import finding, timestamp
-from kubectl_upgrade.repair.member_findings import proven_loss, wrong_peer_url
+from kubectl_upgrade.repair.member_findings import outsiders_must_not_start, proven_loss, wrong_peer_url
 from kubectl_upgrade.repair.node_state import NodeState, is_node_name
 from kubectl_upgrade.repair.order import stages_for
 from kubectl_upgrade.repair.plan import (
@@ -51,6 +51,7 @@ def diagnose(survey: Survey, leads: Leads, choices: Choices) -> RepairPlan:
     plan = _empty_plan(survey, leads, choices)
     if findings:  # any other symptom may be their consequence
         findings += (one for node in nodes for one in blockers.must_not_start(node))
+        findings += outsiders_must_not_start(survey)
         findings += node_causes.of_workers(survey, findings)
         return replace(plan, diagnosis=tuple(findings))
     renewal = _renewal(nodes, findings)
@@ -134,6 +135,8 @@ def _etcd(survey: Survey, choices: Choices, findings: list[PreflightEntry], *, r
         return None
     findings += _absent(survey, absent, choices)
     if _is_blocked(findings):
+        stopped = (node for node in survey.control_planes if node.services.kubelet != "active")
+        findings += (*outsiders_must_not_start(survey), *(one for n in stopped for one in blockers.must_not_start(n)))
         return None
     gone = tuple(sorted(filter(is_node_name, absent)))
     if choices.restore:
@@ -169,8 +172,11 @@ def _absent(survey: Survey, absent: dict[str, Absent], choices: Choices) -> Iter
         elif {name, *one.aliases} & choices.excluded and choices.waivers:
             yield finding("waived", "control-plane-gone", name, reason, "the plan removes it from the cluster")
         else:
+            start = "start it"
+            if survey.members and not any({member.name, member.host} & one.aliases for member in survey.members):
+                start = "it is no longer an etcd member, so start it only with its kubelet disabled"
             fix = (
-                "start it, or fix the login. Only if it is switched off for good and will be wiped, add "
+                f"{start}, or fix the login. Only if it is switched off for good and will be wiped, add "
                 f"--exclude {name} --waive '{GONE}=REASON@until=YYYY-MM-DD'"
             )
             yield finding("blocker", "control-plane-gone", name, reason, fix)

@@ -12,7 +12,7 @@ from kubectl_upgrade.planfile.plan import PreflightEntry
 from kubectl_upgrade.repair.blockers import cannot_replace_data, too_old_to_join
 from kubectl_upgrade.repair.etcd_state import Data, Etcd
 from kubectl_upgrade.repair.findings import Check, finding, timestamp
-from kubectl_upgrade.repair.member_findings import cut_off_from, down_with_its_data, proven_loss, reason_to_replace
+from kubectl_upgrade.repair.member_findings import cut_off_from, down_with_its_data, is_outsider, reason_to_replace
 from kubectl_upgrade.repair.node_state import NodeState
 from kubectl_upgrade.repair.plan import MEMBERS, DataCopy, EtcdRepair, Restore
 from kubectl_upgrade.repair.survey import Survey
@@ -78,6 +78,8 @@ class EtcdDiagnosis:
         copies = {name: data for name, data in readable.items() if newest - data.revision <= _STALE_REVISIONS}
         fix = "the plan restores it from the newest intact data"
         self.findings.append(finding("warn", "etcd-quorum", "", "etcd has lost its quorum", fix))
+        if all(self.members[name].damage for name in copies):
+            self._warn_of_damaged_copies({n: data for n, data in readable.items() if not self.members[n].damage})
         backups = [(revision, name) for one in self.members.values() for name, revision in one.backup_revisions.items()]
         revision, backup = max(backups, default=(0, ""))
         if revision > newest:
@@ -106,6 +108,17 @@ class EtcdDiagnosis:
             self.findings.append(finding("warn", "restore-source", "", message, fix))
         return self._restore(source, copies, gone, trial=trial)
 
+    def _warn_of_damaged_copies(self, intact: dict[str, Data]) -> None:
+        """If only the write-ahead log is damaged, the database alone can still be restored."""
+        fix = f"if `apply` finds it unusable, {self._backups()}"
+        if intact:
+            name = max(intact, key=lambda name: intact[name].revision)
+            fix += (
+                f". {name} has older data, from {timestamp(intact[name].written)}: copy its "
+                f"{self.members[name].directory}/snap/db to /root/etcd.db, and use --restore /root/etcd.db"
+            )
+        self.findings.append(finding("warn", "restore-source", "", "the newest data is at least partly damaged", fix))
+
     def _restore(self, source: str, copies: dict[str, Data], gone: tuple[str, ...], *, trial: bool) -> EtcdRepair:
         # any member can join the cluster of the oldest etcd
         lowest = min(member.minor for member in self.members.values())
@@ -132,13 +145,13 @@ class EtcdDiagnosis:
         for name in filter(lambda name: self.members[name].quorum, data):
             clusters.setdefault((self.members[name].cluster_id, data[name].members), []).append(name)
         groups = [*clusters.values()]
+        listed = [name for name in data if survey.member_of(survey.nodes[name])]
         if groups:
             newest = max(data[name].revision for names in groups for name in names)
-            groups += ([name] for name in data if data[name].revision > newest + _STALE_REVISIONS)
-        listed = [name for name in data if survey.member_of(survey.nodes[name])]
-        others = [
-            name for name in data if name not in listed and not proven_loss(survey.nodes[name], self.members[name])
-        ]
+            # the revision in a damaged database can be any number
+            credible = (name for name in data if not (name in listed and self.members[name].damage))
+            groups += ([name] for name in credible if data[name].revision > newest + _STALE_REVISIONS)
+        others = [name for name in data if is_outsider(survey, survey.nodes[name])]
         if not groups[1:] and 0 < len(listed) <= len(others):
             groups = [listed, others]
         if groups[1:]:
@@ -166,7 +179,10 @@ class EtcdDiagnosis:
     def _needs_new_data(self, node: NodeState, member: Etcd) -> bool:
         """Also reports a member that is not healthy."""
         if reason := self._reason_to_replace(node.name):
-            fix = "the plan replaces the member, and no data is lost" if self.survey.has_quorum else ""
+            loss = "no data is lost"
+            if is_outsider(self.survey, node):
+                loss = f"objects that only it has remain only in {member.directory}.before-repair-TIME"
+            fix = f"the plan replaces the member, and {loss}" if self.survey.has_quorum else ""
             self.findings.append(finding("warn", "etcd-member", node.name, reason, fix))
         elif not member.quorum and not self._waits_for_peers(node, member):
             self.findings.append(down_with_its_data(self.survey, node, member))

@@ -71,6 +71,9 @@ class Etcd:
     endpoint: str
     data: Data | None
     """None if the database is missing or unreadable, or if the member has founded an empty cluster"""
+    directory: str
+    unreadable: Data | None
+    """the size and time of a database whose first pages could not be read"""
     running: bool
     answers: bool
     empty: bool
@@ -175,12 +178,15 @@ def etcd(lines: Lines) -> Etcd | None:
     client = urlsplit(lines.one("client-url"))
     initial = (line.partition("=") for line in lines.all("initial-member"))
     backups = (line.partition(" ") for line in lines.all("backup-revision"))
+    files = (map(int, line.split()) for line in lines.all("unreadable"))
     return Etcd(
         id=_id(status["header"].get("member_id") or _first(lines, "member-id")),
         cluster_id=_id(status["header"].get("cluster_id") or _first(lines, "cluster-id")),
         peer_url=lines.one("peer-url"),
         endpoint=f"{client.hostname}:{client.port}",
         data=parse_data(lines),
+        directory=_first(lines, "directory"),
+        unreadable=next((Data(revision=0, size=size, written=time, members=()) for size, time in files), None),
         running=bool(lines.all("running")),
         answers=bool(lines.all("status") and lines.all("running")),
         empty=bool(lines.all("empty")),

@@ -9,7 +9,7 @@ from urllib.parse import urlsplit
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.plan import PreflightEntry
 from kubectl_upgrade.repair.etcd_state import Etcd
-from kubectl_upgrade.repair.findings import finding
+from kubectl_upgrade.repair.findings import finding, timestamp
 from kubectl_upgrade.repair.node_causes import why_etcd_is_down
 from kubectl_upgrade.repair.node_state import NodeState
 from kubectl_upgrade.repair.survey import Survey
@@ -22,19 +22,36 @@ def proven_loss(node: NodeState, member: Etcd) -> str:
     if member.empty:
         return "etcd has started without its data, and has formed an empty cluster of its own"
     if member.data is None:
-        return "etcd's database is missing or unreadable"
+        state = "has no readable keys" if member.unreadable else "is missing"
+        return member.damage or f"etcd's database {member.directory}/snap/db {state}"
     if not member.has_log and not member.quorum:
         return "etcd's write-ahead log is missing"
     return member.damage
+
+
+def is_outsider(survey: Survey, node: NodeState) -> bool:
+    """Does the node have the usable data of a removed member, or of another etcd cluster?"""
+    return bool(node.etcd and node.etcd.id and not proven_loss(node, node.etcd) and not survey.member_of(node))
+
+
+def outsiders_must_not_start(survey: Survey) -> Iterator[PreflightEntry]:
+    """Fixing another blocker could revive an old cluster next to the current one."""
+    for node in survey.control_planes:
+        if node.etcd and not node.etcd.quorum and is_outsider(survey, node):
+            fix = "before you fix anything else, run `systemctl stop kubelet` on the node, and leave it stopped"
+            yield finding("blocker", "etcd-member", node.name, reason_to_replace(survey, node, node.etcd), fix)
 
 
 def reason_to_replace(survey: Survey, node: NodeState, member: Etcd) -> str:
     """Empty if the member has to keep its data."""
     if (loss := proven_loss(node, member)) or member.quorum:
         return loss
+    if is_outsider(survey, node) and member.data:
+        return (
+            f"etcd has the data of the member {member.id} of the cluster {member.cluster_id}, last written at "
+            f"{timestamp(member.data.written)}, but that member is not in the current member list"
+        )
     listed = survey.member_of(node)
-    if listed is None and member.id:
-        return f"etcd has the data of the member {member.id}, which is not in the cluster's member list"
     return "etcd is a learner that has not finished joining" if listed and listed.learner else ""
 
 
@@ -42,8 +59,11 @@ def down_with_its_data(survey: Survey, node: NodeState, member: Etcd) -> Preflig
     """The blocker for a member that has no quorum, although nothing shows that its data is damaged."""
     cause = why_etcd_is_down(node)
     data = "etcd's data is intact, so it is not replaced"
-    if member.unverified:
+    if member.answers:
+        data = "etcd has opened its data, so that is not replaced"
+    elif member.unverified:
         data = f"etcd's data is not replaced, because it could not be tested: {member.unverified}"
+    by_hand = f"stop the kubelet, rename {member.directory}, and plan again"
     if peers := cut_off_from(survey, node):
         port = urlsplit(member.peer_url).port
         message = f"it cannot connect to port {port} of {some_of(peers)}, and {cause.message}"
@@ -55,8 +75,9 @@ def down_with_its_data(survey: Survey, node: NodeState, member: Etcd) -> Preflig
         cause = replace(cause, message=message, fix=fix)
     elif not member.running and "tocommit" in cause.message:
         # The leader remembers entries that this member has lost, for example because its disk was rolled back.
-        fix = "to replace its outdated data, stop the kubelet, rename /var/lib/etcd/member, and plan again"
-        cause = replace(cause, fix=fix)
+        cause = replace(cause, fix=f"to replace its outdated data, {by_hand}")
+    elif not member.running and member.unverified:
+        cause = replace(cause, fix=f"{cause.fix}. Only if the error shows that the data is damaged, {by_hand}")
     entry = finding("blocker", "etcd-member", node.name, f"{cause.message.rstrip('.')}. {data}", cause.fix)
     return replace(entry, check=cause.check)
 

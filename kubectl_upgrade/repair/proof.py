@@ -23,7 +23,9 @@ T = TypeVar("T")
 async def verify_data(world: World, survey: Survey) -> None:
     """Record in the survey which members have damaged data, and which could not be tested."""
     tests = _DataTests(world, survey)
-    silent = [name for name, member in tests.members.items() if member.can_start and not member.answers]
+    silent = [
+        name for name, one in tests.members.items() if (one.data or one.unreadable) and one.has_log and not one.answers
+    ]
     await asyncio.gather(*(tests.open_copy(name) for name in silent if not survey.nodes[name].services.held))
     if any("CORRUPT" in member.alarms for member in tests.members.values()):
         await tests.compare_running_members()
@@ -45,9 +47,14 @@ class _DataTests:
         elif copy.error:
             self._record(name, damage=f"etcd cannot open a copy of its data: {copy.error}")
         else:
-            if data := self.members[name].data:
+            member = self.members[name]
+            data = member.data
+            # etcd may open what the fact cannot read. Revision 1 is that of a member that has never had a key.
+            if member.unreadable and copy.hash and copy.hash.revision > 1:
+                data = replace(member.unreadable, revision=copy.hash.revision)
+            if data:
                 self._record(name, data=replace(data, members=copy.members))
-            if copy.hash:
+            if data and copy.hash:
                 await self._compare_copy(name, copy.hash)
 
     async def compare_running_members(self) -> None:

@@ -85,9 +85,9 @@ class Survey:
 
     @property
     def members(self) -> tuple[Member, ...]:
-        """etcd's members according to a member with quorum, or else the newest data. Empty if no data is readable."""
+        """etcd's members according to a member with quorum, or else the best data. Empty if no data is readable."""
         known = [
-            ((node.etcd.quorum, node.data.revision, not node.etcd.damage), node.data.members)
+            ((node.etcd.quorum, not node.etcd.damage, node.data.revision), node.data.members)
             for node in self.control_planes
             if node.etcd and node.data
         ]

@@ -9,7 +9,7 @@ waivers:
 - {check: control-plane-gone, reason: the machine has burnt out, until: "2999-12-31"}
 diagnosis:
 - {check: control-plane-gone, result: waived, node: cp3, message: "ssh to 192.0.2.13: no route to host", fix: the plan removes it from the cluster}
-- {check: etcd-member, result: warn, node: cp1, message: "etcd's database is missing or unreadable"}
+- {check: etcd-member, result: warn, node: cp1, message: "etcd cannot open a copy of its data: failed to open database: invalid database"}
 - {check: etcd-quorum, result: warn, message: etcd has lost its quorum, fix: the plan restores it from the newest intact data}
 etcd:
   gone: [cp3]

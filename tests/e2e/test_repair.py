@@ -49,7 +49,8 @@ def test_a_partition_needs_no_new_data(repair):
     back_off = f"until {waits}; do pkill -KILL -x etcd; sleep 1; done"
     disasters.on_each(ALL[1:], lambda name: lab.run(name, back_off, limit=300))
     output = repair.operator.run("plan", "--repair", "-o", repair.file, code=4).stderr
-    assert all(lines_with(output, f"{name}:", "2380", "intact") for name in ALL)
+    assert all(lines_with(output, f"{name}:", "2380") for name in ALL)
+    assert all(lines_with(output, f"{name}:", "intact") for name in ALL[1:])
     assert "stages: []" in Path(repair.file).read_text()
     disasters.on_each(ALL, lambda name: lab.run(name, f"iptables -D {rule}"))
     disasters.on_each(ALL[1:], lambda name: lab.run(name, "systemctl restart kubelet"))

@@ -83,7 +83,10 @@ def _data(cluster, data, age):
 def _etcd(cluster, node):
     yield from (f"peer-url https://{node.address}:2380", f"client-url https://{node.address}:2379", "tag 3.6.5-0")
     data = node.data or (node.old_data[-1] if node.held and node.old_data else None)
-    if data and data.damage != "header":
+    yield "directory /var/lib/etcd/member"
+    if data and data.damage == "header":
+        yield f"unreadable 4194304 {NOW}"
+    elif data:
         yield from _data(cluster, data, 600)
     yield from (f"member-id {data.member}", f"cluster-id {data.cluster:x}") if data else ()
     yield from ["empty yes"] if data and not data.objects else []
@@ -118,6 +121,8 @@ def _hash(data):
 
 
 def _opened_copy(cluster, data):
+    if data.damage == "header":
+        return ["damaged failed to open database: invalid database"]
     if data.damage:
         return ["damaged panic: freepages: failed to get all reachable pages"]
     return ["intact yes", _member_list(cluster, data), _hash(data)]

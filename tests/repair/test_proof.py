@@ -24,6 +24,7 @@ UNPROVEN = {
     "only a minority is damaged": (Cluster().change("cp1", damage="pages").change("cp2", crash=TYPO), "8Gi"),
     "the copy cannot be tested": (Cluster().change("cp2", damage="pages", edits={"damaged panic": "?"}), "cp2"),
     "a disk was rolled back": (Cluster().change("cp2", crash="panic: tocommit(9) is out of range"), "rename"),
+    "only etcd can read it": (Cluster().change("cp2", crash=TYPO, edits={"revision 50000": "unreadable 9 9"}), "8Gi"),
     "a hash is missing": (Cluster().change(ALL, alarms={(2, "a1")}).change("cp2", edits={"hash {": "?"}), "CORRUPT"),
     "one restored member against two stopped ones": (
         Cluster().change("cp1", data=replace(EMPTY, objects={"first"}, revision=10**9)).change("cp2 cp3", stopped=True),
@@ -45,6 +46,27 @@ async def test_the_hashes_decide_who_is_corrupt(accused):
     cluster = Cluster().change(ALL, alarms={(2, accused)})
     assert (await Site(cluster).plan()).etcd.rejoin == ()
     assert (await Site(cluster.change("cp1", hash=2)).plan()).etcd.rejoin == ("cp1",)
+
+
+async def test_no_advice_revives_the_old_cluster_next_to_a_forced_one():
+    cluster = Cluster().change("cp1", members=(("a0", "cp1", False),)).change("cp2", stopped=True)
+    plan = await Site(cluster.change("cp3", up=False)).plan()
+    golden.check([*map(line_of, plan.diagnosis)], "systemctl stop kubelet", "disabled")
+    assert "systemctl enable" not in str(plan.diagnosis)
+
+
+async def test_the_revision_of_a_damaged_database_is_no_second_cluster():
+    cluster = Cluster().change("cp1", damage="pages", revision=10**12)
+    assert (await Site(cluster).plan()).etcd.rejoin == ("cp1",)
+    plan = await Site(cluster.change("cp2", damage="header")).plan()
+    golden.check(line_of(plan.diagnosis[-1]), "cp3", BACKUP)
+
+
+async def test_the_data_of_an_excluded_node_that_returns_is_not_called_redundant():
+    site = Site(Cluster().change("cp3", up=False))
+    await site.apply(await site.plan(restore=BACKUP, excluded={"cp3"}, waivers=WAIVERS))
+    site.cluster.change("cp3", up=True)
+    golden.check([*map(line_of, (await site.plan()).diagnosis)], "before-repair")
 
 
 @pytest.mark.parametrize("source", ["snapshot", "earlier command"])

@@ -23,11 +23,14 @@ echo "tag $(manifest_tag etcd)"
 manifest_flag etcd initial-cluster | tr ',' '\n' | sed 's/^/initial-member /'
 unsupported_settings | sed 's/^/unsupported /'
 
+echo "directory $member_dir"
+ls "$member_dir"/wal/*.wal >/dev/null 2>&1 || echo "no-log yes"
 if database=$(read_database "$member_dir/snap/db"); then
     echo "$database" | grep -E '^(revision|removed) '
-    ls "$member_dir"/wal/*.wal >/dev/null 2>&1 || echo "no-log yes"
     echo "bytes $(stat -L -c %s "$member_dir/snap/db")"
     echo "written $(last_write "$member_dir/snap/db")"
+elif [ -f "$member_dir/snap/db" ]; then
+    stat -L -c 'unreadable %s %Y' "$member_dir/snap/db"
 fi
 read_identity "$member_dir"
 members=$(echo "$database" | grep '^member ')
