@@ -55,6 +55,13 @@ def start(group: str, log: Path, argv: Sequence[str]) -> None:
     run(["/bin/sh", "-c", ENTER, "sh", log, *folders, "--", *argv])
 
 
+def limit_cpu(group: str, *, cores: float) -> None:
+    """Throttle a group and its subgroups, until it is removed."""
+    directory = MOUNTS / "cpu" / group.lstrip("/")
+    period = int((directory / "cpu.cfs_period_us").read_text())
+    (directory / "cpu.cfs_quota_us").write_text(str(round(cores * period)))
+
+
 def processes(group: str = f"/{NAME}") -> set[int]:
     """All processes in a group and in its subgroups."""
     found: set[int] = set()

@@ -1,0 +1,55 @@
+"""An upgrade of nodes that have half a core each."""
+
+from __future__ import annotations
+
+import time
+
+import pytest
+
+from bench.upgrade import workload
+from kubectl_upgrade import node
+from tests.e2e.disturbed_upgrade import assert_clean
+from tests.e2e.figures import figure
+from tests.e2e.operator import WAIVER, Operator
+from tests.lab import cgroups, conda_forge
+from tests.lab.lab import Lab
+from tests.lab.spec import Spec
+from tests.support.output import lines_with
+
+pytestmark = pytest.mark.full
+
+OLD, NEW = conda_forge.RELEASES[-2:]
+MEASURE_UNDER_LOAD = """
+include time-limits
+for _ in 1 2 3 4 5 6 7 8; do timeout 3 sh -c 'while :; do :; done' & done
+sleep 1
+measure_slowness
+wait
+echo "$SLOWNESS"
+"""
+
+
+@pytest.fixture
+def cluster():
+    lab = Lab(Spec(control_planes=1, workers=1, version=OLD, also=(NEW,), load_balancer=False))
+    with lab.hold("slow nodes"):
+        lab.up()
+        workload.deploy(lab, budget=False)
+        for machine in lab.spec.nodes:
+            cgroups.limit_cpu(cgroups.node(machine.name), cores=0.5)
+        yield lab
+        lab.down()
+
+
+def test_nodes_with_half_a_core_are_upgraded(cluster, tmp_path):
+    operator = Operator(cluster, tmp_path / "state")
+    began = time.monotonic()
+    output = operator.run("apply", str(operator.plan(tmp_path / "upgrade.yaml", *WAIVER)), "--yes").stderr
+    figure("half-a-core-plan-and-apply", round(time.monotonic() - began), "s", "reported")
+
+    assert lines_with(output, "All workloads", "healthy"), output
+    assert cluster.api.get("/version")["gitVersion"] == str(NEW)
+    kubelets = [one["status"]["nodeInfo"]["kubeletVersion"] for one in cluster.api.get("/api/v1/nodes")["items"]]
+    assert kubelets == [str(NEW)] * 2
+    assert_clean(cluster)
+    assert int(cluster.run("w1", node.inlined(MEASURE_UNDER_LOAD)).out) > 1
