@@ -67,7 +67,7 @@ e2e-full: dev  ## Run the remaining scenarios on real clusters (root; slow)
 	$(BIN)/pytest -m full tests/e2e tests/machines tests/release tests/world
 
 repairs: dev  ## Break real control planes in every way that plan --repair handles, and repair them (root)
-	$(BIN)/pytest $(ARGS) tests/e2e/test_repair.py tests/e2e/test_repair_single.py
+	$(BIN)/pytest $(ARGS) tests/e2e/test_repair.py tests/e2e/test_repair_single.py tests/e2e/test_breakages.py
 
 lab: dev  ## Create a real 3 + 3 cluster for manual testing (root)
 	$(LAB) up --control-planes 3 --workers 3

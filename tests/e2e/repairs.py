@@ -5,8 +5,10 @@ import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
+from pathlib import Path
 from threading import Event
 
+from kubectl_upgrade.repair.plan_file import load_any
 from tests.e2e.figures import figure
 from tests.e2e.operator import Operator
 from tests.lab import faults, snapshots
@@ -73,6 +75,9 @@ class Repairer:
     def plan(self, *words, host="cp1", code=0):
         address = self.lab.spec.node(host).address
         return self.operator.run("plan", "--repair", "--host", address, "-o", self.file, *words, code=code).stderr
+
+    def last_plan(self):
+        return load_any(Path(self.file).read_bytes(), self.file)
 
     def apply(self, *words, code=0):
         return self.operator.run("apply", self.file, "--yes", *words, code=code).stderr

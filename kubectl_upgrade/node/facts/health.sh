@@ -67,7 +67,7 @@ responds() {
             ;;
         kube-apiserver)
             server=$(local_apiserver 2>&1) || { answer=$server && return 1; }
-            call_api admin.conf --max-time 4 "$server/readyz" || call_api kubelet.conf --max-time 4 "$server/readyz"
+            call_api admin.conf --max-time "$((4 * SLOWNESS))" "$server/readyz" || call_api kubelet.conf --max-time "$((4 * SLOWNESS))" "$server/readyz"
             ;;
         *) component_is_healthy "$1" ;;
     esac
@@ -80,7 +80,7 @@ component_is_healthy() {
     pid=$(pids_of "$1" | head -n 1)
     port=$(process_flag "$pid" secure-port | grep . || secure_port "$1")
     [ "$port" != 0 ] || return 0
-    answer=$(curl -q --silent --show-error --insecure --noproxy '*' --max-time 4 \
+    answer=$(curl -q --silent --show-error --insecure --noproxy '*' --max-time "$((4 * SLOWNESS))" \
         "https://$(local_host "$(process_flag "$pid" bind-address)"):$port/healthz" 2>&1 </dev/null) || return
     case $answer in *'[-]'*) return 1 ;; esac
 }
@@ -124,7 +124,7 @@ test_endpoint() {
     [ -z "$components" ] || [ ! -e /etc/kubernetes/admin.conf ] || kubeconfig=admin.conf
     ! lacks_client_certificate "/etc/kubernetes/$kubeconfig" || return
     server=$(kubeconfig_value "/etc/kubernetes/$kubeconfig" server)
-    call_api "$kubeconfig" --max-time 4 "$server/version"
+    call_api "$kubeconfig" --max-time "$((4 * SLOWNESS))" "$server/version"
     case $code in 200 | 401 | 403) ;; *) echo "down endpoint unhealthy $server: $(printf '%s' "$answer" | one_line 300)" ;; esac
 }
 

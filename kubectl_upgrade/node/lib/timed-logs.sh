@@ -15,7 +15,7 @@ unit_started() {
 # unit_log UNIT: since its last start, because the errors of an earlier process may have been fixed. systemd's routine messages are
 # left out.
 unit_log() {
-    timeout 5 journalctl --unit="$1" --boot --lines=2000 --output=short-unix --no-pager </dev/null 2>/dev/null |
+    timeout "$((5 * SLOWNESS))" journalctl --unit="$1" --boot --lines=2000 --output=short-unix --no-pager </dev/null 2>/dev/null |
         grep -aEv ' systemd\[1]: (St(art|op)|Failed to start|[^ ]+ (Scheduled|Consumed|Deactivated|Failed with|Main process|Start request|Unit process|Found left|This usually|usually))' |
         awk -v since="$(unit_started "$1")" '/^[0-9]/ && $1 + 0 >= since + 0 { sub(/ [^ ]+ [^ ]+/, ""); print }'
 }

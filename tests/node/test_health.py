@@ -1,0 +1,60 @@
+"""The fact `health` with a real containerd, and stand-ins for systemd and its journal."""
+
+import time
+
+import pytest
+
+from kubectl_upgrade.causes import first_cause
+from tests.node.manifests import manifest
+from tests.support.node import containerd, kubelet_unit
+
+SYSTEMCTL = kubelet_unit.SYSTEMCTL.replace(
+    "*) exit 1", "*ActiveState*) cat /state ;; *StartTimestamp*) echo 'Thu 1970-01-01 00:16:40 UTC' ;; *) exit 1"
+)
+MANIFEST = "/etc/kubernetes/manifests/kube-scheduler.yaml"
+LOG = f"/var/log/pods/kube-system_kube-scheduler-cp1_{'a' * 32}/kube-scheduler/3.log"
+
+
+@pytest.fixture
+def node(machine):
+    containerd.start(machine)
+    for path, text in kubelet_unit.FILES.items():
+        machine.write(path, text)
+    machine.write(kubelet_unit.FLAGS, "KUBELET_KUBEADM_ARGS=--healthz-port=0\n")
+    machine.write("/state", "active\n")
+    machine.program("journalctl", "#!/bin/sh\ncat /journal\n")
+    return machine
+
+
+def cause(node):
+    node.program("systemctl", SYSTEMCTL)
+    return first_cause("cp1", node.fact("health"))
+
+
+def test_a_disabled_cri(node):
+    containerd.start(node, top='disabled_plugins = ["io.containerd.grpc.v1.cri"]')
+    assert "disabled_plugins" in cause(node).fix
+
+
+@pytest.mark.parametrize(("logged", "quoted"), [(1001, True), (999, False)])
+def test_only_an_error_since_the_kubelets_last_start_is_quoted(node, logged, quoted):
+    error = 'E0101 00:00:00.0 8 run.go:72] "command failed" err="running with swap on is not supported"'
+    node.write("/journal", f"{logged}.000000 cp1 kubelet[8]: {error}\n")
+    node.write("/state", "activating\n")
+    found = cause(node)
+    assert (found.state, "swapoff" in found.fix) == ("crashed", quoted)
+
+
+def test_a_badly_indented_manifest(node):
+    node.write(MANIFEST, manifest("kube-scheduler") + "    volumeMounts:\n     - mountPath: /a\n      name: a\n")
+    assert cause(node).state == "unparsable"
+
+
+def test_an_error_is_found_before_a_long_stack_trace_and_has_its_age(node):
+    lines = ["panic: never heard of", *["", "goroutine 1 [running]:", "main.run(0x1)", "\t/main.go:1 +0x1"] * 200]
+    logged = time.strftime("%Y-%m-%dT%H:%M:%S.123456789+02:00", time.gmtime(time.time() - 3 * 86400 + 7200))
+    node.write(LOG, "".join(f"{logged} stderr F {line}\n" for line in lines))
+    node.write(MANIFEST, manifest("kube-scheduler"))
+    message = cause(node).message
+    assert "3 d ago and before its manifest" in message
+    assert message.endswith("never heard of")
