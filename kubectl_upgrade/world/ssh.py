@@ -235,7 +235,7 @@ class Ssh:
 
 
 def _do_nothing(session: Session) -> Answer:
-    """This consumes what login scripts have printed, so that the session can be reused."""
+    """Consume what login scripts have printed, so that the session can be reused."""
     return session.ask("", b":", _OPEN_TIMEOUT_SECONDS)
 
 

@@ -66,9 +66,9 @@ def processes(group: str = f"/{NAME}") -> set[int]:
     """All processes in a group and in its subgroups."""
     found: set[int] = set()
     for folder in folders(group):
-        for file in folder.rglob("cgroup.procs"):
+        for directory, _, _ in os.walk(folder):
             try:
-                found.update(int(word) for word in file.read_text().split())
+                found.update(int(word) for word in Path(directory, "cgroup.procs").read_text().split())
             except OSError:  # the group was removed after it was listed
                 continue
     return found

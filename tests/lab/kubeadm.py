@@ -58,7 +58,7 @@ def init_config(spec: Spec, known: Secrets, overrides: Overrides = NO_OVERRIDES)
         "kind": "ClusterConfiguration",
         "kubernetesVersion": str(spec.version),
         "clusterName": "lab",
-        "controlPlaneEndpoint": spec.endpoint,
+        **({"controlPlaneEndpoint": spec.endpoint} if spec.has_endpoint else {}),
         "networking": {"podSubnet": POD_SUBNET, "serviceSubnet": SERVICE_SUBNET},
         **({"featureGates": {"NodeLocalCRISocket": False}} if spec.crio else {}),
         **(hardened.CLUSTER if spec.hardened else {}),

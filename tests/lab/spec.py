@@ -78,6 +78,8 @@ class Spec:
     """containerd listens where CRI-O does, and kubeadm keeps the socket as v1.33 did: v1.34 to v1.36 can be told to"""
     virtual_ip: bool = False
     """keepalived holds the endpoint's address, in place of the load balancer: tests/lab/virtual_ip.py"""
+    has_endpoint: bool = True
+    """kubeadm-config has a controlPlaneEndpoint; a plain `kubeadm init` sets none"""
     layout: str = "kubeadm"
     """the installer whose clusters this one resembles: a name in tests/lab/layouts"""
     debian: int = 12
