@@ -58,7 +58,7 @@ lab-cache: dev  ## Build the binaries, packages and images for real test cluster
 	$(LAB) build --version v1.33.4 --also v1.34.3
 	$(LAB).containerd_releases
 
-e2e: dev  ## Upgrade a typical 3 + 3 cluster with injected faults, then upgrade v1.33 to v1.34 and roll back (root)
+e2e: dev  ## Upgrade a typical 3 + 3 cluster with injected faults, then upgrade v1.33 to v1.34, roll back and repair (root)
 	$(BIN)/pytest -m lab tests/e2e --ignore tests/e2e/test_releases.py
 	$(BIN)/pytest -m lab tests/e2e/test_releases.py  # the first cluster lives until its pytest exits
 

@@ -24,7 +24,7 @@ def test_an_unreachable_node_is_reported_with_a_command_to_try():
     facts = sample_facts()
     silent = replace(facts, hosts={**facts.hosts, "cp3": Unknown("connection refused")})
     (finding,) = findings_of(silent, "nodes-reachable")
-    assert (finding.node, "`ssh ADDRESS sudo -n true`" in finding.fix) == ("cp3", True)
+    assert (finding.node, "`ssh ADDRESS true`" in finding.fix) == ("cp3", True)
 
 
 def test_a_node_that_does_not_answer_blocks() -> None:

@@ -151,3 +151,11 @@ def test_plans_without_updates_and_reboots_do_not_mention_them() -> None:
     assert names.isdisjoint(result.check for result in run_checks(sample_facts(), context))
     context = replace(context, updates="security", reboots=True)
     assert names < {result.check for result in run_checks(sample_facts(), context)}
+
+
+def test_a_reboot_of_the_clients_own_node_is_announced() -> None:
+    facts = replace(rebooting(), client_node="w1")
+    (result,) = results_of(facts, "client-survives-reboot")
+    assert result.startswith("warn w1: ")
+    assert results_of(facts.without(frozenset({"w1"})), "client-survives-reboot") == []
+    assert results_of(rebooting(), "client-survives-reboot") == []

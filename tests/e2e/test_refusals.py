@@ -72,4 +72,4 @@ def test_a_node_that_is_down_is_reported(lab: Lab, tmp_path: Path) -> None:
         lab.start("w3")
         lab.wait_ready()
         lab.wait_settled()
-    assert lines_with(output, "w3:", "not reachable"), output
+    assert lines_with(output, "nodes-reachable", "w3:"), output
