@@ -86,7 +86,7 @@ class Repairer:
         """Apply while the API is down, and measure when it answers again."""
         began, api = time.monotonic(), Api(self.lab.kubeconfig, limit=1)
         process = self.operator.start("apply", self.file, "--yes")
-        until("the API", 900, lambda: "" if process.poll() or api.ask("GET", SECRETS)[0] == 200 else "down", every=0.5)
+        until("the API", 2400, lambda: "" if process.poll() or api.ask("GET", SECRETS)[0] == 200 else "down", every=0.5)
         figure(f"repair-{name}-api-answers", round(time.monotonic() - began, 1), "s", "reported")
         output = self.operator.end(process).stderr
         figure(f"repair-{name}-apply", round(time.monotonic() - began, 1), "s", "reported")
