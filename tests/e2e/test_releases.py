@@ -6,7 +6,6 @@ import sys
 from itertools import pairwise
 
 import pytest
-from tests.lab.tutorial_packages import use_tutorial_packages
 
 from bench.upgrade import workload
 from tests.e2e.cluster_state import assert_restored, state
@@ -17,6 +16,7 @@ from tests.lab import conda_forge, disasters, minors, tutorial
 from tests.lab.lab import Lab
 from tests.lab.maintenance import booting_again
 from tests.lab.spec import Spec
+from tests.lab.tutorial_packages import use_tutorial_packages
 from tests.lab.until import until
 from tests.support.output import lines_with
 

@@ -52,7 +52,8 @@ def test_a_badly_indented_manifest(node):
 
 def test_an_error_is_found_before_a_long_stack_trace_and_has_its_age(node):
     lines = ["panic: never heard of", *["", "goroutine 1 [running]:", "main.run(0x1)", "\t/main.go:1 +0x1"] * 200]
-    logged = time.strftime("%Y-%m-%dT%H:%M:%S.123456789+02:00", time.gmtime(time.time() - 3 * 86400 + 7200))
+    now = int(node.must("date +%s"))
+    logged = time.strftime("%Y-%m-%dT%H:%M:%S.123456789+02:00", time.gmtime(now - 3 * 86400 + 7200))
     node.write(LOG, "".join(f"{logged} stderr F {line}\n" for line in lines))
     node.write(MANIFEST, manifest("kube-scheduler"))
     message = cause(node).message

@@ -102,6 +102,7 @@ class SshFlags:
         str | None,
         typer.Option(
             "--ssh-to",
+            autocompletion=lambda: ["address", "name"],
             metavar="HOST",
             help="Connect to a node's `address`, its `name`, a pattern such as {name}.example.com, or "
             "NODE=HOST,NODE=HOST.  [default: address]",
