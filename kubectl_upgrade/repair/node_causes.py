@@ -85,6 +85,10 @@ def remaining(survey: Survey, found: Sequence[PreflightEntry], *, repairs: bool)
         why = "nothing on its machine explains that" if name in survey.nodes else "its machine could not be inspected"
         fix = f"check the machine and `kubectl describe node {name}`; delete the Node if the machine no longer exists"
         findings.append(finding(result, "node-not-ready", name, f"the Node is not Ready, and {why}", fix))
+    if not (decided or explained or any(node.services.nodes for node in survey.control_planes)):
+        message = "no API server listed the Nodes, so they may not be Ready"
+        fix = "plan again; if this remains, check that /etc/kubernetes/admin.conf works on a control plane node"
+        findings.append(finding("blocker", "node-not-ready", "", message, fix))
     return findings
 
 

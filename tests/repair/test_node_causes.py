@@ -55,3 +55,8 @@ async def test_a_ready_worker_that_cannot_be_tested_does_not_block(fault):
 async def test_an_unparsable_manifest_is_reported_although_the_member_cannot_be_read():
     cluster = Cluster(1).change("cp1", health=("down etcd unparsable near line 9",), edits={"client-url": "-"})
     assert blockers(await Site(cluster).plan()) == [("cp1", "static-pods")]
+
+
+async def test_nodes_that_were_not_listed_do_not_count_as_ready():
+    cluster = Cluster(1).change("cp1", edits={"\nnode ": "\n- "})
+    assert blockers(await Site(cluster).plan()) == [(None, "node-not-ready")]

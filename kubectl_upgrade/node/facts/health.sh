@@ -69,20 +69,14 @@ responds() {
             server=$(local_apiserver 2>&1) || { answer=$server && return 1; }
             call_api admin.conf --max-time "$((4 * SLOWNESS))" "$server/readyz" || call_api kubelet.conf --max-time "$((4 * SLOWNESS))" "$server/readyz"
             ;;
-        *) component_is_healthy "$1" ;;
+        *)
+            server=$(healthz_url "$1" "$(pids_of "$1" | head -n 1)")
+            [ -n "$server" ] || return 0
+            answer=$(curl -q --silent --show-error --insecure --noproxy '*' --max-time "$((4 * SLOWNESS))" "$server" 2>&1 </dev/null) || return
+            # The cluster may require credentials, so only a failed check counts.
+            case $answer in *'[-]'*) return 1 ;; esac
+            ;;
     esac
-}
-
-# component_is_healthy COMPONENT: the cluster may require credentials for /healthz. The flags are read from the process, where the
-# kubelet has expanded $(VARIABLES).
-component_is_healthy() {
-    local pid port
-    pid=$(pids_of "$1" | head -n 1)
-    port=$(process_flag "$pid" secure-port | grep . || secure_port "$1")
-    [ "$port" != 0 ] || return 0
-    answer=$(curl -q --silent --show-error --insecure --noproxy '*' --max-time "$((4 * SLOWNESS))" \
-        "https://$(local_host "$(process_flag "$pid" bind-address)"):$port/healthz" 2>&1 </dev/null) || return
-    case $answer in *'[-]'*) return 1 ;; esac
 }
 
 # was_oom_killed LOG: ask the runtime. The kubelet's link to a log has the container's ID in its name.

@@ -26,16 +26,13 @@ is_ready() {
     esac
 }
 
-# _serves_healthz COMPONENT: any answer will do, because the cluster may require credentials. The flags are read from the
-# process, where the kubelet has expanded $(VARIABLES).
+# _serves_healthz COMPONENT: any answer will do, because the cluster may require credentials.
 _serves_healthz() {
-    local pid port address
+    local pid url
     pid=$(pids_of "$1" | head -n 1)
     [ -n "$pid" ] || return 1
-    port=$(process_flag "$pid" secure-port | grep . || secure_port "$1")
-    address=$(local_host "$(process_flag "$pid" bind-address)")
-    [ "$port" = 0 ] ||
-        curl -q --silent --insecure --noproxy '*' --max-time "$((4 * SLOWNESS))" --output /dev/null "https://$address:$port/healthz" </dev/null
+    url=$(healthz_url "$1" "$pid")
+    [ -z "$url" ] || curl -q --silent --insecure --noproxy '*' --max-time "$((4 * SLOWNESS))" --output /dev/null "$url" </dev/null
 }
 
 # _restart_count COMPONENT: print nothing before its first start. The kubelet names a container's log after this count.

@@ -53,6 +53,14 @@ secure_port() {
         case $1 in kube-apiserver) echo 6443 ;; kube-scheduler) echo 10259 ;; *) echo 10257 ;; esac
 }
 
+# healthz_url COMPONENT PID: print nothing if it has no port. The flags are read from the process, where the kubelet has expanded
+# $(VARIABLES).
+healthz_url() {
+    local port
+    port=$(process_flag "$2" secure-port | grep . || secure_port "$1")
+    [ "$port" = 0 ] || echo "https://$(local_host "$(process_flag "$2" bind-address)"):$port/healthz"
+}
+
 # unidentified_component COMPONENT…: print the first one that listens on its port although pids_of finds nothing. It could not be
 # stopped, and would pass for its successor.
 unidentified_component() {
