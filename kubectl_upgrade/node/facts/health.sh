@@ -49,9 +49,15 @@ kubelet_has_settled() {
 test_kubelet() {
     local answer
     retry_for 6 0.5 kubelet_has_settled
-    answer=$(kubelet_healthz)
     ! unit_down kubelet kubelet || return
+    if ! kubelet_has_settled && [ "$(kubelet_restarts)" != 0 ]; then
+        echo "down kubelet crashed"
+        unit_log kubelet | print_log log kubelet
+        return
+    fi
+    answer=$(kubelet_healthz)
     case $answer in ok | off) return ;; esac
+    ! unit_down kubelet kubelet || return
     echo "down kubelet unhealthy $answer"
     print_log log kubelet <"$scratch/journal"
 }

@@ -12,12 +12,15 @@ unit_started() {
     date -d "$(unit_property "$1" ExecMainStartTimestamp | grep '[0-9]' || echo @0)" +%s 2>/dev/null || echo 0
 }
 
-# unit_log UNIT: since its last start, because the errors of an earlier process may have been fixed. systemd's routine messages are
-# left out.
+# unit_log UNIT: since its last start, because the errors of an earlier process may have been fixed. If systemd has restarted it, the
+# end of the previous process counts too. systemd's routine messages are left out.
 unit_log() {
+    local since
+    since=$(unit_started "$1")
+    case $(unit_property "$1" NRestarts) in '' | 0) ;; *) since=$((since - 15)) ;; esac
     timeout "$((5 * SLOWNESS))" journalctl --unit="$1" --boot --lines=2000 --output=short-unix --no-pager </dev/null 2>/dev/null |
         grep -aEv ' systemd\[1]: (St(art|op)|Failed to start|[^ ]+ (Scheduled|Consumed|Deactivated|Failed with|Main process|Start request|Unit process|Found left|This usually|usually))' |
-        awk -v since="$(unit_started "$1")" '/^[0-9]/ && $1 + 0 >= since + 0 { sub(/ [^ ]+ [^ ]+/, ""); print }'
+        awk -v since="$since" '/^[0-9]/ && $1 + 0 >= since + 0 { sub(/ [^ ]+ [^ ]+/, ""); print }'
 }
 
 # container_logs COMPONENT: print the paths of its containers' logs, the newest last.
