@@ -1,19 +1,13 @@
 """A real sudo that demands a password. Each node is a user of one machine, and PAM records every attempt."""
 
-import asyncio
 import shlex
 import sys
-from contextlib import contextmanager
 
 import pytest
 
-from kubectl_upgrade.model.errors import LoginError
-from kubectl_upgrade.world import Machine
-from kubectl_upgrade.world.login.sudo_password import SudoPassword
-from kubectl_upgrade.world.ssh import Ssh
-from kubectl_upgrade.world.ssh_options import SshOptions
 from tests.support.local_node import stub
 from tests.support.prompts import answer_on_a_terminal
+from tests.support.sudo_client import client
 
 __all__ = ["stub"]  # a fixture
 
@@ -24,7 +18,7 @@ PROMPT = b"sudo password for "
 FLEET = f"""
 from kubectl_upgrade.cli.connecting.password_sources import sudo_password
 from kubectl_upgrade.cli.waves.children import Children, Exit
-from tests.node.test_sudo_password import client
+from tests.support.sudo_client import client
 
 password = sudo_password(None)
 password.share_with_children()
@@ -67,35 +61,9 @@ def attempts(node):
     return sorted(node.file("/attempts").read_text().split())
 
 
-@contextmanager
-def client(password=PASSWORD):
-    """Yields a function that runs `id -un` on several nodes at once. A failed login gives its cause instead."""
-    ssh = Ssh(
-        SshOptions(destination="name"), SudoPassword(password.encode()) if isinstance(password, str) else password
-    )
-
-    async def one(name, script, take):
-        machine = Machine(name, "192.0.2.1")
-        try:
-            if take:
-                return await ssh.stream(machine, "fetching", [script], take, 60)
-            return (await ssh.call(machine, "looking", [], script.encode(), 60)).stdout.decode().split()[-1]
-        except LoginError as error:
-            return error.cause
-
-    async def each(*names, script="id -un", take=None):
-        return await asyncio.gather(*(one(name, script, take) for name in names))
-
-    with asyncio.Runner() as runner:
-        try:
-            yield lambda *names, **named: runner.run(each(*names, **named))
-        finally:
-            runner.run(ssh.close())
-
-
 def test_only_nodes_that_demand_the_password_get_it_and_only_once_per_session(node):
     node.must("echo 'w2 ALL=(ALL) NOPASSWD: ALL' >>/etc/sudoers")
-    with client() as run:
+    with client(PASSWORD) as run:
         for _ in range(3):
             assert run(*NODES) == ["root"] * 3
         assert run("cp1", script="cat /proc/*/cmdline /proc/*/environ | grep -ac 'tmp/ra[n]' || true") == ["0"]
@@ -112,7 +80,7 @@ def test_a_wrong_password_is_tried_once_on_one_node(node):
 
 def test_a_node_with_another_password_is_tried_once_and_does_not_affect_the_others(node):
     node.must("echo w1:other | chpasswd")
-    with client() as run:
+    with client(PASSWORD) as run:
         assert run("cp1") == ["root"]
         (cause,) = {*run("w1", "w1"), *run("w1")}
         assert "another node" in cause
@@ -121,7 +89,7 @@ def test_a_node_with_another_password_is_tried_once_and_does_not_affect_the_othe
 
 
 def test_a_password_that_changes_during_a_run_is_not_repeated(node):
-    with client() as run:
+    with client(PASSWORD) as run:
         assert run("cp1", script="echo cp1:other | chpasswd; id -un") == ["root"]
         for _ in range(2):
             assert "rejected" in run("cp1", script="/dev/null", take=lambda output: output.read())[0]
@@ -131,7 +99,7 @@ def test_a_password_that_changes_during_a_run_is_not_repeated(node):
 @pytest.mark.parametrize("rule", ["", "w1 ALL=(ALL) /usr/bin/id"])
 def test_a_user_whom_sudoers_does_not_allow_is_not_told_that_the_password_is_wrong(node, rule):
     node.must(f"sed -i 's|^w1.*|{rule}|' /etc/sudoers")
-    with client() as run:
+    with client(PASSWORD) as run:
         assert run("w1") == ["sudo refused"]
         assert run("cp1") == ["root"]
 
@@ -145,7 +113,7 @@ def test_without_a_password_nothing_is_tried(node):
 def test_a_backup_is_streamed_unchanged(node):
     node.must("head -c 3000000 /dev/urandom >/backup; chmod 600 /backup; echo 'cat /backup >&2; cat /backup' >/send")
     received = []
-    with client() as run:
+    with client(PASSWORD) as run:
         run("cp1", script="/send", take=lambda output: received.append(output.read()))
     assert received[-1] == b"Welcome\n" + node.file("/backup").read_bytes()
 
