@@ -49,8 +49,7 @@ def test_a_partition_needs_no_new_data(repair):
     back_off = f"until {waits}; do pkill -KILL -x etcd; sleep 1; done"
     disasters.on_each(ALL[1:], lambda name: lab.run(name, back_off, limit=300))
     output = repair.operator.run("plan", "--repair", "-o", repair.file, code=4).stderr
-    assert all(lines_with(output, f"{name}:", "2380") for name in ALL)
-    assert all(lines_with(output, f"{name}:", "intact") for name in ALL[1:])
+    assert all(lines_with(output, f"{name}:", "2380", "not replaced") for name in ALL)
     assert "stages: []" in Path(repair.file).read_text()
     disasters.on_each(ALL, lambda name: lab.run(name, f"iptables -D {rule}"))
     disasters.on_each(ALL[1:], lambda name: lab.run(name, "systemctl restart kubelet"))
@@ -67,7 +66,9 @@ def test_a_stopped_empty_member_does_not_lead_to_two_clusters(repair):
     alone = f"s|--initial-cluster=.*|--initial-cluster=cp3={url}|; /--initial-cluster-state/d"
     lab.run("cp3", f"systemctl stop kubelet; sed -i '{alone}' /etc/kubernetes/manifests/etcd.yaml")
     disasters.damage_etcd(lab, cp3="wiped")
-    lab.run("cp3", f"until {disasters.ETCDCTL} put /written-to-the-empty-cluster yes; do sleep 1; done; sleep 1")
+    # the kubelet would wait for this API server, which hangs without its etcd, before it starts the changed pod
+    lab.run("cp3", "pkill -KILL -x kube-apiserver")
+    lab.run("cp3", f"until {disasters.ETCDCTL} put /written yes; do sleep 1; done; sleep 1")
     assert len(set(repair.cluster_ids(ALL))) == 2
     lab.run("cp3", "systemctl stop kubelet; pkill -KILL -x etcd; pkill -KILL -x kube-apiserver; true")
     assert lines_with(repair.plan("--restore", backup, host="cp3"), "found", *ALL)

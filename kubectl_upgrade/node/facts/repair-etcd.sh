@@ -28,17 +28,18 @@ ls "$member_dir"/wal/*.wal >/dev/null 2>&1 || echo "no-log yes"
 if database=$(read_database "$member_dir/snap/db"); then
     echo "$database" | grep -E '^(revision|removed) '
     echo "bytes $(stat -L -c %s "$member_dir/snap/db")"
-    echo "written $(last_write "$member_dir/snap/db")"
 elif [ -f "$member_dir/snap/db" ]; then
     stat -L -c 'unreadable %s %Y' "$member_dir/snap/db"
 fi
 read_identity "$member_dir"
 members=$(echo "$database" | grep '^member ')
+quorum=
 if member_answers; then
     echo "status $(printf '%s\n' "$status" | tail -n 1)"
     # A wrong --etcd-prefix on one node must not make one member of several look empty.
     if member_is_empty && { [ "$(echo "$members" | wc -l)" = 1 ] || database_is_empty; }; then echo "empty yes"; fi
     if member_has_quorum; then
+        quorum=yes
         echo "alarms $(printf '%s\n' "$alarms" | tail -n 1)"
         ! listed=$(list_members) || members=$listed
     elif peers=$(query_member "${peer_url%%,*}/members" --http1.1); then
@@ -49,5 +50,7 @@ elif [ -n "$database" ] && database_is_empty; then
 fi
 # A member that crash-loops has already exited again.
 [ -z "$member" ] || [ ! -e "$member/exe" ] || echo "running yes"
-print_backup_revisions
+# These take time, and matter only for a restore. An empty cluster's quorum does not count.
+if [ -z "$quorum" ] || [ "$(echo "$members" | wc -l)" = 1 ]; then print_backup_revisions; fi
+[ -n "$quorum" ] || [ -z "$database" ] || echo "written $(last_write "$member_dir/snap/db")"
 echo "$members"
