@@ -170,7 +170,7 @@ CHANGES = {
 # changing these takes more than a new value; other tests do it. Gates look at kubelets that do not run yet
 ELSEWHERE = {
     "name", "uid", "address", "cordoned", "ready", "packages", "versions", "manifests", "etcd", "backup",
-    "versions.kubelet_on_disk", "new_manifests",
+    "versions.kubelet_on_disk", "new_manifests", "storage_settings",
 }  # fmt: skip
 # the plan cannot know which version of etcd kubeadm installs; the manifest's hash stands for it
 UNKNOWN_AFTER = {"versions.etcd"}
