@@ -39,7 +39,7 @@ class Evidence:
     @property
     def unit(self) -> str:
         """The systemd unit that runs the link."""
-        if self.failure.link != "runtime":
+        if self.failure.link not in {"runtime", "cni"}:
             return "kubelet"
         return self.health.runtime if self.health.runtime in {"containerd", "crio", "cri-docker"} else "RUNTIME"
 
@@ -124,11 +124,12 @@ def _changed_address(evidence: Evidence) -> Explanation | None:
     present.sort(key=lambda one: int(one) ^ int(lost))
     device = evidence.health.addresses.get(str(present[0]), "")
     device = device if re.fullmatch(r"\w[\w.-]*", device) else "INTERFACE"
+    # an API server that keeps running can take minutes to reconnect to etcd
     return Explanation(
         f"the node no longer has the address {lost} (it has {some_of([*map(str, present)], 2)})",
         f"certificates and other nodes depend on {lost}, so restore it as a static address or a DHCP reservation. "
         f"Until then, if no other machine has it, run `ip address add {lost} dev {device}` and "
-        "`systemctl restart kubelet`",
+        "`pkill -KILL -x kube-apiserver` and `systemctl restart kubelet`",
     )
 
 
@@ -194,7 +195,8 @@ def _general_fix(evidence: Evidence) -> str:
     if link == "cni":
         return (
             "check /etc/cni/net.d and /opt/cni/bin on the node, and the log of the CNI's pod, which "
-            f"`kubectl get pods -A --field-selector spec.nodeName={evidence.node}` lists"
+            f"`kubectl get pods -A --field-selector spec.nodeName={evidence.node}` lists. If you restore a file, run "
+            f"`systemctl restart {unit}`, because the runtime may not notice it"
         )
     if link not in STATIC_PODS:
         return f"fix the error, then run `systemctl restart {unit}`; the full log is in `journalctl -u {unit}`"

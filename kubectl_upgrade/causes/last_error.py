@@ -12,8 +12,10 @@ _FATAL = re.compile(
     r"^(Error|error|panic|fatal error|containerd):|^F\d{4} |^(flag provided|invalid (boolean )?value)"
     r'|"command failed"|"Failed to start |"level":"(fatal|panic)"|level=fatal'
 )
-# etcd's warnings about a peer say more than the timeouts that follow from them
-_ERROR = re.compile(r'^E\d{4} |"level":"error"|level=error|"remote-peer-id".*"error"')
+# a warning that etcd or a peer cannot be reached says more than the errors that follow from it
+_UNREACHABLE = re.compile(r'"remote-peer-id".*"error"|createTransport failed(?!.*canceled)')
+_ERROR = re.compile(r'^E\d{4} |"level":"error"|level=error')
+_MERE_WARNING = re.compile(r'(W\d{4} |{"level":"warn"|time="[^"]*" level=warn)(?!.*(?i:err|fail))')
 _HEADER = re.compile(r'^[EFIW]\d{4} [^\]]*\] |^time="[^"]*" level=\w+ ')
 _QUOTED = r'"((?:[^"\\]|\\.)*)'
 _JSON_FIELD = re.compile(rf'"(?:msg|error|reason)":{_QUOTED}')
@@ -23,6 +25,7 @@ _FILLER = re.compile(
     r'| "[0-9a-f]{64}"|failed to "\w+" for "[^"]*" with '
 )
 _LONGEST = 450
+_SURVIVED_SECONDS = 30
 
 
 def is_fatal(line: LogLine) -> bool:
@@ -31,8 +34,11 @@ def is_fatal(line: LogLine) -> bool:
 
 
 def last_error(log: Sequence[LogLine]) -> LogLine | None:
-    """The last of the most severe lines."""
-    return max(reversed(log), key=lambda line: (is_fatal(line), bool(_ERROR.search(line.text))), default=None)
+    """The last of the most severe lines. An error that the component has survived for a while does not count."""
+    log = [line for line in log if not _MERE_WARNING.match(line.text)]
+    recent = [line for line in reversed(log) if is_fatal(line) or line.age <= log[-1].age + _SURVIVED_SECONDS]
+    ranks = (_FATAL, _UNREACHABLE, _ERROR)
+    return max(recent, key=lambda line: [bool(rank.search(line.text)) for rank in ranks], default=None)
 
 
 def readable(text: str) -> str:

@@ -32,9 +32,7 @@ test_runtime() {
     curl -q --silent --max-time 1 --output /dev/null --unix-socket "$cri_socket" http://localhost/ </dev/null
     if [ "$?" = 7 ]; then
         [ -n "$runtime" ] && unit_down runtime "$runtime" || echo "down runtime unhealthy nothing listens on $cri_socket"
-    elif ! cri_is_ready; then
-        # Any other error is curl's own: it may lack HTTP/2.
-        grep -q '^grpc-status' "$scratch/headers" || [ "${cri_error#curl: (28)}" != "$cri_error" ] || return
+    elif curl -q --version | grep -qw HTTP2 && ! retry_for 2 0.5 cri_is_ready; then
         echo "down runtime unhealthy $cri_error"
         [ -z "$runtime" ] || unit_log "$runtime" | grep -a 'failed to load plugin.*cri' | print_log log runtime
         ! containerd_settings | grep -Eq "^disabled_plugins.*[\"'.]cri[\"']" || echo "cri-disabled yes"
