@@ -105,12 +105,13 @@ def test_a_real_etcd_is_saved_and_can_be_restored(node: Machine) -> None:
         pytest.skip("the lab has not built an etcd yet")
     node.must("rm -rf /var/lib/etcd && mkdir /var/lib/etcd")
     _install_etcd(node, built[-1].parent)  # etcdutl 3.5 counts its own keys, too
+    after = "/registry/configmaps/kube-system/kubeadm-config"  # without it, `backups save` takes etcd for empty
     node.must(CERTIFICATES)
     with running(node, ETCD):
         node.must(f"for try in 1 2 3 4 5; do {ETCDCTL} endpoint health && exit; done; cat /etcd.log; exit 1")
         node.must(f"{ETCDCTL} put before yes")
         done = node.act("backup-etcd", "v1.35.4")
-        node.must(f"{ETCDCTL} put after yes")
+        node.must(f"{ETCDCTL} put {after} yes")
         on_demand = node.act("backup-etcd", "v1.35.4", "0000000a", "1")
         node.must("pkill -KILL -x etcd")
     assert (on_demand.code, ", revision 3, 2 keys, " in on_demand.text) == (0, True), on_demand.text
@@ -121,7 +122,9 @@ def test_a_real_etcd_is_saved_and_can_be_restored(node: Machine) -> None:
     node.must(f"{PLACE}/etcdutl snapshot restore {PLACE}/etcd.db --data-dir /var/lib/etcd")
     with running(node, ETCD):
         node.must(f"for try in 1 2 3 4 5; do {ETCDCTL} endpoint health && exit; done; cat /etcd.log; exit 1")
-        assert node.must(f"{ETCDCTL} get before --print-value-only; {ETCDCTL} get after --print-value-only") == "yes\n"
+        assert (
+            node.must(f"{ETCDCTL} get before --print-value-only; {ETCDCTL} get {after} --print-value-only") == "yes\n"
+        )
 
 
 def _install_etcd(machine: Machine, built: Path) -> None:

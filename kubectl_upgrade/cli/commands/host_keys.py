@@ -16,7 +16,7 @@ from kubectl_upgrade.model.logins import FailedLogin, login_problems
 from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.world import Machine
-from kubectl_upgrade.world.login.host_keys import ask_about_host_key
+from kubectl_upgrade.world.host_keys import ask_about_host_key
 from kubectl_upgrade.world.ssh_errors import SHOW_FINGERPRINT, UNKNOWN_HOST_KEY
 
 if TYPE_CHECKING:
