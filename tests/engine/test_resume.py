@@ -186,7 +186,7 @@ async def test_an_etcd_alarm_before_apply_stops_it_at_once(operator: Operator) -
 
 async def test_two_etcd_members_cannot_lose_one() -> None:
     operator = Operator(sample(control_planes=2))
-    await _apply_fails(operator, PreflightError, "with 2 members, etcd loses quorum", lambda: None)
+    await _apply_fails(operator, PreflightError, "quorum: .* 2 members", lambda: None)
 
     world = simulated_world(operator.model)
     with golden.raises(StepError):
