@@ -11,14 +11,19 @@ from kubectl_upgrade import node
 from tests.e2e.disturbed_upgrade import assert_clean
 from tests.e2e.figures import figure
 from tests.e2e.operator import WAIVER, Operator
-from tests.lab import cgroups, conda_forge
+from tests.lab import cgroups, conda_forge, minors
 from tests.lab.lab import Lab
 from tests.lab.spec import Spec
 from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
-OLD, NEW = conda_forge.RELEASES[-2:]
+# conda-forge's v1.29.4 fails only with an external CA
+BAD_PATCH = ("--waive", "known-bad-patch=the lab has the key of its CA")
+HOPS = [
+    pytest.param(*conda_forge.RELEASES[-2:], WAIVER, id="recent"),
+    pytest.param(minors.newest(minors.OLDEST), conda_forge.RELEASES[0], (*WAIVER, *BAD_PATCH), id="oldest"),
+]
 MEASURE_UNDER_LOAD = """
 include time-limits
 for _ in 1 2 3 4 5 6 7 8; do timeout 3 sh -c 'while :; do :; done' & done
@@ -30,8 +35,8 @@ echo "$SLOWNESS"
 
 
 @pytest.fixture
-def cluster():
-    lab = Lab(Spec(control_planes=1, workers=1, version=OLD, also=(NEW,), load_balancer=False))
+def cluster(old, new):
+    lab = Lab(Spec(control_planes=1, workers=1, version=old, also=(new,), load_balancer=False))
     with lab.hold("slow nodes"):
         lab.up()
         workload.deploy(lab, budget=False)
@@ -41,15 +46,16 @@ def cluster():
         lab.down()
 
 
-def test_nodes_with_half_a_core_are_upgraded(cluster, tmp_path):
+@pytest.mark.parametrize(("old", "new", "waivers"), HOPS)
+def test_nodes_with_half_a_core_are_upgraded(cluster, new, waivers, tmp_path):
     operator = Operator(cluster, tmp_path / "state")
     began = time.monotonic()
-    output = operator.run("apply", str(operator.plan(tmp_path / "upgrade.yaml", *WAIVER)), "--yes").stderr
+    output = operator.run("apply", str(operator.plan(tmp_path / "upgrade.yaml", *waivers)), "--yes").stderr
     figure("half-a-core-plan-and-apply", round(time.monotonic() - began), "s", "reported")
 
     assert lines_with(output, "All workloads", "healthy"), output
-    assert cluster.api.get("/version")["gitVersion"] == str(NEW)
+    assert cluster.api.get("/version")["gitVersion"] == str(new)
     kubelets = [one["status"]["nodeInfo"]["kubeletVersion"] for one in cluster.api.get("/api/v1/nodes")["items"]]
-    assert kubelets == [str(NEW)] * 2
+    assert kubelets == [str(new)] * 2
     assert_clean(cluster)
     assert int(cluster.run("w1", node.inlined(MEASURE_UNDER_LOAD)).out) > 1

@@ -39,8 +39,10 @@ ETCD = "go.etcd.io/etcd/server/v3"
 ETCD_VERSION = "go.etcd.io/etcd/api/v3/version.Version"
 # minor → the patch that the previous minor's etcd must be upgraded to first; built from the directory etcd-before
 ETCD_BEFORE = {"v1.34": "3.5.32", "v1.37": "3.6.11"}
-# etcd's minor → the module from which downloaded releases get it
+# etcd's minor → the module from which releases without their own get it
 ETCD_MODULES = {"3.5": MINORS / "v1.34/etcd-before", "3.6": MINORS / "v1.37/etcd-before"}
+# The oldest minor that can be upgraded. conda-forge lacks it, so it is compiled, but only when a test names it.
+OLDEST = "v1.28"
 # The etcd of v1.32.3 is built from its own source: before 3.5.20, etcd does not store the promotion of a learner.
 EXACT_ETCD = {"3.5.16": Path(__file__).parent / "etcd-3.5.16"}
 
@@ -106,8 +108,10 @@ def known() -> tuple[str, ...]:
 
 
 def buildable() -> tuple[str, ...]:
-    """All minors that have a directory, including release candidates, lowest first."""
-    return tuple(sorted((folder.name for folder in MINORS.iterdir()), key=lambda name: int(name.split(".")[1])))
+    """All minors that have a directory except OLDEST, including release candidates, lowest first."""
+    return tuple(
+        sorted({folder.name for folder in MINORS.iterdir()} - {OLDEST}, key=lambda name: int(name.split(".")[1]))
+    )
 
 
 def stamps(version: Version) -> str:
@@ -140,7 +144,7 @@ def build(cache: Cache, version: Version, source: str = "") -> Release:
     wanted = run([kubernetes / "kubeadm", "config", "images", "list", "--kubernetes-version", str(version)])
     images = tuple(wanted.out.split())
     etcd_version = next(image for image in images if "/etcd:" in image).rpartition(":")[2].partition("-")[0]
-    etcd_module = ETCD_MODULES[_line(etcd_version)] if downloaded else _module(minor, "etcd")
+    etcd_module = ETCD_MODULES[_line(etcd_version)] if downloaded or minor == OLDEST else _module(minor, "etcd")
     if (found := _line(source_version_in(etcd_module / "go.mod", ETCD))) != _line(etcd_version):
         raise LabError(f"{etcd_module} has etcd {found}, but kubeadm {version} asks for {etcd_version}")
     etcd = _etcd(cache, etcd_module, etcd_version)
