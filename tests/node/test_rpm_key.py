@@ -1,6 +1,8 @@
-"""An expired key of the Kubernetes repository, with the real dnf and zypper."""
+"""An expired or replaced key of the Kubernetes repository, with the real dnf and zypper."""
 
 from __future__ import annotations
+
+import re
 
 import pytest
 
@@ -17,7 +19,7 @@ __all__ = ["node", "publisher", "rpm_overlays"]  # fixtures
 SIGN = """
 set -e
 export HOME=/root GNUPGHOME=/root/publisher
-mkdir -m 700 $GNUPGHOME && gpg --batch --quiet --import /secret
+mkdir -p -m 700 $GNUPGHOME && gpg --batch --quiet --import /secret
 mkdir -p /signed/core:/stable: && cp -r /repo/core:/stable:/v1.3[45] /signed/core:/stable:
 for directory in /signed/core:/stable:/*/rpm; do
     rpmsign --delsign $directory/*/*.rpm && rpmsign -D "_gpg_name $signer" --addsign $directory/*/*.rpm
@@ -49,13 +51,34 @@ def succeed(node: Node, action: str, *arguments: str) -> None:
     assert done.code == 0, done.text
 
 
+def sign_with(name: str, node: Node, publisher: Publisher) -> None:
+    signer = publisher.fingerprints(name)[0]
+    node.file("/secret").write_bytes(publisher.gpg("--export-secret-keys", signer))
+    node.must(f"signer={signer}!; {SIGN} sed -i s,///repo/,///signed/, {REPO_FILES[node.family]}")
+
+
 @pytest.fixture(autouse=True)
 def _expired_key(node: Node, publisher: Publisher) -> None:
     """The node and the repositories of v1.34 and v1.35 have the expired copy."""
-    signer = publisher.fingerprints("own")[0]
-    node.file("/secret").write_bytes(publisher.gpg("--export-secret-keys", signer))
     node.write("/expired.asc", publisher.armored("expired"))
-    node.must(f"signer={signer}!; {SIGN} sed -i s,///repo/,///signed/, {REPO_FILES[node.family]}")
+    sign_with("own", node, publisher)
+
+
+def test_a_new_fingerprint_is_refused_until_the_operator_imports_it(node: Node, publisher: Publisher) -> None:
+    sign_with("other", node, publisher)
+    publish_key(node, "v1.35", publisher.armored("other"))
+    before = imported(node, publisher)
+    refused = node.fetch()
+    assert (refused.code, imported(node, publisher)) == (1, before), refused.text
+    (command,) = re.findall("`(rpm --import .*)`", refused.text)
+    node.must(command)
+    succeed(node, "install-kubeadm", "1.35.4", "v1.35")
+
+
+def test_a_key_that_the_target_adds_is_ignored(node: Node, publisher: Publisher) -> None:
+    publish_key(node, "v1.35", publisher.armored("other", "extended"))
+    succeed(node, "install-kubeadm", "1.35.4", "v1.35")
+    assert imported(node, publisher) == renewed(publisher)
 
 
 def test_an_upgrade_and_its_rollback_use_the_key_of_a_later_minor(node: Node, publisher: Publisher) -> None:

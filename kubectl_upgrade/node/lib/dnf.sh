@@ -61,8 +61,9 @@ install_offline() {
 # dnf keeps the key for a repository's index in its cache, so a renewed key stays in use after the run.
 accept_keys() {
     local keys
-    keys=$(repository_option gpgkey "$run_sandbox/repos/kubernetes.repo" | paste -s -d ,)
-    case $keys in *"file://$run_sandbox/"*) ;; *) keys= ;; esac
+    # `prepare` may have written the sandbox in another directory
+    keys=$(repository_option gpgkey "$run_sandbox/repos/kubernetes.repo" |
+        sed "s#^file://.*/rpm/keys/key-#file://$run_sandbox/keys/key-#" | paste -s -d ,)
     run_manager ${keys:+"--setopt=*.gpgkey=$keys"} '--disablerepo=*' "--enablerepo=$(echo "$*" | tr ' ' ,)" makecache
 }
 

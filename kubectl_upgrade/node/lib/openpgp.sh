@@ -68,6 +68,11 @@ list_packets() {
         }'
 }
 
+# has_all_keys_of PACKETS: does the list of packets on stdin contain each of these keys and subkeys, public or secret?
+has_all_keys_of() {
+    awk '$1 !~ /^(5|6|7|14)$/ { next } !comparing { known[$4] } !($4 in known) { exit 1 }' - comparing=1 "$1"
+}
+
 # merge_signatures TRUSTED PUBLISHED: both are lists of packets. Print the trusted keyring in binary, with the signatures that
 # the published one adds to its keys and user IDs. A new expiry date is such a signature. No key or subkey is added and
 # nothing is removed, so an outdated copy undoes neither an extension nor a revocation. Returns 1 if there is nothing to add.

@@ -1,8 +1,8 @@
-# Renew the keys that `gpgkey` names for the Kubernetes repository of dnf or zypper. rpm.sh includes this file.
+# Verify and renew the keys that `gpgkey` names for the Kubernetes repository of dnf or zypper. rpm.sh includes this file.
 
 include key-renewal packages
 
-# the fix for a failed download, if an expired key is its probable cause
+# the fix for a failed download, if an expired or unknown key is its probable cause
 fix_download=
 
 # repository_option NAME FILE…: print the words of the first value of this option.
@@ -42,11 +42,55 @@ curl_download() {
         --connect-timeout "$idle_seconds" --speed-limit 1 --speed-time "$idle_seconds" --output "$2"
 }
 
-# renew_keys SANDBOX v1.N: if a key of this sandbox's repository expires soon and another minor has extended it, make `gpgkey`
-# name a renewed copy. That copy has no keys besides those of the original.
-renew_keys() {
-    local scratch="$run_sandbox/keys" file="$1/repos/kubernetes.repo" url published renewed
+# replace_key_url FILE OLD NEW
+replace_key_url() {
+    # shellcheck disable=SC2016 # a program of awk
+    replace_file "$1" awk -v old="$2" -v new="$3" \
+        '(at = index($0, old)) { $0 = substr($0, 1, at - 1) new substr($0, at + length(old)) } { print }'
+}
+
+# is_imported PACKETS [MORE]: is each of these keys and subkeys in rpm's database, or in the second list of packets?
+is_imported() {
+    rpm -q --qf '%{DESCRIPTION}\n' gpg-pubkey >"$scratch/database.asc" 2>/dev/null
+    { read_keyring "$scratch/database.asc" | list_packets; cat "${2-/dev/null}"; } | has_all_keys_of "$1"
+}
+
+# configured_key_url URL: print what the node's .repo file had in its place before this run. They can differ only in their minor.
+configured_key_url() {
+    local file="$UPGRADE_CP_KEEP/source"
+    [ -e "$file" ] || file=$source_file
+    awk -v url="$1" '
+        function without_minor(text) { gsub("/v1[.][0-9]+/", "/", text); return text }
+        /^[ \t]*[#;]/ { next }
+        { sub(/^gpgkey[ \t]*=/, ""); gsub(/[,"]/, " ") }
+        { for (i = 1; i <= NF; i++) if (found != url && without_minor($i) == without_minor(url)) found = $i }
+        END { print found ? found : url }
+    ' "$file"
+}
+
+# is_known_key URL CONFIGURED_URL: does the first have only keys that rpm has imported, or that the second has too?
+is_known_key() {
+    local packets
+    download_key curl_download "$1" || return 1
+    packets=$key_file.packets
+    is_imported "$packets" && return
+    download_key curl_download "$2" && is_imported "$packets" "$key_file.packets" && return
+    fix_download="the repository publishes a signing key that this node does not trust. Verify its fingerprint with the publisher, \
+run \`rpm --import $(printf '%s\n' "$1" | sed 's#//[^/]*@#//#')\` on this node, then apply again"
+    return 1
+}
+
+# choose_keys SANDBOX v1.N: the switch to this minor may have changed `gpgkey` to a URL that nobody has reviewed. Replace that with
+# a copy of its keys if the node knows them, and otherwise with the URL that the node has configured. If a key expires soon and
+# another minor has extended it, use a renewed copy, which has no keys besides those of the original.
+choose_keys() {
+    local scratch="$run_sandbox/keys" file="$1/repos/kubernetes.repo" configured url published renewed
     for url in $(repository_option gpgkey "$file"); do
+        configured=$(configured_key_url "$url")
+        if [ "$url" != "$configured" ] && ! is_known_key "$url" "$configured"; then
+            replace_key_url "$file" "$url" "$configured"
+            url=$configured
+        fi
         download_key curl_download "$url" || continue
         renewed=$key_file-renewed
         { cp "$key_file" "$renewed" && cp "$key_file.packets" "$renewed.packets"; } || fail_to_write "$renewed"
@@ -56,16 +100,24 @@ renew_keys() {
         esac
         renew_from_other_minors "$renewed" curl_download "$published" "$2"
         if ! key_expiries "$renewed.packets" | awk -v now="$(date +%s)" '$1 > now { valid = 1 } END { exit !valid }'; then
-            fix_download="the repository's signing key has expired, and no minor has renewed it: copy repodata/repomd.xml.key of the \
-newest minor on pkgs.k8s.io to the $2 repository of your mirror, then apply again"
+            [ -n "$fix_download" ] || fix_download="the repository's signing key has expired, and no minor has renewed it: copy \
+repodata/repomd.xml.key of the newest minor on pkgs.k8s.io to the $2 repository of your mirror, then apply again"
         fi
-        [ -n "$renewed_from" ] || continue
+        [ -n "$renewed_from" ] || [ "$url" != "$configured" ] || continue
         armor_keys <"$renewed" >"$renewed.asc" || fail_to_write "$renewed.asc"
-        # shellcheck disable=SC2016 # a program of awk
-        replace_file "$file" awk -v old="$url" -v new="file://$renewed.asc" \
-            '(at = index($0, old)) { $0 = substr($0, 1, at - 1) new substr($0, at + length(old)) } { print }'
+        replace_key_url "$file" "$url" "file://$renewed.asc"
+        [ -n "$renewed_from" ] || continue
         rm -rf "$1/cache" # dnf keeps the key of an earlier attempt there
         info "verifying the $2 repository with the renewed signing key from $renewed_from; its fingerprint is unchanged"
+    done
+}
+
+# Import the keys that choose_keys has chosen, if rpm lacks them.
+import_chosen_keys() {
+    local scratch="$run_sandbox/keys" url
+    for url in $(repository_option gpgkey "$sandbox/repos/kubernetes.repo"); do
+        download_key curl_download "$url" || continue
+        is_imported "$key_file.packets" || retry_while_locked rpmkeys --import "$key_file.download"
     done
 }
 

@@ -79,7 +79,7 @@ write_sandbox_source() {
     mkdir -p "$1/repos" "$run_sandbox/keys" || fail_to_write "$1"
     kubernetes_entries "$2" <"$source_file" >"$1/repos/kubernetes.repo"
     [ -s "$1/repos/kubernetes.repo" ] || fail "$source_file cannot be switched to $2" "correct the URLs in that file, then apply again"
-    renew_keys "$1" "$2"
+    choose_keys "$1" "$2"
 }
 
 create_sandbox() {
@@ -215,6 +215,7 @@ install_file() {
 after_switch() {
     local time_limit="timeout $((60 * SLOWNESS))"
     sandbox=
+    [ -e "$run_sandbox/repos/kubernetes.repo" ] || write_sandbox_source "$run_sandbox" "$source_minor"
     # shellcheck disable=SC2046 # a list of words
     accept_keys $(sections_with "$source_url$source_minor" <"$source_file" | sed -n 's/^\[\(.*\)\].*/\1/p') ||
         info "$family could not refresh the repository's index, and may ask you to accept its signing key next time"

@@ -23,12 +23,19 @@ run_manager() {
 run_zypper() {
     local status=0
     # shellcheck disable=SC2086 # words, or none
-    ZYPP_CONF=$run_sandbox/zypp.conf $time_limit zypper --non-interactive --gpg-auto-import-keys "$@" || status=$?
+    ZYPP_CONF=$run_sandbox/zypp.conf $time_limit zypper --non-interactive "$@" || status=$?
     case $status in 102 | 103 | 106 | 107) return 0 ;; *) return "$status" ;; esac
 }
 
+# With --gpg-auto-import-keys, zypper trusts whichever key has signed an index. The repository of another minor does not get that
+# trust: the operator has not configured it.
 refresh_index() {
-    run_manager refresh --force
+    if [ "$sandbox" = "$UPGRADE_CP_KEEP/rpm" ]; then
+        import_chosen_keys
+        run_manager refresh --force
+    else
+        run_manager --gpg-auto-import-keys refresh --force
+    fi
 }
 
 offered_revisions() {
