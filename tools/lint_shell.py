@@ -1,19 +1,22 @@
 """Run shellcheck on every script for nodes, each together with the libraries that it includes.
 
 shellcheck cannot follow `include`, so it reads a copy in which these lines source the files directly, with the same
-line numbers. Arguments select the actions and facts whose path contains one of them.
+line numbers. Arguments select the actions and facts whose path contains one of them. A script that has passed is
+checked again only after it, one of its libraries, or shellcheck has changed.
 """
 
+import hashlib
 import re
 import shutil
 import subprocess
 import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
-from os import cpu_count
+from os import cpu_count, environ
 from pathlib import Path
 
 NODE = Path(__file__).parent.parent / "kubectl_upgrade/node"
+PASSED = Path(environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "upgrade-cp-shellcheck"
 STANDALONE = {"look", "unit-state"}  # helper.sh sources these itself
 INCLUDE = re.compile(
     r'(?:^|(?<=\) )) *(?:include ([a-z0-9 -]+[a-z0-9])|\. "\$\S*lib/([a-z-]+)\.sh")(?= ;;$|$)', re.MULTILINE
@@ -44,6 +47,11 @@ def write_copy(script: Path, copy: Path) -> set[str]:
     return seen
 
 
+def digest(files: list[Path]) -> str:
+    """A hash of the contents of these files."""
+    return hashlib.sha256(b"\0".join(file.read_bytes() for file in files)).hexdigest()
+
+
 def main(wanted: list[str]) -> int:
     """Print each finding once. A library that no script includes is a finding, too."""
     shellcheck = shutil.which("shellcheck", path=Path(sys.executable).parent) or "shellcheck"
@@ -51,14 +59,23 @@ def main(wanted: list[str]) -> int:
     with tempfile.TemporaryDirectory() as directory, ThreadPoolExecutor(cpu_count()) as pool:
         copy = Path(directory)
         shutil.copy(NODE / ".shellcheckrc", copy)
-        used = set().union(*(write_copy(script, copy) for script in scripts), STANDALONE)
+        included = {script: write_copy(script, copy) for script in scripts}
+        used = STANDALONE.union(*included.values())
+        passed = PASSED / digest([Path(shellcheck), Path(__file__), NODE / ".shellcheckrc"])
+        passed.mkdir(parents=True, exist_ok=True)
 
         def check(path: str) -> list[str]:
+            # helper.sh sources files without `include`
+            sourced = [NODE / f"lib/{name}.sh" for name in sorted(included[NODE / path])] if "/" in path else scripts
+            record = passed / digest([NODE / path, *sourced])
+            if record.exists():
+                return []
             argv = [shellcheck, "--check-sourced", "--format=gcc", path]
             done = subprocess.run(argv, cwd=copy, capture_output=True, text=True, check=False)  # noqa: S603
-            return (done.stdout + done.stderr).splitlines() or (
-                [f"{path}: shellcheck failed"] if done.returncode else []
-            )
+            if done.returncode or done.stdout or done.stderr:
+                return (done.stdout + done.stderr).splitlines() or [f"{path}: shellcheck failed"]
+            record.touch()
+            return []
 
         paths = [str(script.relative_to(NODE)) for script in scripts if script.parent.name != "lib"]
         chosen = [path for path in paths if not wanted or any(part in path for part in wanted)]
