@@ -7,7 +7,7 @@ BIN := .venv/bin
 LAB := $(BIN)/python -m tests.lab
 PYTEST := $(BIN)/pytest -n auto --dist worksteal
 
-.PHONY: repairs golden matrix matrix-quick product dev test-root test-slow lab-cache crash-matrix chaos busy lives races waves mutation fuzz help demo test packages e2e e2e-full lab bench bench-plan bench-upgrade bench-wave lint schema examples docs recording
+.PHONY: repairs golden matrix matrix-quick product dev test-root test-slow lab-cache crash-matrix chaos busy lives races waves mutation fuzz help demo test packages e2e e2e-typical e2e-tutorial e2e-full lab bench bench-plan bench-upgrade bench-wave lint schema examples docs recording
 .DEFAULT_GOAL := help
 
 help:  ## List the targets
@@ -58,9 +58,13 @@ lab-cache: dev  ## Build the binaries, packages and images for real test cluster
 	$(LAB) build --version v1.33.4 --also v1.34.3
 	$(LAB).containerd_releases
 
-e2e: dev  ## Upgrade a typical 3 + 3 cluster with injected faults, then upgrade v1.33 to v1.34, roll back and repair (root)
+e2e: e2e-tutorial e2e-typical  ## Run the two real clusters of CI (root)
+
+e2e-tutorial: dev  ## Upgrade, roll back and repair a cluster like a tutorial's, from its own control plane node (root)
+	$(BIN)/pytest -m lab tests/e2e/test_releases.py
+
+e2e-typical: dev  ## Upgrade a typical 3 + 3 cluster with injected faults (root)
 	$(BIN)/pytest -m lab tests/e2e --ignore tests/e2e/test_releases.py
-	$(BIN)/pytest -m lab tests/e2e/test_releases.py  # the first cluster lives until its pytest exits
 
 e2e-full: dev  ## Run the remaining scenarios on real clusters (root; slow)
 	LAB_SOURCE= $(BIN)/pytest -m lab tests/e2e/test_upgrade.py  # each version from its own source

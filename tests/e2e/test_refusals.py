@@ -14,6 +14,18 @@ from tests.support.output import lines_with
 pytestmark = pytest.mark.lab
 
 
+@pytest.fixture(scope="module")
+def planned(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> bytes:
+    directory = tmp_path_factory.mktemp("planned")
+    return Operator(lab, directory / "state").plan(directory / "p.yaml", *WAIVER).read_bytes()
+
+
+@pytest.fixture
+def plan(planned: bytes, tmp_path: Path) -> Path:
+    (tmp_path / "p.yaml").write_bytes(planned)
+    return tmp_path / "p.yaml"
+
+
 @pytest.mark.parametrize(
     ("to", "reason"),
     [("v1.99.0", "v1.99 is unknown"), ("v1.36.2", "not supported by Kubernetes")],
@@ -27,14 +39,12 @@ def test_impossible_targets_are_refused(lab: Lab, tmp_path: Path, to: str, reaso
     assert operator.run("apply", str(plan), "--yes", code=3).stderr
 
 
-def test_a_blocker_without_a_waiver_stops_plan(lab: Lab, tmp_path: Path) -> None:
-    refused = Operator(lab, tmp_path / "state").run("plan", "--to", TO, code=4)
-    assert lines_with(refused.stderr, "cgroup v1", "v1.37")
+def test_planning_twice_gives_the_same_plan(lab: Lab, planned: bytes, tmp_path: Path) -> None:
+    assert Operator(lab, tmp_path / "state").plan(tmp_path / "p.yaml", *WAIVER).read_bytes() == planned
 
 
-def test_a_stale_plan_is_refused_with_its_drift(lab: Lab, tmp_path: Path) -> None:
+def test_a_stale_plan_is_refused_with_its_drift(lab: Lab, plan: Path, tmp_path: Path) -> None:
     operator = Operator(lab, tmp_path / "state")
-    plan = operator.plan(tmp_path / "p.yaml", *WAIVER)
     lab.run("cp2", "apt-mark unhold kubelet && echo '# by hand' >> /etc/kubernetes/manifests/kube-scheduler.yaml")
     try:
         output = operator.run("apply", str(plan), "--yes", code=3).stderr
@@ -44,9 +54,8 @@ def test_a_stale_plan_is_refused_with_its_drift(lab: Lab, tmp_path: Path) -> Non
     assert "controlPlanes[cp2].manifests.kubeScheduler: was sha256:" in output
 
 
-def test_an_unsafe_edit_of_a_real_plan_is_refused_with_its_line(lab: Lab, tmp_path: Path) -> None:
+def test_an_unsafe_edit_of_a_real_plan_is_refused_with_its_line(lab: Lab, plan: Path, tmp_path: Path) -> None:
     operator = Operator(lab, tmp_path / "state")
-    plan = operator.plan(tmp_path / "p.yaml", *WAIVER)
 
     def forget_to_wait(document: Any) -> None:
         steps = stage(document, "first-control-plane")["steps"]
@@ -58,18 +67,13 @@ def test_an_unsafe_edit_of_a_real_plan_is_refused_with_its_line(lab: Lab, tmp_pa
     assert "wait-etcd" in output
 
 
-def test_planning_twice_gives_the_same_plan(lab: Lab, tmp_path: Path) -> None:
-    operator = Operator(lab, tmp_path / "state")
-    first = operator.plan(tmp_path / "a.yaml", *WAIVER).read_bytes()
-    assert operator.plan(tmp_path / "b.yaml", *WAIVER).read_bytes() == first
-
-
-def test_a_node_that_is_down_is_reported(lab: Lab, tmp_path: Path) -> None:
+def test_a_node_that_is_down_and_a_missing_waiver_both_block(lab: Lab, tmp_path: Path) -> None:
     lab.stop("w3")
     try:
-        output = Operator(lab, tmp_path / "state").run("plan", "--to", TO, *WAIVER, code=4).stderr
+        output = Operator(lab, tmp_path / "state").run("plan", "--to", TO, code=4).stderr
     finally:
         lab.start("w3")
         lab.wait_ready()
         lab.wait_settled()
     assert lines_with(output, "nodes-reachable", "w3:"), output
+    assert lines_with(output, "BLOCKS", "cgroup v1", "v1.37"), output

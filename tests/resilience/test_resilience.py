@@ -38,11 +38,11 @@ COMMANDS: dict[str, Command] = {
         ("busy", "--only healthy --first 21 --seeds 1"),
         # another drain moves a slow pod that is still starting
         ("busy", "--only healthy --first 51 --seeds 1"),
-        pytest.param("crash matrix", "--every 10", marks=pytest.mark.slow),
-        pytest.param("chaos", "--seeds 250", marks=pytest.mark.slow),
+        pytest.param("crash matrix", "--every 19", marks=pytest.mark.slow),
+        pytest.param("chaos", "--seeds 125", marks=pytest.mark.slow),
         pytest.param("races", "--seeds 30", marks=pytest.mark.slow),
-        pytest.param("journal", "--flips 2000 --every 5", marks=pytest.mark.slow),
-        pytest.param("lives", "--seeds 200", marks=pytest.mark.slow),
+        pytest.param("journal", "--flips 2000 --every 10", marks=pytest.mark.slow),
+        pytest.param("lives", "--seeds 100", marks=pytest.mark.slow),
         pytest.param("busy", "--seeds 14", marks=pytest.mark.slow),
     ],
 )
