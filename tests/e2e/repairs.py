@@ -106,9 +106,9 @@ class Repairer:
         faults.reboot(self.lab, node)
         self.lab.run(node, "systemctl start kubelet; sleep 5; ! pgrep -x 'etcd|kubelet' && ! ls /var/lib/etcd/member")
 
-    def cluster_ids(self, names):
+    def cluster_ids(self, names, seconds=20):
         """The cluster ID of each of these members that has a leader."""
-        ask = f"{ETCDCTL} --command-timeout 1s endpoint status -w json"
+        ask = f"{ETCDCTL} --dial-timeout {seconds}s --command-timeout {seconds}s endpoint status -w json"
         answers = on_each(names, lambda name: self.lab.run(name, ask, check=False))
         statuses = (json.loads(done.out)[0]["Status"] for done in answers if done.code == 0)
         return [status["header"]["cluster_id"] for status in statuses if status.get("leader")]
@@ -121,7 +121,7 @@ class Repairer:
             most = 0
             while not done.wait(3):
                 try:
-                    most = max(most, len(set(self.cluster_ids(names))))
+                    most = max(most, len(set(self.cluster_ids(names, seconds=2))))
                 except LabError:  # a node is rebooting
                     continue
             return most
@@ -138,6 +138,6 @@ class Repairer:
         names = [node.name for node in self.lab.spec.control_plane_nodes]
         self.lab.wait_ready()
         ids = self.cluster_ids(names)
-        assert ids == ids[:1] * len(names)
+        assert ids == ids[:1] * len(names), ids
         assert self.lab.run("cp1", f"{ETCDCTL} member list").out.count(", false") == len(names)
         assert {*objects, self.write()} <= self.written()
