@@ -25,6 +25,7 @@ from kubectl_upgrade.facts.gather import (
 )
 from kubectl_upgrade.facts.hosts.kubeadm import configured_paths_question
 from kubectl_upgrade.facts.hosts.packages import images_question, offers_question, updates_question
+from kubectl_upgrade.facts.machines.dry_runs import with_dry_runs
 from kubectl_upgrade.model.errors import AccessError, ApiError, PreflightError
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.logins import control_plane_login_error
@@ -88,6 +89,8 @@ async def check_gathered(world: World, facts: Facts, requested: RequestedVersion
         intermediate_versions, intermediate_error = options.via, control_plane_login_error(facts) or error
     facts = await _with_images(world, facts, (*intermediate_versions, choice.target))
     facts = await _with_compatibility(world, await ask_others_for_objects(world, facts), choice.target)
+    if intermediate_error is None:
+        facts = await with_dry_runs(world.cluster, facts, sorted((*intermediate_versions, choice.target)))
     context = context_of_options(replace(options, via=intermediate_versions), facts, choice.target)
     facts, context = await _with_drains_for_settings(world, facts, context)
     facts, context, options = await _with_surge(world, facts, context, options)

@@ -22,6 +22,12 @@ preflight:
   nodes: [cp1, cp2, cp3]
   message: "etcd is at 3.6.8, but the upgrade to v1.37 requires 3.6.11 first: older etcd 3.6 patch releases may not work alongside a 3.7 member during the rolling upgrade"
   fix: "the plan first upgrades every member to 3.6.11-0, one at a time; https://etcd.io/docs/v3.7/upgrades/upgrade_3_7/"
+- check: machine-drains
+  result: info
+  message: "if a drain in MachineDeployment kube-system/prod-pool1 takes longer than 2 h (the default of machine-controller's -skip-eviction-after), the Machine is deleted regardless of PodDisruptionBudgets"
+- check: machine-drains
+  result: info
+  message: "if a drain in MachineDeployment kube-system/prod-pool2 takes longer than 2 h (the default of machine-controller's -skip-eviction-after), the Machine is deleted regardless of PodDisruptionBudgets"
 availability: {write: lease/upgrade-cp-probe, everySeconds: 1}
 hops:
 - from: v1.36.3
@@ -183,20 +189,20 @@ machineDeployments:
 - {namespace: kube-system, name: prod-pool1, uid: 00000000-0000-4000-9000-000000000001, api: cluster.k8s.io/v1alpha1, replicas: 2, version: v1.36.3, strategy: RollingUpdate}
 - {namespace: kube-system, name: prod-pool2, uid: 00000000-0000-4000-9000-000000000002, api: cluster.k8s.io/v1alpha1, replicas: 4, version: v1.36.3, strategy: RollingUpdate}
 # Checksums of single nodes, fields and findings, and the number of targets of each step.
-# preflight/package-holds=89c7e625 preflight/etcd-minimum=c7f7eeb2 clusterConfiguration/controlPlaneEndpoint=1f032d80
-# clusterConfiguration/imageRepository=3f9e9c5c clusterConfiguration/etcd=de983b70
-# clusterConfiguration/etcdImageTag=30a0924a controlPlanes/cp1=3c442abf controlPlanes/cp2=16e0c8fa
-# controlPlanes/cp3=adf58bcd pools/w1=392faee3 targets/fetch_packages=4 targets/try_kubelet=4 targets/pull_images=4
-# targets/take_pod_baseline=4 targets/pull_etcd=3 targets/backup_etcd=3 targets/try_control_plane=3
-# targets/forecast_drains=1 targets/mark_node=4 targets/replace_etcd=3 targets/wait_control_plane=3 targets/wait_etcd=3
-# targets/unmark_node=4 targets/install_kubeadm=4 targets/kubeadm_preflight=1 targets/drain_node=4
-# targets/replace_control_plane=3 targets/wait_node=4 targets/uncordon_node=4 targets/kubeadm_apply=1
-# targets/kubeadm_node=2 targets/wait_kubelet_config_access=1 targets/wait_add_ons=1 targets/prepare_kubelet=1
-# targets/replace_kubelet=1 targets/try_pod=1 targets/install_kubelet=1 targets/upgrade_machine_deployment=2
-# all=e6ecac93
+# preflight/package-holds=89c7e625 preflight/etcd-minimum=c7f7eeb2 preflight/machine-drains=385ced5f
+# clusterConfiguration/controlPlaneEndpoint=1f032d80 clusterConfiguration/imageRepository=3f9e9c5c
+# clusterConfiguration/etcd=de983b70 clusterConfiguration/etcdImageTag=30a0924a controlPlanes/cp1=3c442abf
+# controlPlanes/cp2=16e0c8fa controlPlanes/cp3=adf58bcd pools/w1=392faee3 targets/fetch_packages=4 targets/try_kubelet=4
+# targets/pull_images=4 targets/take_pod_baseline=4 targets/pull_etcd=3 targets/backup_etcd=3
+# targets/try_control_plane=3 targets/forecast_drains=1 targets/mark_node=4 targets/replace_etcd=3
+# targets/wait_control_plane=3 targets/wait_etcd=3 targets/unmark_node=4 targets/install_kubeadm=4
+# targets/kubeadm_preflight=1 targets/drain_node=4 targets/replace_control_plane=3 targets/wait_node=4
+# targets/uncordon_node=4 targets/kubeadm_apply=1 targets/kubeadm_node=2 targets/wait_kubelet_config_access=1
+# targets/wait_add_ons=1 targets/prepare_kubelet=1 targets/replace_kubelet=1 targets/try_pod=1 targets/install_kubelet=1
+# targets/upgrade_machine_deployment=2 all=1a3d7896
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d
-# machineDeployments=022167bf madeBy=5a4747fc pools=2c56401e preflight=9a279a6e v1.37.3/prepare=1d83d346
+# machineDeployments=022167bf madeBy=5a4747fc pools=2c56401e preflight=a9378c72 v1.37.3/prepare=1d83d346
 # v1.37.3/prepare-etcd=074aa39a v1.37.3/backup=f2dc35f0 v1.37.3/trial=2c3eb8d3 v1.37.3/forecast=50167aab
 # v1.37.3/etcd-members=83b41218 v1.37.3/first-control-plane=0b3de38f v1.37.3/other-control-planes=17f9dac2
 # v1.37.3/add-ons=223e5e48 v1.37.3/workers=f27e687a v1.37.3/machine-deployments=dbd7babf

@@ -147,6 +147,12 @@ class CheckContext:
     """Deployments whose only pod is replaced by a rolling restart instead of evicted"""
     left_out: frozenset[str] = frozenset()
     """names of workers that are not in the plan"""
+    machine_nodes: frozenset[str] = frozenset()
+    """names of workers that are Machines; the plan's own steps never drain them"""
+    replaced: frozenset[str] = frozenset()
+    """those of them that a rollout replaces, so that their controller drains them"""
+    skipped_rollouts: frozenset[str] = frozenset()
+    """uids of outdated MachineDeployments, MachinePools and Clusters that the plan does not upgrade"""
     one_restart: bool = False
     """the plan replaces each control plane in one restart, unless something prevents that; only set while planning"""
     rollback: bool = False
@@ -180,9 +186,10 @@ class CheckContext:
         return self.reconfigures or not self.same_version
 
     def drained(self, nodes: Sequence[NodeObject]) -> tuple[NodeObject, ...]:
-        """The nodes that will be drained, in that order."""
-        chosen = [node for node in nodes if node.name not in self.left_out]
-        return drained(chosen, None if self.drains_all else self.target) if self.drains else ()
+        """The nodes that the plan's steps or its rollouts will drain, in that order."""
+        chosen = [node for node in nodes if node.name not in self.left_out and node.name not in self.machine_nodes]
+        own = drained(chosen, None if self.drains_all else self.target) if self.drains else ()
+        return (*own, *(node for node in nodes if node.name in self.replaced))
 
 
 def answering(facts: Facts) -> Iterator[tuple[NodeObject, HostFacts]]:

@@ -12,7 +12,7 @@ from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.unknown import Unknown
 
 
-@Check(levels=(Level.WARN,), reads=("nodes", "pods", "budgets"), all_nodes=True)
+@Check(levels=(Level.WARN,), reads=("nodes", "pods", "budgets", "machines"), all_nodes=True)
 def only_worker(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Drained pods have another node to run on.
 
@@ -28,6 +28,11 @@ def only_worker(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     if len(places) != 1 or places[0] not in context.drained(facts.nodes):
         return
     (only,) = places
+    if any(
+        only.name in one.kubelets and one.max_surge not in {"0", "0%"} and one.max_unavailable in {"0", "0%"}
+        for one in facts.machines.deployments
+    ):
+        return  # its replacement is Ready before it is drained
     elsewhere = any(node.control_plane for node in able if node is not only)
     pods = [pod for pod in facts.pods if pod.node == only.name and not (elsewhere and pod.tolerates_control_plane)]
     if not pods:
@@ -90,7 +95,7 @@ def disruption_budgets(facts: Facts, context: CheckContext) -> Iterator[Finding]
     if isinstance(facts.pods, Unknown):
         return  # unmanaged-pods reports it
     guarded = [pod for pod in facts.pods if pod.budgets and not pod.pending and pod.node in order]
-    guarded = [pod for pod in guarded if pod.deployment not in context.surge]
+    guarded = [pod for pod in guarded if pod.deployment not in context.surge or pod.node in context.replaced]
     guarded.sort(key=lambda pod: (order[pod.node], pod.namespace, pod.name))
     budgets = {(budget.namespace, budget.name): budget for budget in facts.budgets}
     yield from _guarded_twice(guarded, budgets)
@@ -98,7 +103,7 @@ def disruption_budgets(facts: Facts, context: CheckContext) -> Iterator[Finding]
         if budget.rule == "" and budget.trouble:
             yield Finding(Level.WARN, f"PDB {budget}: {budget.trouble}", fix=_look(budget))
     replicas = Counter((pod.namespace, pod.owner) for pod in facts.pods)
-    yield from _held(guarded, budgets, replicas)
+    yield from _held(guarded, budgets, replicas, context)
 
 
 def _guarded_twice(guarded: Sequence[MovingPod], budgets: dict[tuple[str, str], Pdb]) -> Iterator[Finding]:
@@ -118,7 +123,10 @@ def _guarded_twice(guarded: Sequence[MovingPod], budgets: dict[tuple[str, str], 
 
 
 def _held(
-    guarded: Sequence[MovingPod], budgets: dict[tuple[str, str], Pdb], replicas: Counter[tuple[str, str]]
+    guarded: Sequence[MovingPod],
+    budgets: dict[tuple[str, str], Pdb],
+    replicas: Counter[tuple[str, str]],
+    context: CheckContext,
 ) -> Iterator[Finding]:
     held: dict[tuple[str, str], list[MovingPod]] = {}
     for pod in guarded:
@@ -133,7 +141,7 @@ def _held(
         elif not budget.trouble and budget.never and all(budget.over(pod).owner for pod in pods):
             signals.setdefault(pods[0].kind, []).extend(pods)
         else:
-            yield _finding(budget, pods)
+            yield _finding(budget, pods, can_surge=pods[0].node not in context.replaced)
     # one finding for each operator, which may have a PDB for each node
     for kind, pods in signals.items():
         yield Finding(
@@ -160,7 +168,7 @@ def _managed(budget: Pdb, pods: Sequence[MovingPod], *, alone: bool) -> Finding:
     )
 
 
-def _finding(budget: Pdb, pods: Sequence[MovingPod]) -> Finding:
+def _finding(budget: Pdb, pods: Sequence[MovingPod], *, can_surge: bool) -> Finding:
     """For a PDB that allows no eviction now."""
     where = _stopped(pods)
     if budget.trouble:
@@ -171,7 +179,7 @@ def _finding(budget: Pdb, pods: Sequence[MovingPod]) -> Finding:
         )
         if budget.rule.startswith("minAvailable") and not budget.rule.endswith("%"):
             fix += ", or add a replica"
-            if budget.expected == 1:
+            if budget.expected == 1 and can_surge:
                 fix += "; for a Deployment, `plan --surge` starts one during the drain"
         return Finding(Level.BLOCKER, f"PDB {budget} ({budget.rule}) never allows an eviction: {where}", fix=fix)
     message = f"PDB {budget} ({budget.rule}) allows no eviction now, {budget.lack}: {where}"
@@ -204,7 +212,13 @@ def unmanaged_pods(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         yield Finding(Level.WARN, message, fix="grant what `kubectl upgrade-cp rbac` prints, then plan again")
         return
     alone = [pod for pod in facts.pods if not pod.managed and pod.node in order]
-    alone = [pod for pod in alone if not (pod.finishes and context.waits_for_work)]
+    if lost := sorted(str(pod) for pod in alone if pod.node in context.replaced and not pod.finishes):
+        yield Finding(
+            Level.WARN if context.drains and not context.keeps_unmanaged else Level.BLOCKER,
+            f"no controller would recreate {some_of(lost)}: a rollout deletes such pods with their Machines",
+            fix="delete or move them, or waive this to accept their loss",
+        )
+    alone = [pod for pod in alone if pod.node not in context.replaced and not (pod.finishes and context.waits_for_work)]
     if not alone:
         return
     alone.sort(key=lambda pod: (order[pod.node], pod.namespace, pod.name))
@@ -235,6 +249,5 @@ def empty_dir(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         return
     where = some_of([f"{count} in {space}" for space, count in sorted(spaces.items())])
     message = f"drains delete the emptyDir volumes of {several(spaces.total(), 'pod')}: {where}"
-    yield Finding(
-        Level.INFO, message, fix="`emptyDir: stop` in the plan's drain-node steps stops the run at such a pod instead"
-    )
+    fix = "`emptyDir: stop` in the plan's drain-node steps stops the run at such a pod instead"
+    yield Finding(Level.INFO, message, fix=fix + (", except on Machines" if context.replaced else ""))

@@ -25,15 +25,19 @@ def unfinished_work(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     pod without a controller, such as a CI job's. A drain therefore waits for such pods, and for pods with the
     do-not-evict annotation of the cluster autoscaler or Karpenter. This check names the ones that run now.
     """
-    held: dict[holds.Hold, dict[str, None]] = {}
+    held: dict[tuple[holds.Hold, bool], dict[str, None]] = {}
     repeated: dict[str, None] = {}
     for pod in _evicted(facts, context):
         if hold := holds.unfinished_work(pod, facts.controllers.jobs):
-            held.setdefault(hold, {})[pod.workload] = None
+            held.setdefault((hold, pod.node in context.replaced), {})[pod.workload] = None
         elif pod.kind == JOB:
             repeated[pod.workload_name] = None
-    for hold, workloads in held.items():
+    for (hold, replaced), workloads in held.items():
         names = some_of(sorted(workloads))
+        if replaced:
+            message = f"the rollout of its Machine does not wait for a pod although {hold.reason}: {names}"
+            yield Finding(Level.WARN, message, fix="let them finish first, or protect them with a PodDisruptionBudget")
+            continue
         if not context.waits_for_work:
             fix = "let them finish first, or make a new plan, whose drains wait for them"
             yield Finding(Level.WARN, f"drains do not wait for a pod although {hold.reason}: {names}", fix=fix)
@@ -73,7 +77,8 @@ def stateful_set_majority(facts: Facts, context: CheckContext) -> Iterator[Findi
             message = f"has only {ready[name]} of {found.replicas} replicas Ready, so a drain takes its majority"
             yield Finding(Level.WARN, f"StatefulSet {name} {message}", fix="repair its other replicas first")
             continue
-        outcome = "if they cannot run on another node" if context.keeps_majority else "when they are evicted together"
+        protected = context.keeps_majority and node not in context.replaced
+        outcome = "if they cannot run on another node" if protected else "when they are evicted together"
         message = f"has {count} of {found.replicas} replicas on {node}, and loses its majority {outcome}"
         fix = "spread its pods over more nodes; `prepare` forecasts whether the scheduler can move them"
         yield Finding(Level.WARN, f"StatefulSet {name} {message}", fix=fix)

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.machines import DeploymentObject, Machines
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.versions import KUBELET_MAY_LAG
 
 
@@ -55,7 +55,7 @@ def machine_deployments(facts: Facts, context: CheckContext) -> Iterator[Finding
     (https://cluster-api.sigs.k8s.io/developer/providers/contracts/cluster, pausing), and one with the OnDelete strategy
     waits until you delete its Machines. A management cluster also contains the MachineDeployments of other clusters,
     which are never changed: a MachineDeployment is upgraded only if a Machine of its Cluster is verified to be a Node
-    of this cluster.
+    of this cluster. It counts as upgraded only when the kubelets of its Machines have the target version.
     """
     machines = facts.machines
     for line in machines.unread:
@@ -68,8 +68,16 @@ def machine_deployments(facts: Facts, context: CheckContext) -> Iterator[Finding
             message,
             fix="grant the permissions that `kubectl upgrade-cp rbac` prints, or fix the error shown",
         )
-    for deployment in machines.deployments:
+    for deployment in machines.groups:
         yield from _deployment(deployment, context)
+    for cluster in machines.topologies:
+        if cluster.pools_unread:
+            yield Finding(
+                Level.WARN,
+                f"the MachinePools of Cluster {cluster} also get the new version, but apply cannot check or wait for "
+                f"them: {cluster.pools_unread}",
+                fix="grant the permission, or watch their rollout yourself; a second hop is refused until it has ended",
+            )
     for name, why in machines.elsewhere.items():
         yield Finding(Level.INFO, f"{name} is not upgraded: {why}")
     yield from _not_replaced(facts, machines, context)
@@ -77,27 +85,36 @@ def machine_deployments(facts: Facts, context: CheckContext) -> Iterator[Finding
 
 def _deployment(one: DeploymentObject, context: CheckContext) -> Iterator[Finding]:
     if one.version is None:
-        message = f"MachineDeployment {one} has no Kubernetes version, so it is not upgraded"
+        message = f"{one.kind} {one} has no Kubernetes version, so it is not upgraded"
         yield Finding(Level.WARN, message, fix="set its version, then plan again")
         return
-    if one.version >= context.target:
+    if not one.is_behind(context.target):
         return
     if one.paused:
-        message = (
-            f"MachineDeployment {one} at {one.version} is paused by {one.paused}, so its Machines would not be replaced"
-        )
+        message = f"{one.kind} {one} at {one.version} is paused by {one.paused}, so its Machines would not be replaced"
         yield Finding(Level.BLOCKER, message, fix="unpause it, or waive machine-deployments to skip it")
         return
-    if not one.drained:
-        message = (
-            f"Cluster API replaces the Machines of MachineDeployment {one} without draining or deleting their Nodes, "
-            "because its Cluster has no controlPlaneRef"
+    if one.version == context.target:
+        old = one.describe_kubelets([name for name, kubelet in one.kubelets.items() if kubelet < context.target])
+        waits = one.replaces_machines and one.uid not in context.skipped_rollouts
+        yield Finding(
+            Level.WARN,
+            f"{one.kind} {one} already specifies {one.version}, but these Nodes run an older kubelet: {old}",
+            fix="apply waits until they have been replaced" if waits else "this plan does not replace them",
         )
-        fix = (
-            "point the Cluster's controlPlaneRef at an object whose status.externalManagedControlPlane is true "
-            "(docs/machine-deployments.md), or drain and delete the Nodes yourself"
-        )
-        yield Finding(Level.WARN, message, fix=fix)
+    elif one.kind == "MachinePool":
+        if one.uid not in context.skipped_rollouts:
+            yield Finding(
+                Level.WARN,
+                f"MachinePool {one} also gets the new version from its topology, and apply waits until its "
+                f"infrastructure provider has replaced {several(len(one.kubelets), 'Node')}",
+                fix="check that the provider replaces instances when the version changes, and drains them first",
+            )
+    else:
+        yield from _strategy(one)
+
+
+def _strategy(one: DeploymentObject) -> Iterator[Finding]:
     if one.strategy == "OnDelete":
         message = (
             f"MachineDeployment {one} uses the OnDelete strategy: its version is updated, but its Machines are not "
@@ -118,11 +135,8 @@ def _deployment(one: DeploymentObject, context: CheckContext) -> Iterator[Findin
 
 def _not_replaced(facts: Facts, machines: Machines, context: CheckContext) -> Iterator[Finding]:
     """Nodes of Machines that no MachineDeployment of this cluster replaces."""
-    rolling = {
-        one.uid
-        for one in machines.deployments
-        if one.version is not None and not one.paused and one.strategy == "RollingUpdate"
-    }
+    rolling = {one.uid for one in machines.groups if one.replaces_machines}
+    pools_unread = any(one.pools_unread for one in machines.topologies)
     by_owner: dict[str, list[str]] = {}
     for node in facts.workers:
         owner = machines.owners.get(node.name)
@@ -136,7 +150,7 @@ def _not_replaced(facts: Facts, machines: Machines, context: CheckContext) -> It
             )
             fix = f"replace it through {owner.owner}; a kubelet may be at most {KUBELET_MAY_LAG} minor versions behind"
             yield Finding(Level.BLOCKER, message, node=node.name, fix=fix, waivable=False)
-        elif not owner.deployment:
+        elif not owner.deployment and not (pools_unread and owner.owner.startswith("MachinePool/")):
             where = "" if owner.here else ", which has no Machine in this cluster's API"
             by_owner.setdefault(f"{owner.owner}{where}", []).append(node.name)
     for owner_text, names in by_owner.items():

@@ -150,7 +150,8 @@ def upgrade_notes(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 def _concerns(note: Note, facts: Facts, context: CheckContext) -> bool:
     if note.undrained:
-        return len(context.drained(facts.nodes)) < len(facts.nodes)
+        unaffected = context.machine_nodes | {node.name for node in context.drained(facts.nodes)}
+        return any(node.name not in unaffected for node in facts.nodes)
     if note.setting:
         name, _, value = note.setting.partition(": ")
         configured = facts.kubelet_values.get(name, "")

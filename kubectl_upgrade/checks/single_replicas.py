@@ -45,6 +45,9 @@ def drained_single_replicas(facts: Facts, context: CheckContext) -> Iterator[Sin
     untainted = {node.name for node in usable if not (node.control_plane and node.tainted)}
     for one in facts.single_replicas:
         if pod := pods.get(one.name):
+            if pod.node in context.replaced:
+                yield replace(one, obstacle="its node is a Machine, which its own controller drains")
+                continue
             places = anywhere if pod.tolerates_control_plane else untainted
             stuck = not one.obstacle and places <= {pod.node}
             yield replace(one, obstacle="no other node can run it") if stuck else one

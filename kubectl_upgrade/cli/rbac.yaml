@@ -39,6 +39,7 @@ rules:
 - {apiGroups: [cluster.x-k8s.io, cluster.k8s.io], resources: [machinedeployments], verbs: [get, list, patch]}
 - {apiGroups: [cluster.x-k8s.io, cluster.k8s.io], resources: [machinesets, machines], verbs: [list]}
 - {apiGroups: [cluster.x-k8s.io], resources: [clusters], verbs: [get, list, patch]}
+- {apiGroups: [cluster.x-k8s.io], resources: [machinepools], verbs: [list]}
 # why a pod does not start, or a Machine is not created
 - {apiGroups: [""], resources: [events], verbs: [list]}
 # everybody has this by default: it tells a refusal from an API server that is still starting

@@ -19,7 +19,8 @@ from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import Limits, Run
 from kubectl_upgrade.engine.step_table import handlings_of
 from kubectl_upgrade.engine.worker_queue import Turn, WorkerQueue
-from kubectl_upgrade.facts.machines import objects_of_cluster, read_machines
+from kubectl_upgrade.facts.machines.membership import objects_of_cluster
+from kubectl_upgrade.facts.machines.read import read_machines
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model.errors import AccessError, LockedError, PreflightError, StepError, StoppedError, UpgradeError
 from kubectl_upgrade.model.inventory import ControlPlane
@@ -304,3 +305,6 @@ async def _report_joined(run: Run) -> None:
     joined = [f"{node.name} ({node.kubelet})" for node in old if node.name not in owned]
     if joined:
         run.note(f"not in the plan, so not upgraded: {some_of(joined)}; make a new plan for them")
+    kept = [f"{node.name} ({node.kubelet}, {owned[node.name].owner})" for node in old if node.name in owned]
+    if kept:
+        run.note(f"warning: these Machines were not replaced, and still run an older kubelet: {some_of(kept)}")

@@ -15,7 +15,9 @@ from kubectl_upgrade.facts.certificates import CA_PATH, ca_hash, read_unsigned_k
 from kubectl_upgrade.facts.controllers import read_controllers
 from kubectl_upgrade.facts.hosts import FACTS, OF_CONTROL_PLANES, OF_ONE, ON_DEMAND
 from kubectl_upgrade.facts.hosts.packages import images_question
-from kubectl_upgrade.facts.machines import objects_of_cluster, read_machines
+from kubectl_upgrade.facts.machines.membership import objects_of_cluster
+from kubectl_upgrade.facts.machines.read import read_machines
+from kubectl_upgrade.facts.machines.settings import with_settings
 from kubectl_upgrade.facts.nodes import read_nodes_apart
 from kubectl_upgrade.facts.pods import (
     by_namespace,
@@ -85,7 +87,7 @@ async def gather(
         ),
         read_machines(api),
     )
-    machines = objects_of_cluster(found, nodes)
+    machines = await with_settings(api, objects_of_cluster(found, nodes))
     first = next((node.name for node in nodes if node.control_plane), "")
     # with external etcd there is no member to ask on a control plane
     usual = ("external-etcd" if name == "etcd" and config.etcd == "external" else name for name in ON_CONTROL_PLANES)
@@ -96,7 +98,7 @@ async def gather(
             probe_workers,
             (*usual, *on_demand),
         ),
-        _drains(api, nodes, target),
+        _drains(api, nodes, None if target and machines.replaced(target) else target),
         read_admission(api, namespace, config.image_repository, first),
     )
     return Facts(

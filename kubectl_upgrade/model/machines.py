@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import Annotated, Literal, TypeAlias
 
+from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.types import NodeName, Pattern, Range, Slug, Uid
 from kubectl_upgrade.model.versions import Version
 
@@ -33,7 +34,9 @@ class MachineDeployment:
     api: MachineApi
     replicas: Annotated[int, Range(0, 100_000)]
     version: Version
-    """kubelet version of its Machines"""
+    """the kubelet version in its spec"""
+    kubelet: Version | None = None
+    """the oldest kubelet of its Nodes, if that is older than `version`"""
     strategy: Literal["RollingUpdate", "OnDelete"]
     """`OnDelete`: a Machine is replaced only when you delete it"""
     max_surge: RolloutShare = "1"
@@ -41,6 +44,11 @@ class MachineDeployment:
     owner: Owner = "none"
     topology: bool = False
     """its version follows spec.topology.version of the Cluster that owns it"""
+
+    @property
+    def oldest(self) -> Version:
+        """The version of its oldest kubelet."""
+        return min(self.version, self.kubelet or self.version)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -53,6 +61,23 @@ class ClusterTopology:
     api: ClusterApi
     version: Version
     """spec.topology.version"""
+    kubelet: Version | None = None
+    """the oldest kubelet of its Nodes, if that is older than `version`"""
+
+    @property
+    def oldest(self) -> Version:
+        """The version of its oldest kubelet."""
+        return min(self.version, self.kubelet or self.version)
+
+
+def image_field(api: str) -> str:
+    """Where a MachineDeployment's machine image is chosen."""
+    return "its providerSpec" if api == MACHINE_CONTROLLER else "a new template for its infrastructureRef"
+
+
+def needs_rollout(entry: MachineDeployment | ClusterTopology, to: Version) -> bool:
+    """Whether its spec or one of its kubelets is older than this version. A newer spec is never reverted."""
+    return entry.oldest < to and entry.version <= to
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -81,8 +106,9 @@ class Rollout:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DeploymentObject:
-    """A MachineDeployment as the API returns it."""
+    """A MachineDeployment, or a topology's MachinePool, as the API returns it."""
 
+    kind: str = "MachineDeployment"
     api: MachineApi
     namespace: str
     name: str
@@ -98,14 +124,76 @@ class DeploymentObject:
     """spec.clusterName; empty with machine-controller"""
     owner: str = "none"
     topology: bool = False
-    drained: bool = True
-    """its controller drains a node before it deletes the Machine"""
+    topology_name: str = ""
+    """its name in the topology"""
+    skew_checks: tuple[str, ...] = ()
+    """Cluster API's preflight checks that compare its version with the control plane object's, unless it skips them"""
+    skipped_checks: tuple[str, ...] = ()
+    node_uids: frozenset[str] = frozenset()
+    """status.nodeRefs of a MachinePool"""
+    kubelets: Mapping[str, Version] = field(default_factory=dict)
+    """name of each of its Nodes → its kubelet"""
+    wrong_kubelets: tuple[str, ...] = ()
+    """Nodes that were created from its current template, but run another version than that specifies"""
     rolled_out_by: str = ""
     """first 8 digits of the run that set its version, until that run has seen the rollout end"""
     rollout: Rollout
 
     def __str__(self) -> str:
         return f"{self.namespace}/{self.name}"
+
+    def is_behind(self, to: Version) -> bool:
+        """Whether its spec or one of its kubelets is older than this version, and its spec is not newer."""
+        return self.version is not None and self.version <= to and min((self.version, *self.kubelets.values())) < to
+
+    @property
+    def replaces_machines(self) -> bool:
+        """Its controllers replace its Machines when its version changes."""
+        return self.version is not None and not self.paused and self.strategy == "RollingUpdate"
+
+    def describe_kubelets(self, names: Collection[str]) -> str:
+        """These Nodes with their versions, for messages."""
+        return some_of([f"{name} ({self.kubelets[name]})" for name in sorted(names)])
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ControlPlaneObject:
+    """The object that a Cluster's controlPlaneRef names."""
+
+    group: str
+    kind: str
+    name: str
+    unread: str = ""
+    """why it could not be read; the fields below are then meaningless"""
+    exists: bool = True
+    external: bool = False
+    """status.externalManagedControlPlane"""
+    version: Version | None = None
+    """spec.version"""
+
+    def __str__(self) -> str:
+        return f"{self.kind} {self.name}"
+
+
+@dataclass(frozen=True, slots=True)
+class DrainLimit:
+    """The time after which a controller abandons a drain, and deletes the Machine with its remaining pods."""
+
+    seconds: float
+    setting: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RefusedPatch:
+    """A dry run of the patch that sets a new version, which did not pass."""
+
+    uid: str
+    subject: str
+    """`MachineDeployment kube-system/pool1`"""
+    version: Version
+    outcome: Literal["refused", "too-early", "untested"]
+    """`too-early`: the response says that the control plane must be upgraded first"""
+    response: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -119,8 +207,16 @@ class ClusterObject:
     paused: bool = False
     topology: Version | None = None
     """spec.topology.version"""
-    control_plane: bool = True
-    """it has a controlPlaneRef or a topology"""
+    control_plane: ControlPlaneObject | None = None
+    has_control_plane_machines: bool = False
+    workers: tuple[tuple[str, str], ...] = ()
+    """kind and name of each MachineDeployment and MachinePool in its topology, in upgrade order"""
+    deferred: Mapping[tuple[str, str], str] = field(default_factory=dict)
+    """those that do not get a new version → the annotation that prevents it"""
+    concurrency: int = 1
+    """how many MachineDeployments its topology upgrades at a time"""
+    pools_unread: str = ""
+    """why the MachinePools of its topology could not be read"""
     rolled_out_by: str = ""
     """as in DeploymentObject"""
 
@@ -146,6 +242,11 @@ class MachineObject:
     node_uid: str = ""
     """empty in v1beta2"""
     provider_id: str = ""
+    current: bool = False
+    """it was created from the current template of its MachineDeployment, so no rollout will replace it"""
+    control_plane: bool = False
+    skips_drain: bool = False
+    drain_limit: DrainLimit | None = None
 
     def __str__(self) -> str:
         return f"{self.namespace}/{self.name}"
@@ -160,9 +261,12 @@ class NodeOwner:
     owner: str
     """`MachineDeployment/pool1`"""
     deployment: str = ""
-    """uid of the MachineDeployment that replaces this Machine; empty when none does"""
+    """uid of the MachineDeployment or MachinePool that replaces this Machine; empty when none does"""
     here: bool = True
     """the Machine is an object in this cluster's API; nodes of a MachinePool have none"""
+    skips_drain: str = ""
+    """the annotation that makes its controller delete it without a drain"""
+    drain_limit: DrainLimit | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -171,8 +275,10 @@ class Machines:
 
     deployments: tuple[DeploymentObject, ...] = ()
     """those whose Machines are nodes of this cluster"""
-    topologies: tuple[ClusterObject, ...] = ()
-    """Clusters with a topology whose Machines are nodes of this cluster"""
+    pools: tuple[DeploymentObject, ...] = ()
+    """the MachinePools of their topologies"""
+    clusters: tuple[ClusterObject, ...] = ()
+    """Clusters whose Machines are nodes of this cluster"""
     owners: Mapping[str, NodeOwner] = field(default_factory=dict)
     """name of a Node → its Machine"""
     elsewhere: Mapping[str, str] = field(default_factory=dict)
@@ -183,3 +289,33 @@ class Machines:
     """
     unread: tuple[str, ...] = ()
     """what could not be read, and why"""
+    refused: tuple[RefusedPatch, ...] = ()
+
+    @property
+    def topologies(self) -> tuple[ClusterObject, ...]:
+        return tuple(one for one in self.clusters if one.topology is not None)
+
+    @property
+    def groups(self) -> tuple[DeploymentObject, ...]:
+        """MachineDeployments and MachinePools."""
+        return (*self.deployments, *self.pools)
+
+    def cluster_of(self, group: DeploymentObject) -> ClusterObject | None:
+        return next((c for c in self.clusters if (c.namespace, c.name) == (group.namespace, group.cluster)), None)
+
+    def members(self, cluster: ClusterObject) -> tuple[DeploymentObject, ...]:
+        """The groups that get their version from this Cluster's topology."""
+        return tuple(one for one in self.groups if one.topology and self.cluster_of(one) == cluster)
+
+    def rolling(self, to: Version, skipped: Collection[str] = ()) -> tuple[DeploymentObject, ...]:
+        """The groups whose Machines an upgrade to this version replaces, except those with the `skipped` uids."""
+        return tuple(g for g in self.groups if g.replaces_machines and g.is_behind(to) and g.uid not in skipped)
+
+    def replaced(self, to: Version, skipped: Collection[str] = ()) -> frozenset[str]:
+        """Names of the Nodes that their rollouts replace."""
+        return frozenset(
+            name
+            for group in self.rolling(to, skipped)
+            for name, kubelet in group.kubelets.items()
+            if group.version != to or kubelet != to
+        )

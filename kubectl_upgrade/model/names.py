@@ -15,7 +15,10 @@ EPOCH_ANNOTATION = "upgrade-cp.node-restriction.kubernetes.io/taken-over"
 ETCD_TAG_ANNOTATION = "upgrade-cp/etcd-image-tag"
 # on the ConfigMap kubeadm-config; value: run id, the minor that control planes emulate, and since when
 EMULATION_ANNOTATION = "upgrade-cp/emulated-version"
-# value: run id and the version before. Set by the patch that changes the version of a MachineDeployment or a topology
+# value: run id. Set by the patch that changes the version of a MachineDeployment or a topology. It is a label, because
+# operating-system-manager recreates its bootstrap Secrets whenever an annotation of a MachineDeployment changes
+ROLLOUT_LABEL = "upgrade-cp.node-restriction.kubernetes.io/rolled-out-by"
+# what earlier releases set instead; value: run id and the version before
 ROLLOUT_ANNOTATION = "upgrade-cp.node-restriction.kubernetes.io/rolled-out-by"
 # on a Node until the run has finished it: what it ran and offered before the run changed it
 RECORD_ANNOTATION = "upgrade-cp/health-record"

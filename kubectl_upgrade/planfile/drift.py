@@ -299,6 +299,9 @@ def _why_skipped(
     begun: frozenset[str],
 ) -> str:
     started = Managed.of(entry).name in begun
+    if isinstance(entry, MachineDeployment) and entry.topology:
+        clusters = (one for one in plan.cluster_topologies if Managed.of(one).name in begun)
+        started = any((one.namespace, f"Cluster/{one.name}") == (entry.namespace, entry.owner) for one in clusters)
     if now is None:
         return "" if started else "has left the cluster"
     uid, version, paused = now

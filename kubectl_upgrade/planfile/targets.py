@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from kubectl_upgrade.model.inventory import Pool
-from kubectl_upgrade.model.machines import ClusterTopology, MachineDeployment
+from kubectl_upgrade.model.machines import ClusterTopology, MachineDeployment, needs_rollout
 from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.plan import Hop, Plan, PlannedStep, PoolTargets, Stage
 from kubectl_upgrade.steps.base import Managed, NodeTarget, Target, WholeCluster, Worker
@@ -93,7 +93,7 @@ def _managed(plan: Plan, hop: Hop, chosen: str) -> tuple[Managed, ...]:
     entries: tuple[MachineDeployment | ClusterTopology, ...] = plan.cluster_topologies
     if chosen == "machineDeployments":
         entries = tuple(entry for entry in plan.machine_deployments if not entry.topology)
-    return tuple(Managed.of(entry) for entry in entries if entry.version < hop.to)
+    return tuple(Managed.of(entry) for entry in entries if needs_rollout(entry, hop.to))
 
 
 def rolled_out(plan: Plan, hop: Hop) -> tuple[MachineDeployment, ...]:
@@ -129,6 +129,12 @@ def staying_pools(plan: Plan, hop: Hop) -> tuple[Pool, ...]:
     return tuple(pool for pool in plan.pools if not any(node.name in moved for node in pool.nodes))
 
 
+def awaiting_deletion(plan: Plan) -> tuple[str, ...]:
+    """MachineDeployments that get a new version, but keep their Machines until somebody deletes them."""
+    updated = dict.fromkeys(entry for hop in plan.hops for entry in rolled_out(plan, hop))
+    return tuple(Managed.of(entry).name for entry in updated if entry.strategy == "OnDelete" and entry.replicas)
+
+
 def left_behind(plan: Plan) -> tuple[str, ...]:
     """Nodes and MachineDeployments whose kubelets the plan does not upgrade to its target. Empty for maintenance."""
     if plan.is_maintenance:
@@ -138,5 +144,5 @@ def left_behind(plan: Plan) -> tuple[str, ...]:
     reached |= {Managed.of(entry).name for hop in last for entry in rolled_out(plan, hop)}
     kubelets = {node.name: node.versions.kubelet for node in plan.control_planes}
     kubelets |= {node.name: pool.kubelet for pool in plan.pools for node in pool.nodes}
-    kubelets |= {Managed.of(entry).name: entry.version for entry in plan.machine_deployments}
+    kubelets |= {Managed.of(entry).name: entry.oldest for entry in plan.machine_deployments}
     return tuple(name for name, kubelet in kubelets.items() if kubelet != plan.cluster.to and name not in reached)

@@ -8,15 +8,18 @@ them field by field, so set a new field in both functions.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.checks.stored_data import storage_settings
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.planner.workers import left_out_of
+from kubectl_upgrade.steps.base import Managed
 from kubectl_upgrade.steps.containerd import InstallContainerd
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
 from kubectl_upgrade.steps.draining.drain import DrainNode
@@ -29,7 +32,7 @@ def context_of_options(options: Options, facts: Facts, target: Version, *, rollb
     upgrades, maintenance = not rollback and not options.same_version, options.maintenance
     # with a waiver for an old etcd, the plan does not upgrade etcd first
     moves_etcd = upgrades and "etcd-minimum" not in options.waived
-    return CheckContext(
+    context = CheckContext(
         target,
         intermediate_versions=options.via if upgrades else (),
         drains=maintenance is not None or not options.renews,
@@ -47,6 +50,7 @@ def context_of_options(options: Options, facts: Facts, target: Version, *, rollb
         left_out=left_out_of(facts, options.selection, rollback=rollback),
         one_restart=upgrades and options.one_restart,
     )
+    return _with_rollouts(context, facts, frozenset())
 
 
 def context_of_plan(plan: Plan, facts: Facts, run: str = "") -> CheckContext:
@@ -55,7 +59,7 @@ def context_of_plan(plan: Plan, facts: Facts, run: str = "") -> CheckContext:
     planned = {worker.name for pool in plan.pools for worker in pool.nodes}
     # a plan has no hops if a check blocks it, or if it has nothing to do
     is_empty = not plan.hops and all(entry.result != "blocker" for entry in plan.preflight)
-    return CheckContext(
+    context = CheckContext(
         plan.cluster.to,
         run[:8],
         planning=False,
@@ -77,6 +81,27 @@ def context_of_plan(plan: Plan, facts: Facts, run: str = "") -> CheckContext:
         renews_certificates=plan.renews_certificates,
         left_out=frozenset(node.name for node in facts.workers) - planned - set(facts.machines.owners),
     )
+    return _with_rollouts(context, facts, _skipped_rollouts(plan, facts))
+
+
+def _with_rollouts(context: CheckContext, facts: Facts, skipped: frozenset[str]) -> CheckContext:
+    owned = frozenset(node.name for node in facts.workers if node.name in facts.machines.owners)
+    if context.rollback or context.same_version:
+        return replace(context, machine_nodes=owned)
+    replaced = facts.machines.replaced(context.target, skipped)
+    return replace(context, machine_nodes=owned, replaced=replaced, skipped_rollouts=skipped)
+
+
+def _skipped_rollouts(plan: Plan, facts: Facts) -> frozenset[str]:
+    """The uids of the objects that could be upgraded, but that no stage of the plan upgrades."""
+    machines, to = facts.machines, plan.cluster.to
+    behind = {one.uid for one in machines.groups if not one.paused and one.is_behind(to)}
+    behind |= {one.uid for one in machines.topologies if not one.paused and one.topology and one.topology < to}
+    if not behind:
+        return frozenset()
+    planned = {one.target.uid for one in stage_targets(plan) if isinstance(one.target, Managed)}
+    planned |= {member.uid for one in machines.topologies if one.uid in planned for member in machines.members(one)}
+    return frozenset(behind - planned)
 
 
 def _etcd_tags(plan: Plan) -> Iterator[tuple[str, str]]:

@@ -14,6 +14,7 @@ from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.inventory import ControlPlane, Pool, kubelets_of
 from kubectl_upgrade.model.kubeadm_config import EMULATION_SINCE
+from kubectl_upgrade.model.machines import needs_rollout
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import KUBELET_MAY_LAG, Version
 from kubectl_upgrade.planfile.plan import Hop
@@ -113,12 +114,12 @@ def _rolling(managed: ManagedEntries, to: Version, following: Version | None) ->
     MachineDeployments are upgraded together: if one of them cannot wait, the stage upgrades all that are older than the
     hop's version.
     """
-    own = [entry for entry in managed.deployments if not entry.topology and entry.version < to]
-    if all(_may_skip_hop(entry.version, following) for entry in own):
+    own = [entry for entry in managed.deployments if not entry.topology and needs_rollout(entry, to)]
+    if all(_may_skip_hop(entry.oldest, following) for entry in own):
         own = []
-    topologies = [entry for entry in managed.topologies if entry.version < to]
+    topologies = [entry for entry in managed.topologies if needs_rollout(entry, to)]
     after = ManagedEntries(
-        tuple(replace(entry, version=to) if entry in own else entry for entry in managed.deployments),
+        tuple(replace(entry, version=to, kubelet=None) if entry in own else entry for entry in managed.deployments),
         tuple(replace(entry, version=max(to, entry.version)) for entry in managed.topologies),
     )
     return ManagedEntries(tuple(own), tuple(topologies)), after

@@ -137,7 +137,14 @@ def managed_of(facts: Facts) -> ManagedEntries:
     return ManagedEntries(
         tuple(sorted(chosen, key=lambda entry: (entry.namespace, natural(entry.name)))),
         tuple(
-            ClusterTopology(namespace=one.namespace, name=one.name, uid=one.uid, api=one.api, version=one.topology)
+            ClusterTopology(
+                namespace=one.namespace,
+                name=one.name,
+                uid=one.uid,
+                api=one.api,
+                version=one.topology,
+                kubelet=_older_kubelet(one.topology, facts.machines.members(one)),
+            )
             for one in sorted(facts.machines.topologies, key=lambda one: (one.namespace, natural(one.name)))
             if one.topology is not None and not one.paused
         ),
@@ -155,12 +162,18 @@ def entry_of(one: DeploymentObject) -> MachineDeployment | None:
         api=one.api,
         replicas=one.rollout.wanted,
         version=one.version,
+        kubelet=_older_kubelet(one.version, (one,)),
         strategy="OnDelete" if one.strategy == "OnDelete" else "RollingUpdate",
         max_surge=one.max_surge,
         max_unavailable=one.max_unavailable,
         owner=one.owner,
         topology=one.topology,
     )
+
+
+def _older_kubelet(version: Version, groups: tuple[DeploymentObject, ...]) -> Version | None:
+    kubelets = (kubelet for one in groups if not one.paused for kubelet in one.kubelets.values())
+    return min((kubelet for kubelet in kubelets if kubelet < version), default=None)
 
 
 def component_version(facts: Facts, node: NodeObject, component: str) -> Version:

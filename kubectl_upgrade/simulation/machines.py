@@ -3,15 +3,28 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
+from datetime import timedelta
 from ipaddress import ip_address
+from math import inf
 
+from kubectl_upgrade.facts.pods import must_move
+from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.machines import MACHINE_CONTROLLER, ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.simulation import identity
+from kubectl_upgrade.simulation import identity, machine_objects
 from kubectl_upgrade.simulation.cluster import ModelCluster
-from kubectl_upgrade.simulation.node import new_node
+from kubectl_upgrade.simulation.node import Node, new_node
 from kubectl_upgrade.simulation.restarts import join, leave
-from kubectl_upgrade.simulation.store import NAMESPACES, NODES, Location, copied
+from kubectl_upgrade.simulation.store import (
+    CONTROL_PLANE_API,
+    CONTROL_PLANES,
+    EVENTS,
+    NAMESPACES,
+    NODES,
+    PODS,
+    Location,
+)
 from kubectl_upgrade.world import Json
 
 # seconds
@@ -20,13 +33,17 @@ OBSERVED_AFTER = 1.0
 COUNTED_AFTER = 20.0
 BOOTS_AFTER = 60.0
 GOES_AFTER = 20.0
+SKIP_EVICTION_AFTER = 7200.0
 _LOOKS_AGAIN = 5.0
 # reserved for benchmarks (RFC 2544): no real node has such an address
 _ADDRESSES = ip_address("198.18.0.1")
 
 
 class Machines:
-    """Replaces Machines one by one: adds a new one, then deletes an old one (maxSurge 1, maxUnavailable 0)."""
+    """Replaces Machines one by one: adds a new one, then drains and deletes an old one (maxSurge 1, maxUnavailable 0).
+
+    Cluster API waits until the old Machine is gone. machine-controller does not, so its drains can overlap.
+    """
 
     def __init__(self, cluster: ModelCluster) -> None:
         self._cluster = cluster
@@ -39,8 +56,6 @@ class Machines:
         """uid of a MachineDeployment → the generation that was rolled out last"""
         self.stuck = ""
         """why new Machines do not get ready; empty: they do"""
-        self.stuck_going = ""
-        """why old Machines are not deleted; empty: they are"""
         self.topology_held = ""
         """why a topology's new version does not reach its MachineDeployments; empty: it does"""
         self.image: Version | None = None
@@ -59,12 +74,38 @@ class Machines:
     def add_topology(self, entry: ClusterTopology) -> None:
         """Add a Cluster with a topology."""
         self._serve(entry.api, entry.namespace)
-        self._cluster.store.add(f"/apis/{entry.api}/clusters", _cluster_object(entry))
+        self._serve(CONTROL_PLANE_API, entry.namespace)
+        self._cluster.store.add(CONTROL_PLANES, machine_objects.control_plane_object(entry))
+        self._cluster.store.add(f"/apis/{entry.api}/clusters", machine_objects.cluster_object(entry))
+
+    def add_pool(self, entry: MachineDeployment) -> Json:
+        """Add a MachinePool to a topology. Its Nodes have no Machines."""
+        obj = self._cluster.store.add(self._path(entry.api, "machinepools"), machine_objects.pool_object(entry))
+        self._add_to_topology(entry, "machinePools")
+        for _ in range(entry.replicas):
+            self._add_instance(obj)
+        return obj
+
+    def _add_to_topology(self, entry: MachineDeployment, key: str) -> None:
+        owner = self._cluster.store.find(
+            self._path(entry.api, "clusters"), entry.owner.partition("/")[2], entry.namespace
+        )
+        if owner is not None and entry.topology:
+            owner["spec"]["topology"]["workers"].setdefault(key, []).append({"class": "small", "name": entry.name})
+
+    def warn(self, obj: Json, reason: str, message: str) -> None:
+        """Record a warning event about an object, unless it has one with this reason."""
+        event = machine_objects.event_object(obj, reason, message)
+        if self._cluster.store.find(EVENTS, event["metadata"]["name"], event["metadata"]["namespace"]) is None:
+            self._cluster.store.add(EVENTS, event)
 
     def add_deployment(self, entry: MachineDeployment, *, nodes: bool = True) -> Json:
         """Add a MachineDeployment that is up to date. Without `nodes`, its Nodes are in another cluster."""
         self._serve(entry.api, entry.namespace)
-        obj = self._cluster.store.add(self._path(entry.api, "machinedeployments"), _deployment_object(entry))
+        obj = self._cluster.store.add(
+            self._path(entry.api, "machinedeployments"), machine_objects.deployment_object(entry)
+        )
+        self._add_to_topology(entry, "machineDeployments")
         for _ in range(entry.replicas):
             machine = self._new_machine(obj)
             machine["status"]["nodeRef"] = {"name": f"other-{self._made}", "uid": "of another cluster"}
@@ -82,12 +123,11 @@ class Machines:
 
     def status(self, deployment: Json) -> Json:
         """The status of a MachineDeployment, counted from its Machines."""
-        staying = [m for m in self.of(deployment) if "deletionTimestamp" not in m["metadata"]]
-        wanted = _version_of(deployment["apiVersion"], deployment["spec"]["template"]["spec"])
-        updated = [m for m in staying if _version_of(m["apiVersion"], m["spec"]) == wanted]
+        staying = self._staying(deployment)
+        updated = [machine for machine in staying if machine_objects.is_up_to_date(machine, deployment)]
         if self._cluster.now < self._counted.get(deployment["metadata"]["uid"], 0):
             updated = staying
-        ready = sum(_is_ready(machine) for machine in staying)
+        ready = sum(self._is_available(machine) for machine in staying)
         count = "updatedReplicas" if deployment["apiVersion"] == MACHINE_CONTROLLER else "upToDateReplicas"
         return {
             "observedGeneration": deployment["status"]["observedGeneration"],
@@ -107,59 +147,92 @@ class Machines:
             self._cluster.spawn(self._update_topology(obj))
 
     async def _update_topology(self, cluster: Json) -> None:
-        """Propagate a topology's version to its MachineDeployments, one at a time."""
+        """Propagate a topology's version to its MachineDeployments and MachinePools, one at a time."""
         api, metadata = cluster["apiVersion"], cluster["metadata"]
+        if "topology" not in cluster["spec"]:
+            return
         version = cluster["spec"]["topology"]["version"]
         while self.topology_held:
-            _set_condition(cluster, "TopologyReconciled", "False", "OnHold", self.topology_held)
+            machine_objects.set_condition(cluster, "TopologyReconciled", "False", "OnHold", self.topology_held)
             await asyncio.sleep(_LOOKS_AGAIN)
-        for obj in list(self._cluster.store.within(self._path(api, "machinedeployments"), metadata["namespace"])):
-            spec = obj["spec"]["template"]["spec"]
-            if obj["spec"].get("clusterName") != metadata["name"] or spec["version"] == version:
-                continue
-            await asyncio.sleep(OBSERVED_AFTER)
-            spec["version"] = version
-            obj["metadata"]["generation"] += 1
-            self._cluster.store.touch(obj)
-            await self._roll_out(obj)
+        for key, roll_out in (("machineDeployments", self._roll_out), ("machinePools", self._replace_instances)):
+            for name in machine_objects.not_deferred(cluster["spec"]["topology"]["workers"].get(key, [])):
+                obj = self._cluster.store.find(self._path(api, key.lower()), name, metadata["namespace"])
+                if obj is None or obj["spec"]["template"]["spec"]["version"] == version:
+                    continue
+                await asyncio.sleep(OBSERVED_AFTER)
+                obj["spec"]["template"]["spec"]["version"] = version
+                obj["metadata"]["generation"] += 1
+                self._cluster.store.touch(obj)
+                await roll_out(obj)
+
+    async def _replace_instances(self, pool: Json) -> None:
+        for old in list(pool["status"]["nodeRefs"]):
+            await asyncio.sleep(BOOTS_AFTER)
+            self._add_instance(pool)
+            pool["status"]["nodeRefs"].remove(old)
+            leave(self._cluster, self._cluster.nodes[old["name"]])
 
     async def _roll_out(self, obj: Json) -> None:
         await asyncio.sleep(OBSERVED_AFTER)
         mine = obj["status"]["observedGeneration"] = obj["metadata"]["generation"]
         if self._rolled_out.get(obj["metadata"]["uid"]) == mine:
-            return  # only an annotation has changed
+            return  # only its metadata has changed
         self._rolled_out[obj["metadata"]["uid"]] = mine
         self._counted[obj["metadata"]["uid"]] = self._cluster.now + COUNTED_AFTER
         self._cluster.store.touch(obj)
-        if obj["spec"].get("paused") or _strategy_of(obj) == "OnDelete":
+        if obj["spec"].get("paused") or machine_objects.strategy_of(obj) == "OnDelete":
             return
-        wanted = _version_of(obj["apiVersion"], obj["spec"]["template"]["spec"])
-        for old in self.of(obj):
-            going = "deletionTimestamp" in old["metadata"]
-            if going or _version_of(old["apiVersion"], old["spec"]) == wanted:
-                continue
-            machine = self._new_machine(obj)
-            await self._boot(machine)
-            if obj["metadata"]["generation"] != mine:
-                return  # the rollout of a newer specification has taken over
-            self._join(obj, machine)
-            await self._delete(old)
+        while obj["metadata"]["generation"] == mine:  # otherwise, the rollout of a newer spec has taken over
+            staying = self._staying(obj)
+            new = [machine for machine in staying if machine_objects.is_up_to_date(machine, obj)]
+            old = sorted((machine for machine in staying if machine not in new), key=self._is_available)
+            if not all(map(self._is_available, new)):
+                await asyncio.sleep(OBSERVED_AFTER)
+            elif old and len(staying) > obj["spec"]["replicas"]:
+                if obj["apiVersion"] == MACHINE_CONTROLLER:
+                    self._cluster.spawn(self._delete(old[0]))
+                    await asyncio.sleep(OBSERVED_AFTER)
+                else:
+                    await self._delete(old[0])
+            elif len(new) < obj["spec"]["replicas"]:
+                await self._boot(obj, self._new_machine(obj))
+            else:
+                return
 
-    async def _boot(self, machine: Json) -> None:
+    async def _boot(self, deployment: Json, machine: Json) -> None:
         await asyncio.sleep(BOOTS_AFTER)
         while self.stuck:
-            _set_condition(machine, "InfrastructureReady", "False", "CreateFailed", self.stuck)
+            if machine["apiVersion"] == MACHINE_CONTROLLER:
+                self.warn(machine, "ReconcilingError", self.stuck)
+            else:
+                machine_objects.set_condition(machine, "InfrastructureReady", "False", "CreateFailed", self.stuck)
+            await asyncio.sleep(_LOOKS_AGAIN)
+        if "deletionTimestamp" not in machine["metadata"]:
+            self._join(deployment, machine)
+
+    async def _drain(self, machine: Json, node: Node) -> None:
+        """Evict the node's pods until none is left, or until the controller's time limit."""
+        cluster = self._cluster
+        limit = machine["spec"].get("deletion", {}).get("nodeDrainTimeoutSeconds") or inf
+        end = cluster.now + (SKIP_EVICTION_AFTER if machine["apiVersion"] == MACHINE_CONTROLLER else limit)
+        cluster.node_object(node)["spec"]["unschedulable"] = True
+        cluster.workloads.cordon_changed(node.name)
+        while cluster.now < end and (pods := list(filter(must_move, cluster.store.pods_on(node.name)))):
+            for pod in pods:
+                at = Location(PODS, pod["metadata"]["namespace"], pod["metadata"]["name"])
+                with suppress(ApiError):
+                    cluster.workloads.evict(at, {"apiVersion": "policy/v1", "kind": "Eviction"})
             await asyncio.sleep(_LOOKS_AGAIN)
 
     async def _delete(self, machine: Json) -> None:
-        machine["metadata"]["deletionTimestamp"] = "2026-01-01T00:00:00Z"
+        metadata, node = machine["metadata"], self._node(machine)
+        now = self._cluster.epoch + timedelta(seconds=self._cluster.now)
+        metadata["deletionTimestamp"] = f"{now:%Y-%m-%dT%H:%M:%SZ}"
         self._cluster.store.touch(machine)
+        if node is not None:
+            await self._drain(machine, node)
         await asyncio.sleep(GOES_AFTER)
-        while self.stuck_going:
-            _set_condition(machine, "Deleting", "True", "DrainingNode", self.stuck_going)
-            await asyncio.sleep(_LOOKS_AGAIN)
-        metadata = machine["metadata"]
-        node = self._cluster.nodes.get(machine["status"]["nodeRef"]["name"])
         if node is not None:
             leave(self._cluster, node)
         at = Location(self._path(machine["apiVersion"], "machines"), metadata["namespace"], metadata["name"])
@@ -167,15 +240,45 @@ class Machines:
 
     # helpers
 
+    def _staying(self, deployment: Json) -> list[Json]:
+        return [machine for machine in self.of(deployment) if "deletionTimestamp" not in machine["metadata"]]
+
+    def _node(self, machine: Json) -> Node | None:
+        return self._cluster.nodes.get(machine["status"].get("nodeRef", {}).get("name", ""))
+
+    def _is_available(self, machine: Json) -> bool:
+        node = self._node(machine)
+        return node is not None and self._cluster.ready(node)
+
+    def _add_instance(self, pool: Json) -> None:
+        name = f"{pool['metadata']['name']}-{self._joined}"
+        metadata = self._new_node(name, pool["spec"]["template"]["spec"]["version"])["metadata"]
+        metadata["annotations"] |= {
+            "cluster.x-k8s.io/cluster-namespace": pool["metadata"]["namespace"],
+            "cluster.x-k8s.io/owner-kind": "MachinePool",
+            "cluster.x-k8s.io/owner-name": pool["metadata"]["name"],
+        }
+        pool["status"]["nodeRefs"].append({"name": name, "uid": metadata["uid"]})
+
+    def _new_node(self, name: str, version: str) -> Json:
+        kubelet = self.image or Version.parse(version)
+        self._joined += 1
+        node = new_node(self._cluster.seed, name, str(_ADDRESSES + self._joined), kubelet, kubelet)
+        join(self._cluster, node)
+        obj = self._cluster.node_object(node)
+        obj["spec"]["providerID"] = f"modelled://{name}"
+        self._cluster.workloads.schedule_pending()
+        return obj
+
     def _new_machine(self, deployment: Json) -> Json:
         self._made += 1
         machine_set = self._machine_set(deployment)
         name = f"{machine_set['metadata']['name']}-{identity.digest('machine', self._made)[:5]}"
-        obj = _machine_object(deployment, machine_set, name)
+        obj = machine_objects.machine_object(deployment, machine_set, name)
         return self._cluster.store.add(self._path(deployment["apiVersion"], "machines"), obj)
 
     def _machine_set(self, deployment: Json) -> Json:
-        obj = _machine_set_object(deployment)
+        obj = machine_objects.machine_set_object(deployment)
         collection = self._path(deployment["apiVersion"], "machinesets")
         found = self._cluster.store.find(collection, obj["metadata"]["name"], obj["metadata"]["namespace"])
         return found or self._cluster.store.add(collection, obj)
@@ -183,14 +286,9 @@ class Machines:
     def _join(self, deployment: Json, machine: Json) -> None:
         """Let a Machine's node join the cluster."""
         cluster, name = self._cluster, machine["metadata"]["name"]
-        kubelet = self.image or Version.parse(_version_of(machine["apiVersion"], machine["spec"]))
-        self._joined += 1
-        node = new_node(cluster.seed, name, str(_ADDRESSES + self._joined), kubelet, kubelet)
-        join(cluster, node)
-        obj = cluster.node_object(node)
-        obj["spec"]["providerID"] = f"modelled://{name}"
-        _mark_node(obj, machine)
-        _set_node(machine, obj)
+        obj = self._new_node(name, machine_objects.version_of(machine["apiVersion"], machine["spec"]))
+        machine_objects.mark_node(obj, machine)
+        machine_objects.set_node(machine, obj)
         cluster.store.touch(cluster.store.get(Location(NODES, "", name)))
         cluster.store.touch(deployment)
 
@@ -204,137 +302,3 @@ class Machines:
     @staticmethod
     def _path(api: str, resource: str) -> str:
         return f"/apis/{api}/{resource}"
-
-
-# their objects, in the forms of Cluster API and of machine-controller
-
-
-def _cluster_object(entry: ClusterTopology) -> Json:
-    """A Cluster with a topology."""
-    return {
-        "apiVersion": entry.api,
-        "kind": "Cluster",
-        "metadata": {"name": entry.name, "namespace": entry.namespace, "uid": entry.uid, "generation": 1},
-        "spec": {"topology": {"classRef": {"name": "small"}, "version": str(entry.version)}},
-        "status": {"observedGeneration": 1, "conditions": []},
-    }
-
-
-def _deployment_object(entry: MachineDeployment) -> Json:
-    """A MachineDeployment. machine-controller writes versions without the `v`."""
-    rolling = {"maxSurge": _number(entry.max_surge), "maxUnavailable": _number(entry.max_unavailable)}
-    strategy = {"type": entry.strategy, "rollingUpdate": rolling}
-    of_machine_controller = entry.api == MACHINE_CONTROLLER
-    name = entry.owner.partition("/")[2]
-    spec: Json = {
-        "replicas": entry.replicas,
-        "selector": {"matchLabels": {"set": entry.name}},
-        **(
-            {"strategy": strategy}
-            if of_machine_controller
-            else {"rollout": {"strategy": strategy}, "clusterName": name}
-        ),
-        "template": {
-            "metadata": {"labels": {"set": entry.name}},
-            "spec": {"versions": {"kubelet": entry.version.bare}}
-            if of_machine_controller
-            else {"version": str(entry.version), "clusterName": name},
-        },
-    }
-    owners = [_reference("Cluster", name, "", controller=False)] if name else []
-    labels = {"topology.cluster.x-k8s.io/owned": ""} if entry.topology else {}
-    return {
-        "apiVersion": entry.api,
-        "kind": "MachineDeployment",
-        "metadata": {
-            "name": entry.name,
-            "namespace": entry.namespace,
-            "uid": entry.uid,
-            "generation": 1,
-            "labels": labels,
-            "annotations": {},
-            "ownerReferences": owners,
-        },
-        "spec": spec,
-        "status": {"observedGeneration": 1, "conditions": []},
-    }
-
-
-def _machine_set_object(of: Json) -> Json:
-    """The MachineSet for a MachineDeployment's current template."""
-    name, at = of["metadata"]["name"], _version_of(of["apiVersion"], of["spec"]["template"]["spec"])
-    return _made(of, "MachineSet", f"{name}-{identity.digest(name, at)[:8]}", copied(of["spec"]["template"]), of)
-
-
-def _machine_object(of: Json, owner: Json, name: str) -> Json:
-    """A Machine that has not booted yet."""
-    made = _made(of, "Machine", name, copied(of["spec"]["template"]["spec"]), owner)
-    made["status"] = {"conditions": []}
-    return made
-
-
-def _version_of(api: str, spec: Json) -> str:
-    """The version in the specification of a Machine."""
-    return str(spec["versions"]["kubelet"] if api == MACHINE_CONTROLLER else spec["version"])
-
-
-def _strategy_of(of: Json) -> str:
-    """The rollout strategy: OnDelete or RollingUpdate."""
-    return str((of["spec"].get("rollout") or of["spec"])["strategy"]["type"])
-
-
-def _is_ready(obj: Json) -> bool:
-    """Whether a Machine has a Node that is Ready."""
-    return any(one["type"] == "Ready" and one["status"] == "True" for one in obj["status"]["conditions"])
-
-
-def _set_condition(obj: Json, kind: str, status: str, reason: str, message: str) -> None:
-    """Set a condition, and replace an earlier one of the same type."""
-    others = [one for one in obj["status"]["conditions"] if one["type"] != kind]
-    obj["status"]["conditions"] = [*others, {"type": kind, "status": status, "reason": reason, "message": message}]
-
-
-def _set_node(obj: Json, node: Json) -> None:
-    """Record that a Machine's Node has joined. Cluster API v1beta2 stores only the Node's name."""
-    uid = {"uid": node["metadata"]["uid"]} if obj["apiVersion"] == MACHINE_CONTROLLER else {}
-    obj["status"]["nodeRef"] = {"name": node["metadata"]["name"], **uid}
-    obj["spec"]["providerID"] = node["spec"]["providerID"]
-    obj["status"]["conditions"] = []
-    _set_condition(obj, "Ready", "True", "Ready", "")
-
-
-def _mark_node(node: Json, owner: Json) -> None:
-    """Set the label or annotations by which the controllers know their Nodes."""
-    metadata = owner["metadata"]
-    if owner["apiVersion"] == MACHINE_CONTROLLER:
-        node["metadata"]["labels"]["machine-controller/owned-by"] = metadata["uid"]
-        return
-    node["metadata"]["annotations"] |= {
-        "cluster.x-k8s.io/machine": metadata["name"],
-        "cluster.x-k8s.io/cluster-namespace": metadata["namespace"],
-        "cluster.x-k8s.io/owner-kind": "MachineSet",
-        "cluster.x-k8s.io/owner-name": metadata["ownerReferences"][0]["name"],
-    }
-
-
-def _made(of: Json, kind: str, name: str, spec: Json, owner: Json) -> Json:
-    metadata = owner["metadata"]
-    return {
-        "apiVersion": of["apiVersion"],
-        "kind": kind,
-        "metadata": {
-            "name": name,
-            "namespace": of["metadata"]["namespace"],
-            "labels": dict(of["spec"]["template"]["metadata"]["labels"]),
-            "ownerReferences": [_reference(owner["kind"], metadata["name"], metadata["uid"], controller=True)],
-        },
-        "spec": spec,
-    }
-
-
-def _reference(kind: str, name: str, uid: str, *, controller: bool) -> Json:
-    return {"kind": kind, "name": name, "uid": uid, "controller": controller}
-
-
-def _number(text: str) -> int | str:
-    return int(text) if text.isdigit() else text

@@ -47,8 +47,12 @@ MACHINE_KINDS = {
     "machinedeployments": "MachineDeployment",
     "machinesets": "MachineSet",
     "machines": "Machine",
+    "machinepools": "MachinePool",
     "clusters": "Cluster",
 }
+# an example of what the controlPlaneRef of a Cluster names
+CONTROL_PLANE_API = "controlplane.cluster.x-k8s.io/v1beta2"
+CONTROL_PLANES = f"/apis/{CONTROL_PLANE_API}/externalcontrolplanes"
 
 # collection over all namespaces → (kind, namespaced)
 RESOURCES = {
@@ -77,6 +81,7 @@ RESOURCES = {
     MUTATING_BINDINGS_BETA: ("MutatingAdmissionPolicyBinding", False),
     QUOTAS: ("ResourceQuota", True),
     EVENTS: ("Event", True),
+    CONTROL_PLANES: ("ExternalControlPlane", True),
     **{f"/apis/{api}/{resource}": (kind, True) for api in MACHINE_APIS for resource, kind in MACHINE_KINDS.items()},
 }
 _SUBRESOURCES = {(PODS, "eviction")}

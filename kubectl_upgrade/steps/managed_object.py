@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from kubectl_upgrade.facts.machines import is_paused, rolled_out_by
-from kubectl_upgrade.model.errors import NotFoundError, StepError
+from kubectl_upgrade.facts.admission import outcome_of
+from kubectl_upgrade.facts.machines.objects import annotations_of, is_paused, rolled_out_by, rollout_patch, spec_version
+from kubectl_upgrade.model.errors import ApiError, NotFoundError, StepError
 from kubectl_upgrade.model.machines import ClusterTopology, MachineDeployment
-from kubectl_upgrade.model.names import ROLLOUT_ANNOTATION
+from kubectl_upgrade.model.names import ROLLOUT_ANNOTATION, ROLLOUT_LABEL
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.api_objects import change_object
 from kubectl_upgrade.steps.base import Managed, StepContext
@@ -55,22 +56,16 @@ async def change(context: StepContext, decide: Callable[[Json], Json | None]) ->
         return False
 
 
-async def set_version(
-    context: StepContext,
-    version: Version,
-    written: Callable[[Json], Version | None],
-    spec: Callable[[Json], Json],
-    details: str = "",
-) -> None:
-    """Patch the object with `spec` unless it already has this version, and annotate it with this run.
+async def set_version(context: StepContext, version: Version, details: str = "") -> None:
+    """Set the object's version unless it already has this one, and label it with this run.
 
     Raises StepError if it is paused, or if its version is neither the planned one nor that of an earlier hop.
     """
     entry = entry_of(context)
 
     def patch(raw: Json) -> Json | None:
-        refuse_paused(entry, raw)
-        before = written(raw)
+        refuse_paused(named(entry), raw)
+        before = spec_version(entry.api, raw)
         if before == version:
             return None
         if before not in {entry.version, *(stop for stop in context.hop_ends if stop <= version)}:
@@ -80,12 +75,17 @@ async def set_version(
                 fix="restore the version, or abort and create a new plan",
             )
         context.notify(f"{before} -> {version}{details}")
-        return {
-            "metadata": {"annotations": {ROLLOUT_ANNOTATION: f"{context.short_run_id} from {before}"}},
-            "spec": spec(raw),
-        }
+        return rollout_patch(entry.api, raw, version, context.short_run_id)
 
-    await change(context, patch)
+    try:
+        await change(context, patch)
+    except ApiError as error:
+        if error.starting or outcome_of(error)[0] != "denied":
+            raise
+        raise StepError(
+            f"setting the version of {named(entry)} to {version} was refused: {error.message}",
+            fix="correct what the response names, then run apply again",
+        ) from error
 
 
 async def _read(context: StepContext) -> Json:
@@ -107,20 +107,21 @@ def is_ours(raw: Json, short_run_id: str) -> bool:
 
 
 async def forget(context: StepContext) -> bool:
-    """Remove this run's annotation, and return whether it was present."""
+    """Remove this run's label, or the annotation of an earlier release, and return whether it was present."""
 
     def without(raw: Json) -> Json | None:
         if not is_ours(raw, context.short_run_id):
             return None
-        return {"metadata": {"annotations": {ROLLOUT_ANNOTATION: None}}}
+        earlier = {"annotations": {ROLLOUT_ANNOTATION: None}} if ROLLOUT_ANNOTATION in annotations_of(raw) else {}
+        return {"metadata": {"labels": {ROLLOUT_LABEL: None}, **earlier}}
 
     return await change(context, without)
 
 
-def refuse_paused(entry: MachineDeployment | ClusterTopology, raw: Json) -> None:
+def refuse_paused(name: str, raw: Json) -> None:
     """Raise StepError when it is paused: its controllers would not roll out a new version."""
     if is_paused(raw):
         raise StepError(
-            f"{named(entry)} is paused, so its controllers would not roll out the new version",
+            f"{name} is paused, so its controllers would not roll out the new version",
             fix="unpause it, then run apply again; to leave it unchanged, abort and create a new plan",
         )

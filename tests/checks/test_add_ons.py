@@ -120,3 +120,10 @@ def test_a_cri_o_that_falls_behind_is_a_warning(runtime, target, behind):
 )
 def test_a_release_that_the_table_lacks_supports_no_more_than_the_next_one(image, target, level):
     assert [one.level.value for one in findings_of(running(image), "add-ons", target)] == [level]
+
+
+@pytest.mark.parametrize("image", ["machine-controller:v1.64.1", "operating-system-manager:v1.8.0"])
+def test_the_controllers_that_create_machines_must_support_the_target(image):
+    facts = running(f"quay.io/kubermatic/{image}")
+    golden.check(results_of(facts, "add-ons"), "warn", "v1.34")
+    assert results_of(facts, "add-ons", "v1.34.4") == []

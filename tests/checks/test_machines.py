@@ -118,11 +118,3 @@ def test_a_control_plane_machine_without_a_controller_is_reported() -> None:
     owners = {"cp1": owner(owner="none", deployment="")}
     (finding,) = found(sample_facts(), "managed-control-plane", owners=owners)
     assert finding.level is Level.WARN
-
-
-def test_machines_that_are_deleted_without_a_drain_are_reported() -> None:
-    (finding,) = found(sample_facts(), deployments=(deployment(drained=False),))
-    assert finding.level is Level.WARN
-    golden.check(finding.message)
-    assert "externalManagedControlPlane" in finding.fix
-    assert found(sample_facts(), deployments=(deployment(drained=False, version=TARGET),)) == []

@@ -11,8 +11,7 @@ from kubectl_upgrade.engine.run_state.events import Note, StepBegins
 from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.model.errors import PreflightError, StepError, StoppedError
-from kubectl_upgrade.model.machines import ClusterTopology
-from kubectl_upgrade.model.names import ROLLOUT_ANNOTATION
+from kubectl_upgrade.model.names import ROLLOUT_LABEL
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
@@ -20,13 +19,9 @@ from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support import golden
-from tests.support.machine_deployments import START, TO, UID, capi, cluster, kubelets, objects, pool
+from tests.support.machine_deployments import TO, TOPOLOGY, UID, capi, cluster, kubelets, objects, pool
 from tests.support.operator import Operator, when_noted
 from tests.support.sample_facts import waivers
-
-TOPOLOGY = ClusterTopology(
-    namespace="prod", name="prod", uid=UID.format(1), api="cluster.x-k8s.io/v1beta2", version=START
-)
 
 
 async def test_machine_deployments_of_a_kubeone_cluster_are_upgraded() -> None:
@@ -42,7 +37,7 @@ async def test_machine_deployments_of_a_kubeone_cluster_are_upgraded() -> None:
     assert len(model.nodes) == 3 + 1 + 3
     for obj in objects(model):
         assert obj["spec"]["template"]["spec"]["versions"]["kubelet"] == "1.35.4", "it is written as before, without v"
-        assert ROLLOUT_ANNOTATION not in obj["metadata"]["annotations"]
+        assert ROLLOUT_LABEL not in obj["metadata"]["labels"]
     upgraded = [
         e.id.target for e in operator.events if isinstance(e, StepBegins) and e.id.stage == "machine-deployments"
     ]
@@ -70,34 +65,12 @@ async def test_a_machine_that_does_not_get_ready_is_named_and_the_run_can_go_on(
     model.machines.stuck = ""
     await operator.apply(plan)
     error = caught.value
-    golden.check(error.message, "1800 s", "pool1", "InfrastructureReady", "CreateFailed")
+    golden.check(error.message, "1800 s", "pool1", "ReconcilingError", "quota exceeded")
     assert "Machine kube-system/pool1-" in error.message
     assert "kubectl -n kube-system get machinedeployments.cluster.k8s.io" in error.fix
     notes = "\n".join(e.line for e in operator.events if isinstance(e, Note))
     golden.check(notes, "pool1")
     assert set(kubelets(model).values()) == {TO}
-
-
-async def test_an_old_machine_that_is_not_deleted_is_named() -> None:
-    model = cluster(pool(replicas=1))
-    model.machines.stuck_going = "pods shop/db-0: cannot evict, budget db allows none"
-    operator = Operator(model)
-    plan = await operator.plan(TO)
-    with pytest.raises(StepError) as caught:
-        await operator.apply(plan)
-    error = caught.value
-    golden.check(error.message, "DrainingNode", "shop/db-0")
-
-
-async def test_new_machines_with_an_old_kubelet_are_reported() -> None:
-    model = cluster(capi(replicas=1))
-    model.machines.image = START
-    operator = Operator(model)
-    with pytest.raises(StepError) as caught:
-        await operator.apply(await operator.plan(TO))
-    error = caught.value
-    golden.check(error.message, "v1.35.4", "md-0-")
-    assert "infrastructureRef" in error.fix
 
 
 @pytest.mark.parametrize("nth", [1, 2, 3, 4, 5, 7])
@@ -114,9 +87,9 @@ async def test_a_client_killed_at_any_request_can_go_on(nth: int, moment: Any) -
     await operator.apply(plan)
     assert set(kubelets(model).values()) == {TO}
     (obj,) = objects(model)
-    assert ROLLOUT_ANNOTATION not in obj["metadata"]["annotations"]
+    assert ROLLOUT_LABEL not in obj["metadata"]["labels"]
     gives = [landed for landed in model.landed if "patch" in landed.what and landed.what.endswith("/pool1")]
-    assert len(gives) == 2, "one patch sets the version, the other removes our annotation"
+    assert len(gives) == 2, "one patch sets the version, the other removes our label"
 
 
 async def test_workers_of_machines_move_once_in_two_hops() -> None:
@@ -154,7 +127,7 @@ async def test_an_abort_says_that_the_rollout_goes_on() -> None:
     notes = await operator.abort()
     (obj,) = objects(model)
     assert obj["spec"]["template"]["spec"]["versions"]["kubelet"] == "1.35.4"
-    assert ROLLOUT_ANNOTATION not in obj["metadata"]["annotations"]
+    assert ROLLOUT_LABEL not in obj["metadata"]["labels"]
     golden.check_lines(notes, "v1.34.4")
 
 
@@ -271,7 +244,7 @@ async def test_deployments_that_are_gone_or_changed_since_the_plan_are_skipped()
 
 
 async def test_a_deployment_that_somebody_sets_above_the_target_is_skipped() -> None:
-    """The run skips it from then on and removes its annotation."""
+    """The run skips it from then on and removes its label."""
     model = cluster(pool(), pool("pool2", replicas=1))
     operator = Operator(model)
 
@@ -284,9 +257,9 @@ async def test_a_deployment_that_somebody_sets_above_the_target_is_skipped() -> 
     plan = await operator.plan(TO)
     with golden.raises(StepError, "pool1", "1.36.3"):
         await operator.apply(plan)
-    assert ROLLOUT_ANNOTATION in objects(model)[0]["metadata"]["annotations"]
+    assert ROLLOUT_LABEL in objects(model)[0]["metadata"]["labels"]
     await operator.apply(plan)
-    assert [ROLLOUT_ANNOTATION in obj["metadata"]["annotations"] for obj in objects(model)] == [False, False]
+    assert [ROLLOUT_LABEL in obj["metadata"]["labels"] for obj in objects(model)] == [False, False]
     versions = [obj["spec"]["template"]["spec"]["versions"]["kubelet"] for obj in objects(model)]
     assert versions == ["1.36.3", "1.35.4"]
     notes = [e.line for e in operator.events if isinstance(e, Note)]

@@ -93,8 +93,9 @@ def meaning(context, facts):
     """The fields of a context, with those about drains replaced by their effect."""
     only_planning = {"planning", "one_restart", "config_maps_before"}
     found = {one.name: getattr(context, one.name) for one in fields(context) if one.name not in only_planning}
-    drained = [node.name for node in context.drained(facts.nodes) if node.name not in facts.machines.owners]
-    return found | {"drains": drained, "drains_all": None, "keeps_unmanaged": bool(drained) and context.keeps_unmanaged}
+    drained = [node.name for node in context.drained(facts.nodes)]
+    own = set(drained) - context.replaced
+    return found | {"drains": drained, "drains_all": None, "keeps_unmanaged": bool(own) and context.keeps_unmanaged}
 
 
 async def assert_judged_alike(model, plan, planned):

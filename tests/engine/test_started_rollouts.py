@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.names import ROLLOUT_ANNOTATION
+from kubectl_upgrade.model.names import ROLLOUT_LABEL
 from tests.support import golden
 from tests.support.machine_deployments import TO, capi, cluster, kubelets, objects, pool
 from tests.support.operator import Operator, when_noted
@@ -13,7 +13,7 @@ from tests.support.operator import Operator, when_noted
 
 @pytest.mark.parametrize("how", ["take-over", "abort"])
 async def test_a_stuck_rollout_is_known_without_its_journal(how: str) -> None:
-    """The run's annotation marks it. A successor goes on waiting; an abort removes the annotation and says so."""
+    """The run's label marks it. A successor goes on waiting; an abort removes the label and says so."""
     model = cluster(pool())
     model.machines.stuck = "quota"
     operator = Operator(model)
@@ -31,7 +31,7 @@ async def test_a_stuck_rollout_is_known_without_its_journal(how: str) -> None:
         await successor.apply(plan)
         assert set(kubelets(model).values()) == {TO}
     (obj,) = objects(model)
-    assert ROLLOUT_ANNOTATION not in obj["metadata"]["annotations"]
+    assert ROLLOUT_LABEL not in obj["metadata"]["labels"]
 
 
 async def test_a_rollout_whose_only_machine_is_gone_is_waited_for() -> None:
@@ -50,4 +50,4 @@ async def test_a_rollout_whose_only_machine_is_gone_is_waited_for() -> None:
     for _ in range(2):
         with pytest.raises(StepError, match="no progress for"):
             await operator.apply(plan)
-    assert ROLLOUT_ANNOTATION in objects(model, api)[0]["metadata"]["annotations"]
+    assert ROLLOUT_LABEL in objects(model, api)[0]["metadata"]["labels"]

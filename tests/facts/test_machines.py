@@ -9,16 +9,18 @@ from typing import Any, cast
 
 import pytest
 
-from kubectl_upgrade.facts.machine_trouble import rollout_trouble, trouble
-from kubectl_upgrade.facts.machines import (
-    MachineObjects,
+from kubectl_upgrade.facts.machines.membership import objects_of_cluster
+from kubectl_upgrade.facts.machines.objects import (
     cluster_object,
+    current_set,
     deployment_object,
+    go_seconds,
     machine_object,
-    objects_of_cluster,
-    read_machines,
     rollout,
 )
+from kubectl_upgrade.facts.machines.progress import read_deployments
+from kubectl_upgrade.facts.machines.read import MachineObjects, read_machines
+from kubectl_upgrade.facts.machines.trouble import rollout_trouble, trouble
 from kubectl_upgrade.model.errors import ApiError, NotFoundError
 from kubectl_upgrade.model.machines import MachineObject
 from kubectl_upgrade.world import Cluster, Json
@@ -106,22 +108,6 @@ def test_the_newest_common_api_version_is_used() -> None:
     assert found.unread == ()
 
 
-@pytest.mark.parametrize("drained", [True, False])
-def test_cluster_api_does_not_drain_without_a_control_plane(*, drained: bool) -> None:
-    at = f"/apis/{V1BETA2}"
-    spec = {"controlPlaneRef": {"kind": "Any", "name": "cp"}} if drained else {}
-    api = Api(
-        {
-            "/apis": groups("cluster.x-k8s.io/v1beta2"),
-            f"{at}/machinedeployments": [capi_deployment()],
-            f"{at}/machinesets": [],
-            f"{at}/machines": [],
-            f"{at}/clusters": [made("prod", spec=spec)],
-        }
-    )
-    assert [one.drained for one in read(api).deployments] == [drained]
-
-
 def test_forbidden_lists_and_unknown_api_versions_are_reported() -> None:
     at = f"/apis/{V1ALPHA1}"
     refused = ApiError("no", status=403)
@@ -192,7 +178,7 @@ def test_what_proves_that_a_machine_is_a_node_here(proof: dict[str, str], node: 
     found = machine(**{key: value.replace("{uid}", uid) for key, value in proof.items()})
     deployment = deployment_object(V1BETA2, capi_deployment())  # type: ignore[arg-type]
     machines = objects_of_cluster(MachineObjects(deployments=(deployment,), machines=(found,)), nodes)
-    assert machines.deployments == (deployment,)
+    assert [(one.uid, list(one.kubelets)) for one in machines.deployments] == [(deployment.uid, ["w1"])]
     assert machines.owners["w1"].deployment == "uid-md-0"
     assert machines.elsewhere == {}
 
@@ -323,41 +309,61 @@ def test_a_machine_that_is_not_ready_says_why(status: Json, metadata: Json, expe
     golden.check(trouble({"metadata": metadata, "status": status}), expected)
 
 
-def test_a_rollout_without_progress_says_why() -> None:
+async def explained(machines: Any, sets: Any, events: Any = (), api: Any = V1ALPHA1, **parts: Any) -> list[str]:
+    at = f"/apis/{api}/namespaces/prod"
+    cluster: Any = Api(
+        {f"{at}/machines": machines, f"{at}/machinesets": sets, "/api/v1/namespaces/prod/events": events}
+    )
+    (group,) = await read_deployments(cluster, api, [made("pool", **parts)], ())
+    return (await rollout_trouble(cluster, group)).splitlines()
+
+
+async def test_a_rollout_without_progress_says_why() -> None:
     """Only the rollout's own Machines count, each with its last warning. MachineSets add what no Machine can say."""
-    at = f"/apis/{V1ALPHA1}/namespaces/prod"
-    own, other = {"labels": {"set": "a"}}, {"labels": {"set": "b"}}
-    api = Api(
-        {
-            f"{at}/machines": [made("m1", metadata=own, status={}), made("m2", metadata=other, status={})],
-            f"{at}/machinesets": [made("s", metadata=own, status={"errorMessage": "selector", "errorReason": "Bad"})],
-            "/api/v1/namespaces/prod/events": [
-                {"reason": "Old", "message": "x", "lastTimestamp": "2026-01-01T00:00:00Z"},
-                {"reason": "FailedCreate", "message": "quota\n exceeded", "lastTimestamp": "2026-01-02T00:00:00Z"},
-            ],
-        }
-    )
-    raw = made("pool", spec={"selector": {"matchLabels": {"set": "a"}}}, status={})
-    golden.check(
-        asyncio.run(rollout_trouble(cast("Cluster", api), V1ALPHA1, raw)).splitlines(),
-        "prod/m1",
-        "FailedCreate",
-        "MachineSet",
-    )
+    machines = [made("m1", owner=("MachineSet", "s")), made("m2", owner=("MachineSet", "other"))]
+    sets = [made("s", owner=("MachineDeployment", "pool"), status={"errorMessage": "selector", "errorReason": "Bad"})]
+    events = [
+        {"reason": reason, "message": message, "lastTimestamp": f"2026-01-0{day}", "involvedObject": {"uid": "uid-m1"}}
+        for day, reason, message in (
+            (2, "FailedCreate", "quota\n exceeded"),
+            (1, "Old", "x"),
+            (3, "Conflict", "the object has been modified"),
+        )
+    ]
+    golden.check(await explained(machines, sets, events), "prod/m1", "FailedCreate", "MachineSet")
 
 
-def test_only_the_first_troubles_of_a_rollout_are_shown() -> None:
-    at = f"/apis/{V1ALPHA1}/namespaces/prod"
-    machines = [made(f"m{number}", metadata={"labels": {"set": "a"}}, status={}) for number in range(7)]
-    api = Api({f"{at}/machines": machines, f"{at}/machinesets": [], "/api/v1/namespaces/prod/events": []})
-    raw = made("pool", spec={"selector": {"matchLabels": {"set": "a"}}}, status={})
-    *shown, last = asyncio.run(rollout_trouble(cast("Cluster", api), V1ALPHA1, raw)).splitlines()
-    assert (len(shown), last) == (5, "  and 2 more")
+async def test_only_the_first_troubles_of_a_rollout_are_shown() -> None:
+    """These Machines have outlived their MachineSet."""
+    *shown, last = await explained([made(f"m{number}", owner=("MachineSet", "pool-5d4f")) for number in range(10)], [])
+    assert (len(shown), last) == (8, "  and 2 more")
 
 
-def test_a_rollout_that_no_controller_has_seen_is_explained() -> None:
-    at = f"/apis/{V1BETA2}/namespaces/prod"
-    api = Api({f"{at}/machines": [], f"{at}/machinesets": ApiError("no", status=403)})
-    raw = made("md-0", metadata={"generation": 2}, spec={"selector": {}}, status={"observedGeneration": 1})
-    expected = asyncio.run(rollout_trouble(cast("Cluster", api), V1BETA2, raw))
-    golden.check(expected, "capi-system")
+async def test_a_rollout_that_no_controller_has_seen_is_explained() -> None:
+    lines = await explained([], ApiError("no", status=403), api=V1BETA2, metadata={"generation": 2})
+    golden.check(lines, "capi-system")
+
+
+async def test_a_failed_list_does_not_look_like_a_finished_rollout() -> None:
+    with pytest.raises(ApiError):
+        await explained(ApiError("timeout", status=500), [])
+
+
+def test_after_a_forced_rollout_only_the_newest_machine_set_is_current() -> None:
+    deployment = capi_deployment()
+    sets = [
+        made(
+            number,
+            owner=("MachineDeployment", "md-0"),
+            spec=deployment["spec"],
+            metadata={"annotations": {"machinedeployment.clusters.x-k8s.io/revision": number}},
+        )
+        for number in ("9", "10")
+    ]
+    assert current_set(deployment, sets) == "uid-10"
+    assert current_set(capi_deployment(template={"spec": {"version": "v1.35.4"}}), sets) == ""
+
+
+@pytest.mark.parametrize(("text", "seconds"), [("1h30m0s", 5400), ("0", 0), ("1.5m", 90), ("", None), ("$(T)", None)])
+def test_go_durations(text: str, seconds: float | None) -> None:
+    assert go_seconds(text) == seconds

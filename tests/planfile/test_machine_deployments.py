@@ -132,6 +132,6 @@ def test_topologies_are_compared_too() -> None:
     plan = replace(plan_of(), machine_deployments=(), cluster_topologies=(entry,))
     there = ClusterObject(api=entry.api, namespace="prod", name="prod", uid=entry.uid, topology=entry.version)
     facts = sample_facts()
-    assert dict(managed_skipped(plan, replace(facts, machines=Machines(topologies=(there,))), frozenset())) == {}
+    assert dict(managed_skipped(plan, replace(facts, machines=Machines(clusters=(there,))), frozenset())) == {}
     gone = dict(managed_skipped(plan, facts, frozenset()))
     golden.check(gone)

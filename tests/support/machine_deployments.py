@@ -6,12 +6,18 @@ from typing import Any
 
 from kubectl_upgrade.model.machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.sample import sample
+from kubectl_upgrade.simulation.world import simulated_world
+from kubectl_upgrade.steps.managed_object import path
 
 UID = "00000000-0000-4000-9000-{:012d}"
 START = Version.parse("v1.34.4")
 TO = "v1.35.4"
+TOPOLOGY = ClusterTopology(
+    namespace="prod", name="prod", uid=UID.format(1), api="cluster.x-k8s.io/v1beta2", version=START
+)
 
 
 def pool(name: str = "pool1", **changes: Any) -> MachineDeployment:
@@ -48,3 +54,17 @@ def kubelets(model: ModelCluster) -> dict[str, str]:
 
 def objects(model: ModelCluster, api: str = "cluster.k8s.io/v1alpha1", kind: str = "machinedeployments") -> list[Any]:
     return list(model.store.within(f"/apis/{api}/{kind}"))
+
+
+def nodes_of(model: ModelCluster, entry: MachineDeployment) -> list[str]:
+    return [name for name in model.nodes if name.startswith(entry.name)]
+
+
+async def patch_spec(model: ModelCluster, entry: MachineDeployment, **spec: Any) -> None:
+    """Patch it through the API, so that its controller reacts."""
+    await simulated_world(model).cluster.patch(path(entry), {"spec": spec})
+
+
+def reported(plan: Plan, result: str, check: str = "machine-") -> list[str]:
+    """The messages with this result, of the checks whose name starts with `check`."""
+    return [one.message for one in plan.preflight if one.result == result and one.check.startswith(check)]

@@ -12,11 +12,12 @@ from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Json
 
 VERSIONS = {"cluster.x-k8s.io": "v1beta2", "cluster.k8s.io": "v1alpha1"}
-MACHINES = "/apis/cluster.k8s.io/v1alpha1/namespaces/kube-system/machines"
-MACHINE: Json = {
-    "apiVersion": "cluster.k8s.io/v1alpha1",
-    "kind": "Machine",
-    "metadata": {"name": "pool-1", "namespace": "kube-system"},
+CLUSTERS = "/apis/cluster.x-k8s.io/v1beta2/namespaces/kube-system/clusters"
+CLUSTER: Json = {
+    "apiVersion": "cluster.x-k8s.io/v1beta2",
+    "kind": "Cluster",
+    "metadata": {"name": "prod", "namespace": "kube-system"},
+    "spec": {"topology": {"version": "v1.34.4", "workers": {"machinePools": [{"name": "mp-0"}]}}},
 }
 
 

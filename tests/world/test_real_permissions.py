@@ -16,7 +16,9 @@ import yaml
 
 from kubectl_upgrade.engine.preflight.permissions import REVIEWS, access_review, require_permissions
 from kubectl_upgrade.facts.add_ons import read_unmanaged_add_ons
-from kubectl_upgrade.facts.machine_trouble import rollout_trouble
+from kubectl_upgrade.facts.machines.progress import Group
+from kubectl_upgrade.facts.machines.read import read_machines
+from kubectl_upgrade.facts.machines.trouble import rollout_trouble
 from kubectl_upgrade.model.errors import AccessError, ApiError, NodeUnreachableError
 from kubectl_upgrade.model.machines import ClusterTopology
 from kubectl_upgrade.model.names import BASELINE_NAME, TEST_POD_NAMESPACE
@@ -32,7 +34,7 @@ from kubectl_upgrade.world import FactOutput, Json, Machine, Nodes, RealClock, W
 from kubectl_upgrade.world.hooks import HooksDirectory
 from kubectl_upgrade.world.kubernetes import KubernetesCluster
 from kubectl_upgrade.world.state import DirectoryState
-from tests.world.kubeadm_objects import MACHINE, MACHINES, machine_apis, objects
+from tests.world.kubeadm_objects import CLUSTER, CLUSTERS, machine_apis, objects
 from tests.world.real_api import api_server, asked, settled
 
 Question = Callable[[KubernetesCluster], Awaitable[Any]]
@@ -63,6 +65,7 @@ COMMON = {"get /readyz", "create selfsubjectaccessreviews.authorization.k8s.io"}
 # needed only by the health gate, for the summary, or to explain a stuck rollout
 LATER = {
     *(f"list {resource}.apps" for resource in ("daemonsets", "replicasets", "statefulsets")),
+    "list machinepools.cluster.x-k8s.io",
     *("list events", "list apiservices.apiregistration.k8s.io", "list csinodes.storage.k8s.io"),
 }
 # only a run uses these: test_health_gate.py and test_try_pod.py in tests/engine have one without them
@@ -170,8 +173,9 @@ async def output_afterwards(cluster: KubernetesCluster) -> str:
         await read_unmanaged_add_ons(cluster)
     except ApiError as error:
         return error.message
-    pool = {"metadata": {"name": "pool", "namespace": "kube-system"}, "spec": {"selector": {}}}
-    told = [await rollout_trouble(cluster, MACHINE["apiVersion"], pool)]
+    pool = {"metadata": {"name": "pool", "namespace": "kube-system", "uid": "1"}, "spec": {}}
+    told = [await rollout_trouble(cluster, Group(api=CLUSTER["apiVersion"], kind="MachineDeployment", raw=pool))]
+    told += [one.pools_unread for one in (await read_machines(cluster)).clusters]
     world = World(nodes=None, cluster=cluster, clock=RealClock(), state=None, hooks=None)
     health = HealthReader(world=world, short_run_id="01234567", control_planes=(), notify=told.append)
     await health.cluster()
@@ -196,7 +200,7 @@ def ask(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Ask]:
             return asked(replace(access("admin"), as_user=user, connections=4), question)
 
         ask("", create_objects)
-        settled(partial(ask, "", lambda cluster: cluster.create(MACHINES, MACHINE)), 60)
+        settled(partial(ask, "", lambda cluster: cluster.create(CLUSTERS, CLUSTER)), 60)
         for question in (output_before_changes, output_afterwards):
             settled(partial(_assert_nothing_forbidden, ask, question), 60)
         yield ask

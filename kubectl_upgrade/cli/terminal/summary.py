@@ -23,9 +23,9 @@ _CELL = 8
 
 def left_behind_lines(plan: Plan) -> Iterator[str]:
     """One line, or none if the plan upgrades every kubelet."""
-    from kubectl_upgrade.planfile.targets import left_behind
+    from kubectl_upgrade.planfile.targets import awaiting_deletion, left_behind
 
-    names = left_behind(plan)
+    names = tuple(dict.fromkeys((*left_behind(plan), *awaiting_deletion(plan))))
     if names:
         yield f"kubelets that this plan does not upgrade: {some_of(names, 10)}"
 
@@ -78,7 +78,7 @@ def _outcome_lines(plan: Plan, history: History) -> Iterator[str]:
     planned = {target.name for target in node_targets(plan)}
     finished = len(history.nodes_done(plan) & planned)
     nodes = (f"{finished} of " if finished < len(planned) else "") + several(len(planned), "node")
-    rollouts = f" and {several(len(plan.managed), 'group')} of Machines" if plan.managed else ""
+    rollouts = _finished_rollouts(plan, history)
     took = duration(history.total_seconds)
     took = f"; this client took the run over and worked for {took}" if history.shared else f" in {took}"
     done = f"{verb} {nodes}{rollouts}{took}."
@@ -91,6 +91,21 @@ def _outcome_lines(plan: Plan, history: History) -> Iterator[str]:
         yield f"{done} All workloads are as healthy as before ({history.health['workloads']} compared)."
     else:
         yield f"{done} No workloads were compared."
+
+
+def _finished_rollouts(plan: Plan, history: History) -> str:
+    """Count the MachineDeployments and topologies whose Machines were replaced, as in ` and 1 of 2 groups`."""
+    from kubectl_upgrade.planfile.targets import awaiting_deletion, left_behind, rolled_out, stage_targets
+    from kubectl_upgrade.steps.base import Managed
+
+    planned = {one.target.name for one in stage_targets(plan) if isinstance(one.target, Managed)}
+    behind = {*left_behind(plan), *awaiting_deletion(plan)}
+    members = (entry for hop in plan.hops for entry in rolled_out(plan, hop) if entry.topology)
+    owners = {(entry.namespace, entry.owner) for entry in members if Managed.of(entry).name in behind}
+    behind |= {Managed.of(c).name for c in plan.cluster_topologies if (c.namespace, f"Cluster/{c.name}") in owners}
+    finished = len((history.nodes_done(plan) & planned) - behind)
+    part = f"{finished} of " if finished < len(planned) else ""
+    return f" and {part}{several(len(planned), 'group')} of Machines" if planned else ""
 
 
 def _print_run(plan: Plan, history: History, run: str, where: str) -> None:

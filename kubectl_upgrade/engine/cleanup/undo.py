@@ -203,14 +203,14 @@ async def undo_emulation(run: Run) -> None:
 
 
 async def release_rollouts(run: Run) -> None:
-    """Remove this run's annotation from the rollouts that it started, and let them continue.
+    """Remove this run's label from the rollouts that it started, and let them continue.
 
-    Reverting them would replace all their Machines a second time. The annotation identifies them, so this does not need
+    Reverting them would replace all their Machines a second time. The label identifies them, so this does not need
     the journal.
     """
     for entry in run.plan.managed:
         try:
-            ours = await run.api(partial(_remove_annotation, run, entry))
+            ours = await run.api(partial(_remove_rollout_label, run, entry))
         except (ApiError, StepError) as error:
             run.note(f"{managed_object.named(entry)}: {error.message}: left unchanged")
             continue
@@ -226,11 +226,11 @@ async def release_skipped_rollouts(run: Run, absent: frozenset[str]) -> None:
     for entry in run.plan.managed:
         if entry.uid not in absent:
             continue
-        with suppress(ApiError, StepError):  # replaced, gone or not readable: there is no annotation of ours to remove
-            if await run.api(partial(_remove_annotation, run, entry)):
+        with suppress(ApiError, StepError):  # replaced, gone or not readable: there is no label of ours to remove
+            if await run.api(partial(_remove_rollout_label, run, entry)):
                 run.note(f"{managed_object.named(entry)}: this run no longer tracks it; its rollout continues")
 
 
-async def _remove_annotation(run: Run, entry: MachineDeployment | ClusterTopology) -> bool:
+async def _remove_rollout_label(run: Run, entry: MachineDeployment | ClusterTopology) -> bool:
     target = Managed.of(entry)
     return await managed_object.forget(step_context(run, target, StepId("abort", "abort", target.name, "forget")))

@@ -14,6 +14,7 @@ from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retr
 from kubectl_upgrade.facts.certificates import unrenewed_serving_certificates
 from kubectl_upgrade.facts.config_maps import read_replaced_objects
 from kubectl_upgrade.facts.gather import gather
+from kubectl_upgrade.facts.machines.dry_runs import with_dry_runs
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import AccessError, PlanError, PreflightError
 from kubectl_upgrade.model.facts import Facts, HostFacts
@@ -115,6 +116,8 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
     waived = frozenset(waiver.check for waiver in plan.waivers)
     if not found.run:
         _require_plan_without_blockers(plan, waived)
+        if plan.managed and plan.hops:
+            facts = await with_dry_runs(world.cluster, facts, [hop.to for hop in plan.hops])
     check_results = run_checks(facts, context_of_plan(plan, facts, found.run), waived)
     blocking = _blocking(check_results, facts, half_done)
     if blocking:

@@ -98,7 +98,7 @@ def resolve_plan(plan: Plan) -> ResolvedPlan:
     """Resolve the targets of all stages, and compute the version of every kubelet before each hop."""
     kubelets = {node.name: node.versions.kubelet for node in plan.control_planes}
     kubelets |= {node.name: pool.kubelet for pool in plan.pools for node in pool.nodes}
-    kubelets |= {Managed.of(entry).name: entry.version for entry in plan.machine_deployments}
+    kubelets |= {Managed.of(entry).name: entry.oldest for entry in plan.machine_deployments}
     on_disk = {node.name: node.versions.kubelet_on_disk for node in plan.control_planes}
     on_disk |= {node.name: pool.kubelet_on_disk for pool in plan.pools for node in pool.nodes}
     waiting = {name: version for name, version in on_disk.items() if version is not None}

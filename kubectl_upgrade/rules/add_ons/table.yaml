@@ -83,6 +83,29 @@ addOns:
   - line: "1.18"
     upTo: "1.35"
     source: https://github.com/kyverno/website/blob/02fd36b4c04fd1e605cd47406913f37ae8533207/src/content/docs/docs/installation/releases.md
+# For these two, `upTo` is the newest minor of the KubeOne release that ships them: their own lists are not kept current.
+- name: machine-controller
+  images: [kubermatic/machine-controller]
+  releases:
+  - line: "1.64"
+    upTo: "1.34"
+    source: &kubeone-12 https://github.com/kubermatic/kubeone/blob/32acf49ce5351b1da96745b498edcac42454bcdb/CHANGELOG/CHANGELOG-1.12.md
+  - line: "1.65"
+    upTo: "1.35"
+    source: &kubeone-13 https://github.com/kubermatic/kubeone/blob/0b4082acf46b15b692d2f971aa4de3286cdced29/CHANGELOG/CHANGELOG-1.13.md
+  - line: "1.66"
+    upTo: "1.36"
+    source: &kubeone-14 https://github.com/kubermatic/kubeone/blob/2480d76cfb1ade44204dc18da41723cfd18f3bca/CHANGELOG/CHANGELOG-1.14.md
+  - line: "1.67"
+    upTo: "1.37"
+    source: &kubeone-15 https://github.com/kubermatic/kubeone/blob/00381fc74c419fc42a55aadb66ea7db8c8dd989d/CHANGELOG/CHANGELOG-1.15.md
+- name: operating-system-manager
+  images: [kubermatic/operating-system-manager]
+  releases:
+  - {line: "1.8", upTo: "1.34", source: *kubeone-12}
+  - {line: "1.9", upTo: "1.35", source: *kubeone-13}
+  - {line: "1.11", upTo: "1.36", source: *kubeone-14}
+  - {line: "1.12", upTo: "1.37", source: *kubeone-15}
 - name: ingress-nginx
   images: [ingress-nginx/controller, ingress-nginx/controller-chroot]
   retired: {since: March 2026, source: https://github.com/kubernetes/ingress-nginx}
