@@ -16,13 +16,14 @@ kind: MachineDeployment
 metadata: {name: md-0, namespace: prod, labels: {cluster.x-k8s.io/cluster-name: prod}}
 spec:
   clusterName: prod
-  replicas: 3
+  replicas: 2
   rollout: {strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}}
   selector: {matchLabels: {cluster.x-k8s.io/cluster-name: prod, cluster.x-k8s.io/deployment-name: md-0}}
   template:
     metadata: {labels: {cluster.x-k8s.io/cluster-name: prod, cluster.x-k8s.io/deployment-name: md-0}}
     spec:
       clusterName: prod
-      version: v1.34.4
+      version: v1.34.3
+      deletion: {nodeDrainTimeoutSeconds: 3600}
       bootstrap: {dataSecretName: bootstrap}
       infrastructureRef: {apiGroup: infrastructure.cluster.x-k8s.io, kind: PaperMachineTemplate, name: paper}

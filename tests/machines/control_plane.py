@@ -82,6 +82,11 @@ class ControlPlane:
         with (self.folder / f"{name}.log").open("wb") as log:
             self._running.append(subprocess.Popen(command, stdout=log, stderr=log))
 
+    def start_controllers(self, *names: str) -> None:
+        """Start kube-controller-manager with only these controllers."""
+        flags = [f"--kubeconfig={self.kubeconfig}", f"--controllers={','.join(names)}", "--leader-elect=false"]
+        self.start("controllers", [str(self._kubernetes / "kube-controller-manager"), *flags, "--secure-port=0"])
+
     def certificate(self, name: str) -> None:
         """Create a self-signed certificate: NAME.key and NAME.crt."""
         where = ["-keyout", str(self.folder / f"{name}.key"), "-out", str(self.folder / f"{name}.crt")]

@@ -13,5 +13,5 @@ spec:
   template:
     metadata: {labels: {workerset: prod-pool1}, namespace: kube-system}
     spec:
-      versions: {kubelet: 1.34.4}
-      providerSpec: {value: {cloudProvider: paper, operatingSystem: ubuntu}}
+      versions: {kubelet: 1.34.3}
+      providerSpec: {value: {cloudProvider: fake, cloudProviderSpec: {passValidation: true}, operatingSystem: ubuntu}}

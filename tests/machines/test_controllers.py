@@ -1,4 +1,4 @@
-"""Upgrades MachineDeployments with Cluster API's real controllers and with one like machine-controller."""
+"""Upgrades MachineDeployments with the real controllers of Cluster API and machine-controller."""
 
 from __future__ import annotations
 
@@ -9,15 +9,14 @@ from pathlib import Path
 import pytest
 
 from tests.lab.cache import Cache
-from tests.lab.host import run
-from tests.lab.minors import STRIPPED, build, newest, tools
+from tests.lab.minors import build, newest
 from tests.lab.place import Place
 from tests.lab.timings import Timings
+from tests.machines import builds
 from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
-MODULE = Path(__file__).parent / "controllers"
 _STORY_SECONDS = 1800
 
 
@@ -34,9 +33,8 @@ def programs(cache: Cache) -> tuple[str, str]:
 
 
 @pytest.fixture(scope="module")
-def core(cache: Cache) -> str:
-    """Cluster API's core provider. Building it takes five minutes or more."""
-    return str(tools(cache, "cluster-api", MODULE, STRIPPED) / "core")
+def core(cache: Cache) -> tuple[str, str]:
+    return builds.cluster_api(cache)
 
 
 def output_of(scenario: str, *arguments: str) -> str:
@@ -44,7 +42,7 @@ def output_of(scenario: str, *arguments: str) -> str:
     apart = ["unshare", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]
     command = [*apart, sys.executable, "-m", f"tests.machines.{scenario}", *arguments]
     done = subprocess.run(
-        command, cwd=MODULE.parents[2], capture_output=True, text=True, check=False, timeout=_STORY_SECONDS
+        command, cwd=Path(__file__).parents[2], capture_output=True, text=True, check=False, timeout=_STORY_SECONDS
     )
     print(done.stdout)  # noqa: T201 - what happened, for who runs it
     assert done.returncode == 0, done.stderr
@@ -56,32 +54,38 @@ def parts(text: str) -> list[str]:
     return [part.partition("\n")[2] for part in text.split("  # ")[1:]]
 
 
-def test_cluster_api_rolls_out_upgrades(tmp_path: Path, programs: tuple[str, str], core: str) -> None:
-    modules = ["go", "list", "-mod=readonly", "-m", "-f", "{{.Dir}}", "sigs.k8s.io/cluster-api"]
-    crds = Path(run(modules, cwd=MODULE).out.strip()) / "core/config/crd/bases"
-    comes_up, rolls, quota, raised, budget, gone = parts(
-        output_of("cluster_api", str(tmp_path), *programs, str(crds), core)
+def assert_shared_cases(output: str, drain_limit: str) -> None:
+    budget, pinned, second_plan, repaired = parts(output)[:4]
+    assert lines_with(budget, "blocker disruption-budgets", "shop/db")
+    assert lines_with(budget, "warn machine-drains", drain_limit)
+    assert lines_with(budget, "warning", "pod shop/db-", "PDB shop/db", drain_limit)
+    assert "done: kubelets ['v1.34.4']" in budget
+    assert lines_with(pinned, "failed", "v1.35.4", "(v1.34.4)")
+    assert lines_with(second_plan, "blocker machine-rollouts", "(v1.34.4)")
+    assert lines_with(repaired, "blocker machine-deployments", "paused")
+    assert "done: kubelets ['v1.35.4']" in repaired
+
+
+def test_cluster_api_rolls_out_upgrades(tmp_path: Path, programs: tuple[str, str], core: tuple[str, str]) -> None:
+    output = output_of("cluster_api", str(tmp_path), *programs, *core, "machine-deployment")
+    assert_shared_cases(output, "nodeDrainTimeoutSeconds")
+    stuck = parts(output)[4]
+    assert lines_with(stuck, "blocker machine-rollouts", "PaperControlPlane")
+    assert lines_with(stuck, "warning", "KubernetesVersionSkew")
+    assert lines_with(stuck, "warning", "InfrastructureReady False", "quota")
+    assert "done: kubelets ['v1.36.3']" in stuck
+
+
+def test_cluster_api_upgrades_a_topology(tmp_path: Path, programs: tuple[str, str], core: tuple[str, str]) -> None:
+    upgraded, deferred = parts(output_of("cluster_api", str(tmp_path), *programs, *core, "topology"))
+    assert lines_with(upgraded, "warn machine-deployments", "MachinePool prod/prod-mp-0")
+    assert "done: kubelets ['v1.36.3']" in upgraded
+    assert lines_with(deferred, "blocker machine-deployments", "defer-upgrade")
+    assert lines_with(deferred, "blocker machine-rollouts", "validation.cluster.cluster.x-k8s.io")
+
+
+def test_machine_controller_rolls_out_upgrades(tmp_path: Path, programs: tuple[str, str], cache: Cache) -> None:
+    assert_shared_cases(
+        output_of("machine_controller", str(tmp_path), *programs, *builds.machine_controller(cache)),
+        "-skip-eviction-after",
     )
-    assert "3 updated, 3 ready, 3 available of 3" in comes_up
-    assert "owner='Cluster/prod'" in rolls
-    assert "v1.34.4 -> v1.35.4, 3 Machines, RollingUpdate" in rolls
-    assert "  1 updated, " in rolls
-    assert "done: kubelets ['v1.35.4']" in rolls
-    assert lines_with(quota, "failed", "prod/md-0", "no progress", "30 s"), quota
-    assert "Machine prod/md-0-" in quota
-    assert "InfrastructureReady False" in quota
-    assert "server quota of project prod exceeded: 3 of 3 used" in quota
-    assert "done: kubelets ['v1.36.3']" in raised
-    assert lines_with(budget, "failed", "prod/md-0", "no progress", "45 s"), budget
-    assert "Deleting True (DrainingNode)" in budget
-    assert "db-0" in budget
-    assert "done: kubelets ['v1.36.4']" in gone
-
-
-def test_machine_controller_rolls_out_upgrades(tmp_path: Path, programs: tuple[str, str]) -> None:
-    rolls, quota, mended = parts(output_of("machine_controller", str(tmp_path), *programs))
-    assert "v1.34.4 -> v1.35.4, 2 Machines, RollingUpdate" in rolls
-    assert "done: kubelets ['v1.35.4']" in rolls
-    assert "errorReason InsufficientResources: failed to create server: quota exceeded for cores" in quota
-    assert "done: kubelets ['v1.36.3']" in mended
-    assert "written: {'kubelet': '1.36.3'}, {}" in mended
