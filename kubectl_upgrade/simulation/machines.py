@@ -201,6 +201,8 @@ class Machines:
                 return
 
     async def _boot(self, deployment: Json, machine: Json) -> None:
+        if machine["apiVersion"] != MACHINE_CONTROLLER:
+            machine_objects.set_condition(machine, "NodeReady", "Unknown", "InspectionFailed", "Waiting for providerID")
         await asyncio.sleep(BOOTS_AFTER)
         while self.stuck:
             if machine["apiVersion"] == MACHINE_CONTROLLER:

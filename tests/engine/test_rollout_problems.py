@@ -128,6 +128,13 @@ async def test_a_blocked_drain_names_pod_pdb_and_deadline(entry):
     assert set(kubelets(model).values()) == {TO}
 
 
+@BOTH
+async def test_a_healthy_rollout_prints_no_warning(entry):
+    operator = Operator(cluster(entry))
+    await operator.apply(await operator.plan(TO))
+    assert "warning:" not in notes(operator)
+
+
 async def test_a_pod_that_does_not_terminate_is_named():
     model = cluster(pool())
     (pod,) = add_workload(model, "db", nodes_of(model, pool())[0])

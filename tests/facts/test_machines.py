@@ -327,7 +327,7 @@ async def test_a_rollout_without_progress_says_why() -> None:
         for day, reason, message in (
             (2, "FailedCreate", "quota\n exceeded"),
             (1, "Old", "x"),
-            (3, "Conflict", "the object has been modified"),
+            (3, "Conflict", "Operation cannot be fulfilled"),
         )
     ]
     golden.check(await explained(machines, sets, events), "prod/m1", "FailedCreate", "MachineSet")

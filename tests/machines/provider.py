@@ -1,5 +1,6 @@
 """Providers that boot nothing, and report what a cloud would."""
 
+import asyncio
 from abc import ABC, abstractmethod
 from typing import Any
 
@@ -9,6 +10,8 @@ from tests.machines.nodes import boot
 _PAPER = "/apis/infrastructure.cluster.x-k8s.io/v1/namespaces/prod"
 _CLUSTER_API = "/apis/cluster.x-k8s.io/v1beta2/namespaces/prod"
 _MACHINES = "/apis/cluster.k8s.io/v1alpha1/namespaces/kube-system/machines"
+# machine-controller would otherwise replace several Machines between two polls
+_BOOT_SECONDS = 12
 # kind → the status that each new object has. A PaperMachine also serves as the infrastructure of a MachinePool.
 _KINDS: dict[str, Any] = {
     "PaperMachine": {},
@@ -68,6 +71,7 @@ class FakeInstances(Provider):
         for raw in await cluster.list(_MACHINES):
             metadata, joined = raw["metadata"], (raw.get("status") or {}).get("nodeRef")
             if "machine-delete-finalizer" in metadata.get("finalizers", ()) and not joined:
+                await asyncio.sleep(_BOOT_SECONDS)
                 name, labels = metadata["name"], {"machine-controller/owned-by": metadata["uid"]}
                 node = await self._boot(cluster, name, f"v{raw['spec']['versions']['kubelet']}", labels)
                 reference = {"kind": "Node", "name": name, "uid": node["metadata"]["uid"]}

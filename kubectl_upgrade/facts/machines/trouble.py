@@ -20,9 +20,10 @@ _LINES_SHOWN = 8
 # Every new Node is not Ready at first, and every PodDisruptionBudget delays some evictions.
 _NODE_SECONDS = 60
 _BRIEFLY_SECONDS = 15
-_FAILURE = re.compile(r"fail|error|blocked", re.IGNORECASE)
+# Cluster API reports InspectionFailed for every Machine that is still booting
+_FAILURE = re.compile(r"(?<!Inspection)fail|error|blocked", re.IGNORECASE)
 # a conflict between two writes, which the controller retries
-_CONFLICT = "the object has been modified"
+_CONFLICT = "Operation cannot be fulfilled"
 # Cluster API's conditions that explain missing Machines, and their status then; the second line is v1beta1's
 _OF_SETS = {
     **dict.fromkeys(("ScalingUp", "ScalingDown", "RollingOut", "Remediating"), "True"),
