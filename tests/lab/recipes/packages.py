@@ -20,7 +20,17 @@ Format: TypeAlias = Literal["deb", "rpm"]
 FILES = Path(__file__).parents[1] / "files/deb"
 UNITS = "usr/lib/systemd/system"
 # Kubernetes' minor → the version of the CNI plugins in its build/dependencies.yaml
-CNI = {29: "1.3.0", 30: "1.4.0", 31: "1.5.1", 32: "1.6.0", 33: "1.6.2", 34: "1.7.1", 35: "1.8.0", 36: "1.9.1"}
+CNI = {
+    28: "1.2.0",
+    29: "1.3.0",
+    30: "1.4.0",
+    31: "1.5.1",
+    32: "1.6.0",
+    33: "1.6.2",
+    34: "1.7.1",
+    35: "1.8.0",
+    36: "1.9.1",
+}
 FIRST_INDEPENDENT_KUBEADM = Version(1, 30, 0)
 # kubernetes/release#3722, August 2024
 FIRST_WITHOUT_SOCAT = Version(1, 31, 0)
