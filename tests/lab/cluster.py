@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.lab import authority, hardened, kubeadm, machine
+from tests.lab import authority, hardened, kubeadm, machine, minors
 from tests.lab.layouts.base import Layout
 from tests.lab.spec import Node, Role, Spec
 from tests.lab.ssh import Ssh
@@ -27,10 +27,12 @@ def make(layout: Layout, timings: Timings) -> None:
             containers = [node for node in spec.nodes if not node.virtual]
             list(pool.map(lambda node: ssh.run(node.name, layout.install_script(node), limit=LIMIT), containers))
         prefetched = {node: pool.submit(_pull, ssh, spec, node) for node in others}
+        init = "init --upload-certs"
+        if spec.version.minor_name == minors.OLDEST:
+            # this check puts IPv4 addresses in brackets, which the Go version that compiles it no longer accepts
+            init += " --ignore-preflight-errors=HTTPProxyCIDR"
         with timings.part(f"kubeadm init {first.name}"):
-            output = _kubeadm(
-                ssh, first, "init --upload-certs", kubeadm.init_config(spec, known, layout.overrides(first))
-            )
+            output = _kubeadm(ssh, first, init, kubeadm.init_config(spec, known, layout.overrides(first)))
         ca_hash = kubeadm.ca_hash(output)
         admin = (machine.root(place, first) / "etc/kubernetes/admin.conf").read_text()
         place.kubeconfig.touch(0o600)
