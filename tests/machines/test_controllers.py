@@ -13,6 +13,7 @@ from tests.lab.minors import build, newest
 from tests.lab.place import Place
 from tests.lab.timings import Timings
 from tests.machines import builds
+from tests.support.lab_clusters import SOURCE
 from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
@@ -28,7 +29,7 @@ def cache() -> Cache:
 @pytest.fixture(scope="module")
 def programs(cache: Cache) -> tuple[str, str]:
     """The folders of a built etcd and Kubernetes."""
-    release = build(cache, newest("v1.36"))  # other tests in the lab need the same one
+    release = build(cache, newest("v1.36"), SOURCE)  # `make lab-cache` builds it
     return str(release.etcd), str(release.kubernetes)
 
 
