@@ -28,6 +28,7 @@ for directory in /signed/core:/stable:/*/rpm; do
     cp /expired.asc $directory/repodata/repomd.xml.key
 done
 gpgconf --kill all
+rm -rf /var/lib/dnf/plugins/local/* # dnf 5's plugin has kept packages with their earlier signature
 rpm -e --allmatches gpg-pubkey || rpmkeys --delete $(rpmkeys --list | cut -d ' ' -f 1)
 rpmkeys --import /expired.asc
 """
