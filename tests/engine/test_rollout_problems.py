@@ -132,6 +132,7 @@ async def test_a_blocked_drain_names_pod_pdb_and_deadline(entry):
 async def test_a_healthy_rollout_prints_no_warning(entry):
     operator = Operator(cluster(entry))
     await operator.apply(await operator.plan(TO))
+    assert set(kubelets(operator.model).values()) == {TO}
     assert "warning:" not in notes(operator)
 
 
