@@ -7,7 +7,7 @@ import socket
 import ssl
 from collections.abc import Iterator
 from http import HTTPStatus
-from http.client import BadStatusLine, IncompleteRead, RemoteDisconnected
+from http.client import BadStatusLine, IncompleteRead
 from typing import Any, NamedTuple
 
 import urllib3
@@ -33,6 +33,11 @@ class Reply(NamedTuple):
     """the credential that was sent"""
 
 
+class BrokenConnectionError(ApiError):
+    """An established connection broke: during the TLS handshake, before the response, or in the middle of it."""
+
+
+_CLOSED = (ConnectionResetError, BrokenPipeError, IncompleteRead, ssl.SSLEOFError, ssl.SSLZeroReturnError)
 _FIXES: dict[int, str] = {
     HTTPStatus.FORBIDDEN: (
         "grant this user the roles that `kubectl upgrade-cp rbac` prints; see kubectl auth can-i --list"
@@ -92,11 +97,11 @@ def no_answer(server: str, error: BaseException, limit_seconds: float | None) ->
     causes = list(_causes(error))
     if limit_seconds and any(isinstance(cause, TimeoutError) and not cause.errno for cause in causes):
         return ApiError(f"no response from {server} within {limit_seconds:g} s", _NO_ANSWER, timed_out=True)
+    if any(isinstance(cause, _CLOSED) for cause in causes):
+        return BrokenConnectionError(f"no response from {server}: it closed the connection unexpectedly", _NO_ANSWER)
     if any(isinstance(cause, urllib3.exceptions.ProtocolError) for cause in causes):
-        detail = f"no response from {server}: {_describe(causes[-1])}"
-    else:
-        detail = f"cannot reach {server}: {_describe(causes[-1])}"
-    return ApiError(detail, _NO_ANSWER)
+        return BrokenConnectionError(f"no response from {server}: {_describe(causes[-1])}", _NO_ANSWER)
+    return ApiError(f"cannot reach {server}: {_describe(causes[-1])}", _NO_ANSWER)
 
 
 def _causes(error: BaseException | None) -> Iterator[BaseException]:
@@ -117,8 +122,6 @@ def _describe(cause: BaseException) -> str:
             detail = f"TLS failed: {reason.replace('_', ' ').lower()}"
         case socket.gaierror():
             detail = f"its name cannot be resolved ({cause.strerror})"
-        case RemoteDisconnected() | IncompleteRead() | urllib3.exceptions.IncompleteRead():
-            detail = "it closed the connection unexpectedly"
         case BadStatusLine():
             detail = f"it does not speak HTTP; it sent {str(cause)[:_SHOWN]!r}"
         case OSError(strerror=str(strerror)):

@@ -7,7 +7,7 @@ import builtins
 import json
 import logging
 import re
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, nullcontext
 from contextvars import copy_context
@@ -24,7 +24,7 @@ from urllib3 import BaseHTTPResponse
 from kubectl_upgrade import __version__
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.world import Cluster, Json
-from kubectl_upgrade.world.api_errors import Reply, no_answer, not_json, refusal
+from kubectl_upgrade.world.api_errors import BrokenConnectionError, Reply, no_answer, not_json, refusal
 from kubectl_upgrade.world.credentials import Credential, Credentials
 from kubectl_upgrade.world.kubeconfig import KubernetesOptions, kubeconfig_error, read
 from kubectl_upgrade.world.list_page import ListPage, NoListError
@@ -44,6 +44,9 @@ _MERGE_PATCH = "application/merge-patch+json"
 # how often to retry a GET that a busy server has refused; client-go does it as often
 _RETRIES_WHEN_BUSY = 10
 _LONGEST_RETRY_AFTER = 10  # seconds; when the server asks for a longer pause, report its answer
+# Seconds before each new attempt after a broken connection. Load balancers close connections whenever a health check
+# fails, but also if all API servers are down, which must be reported soon.
+_RECONNECT_PAUSES = (0, 0.25, 1)
 # https://kubernetes.io/docs/reference/using-api/api-concepts/#dry-run
 # The default would be the User-Agent. Flux reverts the fields of all managers whose names start with `kubectl`.
 _WRITE = {"fieldManager": "upgrade-cp"}
@@ -53,9 +56,9 @@ _DRY_RUN = {"dryRun": "All", **_WRITE}
 class KubernetesCluster(Cluster):
     """Connects at its first request.
 
-    With `retry` it sends a GET once more when the connection breaks, and up to ten times more when the server is too
-    busy (429), after the pause that the server asks for. Other requests are repeated only if the server refused the
-    login (401, 403). `credentials` may be shared by several clients, so that a person logs in once.
+    With `retry`, it repeats a GET or a dry run up to three times when the connection breaks. It repeats a GET up to ten
+    times when the server is too busy (429), after the pause that the server asks for. Other requests are repeated only
+    if the server refused the login (401, 403). Several clients may share `credentials`, so that a person logs in once.
     """
 
     def __init__(self, options: KubernetesOptions, credentials: Credentials | None = None) -> None:
@@ -175,7 +178,9 @@ class KubernetesCluster(Cluster):
         url = quote(path, safe="/:~?=&") + (f"?{urlencode(query)}" if query else "")
         loop = asyncio.get_running_loop()
         asked = partial(self._ask, method, url, body, content_type, parse)
-        ask = partial(loop.run_in_executor, self._pool, copy_context().run, asked)
+        send = partial(loop.run_in_executor, self._pool, copy_context().run, asked)
+        repeatable = self._options.retry and (method == "GET" or query is _DRY_RUN)
+        ask = partial(_reconnecting, send, _RECONNECT_PAUSES if repeatable else ())
         reply = await ask()
         for _ in range(_RETRIES_WHEN_BUSY if method == "GET" and self._options.retry else 0):
             if reply.status != HTTPStatus.TOO_MANY_REQUESTS or not 0 < reply.retry_after <= _LONGEST_RETRY_AFTER:
@@ -256,6 +261,16 @@ class KubernetesCluster(Cluster):
                 except (OSError, ValueError) as error:
                     raise kubeconfig_error(kubeconfig.sources, f"cannot use a certificate: {error}") from error
             return self._client[0]
+
+
+async def _reconnecting(send: Callable[[], Awaitable[Reply]], pauses: tuple[float, ...]) -> Reply:
+    """Send a request, and repeat it after each of the pauses while its connection breaks."""
+    for pause in pauses:
+        try:
+            return await send()
+        except BrokenConnectionError:
+            await asyncio.sleep(pause)
+    return await send()
 
 
 def _selectors(labels: str, fields: str) -> dict[str, str]:

@@ -1,4 +1,4 @@
-"""Connects to the API server with TLS, proxy and retries as in Go's clients.
+"""Connects to the API server with the TLS and proxy settings of Go's clients.
 
 Only this module imports the official client, `kubernetes`.
 """
@@ -14,7 +14,7 @@ from importlib.util import find_spec, module_from_spec
 from ipaddress import ip_address, ip_network
 from pathlib import Path
 from tempfile import NamedTemporaryFile
-from typing import Any, Self
+from typing import Any
 from urllib.parse import unquote, urlsplit
 
 import urllib3
@@ -37,23 +37,6 @@ NO_ANSWER = (urllib3.exceptions.HTTPError, ApiException, OSError)
 _CERTIFICATE = re.compile("-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----")
 
 
-class _Retry(urllib3.Retry):
-    """Does not retry after a timeout: the time limit of a request covers all its tries."""
-
-    def increment(
-        self,
-        method: str | None = None,
-        url: str | None = None,
-        response: urllib3.BaseHTTPResponse | None = None,
-        error: Exception | None = None,
-        _pool: Any = None,
-        _stacktrace: Any = None,
-    ) -> Self:
-        if isinstance(error, urllib3.exceptions.ReadTimeoutError):
-            raise error
-        return super().increment(method, url, response, error, _pool, _stacktrace)
-
-
 def connect(kubeconfig: Kubeconfig, certificate: bytes, options: KubernetesOptions) -> Any:
     """Return the official client's transport. `certificate` is PEM with its key, or empty.
 
@@ -68,17 +51,8 @@ def connect(kubeconfig: Kubeconfig, certificate: bytes, options: KubernetesOptio
         no_proxy="",
         proxy_headers=login_headers(proxy),
         connection_pool_maxsize=options.connections,
-        # retry once, because a reused connection may be dead; more retries would hide a dead server
-        retries=_Retry(
-            total=int(options.retry),
-            connect=0,
-            read=int(options.retry),
-            redirect=False,
-            status=0,
-            other=0,
-            allowed_methods={"GET"},
-            respect_retry_after_header=False,
-        ),
+        # KubernetesCluster decides which requests are safe to repeat
+        retries=urllib3.Retry(total=0, redirect=False, respect_retry_after_header=False),
     )
     configuration.keep_alive = True
     client = ApiClient(configuration)

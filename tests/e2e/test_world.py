@@ -26,6 +26,7 @@ from kubectl_upgrade.world.ssh import Ssh
 from kubectl_upgrade.world.ssh_options import SshOptions
 from tests.lab import faults
 from tests.lab.lab import Lab
+from tests.lab.spec import API_PORT
 
 pytestmark = pytest.mark.lab
 
@@ -187,7 +188,10 @@ async def test_no_output_is_lost_in_a_network_failure(lab: Lab, worker: Machine)
 
 @asynccontextmanager
 async def api(lab: Lab, **flags: Any) -> AsyncIterator[KubernetesCluster]:
-    """A connection to the API server, with the administrator's kubeconfig and these flags."""
+    """A connection to cp1's API server, with the administrator's kubeconfig and these flags. It avoids the load
+    balancer, which may close a connection during a write, because this layer never repeats writes.
+    """
+    flags.setdefault("server", f"https://{lab.spec.node('cp1').address}:{API_PORT}")
     cluster = KubernetesCluster(KubernetesOptions(kubeconfig=str(lab.kubeconfig), **flags))
     try:
         yield cluster
@@ -230,7 +234,7 @@ async def test_the_server_enforces_preconditions(lab: Lab) -> None:
             await cluster.get(path)
 
 
-async def test_a_list_of_several_pages_is_read(lab: Lab) -> None:
+async def test_hundreds_of_objects_are_created_listed_and_deleted(lab: Lab) -> None:
     names = [f"page-{number}" for number in range(510)]
 
     async with api(lab) as cluster:

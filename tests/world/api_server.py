@@ -53,6 +53,8 @@ class Api:
     url: str = ""
     answers: list[Any] = field(default_factory=list)
     requests: list[Request] = field(default_factory=list)
+    closed_handshakes: int = 0
+    """how many more connections to close during the TLS handshake"""
     retry_after: int = 60
     """seconds, sent with a 429"""
     together: threading.Barrier = field(default_factory=lambda: threading.Barrier(1))
@@ -64,6 +66,13 @@ class Api:
 class _Handler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     api: ClassVar[Api]
+
+    def handle(self) -> None:
+        if self.api.closed_handshakes:
+            self.api.closed_handshakes -= 1
+            socket.socket.recv(self.connection, 65536)  # the ClientHello; unread data would cause a reset instead
+            return
+        super().handle()
 
     def do_GET(self) -> None:
         length = int(self.headers.get("Content-Length", 0))

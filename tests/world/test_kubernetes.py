@@ -309,14 +309,22 @@ def test_credentials_are_not_sent_to_a_redirect(api: Api, options: KubernetesOpt
     assert caught.value.status == 302
 
 
-def test_a_get_is_repeated_on_a_new_connection(api: Api, options: KubernetesOptions) -> None:
-    api.answers = ["drop", (200, {"n": 1})]
+@pytest.mark.parametrize(
+    "read", [lambda cluster: cluster.get(NODE), lambda cluster: cluster.dry_run_patch(NODE, {})], ids=["get", "dry run"]
+)
+def test_a_read_is_repeated_wherever_its_connection_breaks(api, options, read) -> None:
+    api.closed_handshakes = 1
+    api.answers = ["drop", (200, Body(b'{"n"', missing=4)), (200, {"n": 1})]
     with asking(options) as ask:
-        assert ask(lambda cluster: cluster.get(NODE)) == {"n": 1}
-    api.answers = ["drop", "drop", (200, {})]
-    with asking(options) as ask, pytest.raises(ApiError) as caught:
+        assert ask(read) == {"n": 1}
+    assert (api.closed_handshakes, len(api.requests)) == (0, 3)
+
+
+def test_a_load_balancer_without_servers_is_tried_four_times(api, options) -> None:
+    api.closed_handshakes = 10
+    with asking(options) as ask, pytest.raises(ApiError, match="closed the connection") as caught:
         ask(lambda cluster: cluster.get(NODE))
-    assert caught.value.status == 0
+    assert (caught.value.status, api.closed_handshakes) == (0, 6)
 
 
 def test_an_availability_probe_is_sent_once(api: Api, options: KubernetesOptions) -> None:
