@@ -34,13 +34,18 @@ frontend api
 backend control-planes
   option httpchk GET /readyz
   http-check expect status 200
-  default-server check check-ssl verify none{shown} inter 500ms fall 2 rise 2 on-marked-down shutdown-sessions
+  default-server check check-ssl verify none{shown} {checks}
   balance roundrobin
   option allbackups
 """
+# The best case for every method of upgrading, which the benchmarks use: while its etcd is replaced, an API server takes
+# 2 s to fail `/readyz`, and requests to it hang until then.
+QUICK_CHECKS = "inter 500ms fall 2 rise 2 on-marked-down shutdown-sessions"
+# The interval and timeout of kubeadm's guide, for the layout typical. It fills two cores, so quick checks would often
+# close all connections to a healthy API server.
+PATIENT_CHECKS = "inter 2s fastinter 500ms fall 2 rise 2\n  timeout check 10s"
 # If all servers are down, haproxy tries them anyway, as cloud load balancers do. All nodes share this machine's CPUs,
-# so all API servers may be slow at the same time. Longer timeouts for checks would not help: while its etcd is
-# replaced, an API server takes 2 s to fail `/readyz`, and requests to it hang until then.
+# so all API servers may be slow at the same time.
 BALANCER_SERVER = """\
   server {name} {address}:{port}
   server {name}-unchecked {address}:{port} no-check backup
@@ -116,7 +121,8 @@ def balancer_config(spec: Spec, pair: Path | None = None) -> str:
         BALANCER_SERVER.format(name=node.name, address=node.address, port=API_PORT) for node in spec.control_plane_nodes
     ]
     shown = f" crt {pair}" if pair else ""
-    return BALANCER_TOP.format(gateway=GATEWAY, port=API_PORT, shown=shown) + "".join(servers)
+    checks = PATIENT_CHECKS if spec.layout == "typical" else QUICK_CHECKS
+    return BALANCER_TOP.format(gateway=GATEWAY, port=API_PORT, shown=shown, checks=checks) + "".join(servers)
 
 
 def log(place: Place, name: str) -> Path:

@@ -41,7 +41,7 @@ class Typical(Layout):
         self._kubectl("apply", "--server-side", "--filename=-", stdin=manifest)
 
     def _kubectl(self, *words: str, stdin: str = "") -> None:
-        """Retry until it succeeds, because the load balancer closes connections to an API server that is slow."""
+        """Retry until it succeeds, because etcd times out now and then while the cluster starts."""
         argv = [self.place.kubectl, "--kubeconfig", self.place.kubeconfig, *words]
 
         def failure() -> str:
