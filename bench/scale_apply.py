@@ -101,7 +101,6 @@ def _seconds_of(history: History, hop: Hop, stage: Stage, targets: Sequence[Targ
     free, free_to_prepare = [0.0] * width, [0.0] * width
     for target in targets:
         ahead, in_turn = (
-            # most nodes skip the test pod
             sum(history.seconds.get(f"{hop.to}/{stage.stage}/{target.name}/{planned.name}", 0) for planned in steps)
             for steps in (stage.steps_ahead, stage.steps_in_turn)
         )

@@ -140,7 +140,7 @@ hops:
     - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: skip-node, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-kubelet, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180}}
+    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
     - {do: uncordon-node}
     - {do: install-kubelet, with: {version: v1.37.3}}
     - {do: unmark-node}
@@ -164,7 +164,7 @@ hops:
     - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: skip-node, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-kubelet, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180}}
+    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
     - {do: uncordon-node}
     - {do: install-kubelet, with: {version: v1.37.3}}
     - {do: unmark-node}
@@ -243,4 +243,4 @@ pools:
 # availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
 # pools=e53b4322 preflight=9a279a6e v1.37.3/prepare=1d83d346 v1.37.3/prepare-etcd=074aa39a v1.37.3/backup=339bf74f
 # v1.37.3/trial=b3d761a6 v1.37.3/forecast=6c7a9fdc v1.37.3/etcd-members=49f44995 v1.37.3/first-control-plane=c2698536
-# v1.37.3/other-control-planes=531300f0 v1.37.3/add-ons=bf02b1ca v1.37.3/canary=f411f881 v1.37.3/workers=b8849590
+# v1.37.3/other-control-planes=531300f0 v1.37.3/add-ons=bf02b1ca v1.37.3/canary=061c3b42 v1.37.3/workers=9d1df3ec

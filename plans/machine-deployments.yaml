@@ -125,7 +125,7 @@ hops:
     - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-kubelet, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180}}
+    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
     - {do: uncordon-node}
     - {do: install-kubelet, with: {version: v1.37.3}}
     - {do: unmark-node}
@@ -205,4 +205,4 @@ machineDeployments:
 # machineDeployments=022167bf madeBy=5a4747fc pools=2c56401e preflight=a9378c72 v1.37.3/prepare=1d83d346
 # v1.37.3/prepare-etcd=074aa39a v1.37.3/backup=f2dc35f0 v1.37.3/trial=2c3eb8d3 v1.37.3/forecast=50167aab
 # v1.37.3/etcd-members=83b41218 v1.37.3/first-control-plane=0b3de38f v1.37.3/other-control-planes=17f9dac2
-# v1.37.3/add-ons=223e5e48 v1.37.3/workers=f27e687a v1.37.3/machine-deployments=dbd7babf
+# v1.37.3/add-ons=223e5e48 v1.37.3/workers=b830f0b2 v1.37.3/machine-deployments=dbd7babf

@@ -121,7 +121,7 @@ hops:
     - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-kubelet, with: {version: v1.34.4}}
     - {do: wait-node, with: {version: v1.34.4, timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180}}
+    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
     - {do: uncordon-node}
     - {do: install-kubelet, with: {version: v1.34.4}}
     - {do: unmark-node}
@@ -194,4 +194,4 @@ pools:
 # availability=ab3bf047 cluster=f482bd00 clusterConfiguration=9cf5ef50 controlPlanes=399ecd8d madeBy=5a4747fc
 # pools=4369aa2a preflight=d6b71310 v1.34.4/prepare=31db90ad v1.34.4/prepare-etcd=514facf3 v1.34.4/backup=572561a2
 # v1.34.4/trial=32052251 v1.34.4/forecast=77496a6d v1.34.4/etcd-members=fcce7040 v1.34.4/first-control-plane=c3b84a3d
-# v1.34.4/other-control-planes=68194273 v1.34.4/add-ons=757ed5b4 v1.34.4/workers=e411fa88
+# v1.34.4/other-control-planes=68194273 v1.34.4/add-ons=757ed5b4 v1.34.4/workers=2383cdfa

@@ -61,7 +61,7 @@ hops:
     - {do: install-updates, with: {take: security}}
     - {do: reboot-node, with: {when: needed, timeoutSeconds: 900}}
     - {do: wait-machine, with: {timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180}}
+    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
     - {do: uncordon-node}
     - {do: unmark-node}
 # The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
@@ -128,4 +128,4 @@ pools:
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=02262c9c clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
 # pools=62f0a99a preflight=07c9c86f v1.36.3/prepare-updates=e5d4c0a2 v1.36.3/backup=16ff9e66
-# v1.36.3/control-planes=cebbe78b v1.36.3/workers=21eface6
+# v1.36.3/control-planes=cebbe78b v1.36.3/workers=4b91b07d

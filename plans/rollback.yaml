@@ -72,7 +72,7 @@ hops:
     - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-kubelet, with: {version: v1.36.3}}
     - {do: wait-node, with: {version: v1.36.3, timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180}}
+    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
     - {do: uncordon-node}
     - {do: install-kubelet, with: {version: v1.36.3, back: true}}
     - {do: unmark-node}
@@ -191,5 +191,5 @@ pools:
 # availability=ab3bf047 cluster=e61e7641 clusterConfiguration=9cf5ef50 controlPlanes=f8052ca9 madeBy=5a4747fc
 # pools=e2bbee70 preflight=89c7e625 replacedObjects=36f8a750 v1.36.3/prepare=44cddf7d v1.36.3/prepare-etcd=074aa39a
 # v1.36.3/backup=16ff9e66 v1.36.3/trial=6e0a70c1 v1.36.3/configuration=fd7e8023 v1.36.3/restored-add-ons=ffbf9c8a
-# v1.36.3/workers=2d9dea47 v1.36.3/last-trial=49b366ac v1.36.3/etcd-downgrade=e84c85e6 v1.36.3/control-planes=f34d204e
+# v1.36.3/workers=5f5d1916 v1.36.3/last-trial=49b366ac v1.36.3/etcd-downgrade=e84c85e6 v1.36.3/control-planes=f34d204e
 # v1.36.3/etcd-members=f02d8b0c v1.36.3/add-ons=7533e946

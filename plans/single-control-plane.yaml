@@ -79,7 +79,7 @@ hops:
     - {do: prepare-kubelet, with: {version: v1.36.8}}
     - {do: replace-kubelet, with: {version: v1.36.8}}
     - {do: wait-node, with: {version: v1.36.8, timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180}}
+    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
     - {do: install-kubelet, with: {version: v1.36.8}}
     - {do: unmark-node}
 # The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
@@ -118,4 +118,4 @@ pools:
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=7a54376f clusterConfiguration=9cf5ef50 controlPlanes=0037d15a madeBy=5a4747fc
 # pools=2c56401e preflight=c3c77f9c v1.36.8/prepare=8a971954 v1.36.8/backup=7308a5c1 v1.36.8/trial=060fc8e8
-# v1.36.8/first-control-plane=706bb055 v1.36.8/add-ons=300eb161 v1.36.8/workers=f3a87fbd
+# v1.36.8/first-control-plane=706bb055 v1.36.8/add-ons=300eb161 v1.36.8/workers=c9a9a003

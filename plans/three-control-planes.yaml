@@ -121,7 +121,7 @@ hops:
     - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-kubelet, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180}}
+    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
     - {do: uncordon-node}
     - {do: install-kubelet, with: {version: v1.37.3}}
     - {do: unmark-node}
@@ -194,4 +194,4 @@ pools:
 # availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
 # pools=62f0a99a preflight=9a279a6e v1.37.3/prepare=1d83d346 v1.37.3/prepare-etcd=074aa39a v1.37.3/backup=f2dc35f0
 # v1.37.3/trial=2c3eb8d3 v1.37.3/forecast=50167aab v1.37.3/etcd-members=83b41218 v1.37.3/first-control-plane=0b3de38f
-# v1.37.3/other-control-planes=17f9dac2 v1.37.3/add-ons=8d51ad36 v1.37.3/workers=eda962dd
+# v1.37.3/other-control-planes=17f9dac2 v1.37.3/add-ons=8d51ad36 v1.37.3/workers=242f3cb3

@@ -196,7 +196,7 @@ hops:
     - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-kubelet, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180}}
+    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
     - {do: uncordon-node}
     - {do: install-kubelet, with: {version: v1.37.3}}
     - {do: unmark-node}
@@ -271,4 +271,4 @@ pools:
 # v1.36.8/other-control-planes=0305ed2f v1.36.8/add-ons=3cfe1919 v1.37.3/prepare=4662e0cd v1.37.3/prepare-etcd=9c7fc0b6
 # v1.37.3/backup=f2dc35f0 v1.37.3/trial=2c3eb8d3 v1.37.3/forecast=50167aab v1.37.3/etcd-members=229d6ece
 # v1.37.3/first-control-plane=0b3de38f v1.37.3/other-control-planes=17f9dac2 v1.37.3/add-ons=8d51ad36
-# v1.37.3/workers=eda962dd
+# v1.37.3/workers=242f3cb3

@@ -147,7 +147,7 @@ hops:
     - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-kubelet, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180}}
+    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
     - {do: uncordon-node}
     - {do: install-kubelet, with: {version: v1.37.3}}
     - {do: unmark-node}
@@ -223,4 +223,4 @@ pools:
 # v1.37.3/trial=337e4b5e v1.37.3/forecast=50167aab v1.37.3/etcd-members=83b41218 v1.37.3/emulate-version=b1407a8b
 # v1.37.3/first-control-plane=75a97cfc v1.37.3/other-control-planes=cddff412 v1.37.3/end-emulation=b58f277d
 # v1.37.3/final-control-planes=1356311d v1.37.3/upgrade-add-ons=62645cc1 v1.37.3/add-ons=8d51ad36
-# v1.37.3/workers=eda962dd
+# v1.37.3/workers=242f3cb3

@@ -128,7 +128,7 @@ hops:
     - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-kubelet, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180}}
+    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
     - {do: uncordon-node}
     - {do: install-kubelet, with: {version: v1.37.3}}
     - {do: unmark-node}
@@ -202,4 +202,4 @@ pools:
 # pools=62f0a99a preflight=3b939cd8 waivers=7306c7fc v1.37.3/prepare=1d83d346 v1.37.3/prepare-etcd=074aa39a
 # v1.37.3/backup=f2dc35f0 v1.37.3/trial=2c3eb8d3 v1.37.3/forecast=50167aab v1.37.3/etcd-members=83b41218
 # v1.37.3/first-control-plane=1b4fa6f8 v1.37.3/other-control-planes=762469e2 v1.37.3/add-ons=8d51ad36
-# v1.37.3/workers=075b7a3e
+# v1.37.3/workers=d2cf8371

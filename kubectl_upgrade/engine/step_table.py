@@ -12,6 +12,7 @@ from typing import Any, Generic, TypeVar
 
 from kubectl_upgrade.engine.gates.drain_gate import require_drain_allowed, turn_to_drain
 from kubectl_upgrade.engine.gates.node_gate import require_health_after_boot
+from kubectl_upgrade.engine.gates.node_records import recorded_taints
 from kubectl_upgrade.engine.gates.rollback_gate import require_older_kubelets
 from kubectl_upgrade.engine.gates.settling import wait_for_control_plane, wait_for_etcd
 from kubectl_upgrade.engine.on_nodes.backups import fetch_backups
@@ -66,7 +67,9 @@ STEP_TABLE: tuple[Handling[Any], ...] = (
     Handling(BackupEtcd, after_stage=fetch_backups),
     Handling(ForecastDrains, run=run_forecast),
     Handling(TakePodBaseline, skip=skips_pod_baseline, run=run_pod_baseline),
-    Handling(TryPod, skip=skips_pod_test, run=run_pod_test),
+    Handling(
+        TryPod, skip=skips_pod_test, run=lambda call: run_pod_test(call, recorded_taints(call.run, call.target.name))
+    ),
     Handling(Hook, skip=has_run, run=run_planned_hook, diagnostics=False),
     Handling(BeforeDrain, before=require_drain_allowed),
     Handling(DrainNode, around=returning_to_service),

@@ -15,10 +15,7 @@ _BASELINE = planned(TakePodBaseline())
 
 
 def with_pod_test(hops: tuple[Hop, ...], nodes: int) -> tuple[Hop, ...]:
-    """Test pods in every stage that restarts the kubelets or machines of a pool. `nodes`: how many the cluster has.
-
-    Every worker gets a baseline, because only the run knows which one is upgraded first.
-    """
+    """Test pods in every stage that restarts the kubelets or machines of a pool. `nodes`: how many the cluster has."""
     tested = tuple(replace(hop, stages=tuple(map(_tested, hop.stages))) for hop in hops)
     if tested == hops:
         return hops
@@ -31,7 +28,7 @@ def _tested(stage: Stage) -> Stage:
     if not stage.works_on_pool or not stage.steps_of(WaitNode, WaitMachine):
         return stage
     index = kinds.index(UncordonNode) if UncordonNode in kinds else kinds.index(WaitNode) + 1
-    return replace(stage, steps=(*stage.steps[:index], *planned(TryPod()), *stage.steps[index:]))
+    return replace(stage, steps=(*stage.steps[:index], *planned(TryPod(every_worker=True)), *stage.steps[index:]))
 
 
 def _with_baseline(stages: tuple[Stage, ...], nodes: int) -> tuple[Stage, ...]:

@@ -29,13 +29,16 @@ class TakePodBaseline(Step):
 class TryPod(Step):
     """Create a `pause` pod that can only run on this node, and require everything that worked in take-pod-baseline:
     kube-scheduler places the pod, and it gets an IP address, reaches the `kubernetes` Service and resolves that
-    Service's name. The pod tolerates the cordon and the taints that the node had before the run, but no new ones. No
-    image is pulled. Each `apply` tests the first workers of the pool that reach this step, until one has passed; the
-    other workers skip it. After a failure no more workers start, regardless of `maxFailures`.
+    Service's name. The pod tolerates the cordon and the taints that the node had before its upgrade, but no new ones.
+    No image is pulled. Until a worker of the pool has passed, a failure stops the run regardless of `maxFailures`.
     """
 
     timeout_seconds: Seconds = field(default=180, metadata=SHOWN)
     """how long to wait for kube-scheduler, and then again for the pod and its network"""
+    every_worker: bool = False
+    """test every worker, with a second pod if the first one fails. Otherwise, each `apply` only tests the workers of a
+    pool until one has passed
+    """
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action | None:
         if not isinstance(target, Worker):

@@ -190,6 +190,7 @@ def test_a_broken_cni_plugin_stops_the_run_at_the_first_worker(cluster: Lab, tmp
         ("w1", "failed"),
         ("w1", "failed"),
         ("w1", "done"),
+        ("w2", "done"),
     ]
     for name, work in works:
         if work["step"] in {"take-pod-baseline", "try-pod"} and work["how"] == "done":

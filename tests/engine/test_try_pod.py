@@ -1,4 +1,4 @@
-"""A test pod on the first upgraded worker of each pool has to do what it did before the run."""
+"""A test pod on every upgraded worker has to do what it did before the run."""
 
 from __future__ import annotations
 
@@ -12,6 +12,8 @@ from kubectl_upgrade.engine.run_state.events import Note, StepBegins
 from kubectl_upgrade.engine.run_state.run import Limits, Stop
 from kubectl_upgrade.model.errors import StepError, StoppedError
 from kubectl_upgrade.model.names import TEST_POD_LABEL, TEST_POD_NAMESPACE
+from kubectl_upgrade.planfile.read import load_unchecked
+from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions
 from kubectl_upgrade.report.skipped_trials import skipped_trials
 from kubectl_upgrade.simulation.admission import Webhook
@@ -24,6 +26,7 @@ from kubectl_upgrade.simulation.world import simulated_world
 from tests.support.operator import Operator, assert_upgraded, leftovers, when_stage_begins, when_step_begins
 
 NO_PLUGIN = 'failed to find plugin "bridge" in path [/opt/cni/bin]'
+WORKERS = ["w1", "w2", "w3", "w4", "w5"]
 OPTIONS = Options(availability_probe=False)
 
 
@@ -50,15 +53,20 @@ def break_workers(operator: Operator, part: str = "pod", why: str = NO_PLUGIN) -
         node.pod_network_faults[part] = why
 
 
+def as_released(plan):
+    """Plans of earlier releases only test workers until one has passed."""
+    return load_unchecked(write(plan).replace(", everyWorker: true", "").encode(), "plan")
+
+
 def repair(operator: Operator) -> None:
     for node in operator.model.nodes.values():
         node.pod_network_faults.clear()
 
 
-async def test_every_worker_has_a_baseline_and_only_the_first_is_tested(operator: Operator) -> None:
+async def test_every_worker_has_a_baseline_and_is_tested(operator: Operator) -> None:
     await operator.apply(await operator.plan())
-    assert sorted(ran(operator, "take-pod-baseline")) == ["w1", "w2", "w3", "w4", "w5"]
-    assert ran(operator) == ["w1"]
+    assert sorted(ran(operator, "take-pod-baseline")) == WORKERS
+    assert ran(operator) == WORKERS
     assert notes(operator) == []
 
 
@@ -71,7 +79,7 @@ async def test_a_regression_stops_at_the_first_worker_until_it_is_repaired(opera
     assert cordoned(operator) == ran(operator, "replace-kubelet") == ["w1"]
     repair(operator)
     await operator.apply(plan)
-    assert ran(operator) == ran(operator, "replace-kubelet")[:1] * 2
+    assert ran(operator) == ["w1", "w1", *WORKERS]
     assert_upgraded(operator.model)
     assert await leftovers(operator.model) == []
 
@@ -80,14 +88,14 @@ async def test_max_failures_does_not_let_further_workers_start() -> None:
     """Without the stop, w2 would pass and the other workers would follow it."""
     operator = Operator(sample(1, 5))
     plan = await operator.plan(options=replace(OPTIONS, max_unavailable="2", pool_options=PoolOptions(max_failures=3)))
-    operator.model.faults.add(Fault(kind="action-fails", action="try-pod", node="w1"))
+    operator.model.faults.add(Fault(kind="action-fails", action="try-pod", node="w1", times=2))
     with pytest.raises(StepError, match="try-pod on w1"):
         await operator.apply(plan)
     assert "w5" not in ran(operator, "replace-kubelet")
 
 
 async def test_a_worker_that_failed_has_to_pass_although_another_one_has(operator: Operator) -> None:
-    plan = await operator.plan(options=replace(OPTIONS, max_unavailable="2"))
+    plan = as_released(await operator.plan(options=replace(OPTIONS, max_unavailable="2")))
     when_stage_begins(operator, "workers", lambda: operator.model.nodes["w2"].pod_network_faults.update(pod=NO_PLUGIN))
     operator.limits = Limits(only=frozenset({"w2"}))
     with pytest.raises(StepError, match="try-pod on w2"):
@@ -106,7 +114,8 @@ async def test_the_baseline_survives_a_take_over_without_the_journal(operator: O
 
 
 async def test_a_worker_that_skipped_the_test_is_not_drained_again_when_the_run_resumes(operator: Operator) -> None:
-    plan = await operator.plan_and_crash(Fault(kind="client-kill", action="apt-install-kubelet", node="w2"))
+    plan = as_released(await operator.plan())
+    await operator.plan_and_crash(Fault(kind="client-kill", action="apt-install-kubelet", node="w2"), plan)
     await operator.apply(plan)
     begun = [event.id for event in operator.events if isinstance(event, StepBegins)]
     assert [one.step for one in begun if one.target == "w2"].count("drain-node") == 1
@@ -115,13 +124,16 @@ async def test_a_worker_that_skipped_the_test_is_not_drained_again_when_the_run_
 async def test_what_did_not_work_before_is_left_out_and_named(operator: Operator) -> None:
     break_workers(operator, "service", "timed out")
     history = await operator.apply(await operator.plan())
-    assert [one.nodes for one in skipped_trials(history.not_tried) if one.step == "try-pod"] == [("w1",)]
-    assert notes(operator) == ["w1: try-pod skipped reaching a Service, which did not work in the baseline: timed out"]
+    assert [one.nodes for one in skipped_trials(history.not_tried) if one.step == "try-pod"] == [tuple(WORKERS)]
+    assert notes(operator) == [
+        f"{name}: try-pod skipped reaching a Service, which did not work in the baseline: timed out"
+        for name in WORKERS[:3]
+    ]
 
 
 async def test_the_next_worker_is_tested_if_the_first_had_no_pod_in_its_baseline(operator: Operator) -> None:
     operator.model.nodes["w1"].pod_network_faults["pod"] = "the node is full"
-    await operator.apply(await operator.plan())
+    await operator.apply(as_released(await operator.plan()))
     assert ran(operator) == ["w1", "w2"]
 
 
@@ -139,14 +151,14 @@ async def test_a_network_that_needs_a_minute_stops_nothing(operator: Operator) -
 
     when_step_begins(operator, "w1", "try-pod", break_for_a_minute)
     await operator.apply(await operator.plan())
-    assert ran(operator) == ["w1"]
+    assert ran(operator) == WORKERS
 
 
 async def test_the_second_worker_is_tested_if_the_first_has_left(operator: Operator) -> None:
     plan = await operator.plan()
     when_stage_begins(operator, "workers", lambda: leave(operator.model, operator.model.nodes["w1"]))
     await operator.apply(plan)
-    assert ran(operator) == ["w2"]
+    assert ran(operator) == WORKERS[1:]
 
 
 async def test_a_worker_chosen_with_only_is_tested(operator: Operator) -> None:
@@ -212,7 +224,7 @@ async def test_a_new_taint_stops_the_run_with_the_schedulers_message(operator):
     assert await pods_left(operator) == []
     untaint(operator, "w1", agent)
     await operator.apply(plan)
-    assert passed(operator) == ["w1"]
+    assert passed(operator) == WORKERS
 
 
 async def test_a_node_without_allocatable_pods_stops_the_run(operator):
@@ -237,7 +249,7 @@ async def test_a_temporary_or_harmless_taint_stops_nothing(operator, key, effect
 
     when_step_begins(operator, "w1", "try-pod", add)
     await operator.apply(await operator.plan())
-    assert passed(operator) == ["w1"]
+    assert passed(operator) == WORKERS
 
 
 async def test_no_pod_is_created_on_a_node_that_is_nearly_full(operator):
@@ -245,8 +257,8 @@ async def test_no_pod_is_created_on_a_node_that_is_nearly_full(operator):
     assert any("ReplicaSet" in str(pod["metadata"].get("ownerReferences")) for pod in model.store.pods_on("w1"))
     model.nodes["w1"].max_pods = len(model.store.pods_on("w1")) + 2
     await operator.apply(await operator.plan())
-    assert passed(operator) == ["w2"]
-    assert len(created_pods(operator)) == 4 + 1
+    assert passed(operator) == WORKERS[1:]
+    assert len(created_pods(operator)) == 4 + 4
     assert "maximum number of pods" in notes(operator)[0]
 
 
@@ -271,7 +283,7 @@ async def test_pods_run_in_their_own_namespace_if_it_exists(operator, namespace)
     if namespace == TEST_POD_NAMESPACE:
         operator.model.store.add(NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": namespace}})
     await operator.apply(await operator.plan())
-    assert [f"/namespaces/{namespace}/" in line for line in created_pods(operator)] == [True] * 6
+    assert [f"/namespaces/{namespace}/" in line for line in created_pods(operator)] == [True] * 10
 
 
 @pytest.mark.parametrize("action", ["take-pod-baseline", "try-pod"])
@@ -295,7 +307,7 @@ async def test_the_baseline_of_a_released_version_has_no_taints_so_all_are_toler
 
     when_stage_begins(operator, "workers", forget)
     await operator.apply(await operator.plan())
-    assert passed(operator) == ["w1"]
+    assert passed(operator) == WORKERS
 
 
 async def test_a_leftover_pod_stops_neither_a_drain_nor_the_health_gate(operator):
@@ -309,3 +321,39 @@ async def test_a_leftover_pod_stops_neither_a_drain_nor_the_health_gate(operator
     when_stage_begins(operator, "first-control-plane", leave_pods)
     await operator.apply(await operator.plan())
     assert await leftovers(operator.model) == []
+
+
+@pytest.mark.parametrize(("max_failures", "last"), [(0, "w2"), (1, "w5")])
+async def test_a_later_worker_with_a_broken_cni_stays_cordoned_and_counts_as_a_failure(operator, max_failures, last):
+    options = replace(
+        OPTIONS, max_unavailable=str(1 + max_failures), pool_options=PoolOptions(max_failures=max_failures)
+    )
+    faults = operator.model.nodes["w2"].pod_network_faults
+    when_step_begins(operator, "w2", "replace-kubelet", lambda: faults.update(pod=NO_PLUGIN))
+    with pytest.raises(StepError, match="try-pod on w2"):
+        await operator.apply(await operator.plan(options=options))
+    assert cordoned(operator) == ["w2"]
+    assert max(ran(operator)) == last
+
+
+async def test_a_pod_that_fails_by_chance_is_followed_by_a_second_one(operator):
+    operator.model.faults.add(Fault(kind="action-fails", action="try-pod", node="w2"))
+    await operator.apply(await operator.plan())
+    assert len({one.args for one in operator.model.trace if (one.action, one.node) == ("try-pod", "w2")}) == 2
+    assert passed(operator) == WORKERS
+
+
+async def test_a_taint_from_between_the_baseline_and_the_workers_turn_is_tolerated(operator):
+    when_step_begins(operator, "w1", "drain-node", lambda: taint(operator, "w3", "dedicated"))
+    await operator.apply(await operator.plan())
+    assert passed(operator) == WORKERS
+
+
+async def test_a_worker_that_is_deleted_during_its_test_stops_nothing(operator):
+    def delete_soon():
+        taint(operator, "w1", "shutting-down")
+        operator.model.later(20, lambda: leave(operator.model, operator.model.nodes["w1"]))
+
+    when_step_begins(operator, "w1", "try-pod", delete_soon)
+    await operator.apply(await operator.plan())
+    assert passed(operator) == WORKERS[1:]

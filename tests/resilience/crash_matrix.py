@@ -220,10 +220,10 @@ async def _resume(operator: Operator, plan: Plan) -> str:
 def _repeated(model: ModelCluster, expected: Undisturbed) -> str:
     """Actions that ran again although they had succeeded.
 
-    Each apply runs try-pod on its own first worker, and skips the forecast only if the API shows that it may.
+    Each apply skips the forecast only if the API shows that it may.
     """
     succeeded = _succeeded(model)
-    further = {one for one in succeeded if one[1] in {"try-pod", "forecast-drains"} and one not in expected.finished}
+    further = {one for one in succeeded if one[1] == "forecast-drains" and one not in expected.finished}
     repeated = [f"{action} on {node}" for node, action, _ in succeeded - expected.finished - Counter(further)]
     return f"done more often than in an undisturbed run: {', '.join(repeated)}" if repeated else ""
 

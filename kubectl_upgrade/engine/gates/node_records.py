@@ -102,6 +102,12 @@ async def load_records(run: Run) -> None:
                 records.inherited.add(node.name)
 
 
+def recorded_taints(run: Run, name: str) -> frozenset[str]:
+    """The keys of the taints that the node had at the start of its turn."""
+    record = run.state(NodeRecords).unfinished.get(name)
+    return record.taints if record else frozenset()
+
+
 async def save_record(run: Run, name: str, record: NodeRecord) -> None:
     """Store the record. The node must not be changed before this returns."""
     run.state(NodeRecords).unfinished[name] = record

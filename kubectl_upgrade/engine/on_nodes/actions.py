@@ -58,6 +58,8 @@ class ActionRunner:
     on_failure: Callable[[str], None] = lambda _: None
     """receives the name of a unit that has failed"""
     printed: Printed = field(init=False)
+    exited: Attempt | None = field(init=False, default=None)
+    """the attempt whose exit code this runner has received"""
 
     def __post_init__(self) -> None:
         self.printed = Printed(self.progress)
@@ -78,6 +80,7 @@ class ActionRunner:
                 await attend(partial(self._still_runs, unit, action, end))
             status = await self._wait(unit, action, end)
             if status.state == "exited":
+                self.exited = Attempt(number, status.state, status.exit_code, (action.name, *action.args))
                 return self._output_or_raise(status, action, unit)
             how = "has rebooted" if action.reboots else "was interrupted by a reboot of the node; starting it again"
             self.progress(how)
@@ -197,9 +200,11 @@ def newest_attempt(host: Maybe[HostFacts], stem: str) -> Attempt | None:
 
     Raises StepError if the records cannot be read, because two kubeadm processes must never run at once.
     """
-    record = getattr(host, "run", host)
+    record = host.run if isinstance(host, HostFacts) else host
     if not isinstance(record, RunRecord):
-        raise StepError(f"cannot read which actions have already run on the node: {record}", fix="run apply again")
+        raise StepError(
+            f"cannot read which actions have already run on the node: {record.reason}", fix="run apply again"
+        )
     found = [u for u in record.units if u.unit.rpartition("-")[0] == stem]
     if not found:
         return None

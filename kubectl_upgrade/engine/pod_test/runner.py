@@ -7,7 +7,7 @@ arguments: `pod UID`, `unschedulable`, or `skipped` and the words of the reason.
 from __future__ import annotations
 
 import re
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import dataclass, replace
 
 from kubectl_upgrade.engine.on_nodes.actions import Attempt
@@ -42,6 +42,8 @@ class PodTestRunner:
     """if this attempt is still running, it keeps its pod"""
     warn: Callable[[str], None] = lambda _: None
     """receives the reason why the baseline has no pod"""
+    earlier_taints: Collection[str] = ()
+    """the keys of the taints that the node had at the start of its turn, which may be days after the baseline"""
 
     async def run(self, step: TakePodBaseline | TryPod, action: Action) -> str:
         """Return the action's output. Raises StepError if try-pod finds a regression.
@@ -92,7 +94,7 @@ class PodTestRunner:
         tolerated = [
             taint
             for taint in blocking_taints(await self.scheduling.read_node())
-            if baseline.taints is None or taint_id(taint) in baseline.taints
+            if baseline.taints is None or taint_id(taint) in baseline.taints or taint["key"] in self.earlier_taints
         ]
         manifest = self._manifest(action, found, baseline.namespace, tolerated)
         try:
