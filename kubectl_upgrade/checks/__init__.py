@@ -174,7 +174,8 @@ class CheckResult:
         if self.finding is None:
             return f"{self.check}: {self.result}"
         where = f"{self.finding.node}: " if self.finding.node else ""
-        return f"{self.check}: {where}{self.finding.message}" + (f" ({self.finding.fix})" if self.finding.fix else "")
+        fix = f"\n    -> {self.finding.fix}" if self.finding.fix else ""
+        return f"{self.check}: {where}{self.finding.message}{fix}"
 
 
 def run_checks(facts: Facts, context: CheckContext, waived: Collection[str] = ()) -> tuple[CheckResult, ...]:

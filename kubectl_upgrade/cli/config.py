@@ -20,8 +20,11 @@ import typer
 
 from kubectl_upgrade.cli.config_directory import in_config_directory
 from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, notify, write_data
+from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_message
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.names import HOOK_VARIABLES, OFFICIAL_BINARIES_URL, OFFICIAL_CONTAINERD_URL
+
+_COLUMNS = 80
 
 
 class Action(Enum):
@@ -47,17 +50,16 @@ def config(
         sys.stdout.write(f"{path}\n")
         return
     settings = Settings(path)
-    rows = [("SETTING", "VALUE", "FROM", "MEANING")]
+    rows = []
     for key, setting in SETTINGS.items():
         found = settings.chosen(key)
         rows.append((key, found.text or "-", found.source, setting.what))
     if output is not Output.TEXT:
-        write_data([dict(zip(("setting", "value", "from", "what"), row, strict=True)) for row in rows[1:]], output)
+        write_data([dict(zip(("setting", "value", "from", "what"), row, strict=True)) for row in rows], output)
         return
-    widths = [max(len(row[column]) for row in rows) for column in range(3)]
-    for row in rows:
-        cells = [cell.ljust(width) for cell, width in zip(row, widths, strict=False)]
-        sys.stdout.write("   ".join([*cells, row[3]]) + "\n")
+    for key, value, source, meaning in rows:
+        entry = f"{key}: {value} ({source})\n    {meaning}"
+        typer.echo(wrap_message(entry, columns_of(sys.stdout) or _COLUMNS))
 
 
 _NAME = r"[A-Za-z0-9_][A-Za-z0-9._-]*"

@@ -12,6 +12,7 @@ from pathlib import Path
 from kubectl_upgrade import __version__
 from kubectl_upgrade.cli.app import PROG, app
 from kubectl_upgrade.cli.connecting.password_sources import take_from_environment
+from kubectl_upgrade.cli.terminal.start_time import record_start
 from kubectl_upgrade.model.errors import UpgradeError, UsageError
 
 BUG_IN_DIFF = 70
@@ -20,6 +21,7 @@ _FULL = {errno.ENOSPC, errno.EDQUOT}
 
 def main() -> None:
     """Run the command, then exit immediately without waiting for threads that still have pending requests."""
+    record_start()
     try:
         run_command()
     except SystemExit as end:

@@ -40,9 +40,9 @@ def finding(result: Result, check: Check, node: str, message: str, fix: str = ""
 
 
 def line_of(entry: PreflightEntry) -> str:
-    """A finding as one line of an error message."""
+    """A finding as part of an error message, with its fix on a second line."""
     where = f"{entry.node}: " if entry.node else ""
-    return f"{entry.check}: {where}{entry.message}" + (f" ({entry.fix})" if entry.fix else "")
+    return f"{entry.check}: {where}{entry.message}" + (f"\n    -> {entry.fix}" if entry.fix else "")
 
 
 def timestamp(seconds: int) -> str:

@@ -35,16 +35,17 @@ def next_steps(plan: RepairPlan) -> Iterator[str]:
     if plan.renewal or plan.workers:
         yield "Kubelets with serverTLSBootstrap may be waiting for your approval: kubectl get csr"
     if plan.gone:
+        yield f"Wipe {some_of(plan.gone)} before any restart, and update your load balancer."
+        yield f"{several(len(plan.control_planes), 'control plane node')} left; etcd needs three to tolerate a failure."
         yield (
-            f"Wipe {some_of(plan.gone)} before any restart, and update your load balancer. "
-            f"{several(len(plan.control_planes), 'control plane node')} left; etcd needs three to tolerate a failure. "
             f"To get the join command for a new node, run on {first}: kubeadm token create --print-join-command "
             '--certificate-key "$(kubeadm init phase upload-certs --upload-certs | tail -n 1)"'
         )
     if plan.restore and plan.restore.source != MEMBERS:
+        yield "Restart the kubelets of nodes that joined after the snapshot."
         yield (
-            "Restart the kubelets of nodes that joined after the snapshot. The CNI may have forgotten which pod "
-            "addresses are in use, so reboot the nodes: kubectl upgrade-cp plan --reboot always -o FILE"
+            "The CNI may have forgotten which pod addresses are in use, so reboot the nodes: "
+            "kubectl upgrade-cp plan --reboot always -o FILE"
         )
     if plan.renewal or plan.restore:
         yield "Take a new backup: kubectl upgrade-cp backups save"

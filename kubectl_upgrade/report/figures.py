@@ -170,15 +170,15 @@ def headline(report: RunReport) -> str:
 
 
 def other_add_ons(neighbours: UnmanagedAddOns) -> Iterator[tuple[str, tuple[str, ...]]]:
-    """The add-ons that the upgrade does not change, by kind."""
-    unknown = ("none detected by image name",)
-    if neighbours.runtimes:
-        yield "container runtime", neighbours.runtimes
-    yield "network (CNI)", neighbours.network or unknown
-    yield "storage (CSI)", neighbours.storage or unknown
-    yield "cloud controller", neighbours.cloud or unknown
-    if neighbours.serving_certificates:
-        yield "kubelet", neighbours.serving_certificates
+    """The add-ons that the upgrade does not change, by kind. Kinds of which none was detected are left out."""
+    kinds = {
+        "container runtime": neighbours.runtimes,
+        "network (CNI)": neighbours.network,
+        "storage (CSI)": neighbours.storage,
+        "cloud controller": neighbours.cloud,
+        "kubelet": neighbours.serving_certificates,
+    }
+    return ((kind, found) for kind, found in kinds.items() if found)
 
 
 def record_lines(report: RunReport) -> Iterator[tuple[str, str]]:

@@ -89,7 +89,7 @@ def test_a_blocker_gives_exit_code_4_and_comes_first(
     golden.check(caught.value.message, "v1.35.4")
     out, err = capsys.readouterr()
     golden.check(err, "v1.35.4", "v1.35", "v1.34")
-    results = [row.split()[0] for row in out.splitlines()]
+    results = [row.split()[0] for row in out.splitlines() if row[:6].strip()]
     assert results == sorted(results, key=["BLOCKS", "WARN", "waived", "info", "ok"].index)
     assert out.startswith("BLOCKS  nodes-ready: w1: ")
     assert "BLOCKS" not in err

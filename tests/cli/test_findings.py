@@ -29,14 +29,15 @@ RESULTS = [
 ]
 BLOCKS = "BLOCKS  nodes-reachable: cp1: refused"
 UNKNOWN = "     ?  etcd-quota, clock-skew: cp1: not checked, see nodes-reachable"
-WARNS = "  WARN  swap: on w1, w2, w3, w4, w5, w6 and 2 more: swaps (swapoff -a)"
+WARNS = "  WARN  swap: on w1, w2, w3, w4, w5, w6 and 2 more: swaps"
+FIX = "        -> swapoff -a"
 PASSED = "    ok  2 checks"
 
 
 def test_equal_findings_share_a_line_and_the_worst_comes_first_in_a_file() -> None:
     file = io.StringIO()
     print_check_results(RESULTS, file)
-    assert file.getvalue().splitlines() == [BLOCKS, WARNS, UNKNOWN, PASSED]
+    assert file.getvalue().splitlines() == [BLOCKS, WARNS, FIX, UNKNOWN, PASSED]
 
 
 def test_a_cause_that_no_other_finding_names_is_printed() -> None:
@@ -59,7 +60,7 @@ def test_the_worst_comes_last_on_a_terminal(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setenv("COLUMNS", "200")
     terminal = Terminal()
     print_check_results(RESULTS, terminal)
-    assert terminal.getvalue().splitlines() == [PASSED, UNKNOWN, WARNS, BLOCKS]
+    assert terminal.getvalue().splitlines() == [PASSED, UNKNOWN, WARNS, FIX, BLOCKS]
 
 
 def test_a_narrow_terminal_breaks_lines_between_words(monkeypatch: pytest.MonkeyPatch) -> None:

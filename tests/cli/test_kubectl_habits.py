@@ -140,7 +140,7 @@ def test_a_simulated_run_is_marked_as_one(tmp_path):
     assert output.endswith(f"{REHEARSAL}. Next: kubectl upgrade-cp prepare {PLAN} {apply}")
     assert re.findall(r"(\w+)(?: [0-9.]+){6}", output) == ["cluster", "cp1", "cp2", "cp3", "w1", "w2", "w3"]
     assert "etcd member down" in page.read_text()
-    assert "none detected" not in output
+    assert "Not upgraded" not in output
     assert f'<p class="rehearsal">{REHEARSAL}</p>' in page.read_text()
     assert "<td>only simulated</td>" in page.read_text()  # its backups
 

@@ -218,7 +218,7 @@ def test_a_whole_run_leaves_the_terminal_as_it_was() -> None:
     ours, its = pty.openpty()
     termios.tcsetwinsize(its, (30, 100))
     program = (Path(sys.executable).with_name("kubectl-upgrade_cp"), "rehearse", "--pace", "0")
-    environment = os.environ | {"TERM": "xterm-256color", "NO_COLOR": "1"}
+    environment = os.environ | {"TERM": "xterm-256color", "NO_COLOR": "1", "COLUMNS": "100"}
     with subprocess.Popen(program, stdin=its, stdout=its, stderr=its, env=environment) as rehearsal:
         os.close(its)
         seen = b""

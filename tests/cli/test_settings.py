@@ -115,9 +115,10 @@ def test_config_shows_the_source_of_each_setting(tmp_path: Path, monkeypatch: py
     (tmp_path / "upgrade-cp").mkdir()
     path = _file(tmp_path / "upgrade-cp", "ssh: {jump: 'ops@bastion:2222'}")
     assert CliRunner().invoke(app, ["config", "path"]).stdout == f"{path}\n"
-    shown = [line.split()[:3] for line in CliRunner().invoke(app, ["config", "show"]).stdout.splitlines()]
-    assert ["ssh.jump", "ops@bastion:2222", str(path)] in shown
-    assert ["ssh.connections", "32", "default"] in shown
+    shown = CliRunner().invoke(app, ["config", "show"]).stdout
+    assert f"ssh.jump: ops@bastion:2222 ({path})" in " ".join(shown.split())
+    assert "ssh.connections: 32 (default)" in shown
+    assert [line for line in shown.splitlines() if len(line) > 80 and " " in line.strip()] == []
 
 
 @pytest.mark.parametrize(("text", "value"), [("30", 30), ("0", 0), ("1m30s", 90), ("1.5h", 5400), ("200ms", 0.2)])

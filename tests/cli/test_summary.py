@@ -18,8 +18,8 @@ def test_a_narrow_terminal_shows_fewer_columns() -> None:
     times = {name: NodeTimes(kubeadm=38.0, rest=2.0), "w1": NodeTimes(rest=1.0)}
     for width in (60, 80, 120):
         assert max(map(len, time_lines(times, width))) <= width
-    assert "total prepare" in "".join(time_lines(times, 60))
-    assert "rest" in "".join(time_lines({"cp1": NodeTimes()}, 60))
+    assert "total kubeadm" in "".join(time_lines(times, 60))
+    assert "rest" in "".join(time_lines({"cp1": NodeTimes(rest=1.0)}, 60))
 
 
 @pytest.mark.parametrize(

@@ -16,7 +16,7 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.cli.terminal.signals import wait_for
+from kubectl_upgrade.cli.terminal.signals import patience_seconds, wait_for
 from kubectl_upgrade.engine.run_state.api_reachable import STATUS_SECONDS
 from kubectl_upgrade.engine.run_state.retry import retry_api, retry_ssh
 from kubectl_upgrade.world import Machine, RealClock, World
@@ -80,6 +80,13 @@ def seconds_until_timeout(text: str) -> float:
     """Both times are printed in whole seconds, so this can be off by one."""
     since, until = (datetime.strptime(f"{found}Z", "%H:%M:%S%z") for found in re.findall(_TIME, text)[:2])
     return (until - since).seconds
+
+
+@pytest.mark.parametrize("startup", [0.3, 1.0, 2.0])
+def test_the_time_to_start_counts_as_silence(startup) -> None:
+    reported = next(tenths / 10 for tenths in range(50) if tenths / 10 >= patience_seconds(startup, tenths / 10))
+    assert 2 <= startup + reported < 3
+    assert patience_seconds(startup, 60) == 2
 
 
 def test_a_server_that_never_answers_is_reported(tmp_path, capsys) -> None:

@@ -62,7 +62,7 @@ def test_a_report_names_cluster_people_and_times(interrupted_run):
         assert "cgroup-v1 until 2999-01-01: Q1; kubeadm was allowed to ignore SystemVerification" in text
         assert f"stay on cp1, cp2, cp3: /var/backups/upgrade-cp/{interrupted_run.run[:8]}-v1.35.4" in text
         assert "calico/node:v3.33.0" in text
-        assert "storage (CSI)" in text
+        assert "storage (CSI)" not in text
     data = json.loads(json_of(report))
     assert data["waivers"][0]["reason"] == "Q1"
     golden.check(data["neighbours"]["serving_certificates"][0])

@@ -44,10 +44,6 @@ def abort(
 
     Nodes keep their current versions. The output lists them, and the commands to continue or roll back.
     """
-    from kubectl_upgrade.cli.terminal.progress import PlainProgress
-    from kubectl_upgrade.engine.cleanup.abort import abort as end
-    from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
-
     del yes
     plan, repair = upgrade_or_repair(file, connection)
     world = connection.world()
@@ -56,10 +52,14 @@ def abort(
 
         end_repair(world, repair, wanted)
         return
-    apply_options = ApplyOptions(who=who(), watch=PlainProgress(world.clock, verbose=False), stop=Stop())
 
     async def work() -> None:
         await require_api_soon(world)
+        from kubectl_upgrade.cli.terminal.progress import PlainProgress
+        from kubectl_upgrade.engine.cleanup.abort import abort as end
+        from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
+
+        apply_options = ApplyOptions(who=who(), watch=PlainProgress(world.clock, verbose=False), stop=Stop())
         await end(world, apply_options, frozenset(without or ()), run=wanted, plan=plan)
 
     wait_for(world, work())

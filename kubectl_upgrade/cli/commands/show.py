@@ -16,7 +16,8 @@ from kubectl_upgrade.cli.connecting.connection import HooksFlag, hooks_directory
 from kubectl_upgrade.cli.flags.hooks import hook_lines, hook_texts
 from kubectl_upgrade.cli.plan_file import PlanOrDirectory, is_wave, name_of, plan_bytes
 from kubectl_upgrade.cli.terminal.findings import finding_lines
-from kubectl_upgrade.cli.terminal.output import as_text, wrapped
+from kubectl_upgrade.cli.terminal.output import as_text
+from kubectl_upgrade.cli.terminal.wrapping import wrapped
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.text import escape_for_terminal, some_of
 

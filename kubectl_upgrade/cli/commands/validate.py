@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -10,6 +11,7 @@ import typer
 
 from kubectl_upgrade.cli.plan_file import is_wave, name_of, plan_bytes
 from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, write_data
+from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_message
 from kubectl_upgrade.model.errors import PlanError, UsageError
 from kubectl_upgrade.model.text import escape_for_terminal, several, some_of
 
@@ -58,7 +60,7 @@ def validate(
             continue
         results.append(result)
         if output is Output.TEXT:
-            typer.echo(escape_for_terminal("\n".join(lines)))
+            typer.echo(wrap_message(escape_for_terminal("\n".join(lines)), columns_of(sys.stdout)))
     if output is not Output.TEXT:
         write_data(results, output)
     errors += _strict_errors(results) if strict else []

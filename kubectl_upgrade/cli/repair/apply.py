@@ -60,7 +60,10 @@ async def perform(world: World, plan: RepairPlan, leads: Leads, options: ApplyOp
         raise StoppedError("not confirmed; nothing was changed", resumable=False)
     began = world.clock.monotonic()
     failed_writes = await apply_repair(world, plan, leads, options, take_over=flags.take_over)
-    done = f"{plan.cluster.name} in {duration(world.clock.monotonic() - began)}: {'; '.join(repairs(plan))}."
+    done = f"{plan.cluster.name} in {duration(world.clock.monotonic() - began)}:"
+    details = [f"  - {part}" for part in repairs(plan)]
+    if remaining := [f"  - {step}" for step in next_steps(plan)]:
+        details += ["Next:", *remaining]
     notify("inspecting the cluster again")
     options.stop.begun = False  # nothing is left to finish after Ctrl-C
     try:
@@ -72,9 +75,9 @@ async def perform(world: World, plan: RepairPlan, leads: Leads, options: ApplyOp
         print_findings(outcome.next_plan.diagnosis)
         require_success(outcome.failures)
         if not outcome.has_other_faults:
-            return [f"Repaired {done}", *next_steps(plan), "Every API server has accepted a write."]
+            return [f"Repaired {done}", *details, "Every API server has accepted a write."]
         last = f"The cluster has further faults (see above). Plan again now: {PLAN_REPAIR}"
-    return [f"Applied the plan for {done}", *next_steps(plan), last]
+    return [f"Applied the plan for {done}", *details, last]
 
 
 def end_repair(world: World, plan: RepairPlan, wanted: str) -> None:

@@ -23,6 +23,7 @@ from kubectl_upgrade.repair.diagnosis import Choices, diagnose
 from kubectl_upgrade.repair.discovery import Leads, discover, remember
 from kubectl_upgrade.repair.plan import GONE, SNAPSHOT, GoneWaiver, RepairPlan
 from kubectl_upgrade.repair.plan_file import write_repair
+from kubectl_upgrade.repair.summary import repairs
 from kubectl_upgrade.repair.survey import Survey
 from kubectl_upgrade.report.repair_review import grouped_findings, repair_review
 from kubectl_upgrade.world import World
@@ -96,6 +97,7 @@ def print_findings(entries: Sequence[PreflightEntry]) -> None:
 def print_repair(plan: RepairPlan) -> None:
     """Print what the plan does and what it loses."""
     review = repair_review(plan)
-    notify(f"{review.title}: {review.summary['Repair']}\ndigest {review.digest}")
+    notify("\n  - ".join((f"{review.title}:", *repairs(plan))))
+    notify(f"digest {review.digest}")
     for warning in review.warnings:
         notify(f"warning: {warning}")

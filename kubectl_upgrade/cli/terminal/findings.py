@@ -1,4 +1,4 @@
-"""Prints the findings of checks. Identical findings share a line, and the most severe go where they are seen first."""
+"""Prints findings: the cause, and below it the fix. Equal ones are merged, and the worst go where they are seen."""
 
 from __future__ import annotations
 
@@ -7,7 +7,8 @@ import sys
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, TextIO
 
-from kubectl_upgrade.cli.terminal.output import for_display, wrapped
+from kubectl_upgrade.cli.terminal.output import for_display
+from kubectl_upgrade.cli.terminal.wrapping import wrapped
 from kubectl_upgrade.model.text import several, some_of
 
 if TYPE_CHECKING:
@@ -59,11 +60,12 @@ def finding_lines(
     found: Iterable[tuple[FindingText, list[str]]], passed: str, stream: TextIO, *, worst_last: bool
 ) -> Iterator[str]:
     """Format the findings for this stream. `passed` is the text of the `ok` row; if empty, there is no such row."""
-    rows: list[tuple[str, str, tuple[str, ...]]] = [("pass", passed, ())] if passed else []
-    rows += [(finding.result, _text(finding, nodes), finding.diff) for finding, nodes in _joined(found)]
+    rows: list[tuple[str, str, str, tuple[str, ...]]] = [("pass", passed, "", ())] if passed else []
+    rows += [(finding.result, _text(finding, nodes), finding.fix, finding.diff) for finding, nodes in _joined(found)]
     order = list(MARKS)
-    for result, text, diff in sorted(rows, key=lambda row: order.index(row[0]), reverse=worst_last):
+    for result, text, fix, diff in sorted(rows, key=lambda row: order.index(row[0]), reverse=worst_last):
         yield from _row(result, for_display(text), stream)
+        yield from wrapped(f"{' ' * _INDENT}-> ", for_display(fix), stream) if fix else ()
         yield from (f"{' ' * _INDENT}  {for_display(line)}" for line in diff)
 
 
@@ -90,7 +92,7 @@ def _joined(found: Iterable[tuple[FindingText, list[str]]]) -> Iterator[tuple[Fi
 
 def _text(finding: FindingText, nodes: Sequence[str]) -> str:
     where = f"{'on ' if len(nodes) > 1 else ''}{some_of(nodes)}: " if nodes else ""
-    return f"{finding.check}: {where}{finding.message}" + (f" ({finding.fix})" if finding.fix else "")
+    return f"{finding.check}: {where}{finding.message}"
 
 
 def _row(result: str, text: str, stream: TextIO) -> list[str]:

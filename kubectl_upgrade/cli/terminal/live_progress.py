@@ -16,6 +16,7 @@ from rich.text import Text
 
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.password_prompt import is_prompting
+from kubectl_upgrade.cli.terminal.wrapping import wrap_message
 from kubectl_upgrade.engine.run_state.events import Note, StageBegins, StepEnds, StepSays, TargetEnds
 from kubectl_upgrade.model.text import duration, escape_for_terminal, redacted, some_of
 from kubectl_upgrade.report.progress import ProgressTracker
@@ -32,6 +33,7 @@ _MINUTE = 60
 # lines that are not about running targets, and the minimum number of lines for those
 _OTHER_LINES, _LEAST_TARGET_LINES = 8, 3
 _NARROW = 60
+_TIME_WIDTH = len("00:00:00  ")
 # a step is shown as late after this multiple of its expected time
 _LATE = 1.5
 _STYLES = {"done": "green", "skipped": "yellow", "failed": "bold red", "stopped": "yellow"}
@@ -116,7 +118,7 @@ class LiveProgress:
         line: Text | None = None
         match event:
             case StageBegins(hop, stage, targets):
-                line = Text(_clean(f"{hop}/{stage}: {some_of(targets)}"), style="bold")
+                line = Text(self._wrapped(f"{hop}/{stage}: {some_of(targets)}"), style="bold")
             case TargetEnds(_, _, target, how):
                 took = duration(now - self._tracker.at_work[target].came)
                 line = Text(f"  {target:<12} ") + Text(how, style=_STYLES[how]) + Text(f" after {took}")
@@ -125,10 +127,14 @@ class LiveProgress:
             case StepEnds(step_id, _, seconds) if self._verbose:
                 line = Text(f"  {step_id.target:<12} {step_id.step}: {duration(seconds)}", style="dim")
             case StepSays(step_id, said) if self._verbose:
-                line = Text(_clean(f"  {step_id.target:<12} | {said}"), style="dim")
+                line = Text(self._wrapped(f"  {step_id.target:<12} | {said}"), style="dim")
             case Note(said):
-                line = Text(_clean(said))
+                line = Text(self._wrapped(said))
         return line
+
+    def _wrapped(self, text: str) -> str:
+        """Text that fits beside the time of day."""
+        return wrap_message(_clean(text), self._console.width - _TIME_WIDTH).replace("\n", "\n" + " " * _TIME_WIDTH)
 
     def _live_part(self) -> Iterator[RenderableType]:
         tracker, now = self._tracker, self._clock.monotonic()
@@ -172,7 +178,7 @@ class LiveProgress:
     def _stage_counts(self) -> str:
         """How many targets of the stage are done, running and waiting."""
         ended = ", ".join(f"{count} {how}" for how, count in self._tracker.ended.items()) or "0 done"
-        return f"stage {ended}, {len(self._tracker.at_work)} running, {self._tracker.waiting} waiting"
+        return f"nodes {ended}, {len(self._tracker.at_work)} running, {self._tracker.waiting} waiting"
 
     def _api(self) -> Text:
         api = self._tracker.api

@@ -7,18 +7,14 @@ import sys
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from enum import Enum
-from shutil import get_terminal_size
-from textwrap import wrap
-from typing import Annotated, TextIO, TypeAlias
+from typing import Annotated, TypeAlias
 
 import typer
 
 from kubectl_upgrade.cli.terminal.suggested import completed
+from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_message
 from kubectl_upgrade.model.errors import StoppedError, UpgradeError
 from kubectl_upgrade.model.text import escape_for_terminal, redacted
-
-# in fewer columns, a long word such as a path would be alone on most lines
-_NARROWEST = 40
 
 
 def for_display(text: str) -> str:
@@ -28,19 +24,10 @@ def for_display(text: str) -> str:
     return escape_for_terminal(completed(redacted(text)))
 
 
-def wrapped(prefix: str, text: str, stream: TextIO) -> list[str]:
-    """The text after its prefix, with control characters escaped. On a terminal, it is wrapped between words."""
-    if not stream.isatty():
-        return [prefix + escape_for_terminal(text)]
-    width = max(get_terminal_size().columns - len(prefix), _NARROWEST)
-    first, *others = wrap(escape_for_terminal(text), width, break_long_words=False, break_on_hyphens=False) or [""]
-    return [prefix + first, *(" " * len(prefix) + line for line in others)]
-
-
 def notify(line: str = "") -> None:
     """Print a message to stderr; a closed stderr never ends a run."""
     with suppress(OSError):
-        print(for_display(line), file=sys.stderr, flush=True)
+        print(wrap_message(for_display(line), columns_of(sys.stderr)), file=sys.stderr, flush=True)
 
 
 def print_error(error: UpgradeError) -> None:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.password_prompt import is_prompting
+from kubectl_upgrade.cli.terminal.start_time import seconds_since_start
 from kubectl_upgrade.model.errors import StoppedError, TerminatedError
 from kubectl_upgrade.model.text import duration
 from kubectl_upgrade.world.pending import Wait, open_waits
@@ -26,7 +27,9 @@ T = TypeVar("T")
 _INTERRUPTED = 130  # the exit code of a shell after Ctrl-C
 # a wait is printed after this time, so that no command is silent for longer than three seconds
 _LATE_SECONDS = 2.0
-_LOOK_SECONDS = 0.5
+# the same for a command's first waits, if starting has already used up that time
+_SOONEST_SECONDS = 0.5
+_LOOK_SECONDS = 0.2
 # seconds until the next message, for a new wait and for the same one
 _NEWS_SECONDS, _AGAIN_SECONDS = 10.0, 30.0
 
@@ -81,10 +84,12 @@ async def _wait_for(world: World, work: Coroutine[Any, Any, T], stop: Stop | Non
 async def _print_waits() -> None:
     """Print what a command is waiting for, and when it will give up. Runs until it is cancelled."""
     said, at = "", float("-inf")
+    began, startup = time.monotonic(), seconds_since_start()
     while True:
         await asyncio.sleep(_LOOK_SECONDS)
         now = time.monotonic()
-        late = [wait for wait in open_waits() if now - wait.late >= _LATE_SECONDS]
+        patience = patience_seconds(startup, now - began)
+        late = [wait for wait in open_waits() if now - wait.late >= patience]
         if not late or is_prompting():
             said = "" if now - at >= _AGAIN_SECONDS else said
             continue
@@ -95,6 +100,12 @@ async def _print_waits() -> None:
         elif first.what == said and first.ends and now - at >= _AGAIN_SECONDS:
             notify(f"{first.what} (for {duration(now - first.began)}; timeout in {duration(max(0, first.ends - now))})")
             at = now
+
+
+def patience_seconds(startup: float, running: float) -> float:
+    """How late a response must be to be reported, after a command has taken `startup` seconds to start its work."""
+    is_first_silence = startup and running < 2 * _LATE_SECONDS and startup + running >= _LATE_SECONDS
+    return _SOONEST_SECONDS if is_first_silence else _LATE_SECONDS
 
 
 def _line(late: list[Wait], now: float) -> str:

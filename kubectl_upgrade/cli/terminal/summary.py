@@ -35,16 +35,15 @@ def print_summary(plan: Plan, history: History) -> None:
     run = history.journal.run[:8]
     _print_run(plan, history, run, f"{plan.cluster.name} is at {plan.cluster.to}")
     if not plan.is_maintenance:
-        notify("\nNot upgraded:")
-        for line in _not_touched(history.neighbours):
-            notify(f"  {line}")
+        if others := list(_not_touched(history.neighbours)):
+            notify("\n  ".join(("\nNot upgraded:", *others)))
         notify(
-            f"\nIf an installer manages this cluster, set its version to {plan.cluster.to.bare} before it runs again"
+            f"\nIf an installer manages this cluster, set its version to {plan.cluster.to.bare} before it runs again "
+            "(for example, kube_version of kubespray or versions.kubernetes of KubeOne)."
         )
-        notify("(for example, kube_version of kubespray or versions.kubernetes of KubeOne).")
     notify("\nNext:")
     notify(f"  kubectl get nodes   # all Ready at {plan.cluster.to}?")
-    notify(f"  kubectl upgrade-cp report {run} -o html > {run}.html   # the run's report")
+    notify(f"  kubectl upgrade-cp report {run} -o html > {run}.html")
     for line in ("", *result_lines(plan, history)):
         notify(line)
 
@@ -136,10 +135,11 @@ def _not_touched(neighbours: UnmanagedAddOns | None) -> Iterator[str]:
 
 
 def time_lines(times: dict[str, NodeTimes], width: int) -> Iterator[str]:
-    """A table of the slowest targets and their times. A narrow terminal shows fewer columns."""
+    """A table of the slowest targets and their times, without empty columns. A narrow terminal shows fewer columns."""
     slowest = sorted(times, key=lambda name: times[name].total, reverse=True)[:_LISTED_NODES]
     first = max(map(len, ("seconds", *slowest)))
-    columns = _COLUMNS[: max(1, (width - first) // _CELL)]
+    used = [name for name in _COLUMNS if name == "total" or any(getattr(times[node], name) for node in slowest)]
+    columns = used[: max(1, (width - first) // _CELL)]
     yield ""
     yield "Time spent on each kind of work:"
     yield f"{'seconds':<{first}}" + "".join(f"{column:>{_CELL}}" for column in columns)

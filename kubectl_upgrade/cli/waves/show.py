@@ -8,7 +8,8 @@ from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING, NamedTuple
 
-from kubectl_upgrade.cli.terminal.output import table_lines, wrapped
+from kubectl_upgrade.cli.terminal.output import table_lines
+from kubectl_upgrade.cli.terminal.wrapping import wrapped
 from kubectl_upgrade.cli.waves.counter import Counter
 from kubectl_upgrade.cli.waves.directory import Wave, read_wave
 from kubectl_upgrade.model.text import escape_for_terminal, several, some_of

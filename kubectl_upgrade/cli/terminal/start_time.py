@@ -1,0 +1,17 @@
+"""When the user started the command. Importing modules and reading a plan count towards the time without output."""
+
+from __future__ import annotations
+
+import time
+
+_started: list[float] = []
+
+
+def record_start() -> None:
+    """Called by the entry point. Until then, the process has done nothing but use the CPU."""
+    _started[:] = [time.monotonic() - time.process_time()]
+
+
+def seconds_since_start() -> float:
+    """0 if the command was not started through the entry point."""
+    return time.monotonic() - _started[0] if _started else 0.0
