@@ -28,22 +28,24 @@ markdown_extensions:
 - pymdownx.highlight
 - pymdownx.superfences
 nav:
-- Concepts:
+- Getting started:
   - index.md
+  - Your first upgrade: first-upgrade.md
+  - Installation, access, settings: access.md
+  - Coming from another tool: coming-from.md
+- Concepts:
   - How an upgrade works: upgrade.md
   - Control plane nodes: control-planes.md
   - Workers and drains: workers.md
   - The drain forecast: forecast.md
   - The health gate: health-gate.md
   - Versions: versions.md
-  - Coming from another tool: coming-from.md
 - Tasks:
   - Troubleshooting: troubleshooting.md
   - Rollback and backups: rollback.md
   - Disaster recovery: recovery.md
   - Maintenance: maintenance.md
   - Upgrading containerd: containerd.md
-  - Installation, access, settings: access.md
   - Packages and binaries: packages.md
   - Add-ons and removed APIs: add-ons.md
   - Hooks: hooks.md

@@ -53,6 +53,25 @@ def test_tests_named_in_the_documentation_exist() -> None:
     assert "tests/world/test_payloads.py" in named
 
 
+def test_scenarios_listed_as_tested_exist() -> None:
+    named = re.findall(r"`(test_\w+\.py)`", (DOCS / "tested.md").read_text())
+    assert named
+    assert [name for name in named if not (ROOT / "tests/e2e" / name).exists()] == []
+
+
+def test_pages_named_in_messages_and_outside_the_site_exist() -> None:
+    """mkdocs checks only the links within the site."""
+    sources = [*ROOT.glob("*.md"), *ROOT.glob("kubectl_upgrade/**/*.py"), *ROOT.glob("kubectl_upgrade/**/*.sh")]
+    link = re.compile(r"(?<!/)docs/([\w-]+\.md)(?:#([\w-]+))?")
+    named = {found for source in sources for found in link.findall(source.read_text())}
+    existing = {("hosts.md", "")}  # containerd's page
+    for page in DOCS.glob("*.md"):
+        headings = ["", *re.findall(r"^#+ (.+)$", page.read_text(), re.MULTILINE)]
+        existing |= {(page.name, re.sub(r"[^\w -]", "", one).lower().replace(" ", "-")) for one in headings}
+    assert ("recovery.md", "") in named
+    assert named - existing == set()
+
+
 @pytest.mark.parametrize("page", ["CONTRIBUTING.md", "docs/internals.md"])
 def test_modules_named_for_contributors_exist(page: str) -> None:
     """Their paths are relative to the repository or to the package. `my-…` is a placeholder."""
