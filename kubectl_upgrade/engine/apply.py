@@ -45,7 +45,7 @@ async def execute(world: World, ready: ReadyPlan, apply_options: ApplyOptions) -
     """
     if apply_options.stop.reason:
         raise StoppedError(f"{apply_options.stop.reason}; nothing was changed", resumable=False)
-    apply_options.stop.begun = True
+    apply_options.stop.finishes_step = True
     journal = ready.journal or await _open_journal(world, ready)
     run: Run | None = None
     try:
@@ -116,7 +116,7 @@ async def _run_plan(run: Run, held: lock.Holder, ready: ReadyPlan, limits: Limit
             await run_stages(run, examined.absent, limits)
     except UpgradeError as error:
         note_drained(run)
-        if fresh and not run.history.nodes_begun():
+        if fresh and not run.history.nodes_visited():
             await _clean_up_unchanged(run)
         elif run.campaign is not None:
             await record_stop(run, error)
@@ -137,11 +137,11 @@ async def _examine_under_lock(run: Run, ready: ReadyPlan) -> Examined:
 
 async def _adopt(run: Run, examined: Examined) -> None:
     """Add to the journal what the nodes show of this run and the journal lacks."""
-    for name in sorted(examined.begun - run.history.changed_nodes(run.plan)):
+    for name in sorted(examined.changed - run.history.changed_nodes(run.plan)):
         await run.history.record("adopted", name)
-    for name in sorted(examined.prepared - run.history.nodes_begun()):
+    for name in sorted(examined.visited - run.history.nodes_visited()):
         await run.history.record("prepared", name)
-    for subject in examined.settled:
+    for subject in examined.finished:
         if subject not in run.history.targets_done:
             await run.history.record("target-done", subject, between=0)
 

@@ -5,9 +5,13 @@ from __future__ import annotations
 from dataclasses import dataclass
 from functools import partial
 
-from kubectl_upgrade.engine.gates.gate import control_plane_may_stop
+from kubectl_upgrade.engine.gates.control_plane_gate import control_plane_may_stop
+from kubectl_upgrade.engine.on_nodes.evidence import (
+    Traces,
+)
 from kubectl_upgrade.engine.on_nodes.fences import fence_node
 from kubectl_upgrade.engine.on_nodes.past_actions import PROOFS, PastActions
+from kubectl_upgrade.engine.on_nodes.phase import Phase
 from kubectl_upgrade.engine.one_step import do_step
 from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import Run
@@ -48,7 +52,9 @@ async def finish_in_flight(run: Run, *, known: bool) -> None:
             break
         if attempt is None or attempt.state != "running":
             name, short_run_id = past.stage_target.target.name, run.short_id
-            await control_plane_may_stop(run.world, run.plan, name, short_run_id=short_run_id, begun=True, api=False)
+            await control_plane_may_stop(
+                run.world, run.plan, name, short_run_id=short_run_id, disrupted=True, api=False
+            )
         await do_step(past, planned)
     run.note("all steps that work without the API server are done; waiting for the API server")
 
@@ -64,33 +70,31 @@ class _InFlight:
 async def _in_flight(run: Run) -> _InFlight | None:
     machines = [machine(node) for node in run.plan.control_planes]
     hosts = await probe_hosts(run.world.nodes, machines, PROOFS)
+    traces = Traces(run.plan, run.fence.run).add(hosts=hosts)
     for stage_target in stage_targets(run.plan):
         if isinstance(stage_target.target, ControlPlane):
             found = _unfinished(PastActions(run, stage_target, hosts[stage_target.target.name]))
-            if found is not None:
+            if found is not None and traces.phase(stage_target) >= Phase.ADMITTED:
                 return found
     return None
 
 
 def _unfinished(past: PastActions) -> _InFlight | None:
-    """The target's remaining actions. None if none has started yet, or if all have succeeded.
+    """The target's remaining actions. None if there are none.
 
     A step that needs the API server counts as done if a later action has started. Otherwise the list ends there, so
     that a control plane is never replaced before it is drained.
     """
     steps = past.stage_target.stage.steps
-    begun = False
     left: list[PlannedStep] = []
     for index, planned in enumerate(steps):
         if past.action(planned) is None:
             if left or all(past.attempt(later) is None for later in steps[index + 1 :]):
                 break
             continue
-        # a control plane that has only prepared is still waiting for its turn
-        begun = begun or (planned in past.stage_target.stage.steps_in_turn and past.attempt(planned) is not None)
         if not past.has_acted(planned):
             left.append(planned)
-    return _InFlight(past, tuple(left)) if begun and left else None
+    return _InFlight(past, tuple(left)) if left else None
 
 
 def _was_started(past: PastActions, planned: PlannedStep) -> bool:

@@ -98,7 +98,7 @@ class OnDemandBackup:
                 fix="check the context and the labels: kubectl get nodes --show-labels",
             )
         await self.world.state.remember_nodes(source.ca_hash, known_nodes(source.nodes))
-        self.stop.begun = True
+        self.stop.finishes_step = True
         self.results.update({node.name: NodeResult() for node in source.control_planes})
         self.notify(f"saving the backup {self._name(source)} on {', '.join(self.results)}")
         await run_limited(partial(self._save_node, source), source.control_planes)

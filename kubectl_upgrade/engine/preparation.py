@@ -58,7 +58,7 @@ class Preparation:
         replaces the fence. LockedError if an upgrade is running.
         """
         await require_no_run(self.world)
-        self.stop.begun = True
+        self.stop.finishes_step = True
         for hop in self.plan.hops[:1]:
             for stage in takewhile(lambda stage: stage.is_harmless, hop.stages):
                 if not stage.steps_of(BackupEtcd):

@@ -144,7 +144,7 @@ async def _check_resumed_run(world: World, plan: Plan, journal: Journal) -> Read
         return ReadyPlan(plan=plan, journal=journal, offline=True)
     if held is not None and (held.run, held.nonce_hash) != (journal.run, lock.hashed(journal.nonce)):
         raise lock.locked(held)
-    if held is None and history.nodes_begun() and not history.ending:
+    if held is None and history.nodes_visited() and not history.ending:
         await _require_not_ended(world, plan, history)
     ending = history.ending or (held.ending if held is not None else "")
     if ending:

@@ -7,10 +7,15 @@ from contextlib import nullcontext
 from typing import Literal
 
 from kubectl_upgrade.engine.campaigns.campaign_records import record_stop
-from kubectl_upgrade.engine.gates.gate import is_down, require_supported_kubelets
+from kubectl_upgrade.engine.gates.capacity import is_down
 from kubectl_upgrade.engine.gates.health_gate import ensure_baseline, require_health_at_end, require_health_at_stop
+from kubectl_upgrade.engine.gates.kubelet_skew import require_supported_kubelets
 from kubectl_upgrade.engine.gates.windows import require_control_plane_window
 from kubectl_upgrade.engine.next_stage import NextStage
+from kubectl_upgrade.engine.on_nodes.evidence import (
+    read_phase,
+)
+from kubectl_upgrade.engine.on_nodes.phase import Phase
 from kubectl_upgrade.engine.one_node import work_on
 from kubectl_upgrade.engine.pauses import is_pause_after, pause_on_request, soak_and_pause
 from kubectl_upgrade.engine.pod_test.in_run import is_baseline_stage
@@ -146,11 +151,14 @@ async def _run_stage(run: Run, hop: Hop, stage: Stage, targets: Sequence[Target]
 
 async def _left_unavailable(run: Run, stage: Stage, left: Sequence[StageTarget]) -> set[str]:
     """Names of the workers that an earlier apply left cordoned or down."""
-    begun = [one.target for one in left if isinstance(one.target, Worker) and run.history.has_begun(one)]
-    if stage.is_harmless or not begun:
-        return set()
-    nodes = await run.api(run.node_list.fresh)
-    return {worker.name for worker in begun if is_down(run, worker, nodes)}
+    changed = frozenset() if stage.is_harmless else run.history.changed_nodes(run.plan)
+    workers = [(one, one.target) for one in left if isinstance(one.target, Worker) and one.target.name in changed]
+    nodes = await run.api(run.node_list.fresh) if workers else ()
+    return {
+        worker.name
+        for one, worker in workers
+        if is_down(run, worker, nodes) and await read_phase(run, one) is Phase.DISRUPTED
+    }
 
 
 def _queue(run: Run, left: Sequence[StageTarget], unavailable: int) -> WorkerQueue | None:

@@ -7,6 +7,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
+from kubectl_upgrade.engine.on_nodes.evidence import (
+    phase_without_plan,
+)
+from kubectl_upgrade.engine.on_nodes.phase import Phase
 from kubectl_upgrade.engine.preflight.examine import require_planned_cluster
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.api_reachable import STATUS_SECONDS, unknown_nodes
@@ -50,7 +54,9 @@ class NodeStatus:
     """None if the API server is down"""
     cordoned_by_run: bool
     working: bool
-    """has the label of a run"""
+    """has the label of a run, and its turn has started"""
+    prepared: bool = False
+    """has the label of a run, but is still waiting for its turn"""
     action: str
     """the newest action with its arguments, empty if none has started"""
     state: str
@@ -227,13 +233,16 @@ def _node(name: str, host: Maybe[HostFacts], node: NodeObject | None, step: str)
     record = host if isinstance(host, Unknown) else host.run
     output = host if isinstance(host, Unknown) else host.last_output
     unit = _newest(record) if isinstance(record, RunRecord) else None
+    newest_action = None if isinstance(record, Unknown) else "".join(unit.action[:1]) if unit else ""
+    prepared = node is not None and phase_without_plan(node, newest_action) is Phase.PREPARED
     return NodeStatus(
         name=name,
         said=f"no answer: {record.reason}" if isinstance(record, Unknown) else "",
         run=record.run if isinstance(record, RunRecord) else "",
         ready=node.ready if node is not None else None,
         cordoned_by_run=node is not None and node.cordoned and CORDON_ANNOTATION in node.annotations,
-        working=node is not None and RUN_LABEL in node.labels,
+        working=node is not None and RUN_LABEL in node.labels and not prepared,
+        prepared=prepared,
         action=" ".join(unit.action) if unit is not None else "",
         state=_state(unit) if unit is not None else "",
         since=datetime.fromtimestamp(unit.started, UTC).isoformat(timespec="seconds") if unit is not None else "",

@@ -122,7 +122,7 @@ async def delete_backups(
 ) -> None:
     """Delete these backups from all nodes. Raises LockedError if a run holds the lock or has fenced a node."""
     await require_no_run(world)
-    stop.begun = True
+    stop.finishes_step = True
     chosen = [backup for backup in found.backups if backup.name in names]
     parts = {node: [backup.name for backup in chosen if node in backup.parts] for node in found.machines}
 

@@ -16,7 +16,7 @@ from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.model.system import Host, Packages
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version, image_version
-from kubectl_upgrade.planfile.expected import Expected, Progress, begun_in_turn, etcd_tags, expected, objects_restored
+from kubectl_upgrade.planfile.expected import Expected, Progress, changed_in_turn, etcd_tags, expected, objects_restored
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.steps.base import Managed
@@ -73,13 +73,13 @@ def drift_of(plan: Plan, facts: Facts, progress: Progress | None = None) -> Drif
         if node.name not in known:
             refused.append(Drift("controlPlanes", "not there", f"{node.name} joined"))
     planned = {worker.name for pool in plan.pools for worker in pool.nodes}
-    in_turn = begun_in_turn(plan, progress)
+    in_turn = changed_in_turn(plan, progress)
     return Drifts(
         refused=tuple(refused),
         unknown=tuple(line for entry in plan.control_planes for line in _unknown(entry, facts, in_turn)),
         skipped=(
-            *_skipped(plan, nodes, progress.begun, facts.machines.owners),
-            *(Skipped(name, why) for name, why in managed_skipped(plan, facts, progress.begun)),
+            *_skipped(plan, nodes, progress.changed, facts.machines.owners),
+            *(Skipped(name, why) for name, why in managed_skipped(plan, facts, progress.changed)),
         ),
         new=tuple(
             sorted(node.name for node in facts.workers if node.name not in planned | facts.machines.owners.keys())
@@ -100,7 +100,7 @@ def _cluster(plan: Plan, facts: Facts, progress: Progress) -> Iterator[Drift]:
         may_change = False
     else:
         low, high = sorted((first, plan.cluster.to))
-        may_change = bool(progress.begun) and low <= found <= high
+        may_change = bool(progress.changed) and low <= found <= high
     if not may_change:
         yield from _compare("controlPlanes.versions.kube_proxy", first, found)
 
@@ -141,7 +141,7 @@ def _cluster_versions(plan: Plan, progress: Progress) -> set[Version]:
     """The versions that kubeadm-config may have now. kubeadm-apply sets a hop's version before all nodes have it."""
     if plan.is_rollback:
         return {plan.cluster.from_, plan.cluster.to}
-    if not progress.begun:
+    if not progress.changed:
         first = plan.hops[0].to if plan.hops else plan.cluster.to
         upgraded_elsewhere = _upgraded_elsewhere(plan)
         return {plan.cluster.from_, first, *upgraded_elsewhere} if upgraded_elsewhere else {plan.cluster.from_}
@@ -224,7 +224,7 @@ def _manifests(entry: ControlPlane, host: HostFacts, files: ManifestFiles, want:
             yield from _compare(f"{at}.{name}", kept[component], files.hashes.get(component))
 
 
-def _unknown(entry: ControlPlane, facts: Facts, begun: frozenset[str]) -> Iterator[str]:
+def _unknown(entry: ControlPlane, facts: Facts, changed: frozenset[str]) -> Iterator[str]:
     """List what could not be read on a control plane. During its upgrade, manifests may be missing briefly."""
     host = facts.hosts.get(entry.name, Unknown("not probed"))
     if not any(node.name == entry.name for node in facts.control_planes):
@@ -233,7 +233,7 @@ def _unknown(entry: ControlPlane, facts: Facts, begun: frozenset[str]) -> Iterat
         yield f"{entry.name}: {host.reason}"
         return
     parts: dict[str, object] = {"host": host.host, "packages": host.packages, "kubeadm": host.kubeadm}
-    if entry.name not in begun:
+    if entry.name not in changed:
         parts["manifests"] = host.manifests
     for name, part in parts.items():
         if isinstance(part, Unknown):
@@ -241,7 +241,7 @@ def _unknown(entry: ControlPlane, facts: Facts, begun: frozenset[str]) -> Iterat
 
 
 def _skipped(
-    plan: Plan, nodes: dict[str, NodeObject], begun: frozenset[str], owned: Collection[str]
+    plan: Plan, nodes: dict[str, NodeObject], changed: frozenset[str], owned: Collection[str]
 ) -> Iterator[Skipped]:
     """List the workers that this plan can no longer upgrade. `owned`: names of Nodes that belong to a Machine."""
     for pool in plan.pools:
@@ -261,17 +261,17 @@ def _skipped(
                 )
             elif node.kubelet > plan.highest:
                 yield Skipped(worker.name, f"is now at {node.kubelet}, which is newer than the target version")
-            elif node.kubelet != pool.kubelet and worker.name not in begun:
+            elif node.kubelet != pool.kubelet and worker.name not in changed:
                 yield Skipped(worker.name, f"is at {node.kubelet} now, and was at {pool.kubelet} in the plan")
 
 
 _ITSELF = "its own spec or annotation"
 
 
-def managed_skipped(plan: Plan, facts: Facts, begun: frozenset[str]) -> Iterator[tuple[str, str]]:
+def managed_skipped(plan: Plan, facts: Facts, changed: frozenset[str]) -> Iterator[tuple[str, str]]:
     """List the objects that this plan can no longer upgrade, with reasons. Unreadable objects are not listed.
 
-    `begun`: names of the targets that the run has started to upgrade. During a rollout, an object may temporarily have
+    `changed`: the targets that the run has started to upgrade. During a rollout, an object may temporarily have
     no Machine with a Node, and is then missing from the facts. Its step detects whether it was really deleted.
     """
     if facts.machines.unread:
@@ -287,7 +287,7 @@ def managed_skipped(plan: Plan, facts: Facts, begun: frozenset[str]) -> Iterator
     for kind, entries in (("MachineDeployment", plan.machine_deployments), ("Cluster", plan.cluster_topologies)):
         for entry in entries:
             now = found.get((kind, entry.namespace, entry.name))
-            why = _why_skipped(plan, entry, now, begun)
+            why = _why_skipped(plan, entry, now, changed)
             if why:
                 yield Managed.of(entry).name, why
 
@@ -296,11 +296,11 @@ def _why_skipped(
     plan: Plan,
     entry: MachineDeployment | ClusterTopology,
     now: tuple[str, Version | None, str] | None,
-    begun: frozenset[str],
+    changed: frozenset[str],
 ) -> str:
-    started = Managed.of(entry).name in begun
+    started = Managed.of(entry).name in changed
     if isinstance(entry, MachineDeployment) and entry.topology:
-        clusters = (one for one in plan.cluster_topologies if Managed.of(one).name in begun)
+        clusters = (one for one in plan.cluster_topologies if Managed.of(one).name in changed)
         started = any((one.namespace, f"Cluster/{one.name}") == (entry.namespace, entry.owner) for one in clusters)
     if now is None:
         return "" if started else "has left the cluster"

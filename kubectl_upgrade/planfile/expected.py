@@ -4,14 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from itertools import pairwise
 from typing import Any, Literal
 
 from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.ids import StepId
-from kubectl_upgrade.planfile.overlap import overlapped_step
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import StageTarget, stage_targets, stages_of
 from kubectl_upgrade.rules import etcd_after
@@ -25,12 +23,14 @@ class Progress:
     """Progress of a run. Empty for a new run."""
 
     short_run_id: str = ""
-    begun: frozenset[str] = frozenset()
-    """names of nodes that the run has begun to upgrade"""
+    changed: frozenset[str] = frozenset()
+    """names of nodes that the run has started to change"""
     steps_done: frozenset[str] = frozenset()
     """ids of steps that are done"""
     targets_done: frozenset[str] = frozenset()
     """targets that are done, as `hop/stage/target`"""
+    awaiting_turn: frozenset[str] = frozenset()
+    """control planes that have at most prepared for a stage, in the same form"""
 
 
 @dataclass(slots=True)
@@ -59,17 +59,17 @@ def expected(plan: Plan, entry: ControlPlane, progress: Progress) -> Expected:
             "scheduler": (versions.scheduler,),
         }
     )
-    if entry.name not in progress.begun:
+    if entry.name not in progress.changed:
         return found
     for step_id, step in _changing(plan, entry):
         if step.action(entry, plan.cluster_configuration) is None:
             continue
         done = str(step_id) in progress.steps_done
-        if not done and not step.RUNS_BEFORE_TURN and _awaits_turn(plan, step_id, progress):
+        if not done and not step.RUNS_BEFORE_TURN and str(step_id.target_id) in progress.awaiting_turn:
             found.awaits_turn = True
             break
         for pin in step.CHANGES & found.allowed.keys():
-            _move(found, pin, step, settled=done and _settled(pin, step_id, progress))
+            _move(found, pin, step, exclusive=done and _old_value_is_gone(pin, step_id, progress))
         if not done:
             found.moving |= step.CHANGES
             break
@@ -77,33 +77,21 @@ def expected(plan: Plan, entry: ControlPlane, progress: Progress) -> Expected:
     return found
 
 
-def begun_in_turn(plan: Plan, progress: Progress) -> frozenset[str]:
-    """The nodes that the run has begun, without the control planes that have only prepared."""
-    return progress.begun - {one.name for one in plan.control_planes if expected(plan, one, progress).awaits_turn}
+def changed_in_turn(plan: Plan, progress: Progress) -> frozenset[str]:
+    """The nodes that the run has changed, without the control planes that have only prepared."""
+    return progress.changed - {one.name for one in plan.control_planes if expected(plan, one, progress).awaits_turn}
 
 
-def _awaits_turn(plan: Plan, step_id: StepId, progress: Progress) -> bool:
-    """Whether the node has prepared ahead, and the control plane before it is not done yet."""
-    subject = str(step_id.target_id)
-    return any(
-        str(own) == subject
-        and overlapped_step(own.hop, own.stage) is not None
-        and str(previous) not in progress.targets_done
-        for previous, own in pairwise(stage_targets(plan))
-        if own.stage.prepare_ahead and isinstance(own.target, ControlPlane)
-    )
-
-
-def _move(found: Expected, pin: str, step: Step, *, settled: bool) -> None:
-    """Allow the value that a step sets, and only that if `settled`. A repository for all minors (`none`) stays."""
+def _move(found: Expected, pin: str, step: Step, *, exclusive: bool) -> None:
+    """Allow the value that a step sets, and only that if `exclusive`. A repository for all minors (`none`) stays."""
     if pin == "repository" and found.allowed[pin] == ("none",):
         return
     version: Version = step.version  # type: ignore[attr-defined]  # every step that changes these pins has one
     value = version.line if pin == "repository" else version
-    found.allowed[pin] = (value,) if settled else (*found.allowed[pin], value)
+    found.allowed[pin] = (value,) if exclusive else (*found.allowed[pin], value)
 
 
-def _settled(pin: str, step_id: StepId, progress: Progress) -> bool:
+def _old_value_is_gone(pin: str, step_id: StepId, progress: Progress) -> bool:
     """Whether the old value is certainly gone. The API, unlike the node, may show it until the target's waits end."""
     return pin == "repository" or str(step_id.target_id) in progress.targets_done
 
@@ -134,7 +122,7 @@ def objects_restored(plan: Plan, progress: Progress) -> Literal["no", "perhaps",
     """Has the run restored kubeadm's objects from a backup?"""
     for hop, stage, targets in stages_of(plan) if plan.is_rollback else ():
         for planned in stage.steps:
-            if isinstance(planned.step, RestoreObjects) and any(node.name in progress.begun for node in targets):
+            if isinstance(planned.step, RestoreObjects) and any(node.name in progress.changed for node in targets):
                 done = all(_is_done(StageTarget(hop, stage, node).id_of(planned), progress) for node in targets)
                 return "yes" if done else "perhaps"
     return "no"

@@ -39,7 +39,7 @@ async def apply_repair(
     After an error, the fences stay only if the cluster has been changed.
     """
     leads = leads_of(plan, leads)
-    options.stop.begun = True
+    options.stop.finishes_step = True
     run = await (_take_over(world, plan, options, take_over) if take_over else _resume(world, plan, options))
     if run is None or digest(run.plan) != digest(plan):
         unfinished = run

@@ -279,5 +279,5 @@ async def test_a_windows_worker_is_neither_asked_nor_planned_nor_reported_as_new
     assert [node.name for node in CheckContext(TARGET).drained(facts.nodes)] == ["cp1", "cp2", "cp3", "w1", "w3"]
     plan = make_plan(facts, TARGET, run_checks(facts, CheckContext(TARGET)), Options())
     assert [worker.name for pool in plan.pools for worker in pool.nodes] == ["w1", "w3"]
-    nothing = Progress(short_run_id="", begun=frozenset(), steps_done=frozenset(), targets_done=frozenset())
+    nothing = Progress(short_run_id="", changed=frozenset(), steps_done=frozenset(), targets_done=frozenset())
     assert drift_of(plan, facts, nothing).new == ()

@@ -32,14 +32,14 @@ async def question():
     notify("answered " + await ask("Type `yes` to continue: "))
 
 async def steps():
-    stop.begun = True
+    stop.finishes_step = True
     notify("begun")
     while not stop.reason:
         await asyncio.sleep(0.01)
     notify("finished the step")
 
 async def forever():
-    stop.begun = True
+    stop.finishes_step = True
     notify("begun")
     await asyncio.Event().wait()
 

@@ -11,7 +11,10 @@ from typing import Any
 
 import pytest
 
-from kubectl_upgrade.engine.on_nodes.recorded_progress import settled_targets, steps_by_units
+from kubectl_upgrade.engine.on_nodes.evidence import (
+    Traces,
+)
+from kubectl_upgrade.engine.on_nodes.recorded_progress import awaiting_turn, finished_targets, steps_by_units
 from kubectl_upgrade.engine.preflight.examine import examine
 from kubectl_upgrade.engine.run_state.events import Event, StepBegins, StepEnds
 from kubectl_upgrade.engine.run_state.lock import holder
@@ -38,9 +41,10 @@ def _progress_by_nodes(plan: Plan, facts: Facts, run: str) -> Progress:
     worked = {name for name, host in facts.hosts.items() if isinstance(host, HostFacts) and _units(host)}
     return Progress(
         short_run_id=run[:8],
-        begun=frozenset(marked | worked),
+        changed=frozenset(marked | worked),
         steps_done=frozenset(steps_by_units(plan, run, facts.hosts)),
-        targets_done=frozenset(settled_targets(plan, run, facts)),
+        targets_done=frozenset(finished_targets(plan, run, facts)),
+        awaiting_turn=awaiting_turn(Traces(plan, run).add(facts.nodes, facts.hosts)),
     )
 
 

@@ -9,9 +9,12 @@ from typing import Any, cast
 
 import pytest
 
+from kubectl_upgrade.engine.gates.capacity import wait_for_capacity
+from kubectl_upgrade.engine.gates.control_plane_gate import control_plane_may_stop
 from kubectl_upgrade.engine.gates.drain_gate import DrainTimes
-from kubectl_upgrade.engine.gates.gate import control_plane_may_stop, pass_gate, wait_for_capacity
+from kubectl_upgrade.engine.gates.gate import pass_gate
 from kubectl_upgrade.engine.gates.health_gate import HealthGate
+from kubectl_upgrade.engine.on_nodes.phase import Phase
 from kubectl_upgrade.engine.run_state.events import Event, Note
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.run import Run, Stop
@@ -85,11 +88,11 @@ async def _check(  # noqa: PLR0913 - each changes the situation
     change: Callable[[ModelCluster], None],
     *,
     name: str = "cp1",
-    begun: bool = False,
+    disrupted: bool = False,
     control_planes: int = 3,
     edit: Callable[[Plan], Plan] = lambda plan: plan,
     api: bool = True,
-    settled: bool = False,
+    just_verified: bool = False,
 ) -> float:
     """Make a plan, change something, then run the check. Returns its duration in seconds."""
     operator = Operator(sample(control_planes, 1))
@@ -97,7 +100,9 @@ async def _check(  # noqa: PLR0913 - each changes the situation
     world = simulated_world(operator.model)
     change(operator.model)
     began = world.clock.monotonic()
-    await control_plane_may_stop(world, plan, name, short_run_id=RUN8, begun=begun, api=api, settled=settled)
+    await control_plane_may_stop(
+        world, plan, name, short_run_id=RUN8, disrupted=disrupted, api=api, just_verified=just_verified
+    )
     return world.clock.monotonic() - began
 
 
@@ -131,7 +136,7 @@ PASSES: dict[str, tuple[Callable[[ModelCluster], None], dict[str, Any]]] = {
     "it is not Ready itself": (_unready("cp1"), {}),
     "it is cordoned itself": (_cordon("cp1"), {}),
     "another was cordoned by this run": (_cordon("cp3", RUN8), {}),
-    "its own member is away because its upgrade has started": (_stopped("cp1", "etcd"), {"begun": True}),
+    "its own member is away because its upgrade has started": (_stopped("cp1", "etcd"), {"disrupted": True}),
     "Nodes are not read without an API": (_unready("cp2"), {"api": False}),
     "a mark that is waived": (_mark("cp2"), {"edit": lambda plan: replace(plan, waivers=(WAIVER,))}),
     "the only control plane": (_unready("cp1"), {"control_planes": 1}),
@@ -145,15 +150,15 @@ async def test_the_control_plane_may_be_touched(name: str) -> None:
 
 
 async def test_nodes_are_checked_only_once_right_after_waiting_for_etcd() -> None:
-    assert await _check(lambda _: None, settled=True) < await _check(lambda _: None) / 2
+    assert await _check(lambda _: None, just_verified=True) < await _check(lambda _: None) / 2
 
     def later(model: ModelCluster) -> None:
         _unready("cp2")(model)
         model.later(5.0, lambda: _recover(model, "cp2"))
 
-    assert await _check(later, settled=True) > 5 + 1, "after a failed check three have to succeed in a row"
+    assert await _check(later, just_verified=True) > 5 + 1, "after a failed check three have to succeed in a row"
     with pytest.raises(StepError, match="cp3: etcd did not answer"):
-        await _check(_stopped("cp3", "etcd"), settled=True)
+        await _check(_stopped("cp3", "etcd"), just_verified=True)
 
 
 async def test_nodes_are_checked_only_once_after_the_previous_node_was_waited_for() -> None:
@@ -174,7 +179,7 @@ async def test_a_control_plane_that_was_cordoned_in_the_plan_may_stay_cordoned()
 
 async def test_only_the_started_nodes_own_etcd_member_may_be_away() -> None:
     with pytest.raises(StepError, match="cp2: etcd did not answer"):
-        await _check(_stopped("cp2", "etcd"), begun=True)
+        await _check(_stopped("cp2", "etcd"), disrupted=True)
 
 
 async def test_two_etcd_members_keep_no_quorum() -> None:
@@ -219,11 +224,11 @@ class Pool:
     most: int
     events: list[Event]
 
-    async def ask(self, name: str, *, begun: bool = False) -> float:
+    async def ask(self, name: str, *, disrupted: bool = False) -> float:
         (worker,) = (t for t in node_targets(self.plan) if isinstance(t, Worker) and t.name == name)
         stage = replace(self.plan.hops[0].stages[-1], max_unavailable=str(self.most))
         began = self.run.world.clock.monotonic()
-        await wait_for_capacity(self.run, worker, stage, begun=begun)
+        await wait_for_capacity(self.run, worker, stage, disrupted=disrupted)
         return self.run.world.clock.monotonic() - began
 
 
@@ -280,7 +285,7 @@ async def test_a_started_worker_does_not_block_itself() -> None:
     pool = await _pool(3, 1)
     _unready("w1")(pool.model)
     _cordon("w1", RUN8)(pool.model)
-    assert await pool.ask("w1", begun=True) < 2
+    assert await pool.ask("w1", disrupted=True) < 2
     pool.run.working_on.clear()
     with pytest.raises(StepError, match="maxUnavailable is 1"):
         await pool.ask("w2")
@@ -298,11 +303,11 @@ async def test_workers_cordoned_by_others_do_not_count(short_run_id: str) -> Non
 async def test_workers_left_cordoned_by_this_run_count_unless_the_asking_one_is_away_too() -> None:
     pool = await _pool(3, 1)
     _cordon("w2", RUN8)(pool.model)
-    for begun in (True, False):  # w1 itself is schedulable
+    for disrupted in (True, False):  # w1 itself is schedulable
         with pytest.raises(StepError, match=r"by this run \(w2\)"):
-            await pool.ask("w1", begun=begun)
+            await pool.ask("w1", disrupted=disrupted)
     _cordon("w1", RUN8)(pool.model)
-    assert await pool.ask("w1", begun=True) < 2
+    assert await pool.ask("w1", disrupted=True) < 2
 
 
 async def test_a_worker_that_others_are_upgrading_is_not_touched() -> None:
@@ -324,7 +329,7 @@ async def test_two_workers_that_start_together_respect_the_limit() -> None:
     assert 50 <= second < 60
 
 
-async def _pass(*, begun: bool = False, history: History | None = None, spent: float = 0.0, **stage: Any) -> None:
+async def _pass(*, disrupted: bool = False, history: History | None = None, spent: float = 0.0, **stage: Any) -> None:
     """Ask whether w1 may start, in a stage with these settings, at midnight."""
     pool = await _pool()
     hop = pool.plan.hops[0]
@@ -333,11 +338,11 @@ async def _pass(*, begun: bool = False, history: History | None = None, spent: f
     )
     pool.run.history = history or _history()
     pool.run.state(DrainTimes).seconds[f"{hop.to}/{stage_target.stage.stage}"] = spent
-    if begun:
+    if disrupted:
         _cordon("w1", RUN8)(pool.model)
         pool.run.history.steps_done.add(f"{stage_target}/drain-node")
     pool.run.state(HealthGate).baseline_is_fresh = True  # tests of the health gate are elsewhere
-    await pass_gate(pool.run, stage_target, begun=begun)
+    await pass_gate(pool.run, stage_target, Phase.DISRUPTED if disrupted else Phase.UNTOUCHED)
     assert pool.run.working_on == {"w1"}
 
 
@@ -364,4 +369,6 @@ async def test_no_worker_starts_once_the_drains_have_taken_their_time() -> None:
 
 
 async def test_a_drained_worker_is_finished_whatever_the_time() -> None:
-    await _pass(begun=True, window=Window(from_="01:00", to="02:00", zone="UTC"), drain_limit_seconds=60, spent=60.0)
+    await _pass(
+        disrupted=True, window=Window(from_="01:00", to="02:00", zone="UTC"), drain_limit_seconds=60, spent=60.0
+    )

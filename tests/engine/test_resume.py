@@ -9,7 +9,7 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.engine.gates.gate import control_plane_may_stop
+from kubectl_upgrade.engine.gates.control_plane_gate import control_plane_may_stop
 from kubectl_upgrade.model.errors import LockedError, PlanError, PreflightError, StepError, StoppedError, UpgradeError
 from kubectl_upgrade.model.names import LOCK_PATH
 from kubectl_upgrade.planfile.plan import After, Plan, Waiver
@@ -190,7 +190,7 @@ async def test_two_etcd_members_cannot_lose_one() -> None:
 
     world = simulated_world(operator.model)
     with golden.raises(StepError):
-        await control_plane_may_stop(world, await operator.plan(), "cp1", short_run_id="", begun=False)
+        await control_plane_may_stop(world, await operator.plan(), "cp1", short_run_id="", disrupted=False)
 
 
 async def _patch(operator: Operator, name: str, body: dict[str, object]) -> None:
@@ -274,7 +274,7 @@ async def test_an_external_etcd_only_has_to_be_healthy() -> None:
     with golden.raises(PreflightError, "cp1", "https://192.0.2.5:2379"):
         await operator.apply(plan)
     with golden.raises(StepError, "cp1", "https://192.0.2.5:2379"):
-        await control_plane_may_stop(simulated_world(model), plan, "cp1", short_run_id="", begun=False)
+        await control_plane_may_stop(simulated_world(model), plan, "cp1", short_run_id="", disrupted=False)
     assert changed_nodes(model) == set()
     model.external_etcd_up = True
     await operator.apply(plan)

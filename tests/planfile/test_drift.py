@@ -200,7 +200,7 @@ def test_a_changed_worker_is_skipped_by_name(planned: tuple[Plan, Facts], name: 
     drifts = drift_of(plan, edit(facts))
     assert drifts.refused == ()
     assert [(skipped.name, skipped.why) for skipped in drifts.skipped] == [("w1", reason)]
-    begun = drift_of(plan, edit(facts), Progress(begun=frozenset({"w1"})))
+    begun = drift_of(plan, edit(facts), Progress(changed=frozenset({"w1"})))
     assert [skipped.name for skipped in begun.skipped] == ([] if name == "already upgraded" else ["w1"])
 
 
@@ -216,7 +216,7 @@ def test_unknown_facts_are_reported(planned: tuple[Plan, Facts], part: str) -> N
     plan, facts = planned
     silent = host("cp2", part)(facts)
     assert drift_of(plan, silent).unknown == (f"cp2: {part}: ssh: lost",)
-    begun = drift_of(plan, silent, Progress(begun=frozenset({"cp2"})))
+    begun = drift_of(plan, silent, Progress(changed=frozenset({"cp2"})))
     assert begun.unknown == (() if part == "manifests" else (f"cp2: {part}: ssh: lost",))
 
 
@@ -230,7 +230,7 @@ def test_a_silent_node_is_unknown_and_a_missing_node_is_drift(planned: tuple[Pla
 
 
 # how far the run has come on cp2
-STARTED = Progress(begun=frozenset({"cp1", "cp2"}), steps_done=frozenset({f"{FIRST}/kubeadm-apply"}))
+STARTED = Progress(changed=frozenset({"cp1", "cp2"}), steps_done=frozenset({f"{FIRST}/kubeadm-apply"}))
 INSTALLED = replace(STARTED, steps_done=STARTED.steps_done | {f"{OTHERS}/install-kubeadm"})
 KUBEADM = replace(INSTALLED, steps_done=INSTALLED.steps_done | {f"{OTHERS}/kubeadm-node"})
 SETTLED = replace(KUBEADM, targets_done=frozenset({OTHERS}))
@@ -380,7 +380,7 @@ def test_the_clusters_version_moves_with_kubeadm_apply(
     planned: tuple[Plan, Facts], done: tuple[str, ...], version: Version, *, accepted: bool
 ) -> None:
     plan, facts = planned
-    progress = Progress(begun=frozenset({"cp1"}), steps_done=frozenset(done))
+    progress = Progress(changed=frozenset({"cp1"}), steps_done=frozenset(done))
     fields = {drift.field for drift in drift_of(plan, config(kubernetes_version=version)(facts), progress).refused}
     assert ("cluster.from" not in fields) == accepted
 
@@ -406,7 +406,7 @@ def test_kube_proxy_may_change_during_a_run(
     planned: tuple[Plan, Facts], begun: tuple[str, ...], found: Version, *, accepted: bool
 ) -> None:
     plan, facts = planned
-    progress = Progress(begun=frozenset(begun))
+    progress = Progress(changed=frozenset(begun))
     fields = {drift.field for drift in drift_of(plan, replace(facts, kube_proxy=found), progress).refused}
     assert ("controlPlanes.versions.kubeProxy" not in fields) == accepted
 
@@ -445,7 +445,7 @@ def test_the_expected_etcd_tag_follows_the_finished_steps(
     plan = load_checked(with_etcd_stages(write(made), "v1.34.4", "3.6.6-0", ["cp1", "cp2", "cp3"]).encode(), "p.yaml")
     progress = Progress(
         short_run_id="0123abcd",
-        begun=frozenset(),
+        changed=frozenset(),
         steps_done=frozenset(steps_done),
         targets_done=frozenset(targets_done),
     )

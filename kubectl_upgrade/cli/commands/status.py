@@ -121,7 +121,8 @@ def _first_step(found: FirstStep) -> str:
 
 def _node_lines(node: NodeStatus) -> Iterator[str]:
     ready = {True: "Ready", False: "NotReady", None: ""}[node.ready]
-    marks = [ready, "in process" if node.working else "", "cordoned by the run" if node.cordoned_by_run else ""]
+    phase = "prepared" if node.prepared else "in process" if node.working else ""
+    marks = [ready, phase, "cordoned by the run" if node.cordoned_by_run else ""]
     action = f"{node.action}: {node.state}, started {node.since}" if node.action else ""
     yield f"node   {node.name:<10} " + "; ".join(word for word in (*marks, action, node.doing or node.said) if word)
     if node.state and node.state != "exited 0":

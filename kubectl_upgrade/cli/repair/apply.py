@@ -65,7 +65,7 @@ async def perform(world: World, plan: RepairPlan, leads: Leads, options: ApplyOp
     if remaining := [f"  - {step}" for step in next_steps(plan)]:
         details += ["Next:", *remaining]
     notify("inspecting the cluster again")
-    options.stop.begun = False  # nothing is left to finish after Ctrl-C
+    options.stop.finishes_step = False  # nothing is left to finish after Ctrl-C
     try:
         outcome = await await_outcome(world, plan, leads, failed_writes)
     except UpgradeError as error:

@@ -54,7 +54,7 @@ async def _wait_for(world: World, work: Coroutine[Any, Any, T], stop: Stop | Non
         task.cancel()
 
     def interrupt() -> None:
-        if stop is None or not stop.begun or stop.reason:
+        if stop is None or not stop.finishes_step or stop.reason:
             detach(signal.SIGINT)
             return
         stop.ask("stopped on request")
@@ -69,7 +69,7 @@ async def _wait_for(world: World, work: Coroutine[Any, Any, T], stop: Stop | Non
         if not detached_by:
             raise
         terminated = stop is not None and stop.sigterm_exits_143 and signal.SIGTERM in detached_by
-        if stop is None or not stop.begun:
+        if stop is None or not stop.finishes_step:
             notify("interrupted; nothing was changed")
             sys.exit(TerminatedError.exit_code if terminated else _INTERRUPTED)
         raise (TerminatedError if terminated else StoppedError)(

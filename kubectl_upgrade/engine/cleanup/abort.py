@@ -8,7 +8,7 @@ from kubectl_upgrade.engine.cleanup.after_abort import report_remaining_state
 from kubectl_upgrade.engine.cleanup.clean_up import (
     announce_ending,
     clean_up,
-    only_prepared,
+    may_end_without,
     remaining_nodes,
     remove_marks,
 )
@@ -165,7 +165,7 @@ async def _require_idle(run: Run, target: NodeTarget) -> None:
     try:
         running = await _running_on(run, target)
     except StepError:
-        if only_prepared(run, target):
+        if await may_end_without(run, target):
             return
         raise
     if running:

@@ -67,7 +67,7 @@ async def report_remaining_state(run: Run, targets: Sequence[NodeTarget]) -> Non
         run.note(f"cannot determine the state of the cluster: {error.message}")
         return
     names = [node.name for node in run.plan.control_planes]
-    for line in (*_state(seen), *_next_commands(run.plan, seen, names)):
+    for line in (*_state(seen), *_newer_kubeadm(seen), *_next_commands(run.plan, seen, names)):
         run.note(line)
 
 
@@ -102,6 +102,23 @@ def _state(seen: _ClusterState) -> Iterator[str]:
     yield f"kubeadm's ConfigMaps are at {seen.config}"
     if not isinstance(seen.kube_proxy, Unknown):
         yield f"kube-proxy runs {seen.kube_proxy}"
+
+
+def _newer_kubeadm(seen: _ClusterState) -> Iterator[str]:
+    """Report the nodes on which the run has only installed kubeadm, or switched the package repository."""
+    binaries, repositories = defaultdict[Version, list[str]](list), defaultdict[str, list[str]](list)
+    for node in sorted(seen.nodes, key=lambda node: natural(node.name)):
+        host, kubelet = seen.hosts.get(node.name), seen.installed(node)
+        if not isinstance(host, HostFacts) or kubelet is None:
+            continue
+        if isinstance(host.kubeadm, Kubeadm) and host.kubeadm.kubeadm and host.kubeadm.kubeadm > kubelet:
+            binaries[host.kubeadm.kubeadm].append(node.name)
+        if not isinstance(host.packages, Unknown) and host.packages.repository not in {"none", kubelet.line}:
+            repositories[host.packages.repository].append(node.name)
+    for version, names in binaries.items():
+        yield f"kubeadm {version} stays installed on {some_of(names)}, where it is newer than the kubelet"
+    for minor, names in repositories.items():
+        yield f"the package repository stays at {minor} on {some_of(names)}, which is not the kubelet's minor version"
 
 
 def _not_started(seen: _ClusterState, node: NodeObject) -> Iterator[str]:

@@ -7,8 +7,12 @@ from functools import partial
 
 from kubectl_upgrade.engine.campaigns.campaign_records import record_result
 from kubectl_upgrade.engine.gates.node_records import remove_records
+from kubectl_upgrade.engine.on_nodes.evidence import (
+    read_current_phase,
+)
 from kubectl_upgrade.engine.on_nodes.fences import is_fenced, require_identity, worked_on
-from kubectl_upgrade.engine.on_nodes.hooks import run_before_undo
+from kubectl_upgrade.engine.on_nodes.hooks import has_hooks_to_undo, run_before_undo
+from kubectl_upgrade.engine.on_nodes.phase import Phase
 from kubectl_upgrade.engine.pod_test.scheduling import delete_test_pods
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.retry import retry_ssh, run_limited
@@ -52,7 +56,7 @@ async def clean_up(run: Run, without: frozenset[str] = frozenset()) -> None:
                 await retry_ssh(run.world.clock, lambda: require_identity(run.world, host, run.plan.cluster.ca_hash))
             await retry_ssh(run.world.clock, lambda: run.world.nodes.release(host, run.fence))
         except AccessError as error:
-            if only_prepared(run, target):
+            if await may_end_without(run, target):
                 run.note(f"{target.name} does not answer{stays}")
                 return
             raise AccessError(
@@ -88,9 +92,11 @@ async def _remove_lease(run: Run, name: str) -> None:
             run.note(f"Lease kube-system/{name} could not be deleted: {error.message}")
 
 
-def only_prepared(run: Run, target: NodeTarget) -> bool:
-    """Is it a worker that the run has only prepared? Then the run may end without it."""
-    return isinstance(target, Worker) and target.name not in run.history.changed_nodes(run.plan)
+async def may_end_without(run: Run, target: NodeTarget) -> bool:
+    """Whether the run may end although this node is unreachable: it is a worker whose turn has never come."""
+    if not isinstance(target, Worker) or target.name in run.history.nodes_done(run.plan):
+        return False
+    return await read_current_phase(run, target) <= Phase.PREPARED
 
 
 async def remaining_nodes(run: Run) -> tuple[NodeTarget, ...]:
@@ -105,8 +111,8 @@ async def remaining_nodes(run: Run) -> tuple[NodeTarget, ...]:
 
 def _touched(run: Run) -> tuple[NodeTarget, ...]:
     """All control planes, and the workers that this run has started or prepared."""
-    begun = run.history.nodes_begun() | {node.name for node in run.plan.control_planes}
-    return tuple(target for target in node_targets(run.plan) if target.name in begun)
+    visited = run.history.nodes_visited() | {node.name for node in run.plan.control_planes}
+    return tuple(target for target in node_targets(run.plan) if target.name in visited)
 
 
 async def remove_marks(run: Run, target: NodeTarget) -> None:
@@ -114,12 +120,16 @@ async def remove_marks(run: Run, target: NodeTarget) -> None:
     drain = step_context(run, target, StepId("abort", "abort", target.name, DrainNode.NAME))
     await run.api(partial(cancel_restarts, drain))
     steps: tuple[tuple[type[Hook], Step], ...] = ((BeforeUncordon, UncordonNode()), (AfterUncordon, UnmarkNode()))
+    with_hooks = None
     for hook, step in steps:
         context = step_context(run, target, StepId("abort", "abort", target.name, step.NAME))
         try:
             if await run.api(partial(step.done, context)):
                 continue
-            await run_before_undo(run, target, hook)
+            if with_hooks is None:
+                with_hooks = await has_hooks_to_undo(run, target)
+            if with_hooks:
+                await run_before_undo(run, target, hook)
             await run.api(partial(step.run, context))
         except NotFoundError:
             return

@@ -7,7 +7,11 @@ from contextlib import suppress
 from functools import partial
 
 from kubectl_upgrade.engine.on_nodes.actions import ActionRunner, newest_attempt, unit_stem
+from kubectl_upgrade.engine.on_nodes.evidence import (
+    Traces,
+)
 from kubectl_upgrade.engine.on_nodes.fences import fence_node
+from kubectl_upgrade.engine.on_nodes.phase import Phase
 from kubectl_upgrade.engine.run_state.events import StepSays
 from kubectl_upgrade.engine.run_state.run import Run, step_context
 from kubectl_upgrade.facts.kubeadm_config import PATH, emulation, etcd_pin
@@ -23,7 +27,7 @@ from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.targets import StageTarget, stage_targets, stages_of
 from kubectl_upgrade.steps import managed_object
 from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG
-from kubectl_upgrade.steps.base import Action, Managed, NodeTarget, WholeCluster, machine
+from kubectl_upgrade.steps.base import Action, Managed, NodeTarget, Step, WholeCluster, machine
 from kubectl_upgrade.steps.emulation import EndEmulation, finish_emulation
 from kubectl_upgrade.steps.etcd import CANCEL, CANCEL_BY_HAND, AllowEtcdDowngrade
 from kubectl_upgrade.steps.kubeadm import GIVE_BACK, KeepSettings, KubeadmApply
@@ -62,7 +66,7 @@ def manual_undo(run: Run, target: NodeTarget) -> str:
     """The manual fix for an unreachable node whose kubelet may still use the control plane endpoint; else empty."""
     history = run.history
     # without a journal, any step may have been started
-    unsure = target.name in history.adopted or not history.nodes_begun()
+    unsure = target.name in history.adopted or not history.nodes_visited()
     for _, via_own in _pairs(run, target):
         returned = str(via_own) in history.steps_done or str(via_own.target_id) in history.targets_done
         if not returned and (unsure or str(via_own.target_id) in history.targets_begun):
@@ -84,8 +88,8 @@ def _pairs(run: Run, target: NodeTarget) -> Iterator[tuple[StepId, StepId]]:
 
 
 def _is_via_endpoint(run: Run, host: Maybe[HostFacts], via_endpoint: StepId, via_own: StepId) -> bool:
-    begun = newest_attempt(host, unit_stem(run.fence.run, via_endpoint))
-    return begun is not None and not _returned(run, host, via_own)
+    attempt = newest_attempt(host, unit_stem(run.fence.run, via_endpoint))
+    return attempt is not None and not _returned(run, host, via_own)
 
 
 def _returned(run: Run, host: Maybe[HostFacts], via_own: StepId) -> bool:
@@ -118,10 +122,7 @@ async def cancel_etcd_downgrade(run: Run, without: Collection[str]) -> None:
     Otherwise etcd would remain at the older minor version after the next upgrade. Members that were already downgraded
     do not change.
     """
-    allowed = (
-        stage_target for stage_target in stage_targets(run.plan) if stage_target.stage.steps_of(AllowEtcdDowngrade)
-    )
-    if not any(map(run.history.has_begun, allowed)):
+    if not _has_reached(run, AllowEtcdDowngrade):
         return
     by_hand = f"to cancel the etcd downgrade manually, run on a control plane: {CANCEL_BY_HAND}"
     await _on_one_control_plane(run, without, CANCEL, "the etcd downgrade is cancelled", by_hand)
@@ -134,11 +135,16 @@ async def return_settings(run: Run, without: Collection[str]) -> None:
     """
     steps = run.plan.steps_of(KeepSettings)
     kept = [name for step in steps for name in step.settings if is_in_api(name)]
-    begun = (stage_target for stage_target in stage_targets(run.plan) if stage_target.stage.steps_of(KubeadmApply))
-    if kept and any(map(run.history.has_begun, begun)):
+    if kept and _has_reached(run, KubeadmApply):
         by_hand = f"check whether kubeadm has overwritten these settings: {some_of(list(dict.fromkeys(kept)))}"
         done = "the API settings that the plan preserves have their original values"
         await _on_one_control_plane(run, without, GIVE_BACK, done, by_hand)
+
+
+def _has_reached(run: Run, step: type[Step]) -> bool:
+    """Whether a node may have started a stage with this step."""
+    traces = Traces.of(run)
+    return any(traces.phase(one) > Phase.UNTOUCHED for one in stage_targets(run.plan) if one.stage.steps_of(step))
 
 
 async def _on_one_control_plane(run: Run, without: Collection[str], action: Action, done: str, by_hand: str) -> None:

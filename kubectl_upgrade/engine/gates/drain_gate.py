@@ -9,7 +9,10 @@ from dataclasses import dataclass, field
 
 from kubectl_upgrade.engine.gates.drain_turns import DrainTurns
 from kubectl_upgrade.engine.gates.windows import require_worker_window
-from kubectl_upgrade.engine.on_nodes.recorded_progress import has_started_action
+from kubectl_upgrade.engine.on_nodes.evidence import (
+    read_phase,
+)
+from kubectl_upgrade.engine.on_nodes.phase import Phase
 from kubectl_upgrade.engine.on_nodes.step_call import StepCall
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import StoppedError
@@ -52,26 +55,21 @@ async def require_drain_allowed(call: StepCall[Step]) -> None:
 
 
 async def is_drained(run: Run, hop: Hop, stage: Stage, worker: Worker) -> bool:
-    """Whether this run has drained the worker and it is still cordoned; without a drain, whether its turn began.
+    """Whether this run has drained the worker and it is still cordoned; without a drain, whether it is disrupted.
 
-    After a takeover the journal may lack these steps, so the run's cordon and its actions on the node count, too.
+    After a takeover the journal may lack the drain, so any disrupted worker that is cordoned counts.
     """
-    stage_target, history, taken_over = StageTarget(hop, stage, worker), run.history, run.fence.epoch > 1
-    drains = [planned for planned in stage.steps if isinstance(planned.step, DrainNode)]
-    if not drains:
-        had_turn = history.had_turn(stage_target) if stage.prepare_ahead else str(stage_target) in history.targets_begun
-        return had_turn or (taken_over and await has_started_action(run, stage_target, stage.steps_in_turn))
-    recorded = all(str(stage_target.id_of(planned)) in history.steps_done for planned in drains)
-    if not recorded and not taken_over:
-        return False
-    nodes = await run.api(run.node_list.fresh)
-    node = next((node for node in nodes if node.uid == worker.uid and node.cordoned), None)
-    if node is None:
-        return False
-    after_drain = stage.steps[stage.steps.index(drains[-1]) + 1 :]
-    return (
-        recorded or is_cordoned_by_run(node, run.short_id) or await has_started_action(run, stage_target, after_drain)
-    )
+    stage_target = StageTarget(hop, stage, worker)
+    drains = {str(stage_target.id_of(planned)) for planned in stage.steps if isinstance(planned.step, DrainNode)}
+    if drains:
+        finished = drains <= run.history.steps_done
+        if not finished and run.fence.epoch == 1:
+            return False
+        if not any(node.uid == worker.uid and node.cordoned for node in await run.api(run.node_list.fresh)):
+            return False
+        if finished:
+            return True
+    return await read_phase(run, stage_target) is Phase.DISRUPTED
 
 
 def require_drain_limit(run: Run, hop: Hop, stage: Stage) -> None:

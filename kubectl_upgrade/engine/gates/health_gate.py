@@ -9,9 +9,11 @@ from kubectl_upgrade.engine.gates import baseline_store
 from kubectl_upgrade.engine.gates.node_gate import is_changing_workers, require_nodes_recovered
 from kubectl_upgrade.engine.gates.node_records import NodeRecords, load_records
 from kubectl_upgrade.engine.gates.recovery import Key, Recovery, accepted
+from kubectl_upgrade.engine.on_nodes.evidence import (
+    prepared_among,
+)
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.text import several
-from kubectl_upgrade.planfile.overlap import overlapped_step
 from kubectl_upgrade.steps.base import Target, Worker
 from kubectl_upgrade.workloads.health import DAEMON_SET, Baseline, Health, Workload, is_ignored
 from kubectl_upgrade.workloads.regressions import Regression, Scope, is_widespread, regressions
@@ -48,7 +50,7 @@ async def ensure_baseline(run: Run) -> Baseline:
         return run.replicas.baseline
     history = run.history
     # an earlier apply may have stopped before its first change, days ago
-    untouched = history.epoch == 1 and not history.journal.damaged and not history.changed_nodes(run.plan)
+    untouched = history.is_complete and not history.changed_nodes(run.plan)
     baseline = None if untouched else await baseline_store.load(run)
     if not untouched:
         await load_records(run)
@@ -153,11 +155,10 @@ class _Comparison:
         in_progress = health.cordoned | run.working_on | run.failed if self.between_nodes else frozenset()
         workers = (node.name for pool in run.plan.pools for node in pool.nodes if self.workers_may_be_down)
         everything = _answers_for_everything(run)
-        # A node gets its record when its turn starts. Earlier releases wrote none, but their stages did not overlap.
-        early = everything and any(overlapped_step(hop, stage) for hop in run.plan.hops for stage in hop.stages)
+        recorded = {name: record.subject for name, record in records.unfinished.items()}
         return Scope(
             touched=None if everything else records.touched,
-            only_prepared=health.in_process.difference(records.unfinished) if early else frozenset(),
+            only_prepared=prepared_among(run, health.in_process, recorded),
             in_progress=in_progress,
             moving={one for name in in_progress & records.unfinished.keys() for one in records.unfinished[name].local},
             may_be_down=frozenset(workers),

@@ -9,6 +9,7 @@ from functools import partial
 from kubectl_upgrade.engine.gates import baseline_store
 from kubectl_upgrade.engine.gates.node_records import NodeRecords, save_record
 from kubectl_upgrade.engine.gates.shared_reads import other_owners, pods_of
+from kubectl_upgrade.engine.on_nodes.phase import Phase
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.planfile.targets import StageTarget
@@ -36,8 +37,8 @@ class _OnEveryNode:
     """the DaemonSets, static pods, drivers, devices and conditions of the baseline"""
 
 
-async def record_node(run: Run, stage_target: StageTarget, *, begun: bool) -> None:
-    """Record what the node runs and offers. `begun` means that an earlier apply has started the target."""
+async def record_node(run: Run, stage_target: StageTarget, phase: Phase) -> None:
+    """Record what the node runs and offers. `phase` is the one in which this apply found it."""
     name, stage, records = stage_target.target.name, stage_target.stage, run.state(NodeRecords)
     if stage.is_harmless or not isinstance(stage_target.target, ControlPlane | Worker):
         return
@@ -57,8 +58,7 @@ async def record_node(run: Run, stage_target: StageTarget, *, begun: bool) -> No
     health = replace(health, owners=await run.api(lambda: run.health.owners(stateful_sets)))
 
     # a run of an earlier release has changed the node without a record
-    changed = begun and (not stage.prepare_ahead or run.history.had_turn(stage_target) or run.fence.epoch > 1)
-    untouched = not (changed or earlier or name in records.touched)
+    untouched = phase <= Phase.PREPARED and not (earlier or name in records.touched)
     has_failures = untouched and _note_earlier_failures(run, state, health, replicated)
     local = {workload: here[workload].replicas for workload in replicated if workload in here}
     served = _own_workloads(run, name, here) | {one: _owed(run, one, health, now) for one in local}

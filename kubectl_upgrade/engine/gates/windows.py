@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from kubectl_upgrade.engine.on_nodes.actions import newest_attempt, unit_stem
+from kubectl_upgrade.engine.on_nodes.evidence import (
+    Traces,
+)
 from kubectl_upgrade.engine.on_nodes.fences import run_records
+from kubectl_upgrade.engine.on_nodes.phase import Phase
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import WindowClosedError
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.planfile.sequences import StageSequence, sequence_of
 from kubectl_upgrade.planfile.targets import StageTarget, targets_of
@@ -43,19 +45,11 @@ async def _has_started(run: Run, hop: Hop, sequence: StageSequence) -> bool:
     targets = [
         StageTarget(hop, stage, node) for stage in sequence.changing for node in targets_of(run.plan, hop, stage)
     ]
-    if any(str(target) in run.history.targets_done for target in targets):
+    if Phase.DONE in map(Traces.of(run).phase, targets):
         return True
-    names = {target.target.name for target in targets}
-    nodes = await run.api(run.node_list.fresh)
-    if any(node.name in names and node.annotations.get(CORDON_ANNOTATION) == run.short_id for node in nodes):
-        return True
-    records = await run_records(run.world, run.plan)
-    return any(
-        newest_attempt(HostFacts(run=records[target.target.name]), unit_stem(run.fence.run, target.id_of(planned)))
-        for target in targets
-        for planned in target.stage.steps
-        if not (planned.step.NON_DISRUPTIVE or planned.step.RUNS_BEFORE_TURN)
-    )
+    hosts = {name: HostFacts(run=record) for name, record in (await run_records(run.world, run.plan)).items()}
+    traces = Traces.of(run).add(await run.api(run.node_list.fresh), hosts)
+    return any(traces.phase(target) >= Phase.DISRUPTED for target in targets)
 
 
 def _does_not_fit(run: Run, hop: Hop, stage: Stage, seconds: float, needs: str) -> WindowClosedError | None:

@@ -151,14 +151,14 @@ async def fence_marked_nodes(run: Run, without: frozenset[str] = frozenset(), *,
     marked_names |= {name for name, host in hosts.items() if all_done and isinstance(host, Unknown)}
     marked = [target for target in targets if target.name in marked_names]
     for target in marked:
-        if target.name not in run.history.nodes_begun():
+        if target.name not in run.history.nodes_visited():
             await run.history.record("adopted", target.name)
     # a machine whose Node was deleted may have been reused for something else
     existing = {node.uid for node in nodes}
     reached = [t for t in marked if t.uid in existing and isinstance(hosts.get(t.name), HostFacts)]
     await run_limited(partial(fence_node, run), reached)
     unknown = [n.name for n in nodes if isinstance(hosts.get(n.name), Unknown) and n.name not in marked_names]
-    if silent := sorted(set(unknown) - run.history.nodes_begun()):
+    if silent := sorted(set(unknown) - run.history.nodes_visited()):
         run.note(f"cannot reach {some_of(silent, 10)}: records of this run may remain there")
 
 

@@ -5,16 +5,18 @@ from __future__ import annotations
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
+from kubectl_upgrade.engine.on_nodes.evidence import (
+    read_current_phase,
+)
+from kubectl_upgrade.engine.on_nodes.phase import Phase
 from kubectl_upgrade.engine.on_nodes.printed import Printed
 from kubectl_upgrade.engine.on_nodes.step_call import StepCall, named_in_lock, require_lock
 from kubectl_upgrade.engine.run_state.events import StepSays
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_node
 from kubectl_upgrade.model.errors import StepError, StoppedError, UpgradeError
-from kubectl_upgrade.model.names import CORDON_ANNOTATION, RECORD_ANNOTATION
-from kubectl_upgrade.model.nodes import NodeObject
+from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.planfile.ids import StepId
-from kubectl_upgrade.planfile.overlap import overlapped_step
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.targets import StageTarget, stages_of
 from kubectl_upgrade.steps.base import NodeTarget, Step, Target, WholeCluster, Worker
@@ -113,12 +115,10 @@ async def run_before_undo(run: Run, target: NodeTarget, kind: type[Hook]) -> Non
     is down is not brought back to service: a load balancer would send it requests, and storage would wait for it.
     """
     hook = _planned_hook(run, target, kind)
-    if hook is None or _stayed_in_service(run, target):
+    if hook is None:
         return
     try:
         node = await run.api(lambda: read_node(run.world.cluster, target.name))
-        if node is not None and _awaits_turn(run, target, node):
-            return
         if node is not None and not node.ready:
             run.note(f"{target.name} is not Ready: run your hook {hook.NAME} manually when it is back")
             return
@@ -127,28 +127,15 @@ async def run_before_undo(run: Run, target: NodeTarget, kind: type[Hook]) -> Non
         run.note(f"{target.name}: {error.message}\n  run this hook manually")
 
 
-def _stayed_in_service(run: Run, target: NodeTarget) -> bool:
-    """Has the node only prepared ahead of its turn? A journal proves that if it is complete and there was no
-    take-over.
-    """
-    history = run.history
-    if history.epoch > 1 or history.journal.damaged or target.name in history.adopted:
+async def has_hooks_to_undo(run: Run, target: NodeTarget) -> bool:
+    """Whether hooks may have taken the node out of service. Ask this before the run's marks are removed."""
+    if _planned_hook(run, target, Hook) is None:
         return False
-    own = (StageTarget(hop, stage, target) for hop in run.plan.hops for stage in hop.stages)
-    left = [
-        stage_target
-        for stage_target in own
-        if history.has_begun(stage_target) and str(stage_target) not in history.targets_done
-    ]
-    return bool(left) and all(
-        stage_target.stage.prepare_ahead and not history.had_turn(stage_target) for stage_target in left
-    )
-
-
-def _awaits_turn(run: Run, target: NodeTarget, node: NodeObject) -> bool:
-    """The same without a journal. Every release whose stages overlap annotates a Node before its first hook runs."""
-    overlaps = any(target in targets and overlapped_step(hop, stage) for hop, stage, targets in stages_of(run.plan))
-    return overlaps and not {RECORD_ANNOTATION, CORDON_ANNOTATION} & node.annotations.keys()
+    if await read_current_phase(run, target) >= Phase.ADMITTED:
+        return True
+    if not run.history.is_complete:
+        run.note(f"{target.name}: not running its hooks, because there is no sign that its turn had started")
+    return False
 
 
 def _planned_hook(run: Run, target: NodeTarget, kind: type[Hook]) -> Hook | None:

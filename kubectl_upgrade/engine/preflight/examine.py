@@ -6,8 +6,15 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from kubectl_upgrade.checks import CHECKS, CheckResult, blockers, run_checks
-from kubectl_upgrade.engine.on_nodes.fences import worked_on
-from kubectl_upgrade.engine.on_nodes.recorded_progress import preparing_units, settled_targets, steps_by_units
+from kubectl_upgrade.engine.on_nodes.evidence import (
+    Traces,
+)
+from kubectl_upgrade.engine.on_nodes.recorded_progress import (
+    awaiting_turn,
+    changed_and_visited,
+    finished_targets,
+    steps_by_units,
+)
 from kubectl_upgrade.engine.pod_test.in_run import is_baseline_stage
 from kubectl_upgrade.engine.run_state.history import History, JournalState
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api
@@ -17,14 +24,13 @@ from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.facts.machines.dry_runs import with_dry_runs
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import AccessError, PlanError, PreflightError
-from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.inventory import PoolNode
 from kubectl_upgrade.model.logins import control_plane_login_error
 from kubectl_upgrade.model.names import NAMESPACE
-from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.planfile.drift import Drifts, drift_of
-from kubectl_upgrade.planfile.expected import Progress, begun_in_turn
+from kubectl_upgrade.planfile.expected import Progress, changed_in_turn
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.planner.check_context import context_of_plan
@@ -47,11 +53,11 @@ class Examined:
     """messages about nodes that are skipped or not in the plan, with the reason"""
     absent: frozenset[str]
     """uids of the plan's workers and MachineDeployments that are skipped"""
-    begun: frozenset[str]
+    changed: frozenset[str]
     """names of nodes and rollouts that the run has started, according to its journal or to its marks on them"""
-    prepared: frozenset[str]
-    """names of nodes that the run has only prepared, according to its records on them"""
-    settled: tuple[str, ...]
+    visited: frozenset[str]
+    """names of nodes that have units of the run, even if only of harmless stages"""
+    finished: tuple[str, ...]
     """finished targets (`hop/stage/target`), according to the nodes"""
     serving_certificates: tuple[str, ...] = ()
     """as in UnmanagedAddOns"""
@@ -65,14 +71,14 @@ class Comparison:
     """id of the unfinished run; empty for a new one"""
     facts: Facts
     drifts: Drifts
-    begun: frozenset[str]
+    changed: frozenset[str]
     """names of nodes and rollouts that the run has started, according to its journal or to its marks on them"""
-    prepared: frozenset[str]
-    """names of nodes that the run has only prepared, according to its records on them"""
-    settled: tuple[str, ...]
+    visited: frozenset[str]
+    """names of nodes that have units of the run, even if only of harmless stages"""
+    finished: tuple[str, ...]
     """finished targets (`hop/stage/target`), according to the nodes"""
     half_done: frozenset[str]
-    """`begun` without control planes that wait for their turn; empty between two hops"""
+    """`changed` without control planes that wait for their turn; empty between two hops"""
 
 
 async def examine(world: World, plan: Plan, history: History | None = None, *, run: str = "") -> Examined:
@@ -85,7 +91,7 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
     it: it skips those workers or waits for them.
     """
     found = await compare(world, plan, history, run=run)
-    facts, drifts, begun, half_done = found.facts, found.drifts, found.begun, found.half_done
+    facts, drifts, changed, half_done = found.facts, found.drifts, found.changed, found.half_done
     if not half_done:
         _require_valid_waivers(world, plan)
     if drifts.unknown:
@@ -106,12 +112,12 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
         versions = {facts.kubeadm_config.kubernetes_version, *(node.kubelet for node in facts.linux)}
         # an aborted run may have replaced a kubelet, but not yet its package
         versions |= {version for node in facts.linux for version in facts.programs(node)}
-        if not begun and versions == {plan.cluster.to} and not plan.is_maintenance:
+        if not changed and versions == {plan.cluster.to} and not plan.is_maintenance:
             raise PlanError(f"the cluster is already at {plan.cluster.to}", fix="this plan has nothing left to do")
         again = "create a new plan" + (" with `kubectl upgrade-cp rollback -o FILE`" if plan.is_rollback else "")
         raise PlanError(
             f"the plan is stale, because the cluster has changed since it was created:\n{_indented(drifts.refused)}",
-            fix=f"end this run with `kubectl upgrade-cp abort`, then {again}" if begun else again,
+            fix=f"end this run with `kubectl upgrade-cp abort`, then {again}" if changed else again,
         )
     waived = frozenset(waiver.check for waiver in plan.waivers)
     if not found.run:
@@ -133,9 +139,9 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
         check_results=results,
         notes=tuple(notes),
         absent=absent,
-        begun=begun,
-        prepared=found.prepared - begun,
-        settled=found.settled,
+        changed=changed,
+        visited=found.visited,
+        finished=found.finished,
         serving_certificates=unrenewed_serving_certificates(facts),
     )
 
@@ -156,29 +162,31 @@ async def compare(world: World, plan: Plan, history: History | None = None, *, r
     if plan.replaced_objects is not None or plan.reviewed_configuration is not None:
         objects = await retry_api(world.clock, lambda: read_replaced_objects(world.cluster), PREFLIGHT_RETRY_SECONDS)
         facts = replace(facts, replaced_objects=objects)
-    known = begun = history.changed_nodes(plan) if history else frozenset[str]()
-    prepared: frozenset[str] = frozenset()
+    known = changed = history.changed_nodes(plan) if history else frozenset[str]()
+    visited: frozenset[str] = frozenset()
     if run:
-        facts = await _probe_changed_workers(world, plan, facts, begun)
-        signs, prepared = _started_and_prepared(plan, facts, run)
-        begun |= signs
-    whole = history is not None and begun == known and not _has_half_done_hop(plan, history)
-    settled = settled_targets(plan, run, facts)
+        facts = await _probe_changed_workers(world, plan, facts, changed)
+        signs, visited = changed_and_visited(plan, run, facts)
+        changed |= signs
+    whole = history is not None and changed == known and not _has_half_done_hop(plan, history)
+    finished = finished_targets(plan, run, facts)
     journal = history or JournalState()
+    traces = Traces(plan, run, journal, bool(history and history.is_complete)).add(facts.nodes, facts.hosts)
     progress = Progress(
         short_run_id=run[:8],
-        begun=begun,
+        changed=changed,
         steps_done=frozenset(journal.steps_done | steps_by_units(plan, run, facts.hosts)),
-        targets_done=frozenset({*journal.targets_done, *settled}),
+        targets_done=frozenset({*journal.targets_done, *finished}),
+        awaiting_turn=awaiting_turn(traces),
     )
     return Comparison(
         run=run,
         facts=facts,
         drifts=drift_of(plan, facts, progress),
-        begun=begun,
-        prepared=prepared,
-        settled=settled,
-        half_done=frozenset() if whole else begun_in_turn(plan, progress),
+        changed=changed,
+        visited=visited,
+        finished=finished,
+        half_done=frozenset() if whole else changed_in_turn(plan, progress),
     )
 
 
@@ -192,29 +200,12 @@ def require_planned_cluster(plan: Plan, uid: str) -> None:
         )
 
 
-def _started_and_prepared(plan: Plan, facts: Facts, run: str) -> tuple[frozenset[str], frozenset[str]]:
-    """Names of nodes and rollouts that the run has started, and of nodes that it has only prepared. Both are read from
-    its labels, annotations and units, so this needs no journal.
-    """
-    marked = {node.name for node in facts.nodes if worked_on(node, run[:8])}
-    rolling = facts.machines.rolled_out_by
-    marked |= {target.name for target in map(Managed.of, plan.managed) if rolling.get(target.uid) == run[:8]}
-    prepared: set[str] = set()
-    preparing = preparing_units(plan, run)
-    for name, host in facts.hosts.items():
-        record = host.run if isinstance(host, HostFacts) else None
-        if isinstance(record, RunRecord) and record.run == run and record.units:
-            only_prepared = {unit.unit.rpartition("-")[0] for unit in record.units} <= preparing
-            (prepared if only_prepared else marked).add(name)
-    return frozenset(marked), frozenset(prepared)
-
-
-async def _probe_changed_workers(world: World, plan: Plan, facts: Facts, begun: frozenset[str]) -> Facts:
+async def _probe_changed_workers(world: World, plan: Plan, facts: Facts, changed: frozenset[str]) -> Facts:
     """Also probe the workers that this run may have finished: those whose kubelet has changed, or all of them in a
     maintenance, which changes no version.
     """
     kubelets = {node.name: node.kubelet for node in facts.workers}
-    known = begun | facts.hosts.keys()
+    known = changed | facts.hosts.keys()
     suspects = [
         Machine(worker.name, worker.address)
         for pool in plan.pools
@@ -268,25 +259,25 @@ def _require_valid_waivers(world: World, plan: Plan) -> None:
             )
 
 
-def _blocking(check_results: Sequence[CheckResult], facts: Facts, begun: frozenset[str]) -> list[CheckResult]:
+def _blocking(check_results: Sequence[CheckResult], facts: Facts, changed: frozenset[str]) -> list[CheckResult]:
     """The blockers that stop this run.
 
     Once the run has changed nodes, blockers on workers are ignored: a half-finished hop is worse than an unhealthy
     worker, and the pool's gate counts those workers.
     """
-    if not begun:
+    if not changed:
         return list(blockers(check_results))
     workers = {node.name for node in facts.nodes if not node.control_plane}
-    return [j for j in blockers(check_results) if not _is_tolerated(j, workers, begun)]
+    return [j for j in blockers(check_results) if not _is_tolerated(j, workers, changed)]
 
 
-def _is_tolerated(check_result: CheckResult, workers: set[str], begun: frozenset[str]) -> bool:
+def _is_tolerated(check_result: CheckResult, workers: set[str], changed: frozenset[str]) -> bool:
     node = check_result.finding.node if check_result.finding else None
     if check_result.check == "no-upgrade-in-process":
         return False  # two upgrades at once are worse than one that waits
     if CHECKS[check_result.check].blocks_only_before_start:
         return True
-    return node in workers or (node in begun and check_result.check in _WHILE_WORKED_ON)
+    return node in workers or (node in changed and check_result.check in _WHILE_WORKED_ON)
 
 
 def _skippable(plan: Plan) -> Iterator[PoolNode | Managed]:

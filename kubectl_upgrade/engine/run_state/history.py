@@ -29,8 +29,8 @@ class JournalState:
     pauses: set[str] = field(default_factory=set)
     adopted: set[str] = field(default_factory=set)
     """names of nodes that this run has changed, found by its marks on them instead of in its journal"""
-    prepared: set[str] = field(default_factory=set)
-    """the same for nodes that it had only prepared"""
+    visited: set[str] = field(default_factory=set)
+    """the same for nodes on which it has only run harmless stages"""
     epoch: int = 1
     """the highest epoch that this journal's client has claimed"""
     taken_over: set[str] = field(default_factory=set)
@@ -91,7 +91,7 @@ class JournalState:
             "target-begins": self.targets_begun,
             "pause": self.pauses,
             "adopted": self.adopted,
-            "prepared": self.prepared,
+            "prepared": self.visited,
             "taken-over": self.taken_over,
         }
         self._take_of_run(entry)
@@ -153,37 +153,32 @@ class JournalState:
         if seconds and between:  # time in the gate is left out: it does not predict how long the next target takes
             self.slowest[stage] = max(self.slowest.get(stage, 0.0), seconds)
 
-    def nodes_begun(self) -> frozenset[str]:
-        """Names of all targets that the run has started or prepared."""
-        return frozenset(TargetId.parse(one).target for one in self.targets_begun) | self.adopted | self.prepared
+    def nodes_visited(self) -> frozenset[str]:
+        """Names of all targets that the run has started, even if only in a harmless stage."""
+        return frozenset(TargetId.parse(one).target for one in self.targets_begun) | self.adopted | self.visited
 
     def nodes_done(self, plan: Plan) -> frozenset[str]:
         """Names of the targets that the run has changed, without workers that left the cluster meanwhile."""
-        preparing = preparing_stages(plan)
+        harmless = harmless_stages(plan)
         done = map(TargetId.parse, self.targets_done - self.left)
-        return frozenset(one.target for one in done if one.stage_id not in preparing)
+        return frozenset(one.target for one in done if one.stage_id not in harmless)
 
     def changed_nodes(self, plan: Plan, hop: Hop | None = None) -> frozenset[str]:
-        """Names of nodes that the run has started to change, in this hop or in any. Stages that only prepare nodes do
-        not count. Adopted nodes always count, because their stage is unknown.
+        """Names of nodes that the run has started to change, in this hop or in any. Harmless stages do not
+        count. Adopted nodes always count, because their stage is unknown.
         """
-        preparing = preparing_stages(plan)
+        harmless = harmless_stages(plan)
         begun = map(TargetId.parse, self.targets_begun) if hop is None else self.begun_in(hop)
-        return frozenset(one.target for one in begun if one.stage_id not in preparing) | self.adopted
+        return frozenset(one.target for one in begun if one.stage_id not in harmless) | self.adopted
 
     def begun_in(self, hop: Hop) -> frozenset[TargetId]:
         """The hop's targets that were started."""
         version = str(hop.to)
         return frozenset(one for one in map(TargetId.parse, self.targets_begun) if one.hop == version)
 
-    def has_begun(self, stage_target: StageTarget) -> bool:
-        """Whether the run has started this target, according to the journal or to its marks on the node."""
-        return str(stage_target) in self.targets_begun or stage_target.target.name in self.adopted
-
-    def had_turn(self, stage_target: StageTarget) -> bool:
-        """Does the journal have a step of this target, other than those that it may do ahead of its turn?"""
-        steps = (str(stage_target.id_of(planned)) for planned in stage_target.stage.steps_in_turn)
-        return any(step in self.steps_done or step in self.steps_open or step in self.steps_failed for step in steps)
+    def has_step(self, step_id: str) -> bool:
+        """Whether the step has started, whatever its result."""
+        return step_id in self.steps_done or step_id in self.steps_open or step_id in self.steps_failed
 
 
 @dataclass(slots=True, kw_only=True)
@@ -192,6 +187,11 @@ class History(JournalState):
 
     journal: Journal
     clock: Clock
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether the journal has everything that the run has done: no takeover, and no sign of lost entries."""
+        return self.epoch == 1 and not self.journal.damaged and not self.adopted
 
     @classmethod
     async def load(cls, journal: Journal, clock: Clock) -> History:
@@ -209,6 +209,6 @@ class History(JournalState):
         self.take(entry)
 
 
-def preparing_stages(plan: Plan) -> frozenset[StageId]:
-    """The stages that only prepare nodes."""
+def harmless_stages(plan: Plan) -> frozenset[StageId]:
+    """The stages that only download, back up and test."""
     return frozenset(hop.id_of(stage) for hop in plan.hops for stage in hop.stages if stage.is_harmless)

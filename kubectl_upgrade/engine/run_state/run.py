@@ -42,7 +42,7 @@ class Stop:
     """A request to stop at the next safe point: between two steps."""
 
     reason: str = ""
-    begun: bool = False
+    finishes_step: bool = False
     """the run has started: from now on it finishes the running step before it stops"""
     command: str = "apply"
     """the subcommand that continues after a stop"""
@@ -228,7 +228,7 @@ async def take_lock(
     try:
         held = await run.api(lambda: lock.take(run.world.cluster, wanted, create=create))
     except LockedError:
-        if not run.history.nodes_begun():
+        if not run.history.nodes_visited():
             await journal.finish()
         raise
     run.campaign = held.campaign

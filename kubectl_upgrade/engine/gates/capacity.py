@@ -1,0 +1,105 @@
+"""Keeps the number of unavailable workers of a pool within maxUnavailable."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from kubectl_upgrade.checks.other_upgrades import mark_of_others
+from kubectl_upgrade.engine.gates.drain_gate import is_cordoned_by_run
+from kubectl_upgrade.engine.gates.node_records import NodeRecords
+from kubectl_upgrade.engine.run_state.retry import until
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.model.nodes import NodeObject
+from kubectl_upgrade.planfile.plan import Stage
+from kubectl_upgrade.steps.base import Worker
+
+_CAPACITY_SECONDS = 300
+_CAPACITY_POLL_SECONDS = 2.0
+
+
+async def wait_for_capacity(run: Run, worker: Worker, stage: Stage, *, disrupted: bool) -> None:
+    """Wait until the pool's maxUnavailable allows another node to go down, then add this one to `run.working_on`.
+
+    A node counts as unavailable if it is not Ready for any reason, or if this run could not finish it.
+    Raises StepError if such nodes use up the limit for too long, or if someone else is upgrading this node.
+
+    A `disrupted` worker that is still unavailable may continue regardless of other nodes that this run left cordoned,
+    because finishing it may make it available again. If it was uncordoned in the meantime, it counts as a new one.
+    """
+    world, working_on = run.world, run.working_on
+    max_unavailable = stage.most_unavailable(len(worker.pool.nodes))
+    while True:
+        run.raise_if_stopped(f"{worker.name} was not started")
+        found = await run.api(run.node_list.fresh)
+        require_nobody_else(run, worker, found)
+        down = _down(run, worker, found, disrupted=disrupted)
+        if len(down) >= max_unavailable:
+            run.notify_once(
+                f"not starting more workers of pool {worker.pool.name}: "
+                f"{_missing_capacity(down, worker, max_unavailable)}"
+            )
+
+            async def missing_capacity() -> str | None:
+                run.raise_if_stopped(f"{worker.name} was not started")
+                found = await run.api(run.node_list.fresh)
+                return _missing_capacity(_down(run, worker, found, disrupted=disrupted), worker, max_unavailable)
+
+            await until(
+                world.clock, f"enough available nodes in pool {worker.pool.name}", _CAPACITY_SECONDS, missing_capacity
+            )
+            continue
+        if len(down) + len(working_on) < max_unavailable:
+            working_on.add(worker.name)
+            return
+        await world.clock.sleep(_CAPACITY_POLL_SECONDS)
+
+
+def _missing_capacity(down: Sequence[str], worker: Worker, max_unavailable: int) -> str | None:
+    if len(down) < max_unavailable:
+        return None
+    return (
+        f"{len(down)} of its {len(worker.pool.nodes)} nodes {'is' if len(down) == 1 else 'are'} not Ready or left "
+        f"unfinished by this run ({', '.join(down[:5])}), and maxUnavailable is {max_unavailable}: repair them, or "
+        "delete their Nodes if the machines no longer exist"
+    )
+
+
+def require_nobody_else(run: Run, worker: Worker, found: Sequence[NodeObject]) -> None:
+    """Raise StepError if someone else is upgrading the worker, or has upgraded it beyond the target version."""
+    newer = [node for node in found if node.uid == worker.uid and node.kubelet > run.plan.highest]
+    if newer:
+        raise StepError(
+            f"{worker.name} is at {newer[0].kubelet}, which is newer than the target version",
+            fix="create a new plan",
+            resumable=False,
+        )
+    if any(waiver.check == "no-upgrade-in-process" for waiver in run.plan.waivers):
+        return
+    for node in found:
+        marked = mark_of_others(node, run.short_id) if node.uid == worker.uid else None
+        if marked:
+            raise StepError(
+                f"{node.name} {marked}",
+                fix="wait for that upgrade to finish, or remove its leftover labels, then run apply again",
+            )
+
+
+def _down(run: Run, worker: Worker, nodes: Sequence[NodeObject], *, disrupted: bool) -> list[str]:
+    """Names of the pool's nodes that are down, except those that this run is working on."""
+    short_run_id = run.short_id
+    disrupted = disrupted and is_down(run, worker, nodes)
+    excused = run.working_on | ({worker.name} if disrupted else set())
+    unrecovered = run.state(NodeRecords).recovering
+    down = (
+        node
+        for node in nodes
+        if not node.ready or (not disrupted and (is_cordoned_by_run(node, short_run_id) or node.name in unrecovered))
+    )
+    pool = worker.pool.name
+    return [node.name for node in down if run.pool_of.get(node.uid) == pool and node.name not in excused]
+
+
+def is_down(run: Run, worker: Worker, nodes: Sequence[NodeObject]) -> bool:
+    """Is the worker not Ready, or cordoned by this run?"""
+    return any(node.uid == worker.uid and (not node.ready or is_cordoned_by_run(node, run.short_id)) for node in nodes)

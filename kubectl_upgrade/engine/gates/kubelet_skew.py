@@ -1,0 +1,51 @@
+"""The condition for starting a hop: it leaves no kubelet too many minor versions behind."""
+
+from __future__ import annotations
+
+from kubectl_upgrade.engine.run_state.history import harmless_stages
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.facts.nodes import read_nodes
+from kubectl_upgrade.facts.pods import read_static_pods
+from kubectl_upgrade.model.errors import PreflightError
+from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.versions import KUBELET_MAY_LAG, Version, image_version
+from kubectl_upgrade.planfile.plan import Hop
+
+
+async def require_supported_kubelets(run: Run, hop: Hop) -> None:
+    """Raise PreflightError if the hop would leave a kubelet too many minor versions behind.
+
+    This can happen to workers that were skipped or that joined during the run; the plan upgrades all others in time.
+    kubeadm would also refuse, but only after packages were changed. A hop that has already started continues, because
+    stopping halfway would be worse.
+    """
+    if hop is run.plan.hops[0]:
+        return  # the check version-skew covers the first hop
+    cluster = run.world.cluster
+    nodes = await run.api(lambda: read_nodes(cluster))
+    behind = [
+        node
+        for node in nodes
+        # ignore nodes that are down and not in the plan
+        if hop.to.minors_above(node.kubelet) > KUBELET_MAY_LAG and (node.ready or node.uid in run.pool_of)
+    ]
+    if not behind or _has_begun(run, hop) or any(v.minors_above(hop.to) >= 0 for v in await _apiserver_versions(run)):
+        return
+    raise PreflightError(
+        f"cannot start the upgrade to {hop.to}, because it would leave kubelets more than {KUBELET_MAY_LAG} minor "
+        f"versions behind: {some_of([f'{node.name} ({node.kubelet})' for node in behind])}",
+        fix=f"upgrade them to v{hop.to.major}.{hop.to.minor - KUBELET_MAY_LAG} or later, or remove these nodes from "
+        "the cluster, then run apply again; the previous hop is complete",
+    )
+
+
+def _has_begun(run: Run, hop: Hop) -> bool:
+    harmless = harmless_stages(run.plan)
+    return any(one.stage_id not in harmless for one in run.history.begun_in(hop))
+
+
+async def _apiserver_versions(run: Run) -> set[Version]:
+    """Versions of the running API servers."""
+    pods = await run.api(lambda: read_static_pods(run.world.cluster))
+    versions = (image_version(pod.image) for pod in pods if pod.component == "kube-apiserver")
+    return {version for version in versions if version is not None}
