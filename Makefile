@@ -129,6 +129,7 @@ docs: dev  ## Regenerate the reference pages in docs/ from the code
 	$(BIN)/python -m tools.steps_page
 	$(BIN)/python -m tools.plan_page
 	$(BIN)/python -m tools.rules_page
+	$(BIN)/python -m tools.library_index
 
 .PHONY: site dist lock
 site: dev  ## Build the documentation site in site/; fails on a broken link

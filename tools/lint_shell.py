@@ -17,7 +17,7 @@ from pathlib import Path
 
 NODE = Path(__file__).parent.parent / "kubectl_upgrade/node"
 PASSED = Path(environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "upgrade-cp-shellcheck"
-STANDALONE = {"look", "unit-state"}  # helper.sh sources these itself
+STANDALONE = {"restricted-facts", "unit-state"}  # helper.sh sources these itself
 INCLUDE = re.compile(
     r'(?:^|(?<=\) )) *(?:include ([a-z0-9 -]+[a-z0-9])|\. "\$\S*lib/([a-z-]+)\.sh")(?= ;;$|$)', re.MULTILINE
 )

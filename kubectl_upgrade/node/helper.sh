@@ -340,10 +340,10 @@ main() {
     case "${1-} $#" in
         "present 1") answer present ;;
         "look "[2-9] | "look "[1-9][0-9] | "look "[1-9][0-9][0-9])
-            # shellcheck source-path=SCRIPTDIR source=lib/look.sh
-            . "$bundle/lib/look.sh"
+            # shellcheck source-path=SCRIPTDIR source=lib/restricted-facts.sh
+            . "$bundle/lib/restricted-facts.sh"
             shift
-            look "$@"
+            run_facts "$@"
             ;;
         "fence 4") raise_fence "$2" "$3" "$4" ;;
         "start "[6-9] | "start "[1-9][0-9]) shift && start "$@" ;;

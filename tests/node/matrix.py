@@ -19,7 +19,7 @@ FULL = {
     "dnf5": tuple(f"tests/node/{name}" for name in _RPM),
 }
 # needs no other root file system; these files run many awk programs and few slow binaries
-_QUICK_FILES = ("facts", "system", "rpm_sources", "apt_sources", "static_pod", "put_back", "repository_key")
+_QUICK_FILES = ("facts", "system", "rpm_sources", "apt_sources", "static_pod", "exchange_undo", "repository_key")
 QUICK = {"bash-gawk": tuple(f"tests/node/test_{name}.py" for name in _QUICK_FILES)}
 
 

@@ -13,7 +13,7 @@ log=/var/lib/kubelet/pods/$1/containers/kube-vip/1a2b3c4d
 mkdir -p "${log%/*}" && touch "$log" /termination-log /mounted
 mount --bind "$log" /termination-log && mount --bind "$2" /mounted && touch /up && exec sleep 60
 """
-ACTION = f"UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh; . $lib/put-back.sh; . $lib/stale-pods.sh"
+ACTION = f"UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh; . $lib/exchange-undo.sh; . $lib/stale-pods.sh"
 RENAME = f"echo new >{FILE}.new && mv {FILE}.new {FILE}"
 
 

@@ -62,23 +62,23 @@ restart_and_verify() {
     return 1
 }
 
-# go_back WHY
-go_back() {
-    { release_guard && retry_for 60 0.5 cri_is_ready && find_containerd; } ||
+# revert_and_fail WHY
+revert_and_fail() {
+    { restore_and_remove_guard && retry_for 60 0.5 cri_is_ready && find_containerd; } ||
         fail "containerd $version failed ($1), and the previous one has not recovered" "read journalctl -u containerd on this node, and reboot it"
     fail "containerd $version failed, so this node went back to $daemon_version: $1" \
         "read journalctl -u containerd on this node; fix the cause and apply again, or run abort"
 }
 
-# A package replaces a configuration file that is unmodified or missing, and Docker's disables CRI. From here on, the guard
-# restores that file and the new binaries, which have passed their test.
+# A package replaces a configuration file that is unmodified or missing, and the config.toml in Docker's package disables CRI.
+# The new restore point therefore has the node's own file and the new binaries, which have passed their test.
 install_package_and_keep_config() {
     local config how=added
     config=$(readlink -m "$daemon_config")
     [ ! -e "$config" ] || how=replaced
-    { mkdir -p "${config%/*}" && sed -i 's/^added /replaced /' "$guard/files" && echo "$how $config" >>"$guard/files" && arm_guard; } ||
+    { mkdir -p "${config%/*}" && sed -i 's/^added /replaced /' "$guard/files" && echo "$how $config" >>"$guard/files" && set_restore_point; } ||
         fail_to_write "$guard"
-    install_package || { release_guard; exit 1; }
+    install_package || { restore_and_remove_guard; exit 1; }
     if [ "$how" = added ]; then
         rm -f "$config"
     elif ! cmp -s "$(saved_path "$config")" "$config"; then
@@ -87,10 +87,10 @@ install_package_and_keep_config() {
     exchanged_paths | while IFS= read -r path; do [ ! -e "$path" ] || flush "$path"; done
     sync_directories "$guard"
     problem=$(restart_and_verify) || {
-        release_guard
+        restore_and_remove_guard
         fail "containerd $version worked until its package was installed: $problem" "read journalctl -u containerd on this node, then apply again"
     }
-    disarm_guard
+    keep_current_files
 }
 
 # The guard of an interrupted attempt may still be at work.
@@ -108,15 +108,15 @@ fetch_pause_image
 stage_files
 keep_old_files
 { service_quorum_holds && before_etcd_stops; } || { remove_exchange "$guard"; fail_for_quorum "replace containerd"; }
-{ start_guard && systemctl stop kubelet; } || { release_guard; fail "cannot start $guard_unit and stop the kubelet" "$fix_error_above"; }
+{ start_guard && systemctl stop kubelet; } || { restore_and_remove_guard; fail "cannot start $guard_unit and stop the kubelet" "$fix_error_above"; }
 take_baseline
 info "replacing containerd $old_version with $version"
-{ arm_guard && exchange_files; } || go_back "its files could not be put in place"
-problem=$(restart_and_verify) || go_back "$problem"
+{ set_restore_point && exchange_files; } || revert_and_fail "its files could not be put in place"
+problem=$(restart_and_verify) || revert_and_fail "$problem"
 : >"$containerd_replaced"
 : | save_state containerd/installing || exit 1
-disarm_guard
+keep_current_files
 [ -z "$package" ] || install_package_and_keep_config
-release_guard || fail "cannot start the kubelet" "read journalctl -u kubelet on this node, then apply again"
+restore_and_remove_guard || fail "cannot start the kubelet" "read journalctl -u kubelet on this node, then apply again"
 rm -rf "$new_files" "$release/installing"
 echo "update ${package:-containerd} $old_version $version"

@@ -8,13 +8,18 @@ include repair-data
 
 log=$UPGRADE_CP_KEEP/learner.log
 
-# Set `id` and `learner` of the member with this node's peer URL; both are empty without one.
+# Set `id` and `learner` (true or false) of the member with this node's peer URL; both are empty without one.
 find_own_member() {
     local members
     members=$(list_members) || { output="cannot list the members" && return 1; }
     read -r _ id learner _ <<MEMBER
 $(echo "$members" | grep -F " ${peer_url%%,*} ")
 MEMBER
+}
+
+# Has find_own_member found a member that is not a learner?
+is_voting_member() {
+    [ "$learner" = false ]
 }
 
 find_new_member() {
@@ -25,7 +30,7 @@ find_new_member() {
 # A learner of an interrupted attempt may have acknowledged data that it no longer has, so it is replaced.
 add_learner() {
     find_own_member || return 1
-    [ "$learner" != false ] || fail "etcd still has the voting member $id at $peer_url" "$fix_plan_again"
+    ! is_voting_member || fail "etcd still has the voting member $id at $peer_url" "$fix_plan_again"
     [ -z "$id" ] || etcd_request 10 member remove "$id" || return 1
     etcd_request 10 member add "$member_name" --learner --peer-urls "$peer_url"
 }
@@ -76,7 +81,7 @@ require_same_data() {
         retry_for "$seconds" 1 compare_hashes || fail "cannot compare the new member's data with $etcd_url: $(last_line "$output")" "check the other members, then apply again"
         [ -n "$differing" ] || return 0
     done
-    [ "$learner" = false ] || etcd_request 10 member remove "$id"
+    is_voting_member || etcd_request 10 member remove "$id"
     fail "the data from etcd's leader differs from that at$differing, so the new member was not promoted" "to find the damaged member, $fix_plan_again"
 }
 
@@ -103,7 +108,7 @@ receive_data() {
 # The leader would also promote a learner that has stopped, and with two members that would cost the quorum.
 promote() {
     find_new_member || return 1
-    [ "$learner" = false ] || { own_member_answers && etcd_request 10 member promote "$id"; }
+    is_voting_member || { own_member_answers && etcd_request 10 member promote "$id"; }
 }
 
 check_argument HOST "${1-}" '[A-Za-z0-9.:-]+'

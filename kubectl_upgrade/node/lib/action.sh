@@ -1,4 +1,4 @@
-# Every action sources this file first. It has their output, errors and argument checks.
+# Output, errors and argument checks of actions, which all source this file first.
 
 umask 022
 export HOME=/root

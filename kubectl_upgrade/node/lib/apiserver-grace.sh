@@ -2,7 +2,7 @@
 # its port and waits for requests to finish. Watches never do, so the kubelet kills it after the pod's grace period of 30 s. A
 # second SIGTERM makes it exit at once (k8s.io/apiserver, pkg/server/signal.go), and clients open their watches again.
 
-include put-back static-pod
+include exchange-undo static-pod
 
 # process_flag PID NAME
 process_flag() {

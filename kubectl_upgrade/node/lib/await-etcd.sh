@@ -1,4 +1,4 @@
-# For actions that may start while the node is still booting.
+# Wait for etcd, in actions that may start while the node is still booting.
 
 include etcd-member
 

@@ -1,6 +1,7 @@
 #!/bin/sh
+# Restore containerd after an interrupted replacement.
 # While install-containerd works, a systemd unit runs a copy of this file. If the action is killed or the node loses power, the
-# unit restores the saved files, and starts containerd and the kubelet. Its directory is an exchange (put-back.sh) with one more file:
+# unit restores the saved files, and starts containerd and the kubelet. Its directory is an exchange (exchange-undo.sh) with one more file:
 #   armed   exists while the saved files are a complete set
 
 guard=/var/lib/upgrade-cp/containerd
@@ -29,11 +30,12 @@ UNIT
 }
 
 # Make the files that are now in place the ones to restore.
-arm_guard() {
+set_restore_point() {
     save_old_files && : >"$guard/armed" && flush "$guard/files" "$guard"
 }
 
-disarm_guard() {
+# Discard the restore point, so that the guard no longer changes any file.
+keep_current_files() {
     rm -f "$guard/armed" && sync -d "$guard"
 }
 
@@ -44,12 +46,12 @@ restart_containerd() {
     timeout "$((120 * ${SLOWNESS:-1}))" systemctl restart containerd
 }
 
-# Restore the saved files if the guard is armed, start the kubelet, and remove the guard. Can be repeated.
-release_guard() {
+# Restore the saved files if there is a restore point, start the kubelet, and remove the guard. Can be repeated.
+restore_and_remove_guard() {
     if [ -e "$guard/armed" ]; then
         undo_exchange "$guard" || return
         restart_containerd
-        disarm_guard
+        keep_current_files
     fi
     systemctl start --no-block kubelet || return
     rm -f "$guard_link" "$guard_file"
@@ -63,11 +65,11 @@ case $0 in
         . "$guard/put-back.sh"
         if [ "$1" = watch ]; then
             while owner_is_running "$guard" 2>/dev/null; do sleep 1; done
-            [ ! -e "$guard/open" ] || release_guard
+            [ ! -e "$guard/open" ] || restore_and_remove_guard
         elif [ -e "$guard/armed" ] && ! owner_is_running "$guard"; then
             undo_exchange "$guard" && systemctl daemon-reload && echo "restored the files of containerd" || exit
             # at boot, containerd has yet to start
-            systemctl is-active --quiet containerd || disarm_guard
+            systemctl is-active --quiet containerd || keep_current_files
         fi
         ;;
 esac

@@ -6,12 +6,12 @@ include etcd-member etcd-services
 _unknown_risk="cannot tell whether etcd would keep its quorum without this node"
 _quorum_risk="etcd would lose its quorum without this node"
 
-# Set `others` to the client URLs of the other voting members. Returns 1 and sets `risk` if they are unknown.
-_list_others() {
+# Set `other_member_urls` to the client URLs of the other voting members. Returns 1 and sets `risk` if they are unknown.
+_list_other_members() {
     local listed
     if listed=$(etcdctl 5 member list -w simple) && printf '%s' "$listed" | grep -q ', started, '; then
         # A member that has never started counts for the quorum, but has no client URL yet.
-        others=$(printf '%s\n' "$listed" | awk -F ', ' -v own="$etcd_url" '
+        other_member_urls=$(printf '%s\n' "$listed" | awk -F ', ' -v own="$etcd_url" '
             $NF != "false" { next }
             $2 == "unstarted" { print "unstarted:" $1 }
             $2 == "started" && index($5, own) != 1 { sub(/,.*/, "", $5); print $5 }')
@@ -45,7 +45,7 @@ missing_for_quorum() {
 
 _quorum_holds_now() {
     local missing
-    others=
+    other_member_urls=
     if ! find_member; then
         # A worker, external etcd, or a member that is down already.
         case $why in "no $etcd_manifest on this node" | "etcd is not running"*) return 0 ;; esac
@@ -53,9 +53,9 @@ _quorum_holds_now() {
         risk="$_unknown_risk: $why"
         return 1
     fi
-    _list_others || return 1
+    _list_other_members || return 1
     # shellcheck disable=SC2086 # a list of words
-    missing=$(missing_for_quorum health 0 $others)
+    missing=$(missing_for_quorum health 0 $other_member_urls)
     risk="$_quorum_risk: not healthy: $missing"
     [ -z "$missing" ]
 }
@@ -73,7 +73,7 @@ _service_quorum_holds_now() {
     done
 }
 
-# May this node's stacked member be stopped? 15 s cover a leader election. Sets `others`, and `risk` if it may not.
+# May this node's stacked member be stopped? 15 s cover a leader election. Sets `other_member_urls`, and `risk` if it may not.
 quorum_holds() {
     retry_for 15 0.5 _quorum_holds_now
 }

@@ -1,14 +1,14 @@
 # Exchange a set of files atomically: after any crash, either all are new or all are old. New and old files are staged beside
 # their targets, so that each step is a rename and needs no free space.
 
-include put-back
+include exchange-undo
 
 exchange=$UPGRADE_CP_KEEP/exchange
 
 # prepare_exchange DIRECTORY: stage each file of DIRECTORY, which is laid out like /, that differs from the node's.
 prepare_exchange() {
     remove_exchange "$exchange"
-    if ! { mkdir "$exchange" && : >"$exchange/files" && cp "$lib/put-back.sh" "$exchange/"; } ||
+    if ! { mkdir "$exchange" && : >"$exchange/files" && cp "$lib/exchange-undo.sh" "$exchange/put-back.sh"; } ||
         ! (cd "$1" && find . -type f -o -type l) | _stage_files "$1"; then
         remove_exchange "$exchange"
         fail "cannot write the new files; nothing was changed" "free some disk space on this node, then apply again"

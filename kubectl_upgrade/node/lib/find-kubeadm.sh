@@ -1,3 +1,5 @@
+# Find the kubeadm binary of a given version.
+
 # find_kubeadm VERSION: set `kubeadm` to the one that was fetched, or is installed already.
 find_kubeadm() {
     for kubeadm in "$UPGRADE_CP_KEEP/kubeadm" kubeadm; do

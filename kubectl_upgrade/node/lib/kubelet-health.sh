@@ -47,7 +47,7 @@ kubelet_is_initialized() (
     exit 1
 )
 
-# kubelet_is_stable GOOD: is the same kubelet process healthy in GOOD checks, half a second apart, and initialized? Returns 1 at the
+# kubelet_is_stable COUNT: is the same kubelet process healthy in COUNT checks, half a second apart, and initialized? Returns 1 at the
 # first bad check. A kubelet whose initialization cannot be observed has to stay healthy for 30 s. Leaves the last check in state,
 # restarts and healthz.
 kubelet_is_stable() {
@@ -70,13 +70,13 @@ kubelet_is_stable() {
     done
 }
 
-# await_stable_kubelet GOOD: wait until kubelet_is_stable. A node full of pods may take minutes; a kubelet that systemd has restarted four
-# times will not recover.
+# await_stable_kubelet COUNT: wait until the kubelet passes COUNT health checks in a row. A node full of pods may take minutes, but a
+# kubelet that systemd has restarted four times will not recover. kubelet_is_stable sets `state`, `restarts` and `healthz`.
 await_stable_kubelet() {
-    local first='' deadline
+    local initial_restarts='' deadline
     set_deadline 180
     while sleep 0.2 && ! kubelet_is_stable "$1"; do
-        first=${first:-$restarts}
-        [ "$((restarts - first))" -lt 4 ] && before_deadline || return 1
+        initial_restarts=${initial_restarts:-$restarts}
+        [ "$((restarts - initial_restarts))" -lt 4 ] && before_deadline || return 1
     done
 }

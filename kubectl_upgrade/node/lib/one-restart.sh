@@ -5,7 +5,7 @@
 #   stopped_at      when the kubelet was stopped, in seconds since the boot
 #   old_etcd_minor  etcd's minor version before the exchange
 
-include manifest-hashes etcd-member etcd-quorum put-back virtual-ip-move before-stop stale-pods kubelet-health await-etcd
+include manifest-hashes etcd-member etcd-quorum exchange-undo virtual-ip-move before-stop stale-pods kubelet-health await-etcd
 include exchange component-processes component-health
 
 # Print the version of this control plane, or of a worker's kubelet.
@@ -64,7 +64,8 @@ _restart_with_new_files() {
         "stop that process, or remove metadata.uid from $manifests/$unidentified.yaml, then apply again"
     _protect_etcd_data
     record_mounted_credentials
-    others=
+    # The quorum guard sets this only if etcd restarts. Otherwise, _fail_if_quorum_lost has no members to query.
+    other_member_urls=
     case $restarting in
         *etcd*) before_etcd_stops || { remove_exchange "$exchange" && fail_for_quorum "restart this control plane"; } ;;
         *kube-apiserver*) move_virtual_ip ;;
@@ -179,7 +180,7 @@ _fail_if_quorum_lost() {
     local missing
     case $1 in "etcd is not ready"* | "kube-apiserver is not ready"*) ;; *) return ;; esac
     # shellcheck disable=SC2086 # a list of words
-    missing=$(missing_for_quorum version 1 $others)
+    missing=$(missing_for_quorum version 1 $other_member_urls)
     [ -z "$missing" ] || fail "etcd has no quorum: no answer from $missing" "bring these members back, then apply again"
 }
 

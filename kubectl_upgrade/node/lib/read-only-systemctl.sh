@@ -1,3 +1,4 @@
+# A systemctl for kubeadm that answers queries and changes nothing.
 # kubeadm runs systemctl for two purposes. It asks whether systemd-resolved is active, and then adds resolvConf to the kubelet's
 # configuration (componentconfigs/kubelet_unix.go). It also restarts the kubelet. When it works on a copy of the node's files, it
 # must get the node's real answers, and must not restart anything.

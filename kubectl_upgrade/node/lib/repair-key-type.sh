@@ -1,3 +1,4 @@
+# Keep the key type of certificates that a repair renews.
 # Without the API, kubeadm does not know the cluster's encryptionAlgorithm, and would create RSA-2048 keys.
 
 include pem static-pod

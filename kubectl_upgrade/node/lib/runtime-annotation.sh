@@ -1,3 +1,4 @@
+# The annotation with the runtime endpoint of a Node.
 # kubeadm before 1.34 reads the runtime endpoint from an annotation on the Node, and fails without it. Later versions move the
 # endpoint to instance-config.yaml.
 

@@ -1,7 +1,7 @@
 # Restart static pods that mount a certificate or kubeconfig which an action has renewed. kube-vip, for example, reads admin.conf
 # only at startup, and a single-file mount keeps showing the old file after a rename.
 
-include put-back time-limits
+include exchange-undo time-limits
 
 mounted=$UPGRADE_CP_KEEP/mounted-credentials
 

@@ -2,7 +2,7 @@
 # the address when they are stopped, so they are suspended: a static pod by hiding its manifest from the kubelet, the service
 # through systemd.
 
-include endpoint local-apiserver put-back virtual-ip virtual-ip-resume
+include endpoint local-apiserver exchange-undo virtual-ip virtual-ip-resume
 
 # Best effort, so it never fails the action. Call it while the kubelet and the API server still run: the kubelet stops the static
 # pod, and kube-vip releases its Lease through the API server.
@@ -63,7 +63,7 @@ _install_resume_unit() {
     # the unit of an earlier suspension may not have exited yet
     systemctl stop "$resume_unit" </dev/null >/dev/null 2>&1
     mkdir -p "$suspension" "$wants" && _claim || return
-    for name in include virtual-ip-resume $(included='' && include put-back local-apiserver && echo "$included"); do
+    for name in include virtual-ip-resume $(included='' && include exchange-undo local-apiserver && echo "$included"); do
         cp "$lib/$name.sh" "$suspension/" || return
     done
     ! is_listening "${endpoint##*:}" || echo "${endpoint##*:}" >"$suspension/port"

@@ -66,7 +66,7 @@ case $0 in
     */virtual-ip/virtual-ip-resume.sh)
         lib=${0%/*}
         . "$lib/include.sh"
-        include put-back local-apiserver
+        include exchange-undo local-apiserver
         resume_when_abandoned
         ;;
 esac

@@ -1,4 +1,4 @@
-"""How the files of an exchange are put back, in folders of this machine."""
+"""Undoing an exchange, in temporary directories."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ done
 
 @pytest.mark.parametrize(("words", "etcd"), [("", "new"), ("stays", "old")])
 def test_files_take_their_old_places(tmp_path: Path, words: str, etcd: str) -> None:
-    undo = f". {NODE}/lib/put-back.sh; undo_exchange {tmp_path}/exchange {words}"
+    undo = f". {NODE}/lib/exchange-undo.sh; undo_exchange {tmp_path}/exchange {words}"
     # cut off at any moment, it is repeated
     subprocess.run(["sh", "-c", f"{EXCHANGED}\n{undo}\n{undo}"], cwd=tmp_path, check=True)
     found = {path.name: path.read_text().strip() for path in tmp_path.glob("*.yaml") if path.name[0] != "."}

@@ -4,6 +4,7 @@
 #   files   one line per file: `replaced PATH`, `added PATH`, or `stays PATH` for one that only an action restores
 #   open    BOOT PID START of the action that owns the exchange
 # With the argument `settle`, it undoes and removes the exchange of a dead action, so that the node can be released.
+# The copy must be named put-back.sh, so that every version can clean up after a run of another.
 
 restore_drop_in=/etc/systemd/system/kubelet.service.d/99-upgrade-cp.conf
 

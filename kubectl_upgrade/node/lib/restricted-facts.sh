@@ -1,7 +1,7 @@
 # Facts for a user whom sudo allows only helper.sh, which sources this file in a bundle that an administrator has installed.
 
-# look FACT ARGUMENT… [/ FACT ARGUMENT…]…: run these facts as probe.sh does.
-look() {
+# run_facts FACT ARGUMENT… [/ FACT ARGUMENT…]…: run these facts as probe.sh does. This is helper.sh's command `look`.
+run_facts() {
     local asked word program
     # shellcheck source-path=SCRIPTDIR/.. source=probe.sh
     . "$bundle/probe.sh"
