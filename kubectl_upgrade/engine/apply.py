@@ -149,7 +149,9 @@ async def _adopt(run: Run, examined: Examined) -> None:
 async def _record_unmanaged_add_ons(run: Run, examined: Examined) -> None:
     """Record the add-ons that the run has not upgraded. Nothing is recorded if the API refuses to list the add-ons."""
     with suppress(ApiError):
-        found = await run.api(lambda: read_unmanaged_add_ons(run.world.cluster), PREFLIGHT_RETRY_SECONDS)
+        found = await run.api(
+            lambda: read_unmanaged_add_ons(run.world.cluster, run.plan.containerd), PREFLIGHT_RETRY_SECONDS
+        )
         found = replace(found, serving_certificates=examined.serving_certificates)
         await run.history.record("neighbours", "", **asdict(found))
 

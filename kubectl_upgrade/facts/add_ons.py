@@ -13,6 +13,7 @@ import yaml
 from kubectl_upgrade.facts.forbidden import if_there
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model.configuration import ComponentFlags, component_flags, settings
+from kubectl_upgrade.model.containerd import containerd_version
 from kubectl_upgrade.model.errors import NotFoundError
 from kubectl_upgrade.model.kubeadm_config import AddOns, Broken, Corefile, CorefilePlugin
 from kubectl_upgrade.model.text import several
@@ -216,13 +217,20 @@ class UnmanagedAddOns:
         return cls(**{kind: tuple(map(str, entry.get(kind, ()))) for kind in kinds}, kubeone=bool(entry["kubeone"]))
 
 
-async def read_unmanaged_add_ons(cluster: Cluster) -> UnmanagedAddOns:
-    """Raises ApiError when the API does not answer, or refuses to list DaemonSets or kube-system's Deployments."""
+async def read_unmanaged_add_ons(cluster: Cluster, new_containerd: str = "") -> UnmanagedAddOns:
+    """The runtimes exclude `new_containerd`, the version that the run has installed.
+
+    Raises ApiError when the API does not answer, or refuses to list DaemonSets or kube-system's Deployments.
+    """
     found = [
         *await cluster.list_mapped(_DAEMON_SETS, lambda obj: _Workload.of("DaemonSet", obj)),
         *await cluster.list_mapped(DEPLOYMENTS, lambda obj: _Workload.of("Deployment", obj)),
     ]
-    runtimes = Counter(node.runtime.replace("://", " ") for node in await read_nodes(cluster) if node.runtime)
+    runtimes = Counter(
+        node.runtime.replace("://", " ")
+        for node in await read_nodes(cluster)
+        if node.runtime and containerd_version(node.runtime) != new_containerd
+    )
     return UnmanagedAddOns(
         runtimes=tuple(f"{runtime} ({several(count, 'node')})" for runtime, count in sorted(runtimes.items())),
         network=tuple(_describe(found, _NETWORK, "DaemonSet")),

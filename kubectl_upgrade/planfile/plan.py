@@ -42,6 +42,7 @@ from kubectl_upgrade.model.window import SECONDS_BESIDE_DRAIN, Window
 from kubectl_upgrade.planfile.ids import StageId
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Step
+from kubectl_upgrade.steps.containerd import InstallContainerd
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.emulation import EmulateVersion, EndEmulation, UpgradeAddOns
 from kubectl_upgrade.steps.hooks import AfterDrain, AfterHop, BeforeDrain, BeforeUncordon, Hook
@@ -95,6 +96,11 @@ class Plan:
     def steps_of(self, *kinds: type[Kind]) -> tuple[Kind, ...]:
         """Return the steps of these classes in all hops."""
         return tuple(step for hop in self.hops for step in hop.steps_of(*kinds))
+
+    @property
+    def containerd(self) -> str:
+        """The version of containerd that this plan installs; empty if it installs none."""
+        return next((step.containerd for step in self.steps_of(InstallContainerd)), "")
 
     @property
     def is_rollback(self) -> bool:

@@ -20,7 +20,6 @@ from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.planner.workers import left_out_of
 from kubectl_upgrade.steps.base import Managed
-from kubectl_upgrade.steps.containerd import InstallContainerd
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
@@ -76,7 +75,7 @@ def context_of_plan(plan: Plan, facts: Facts, run: str = "") -> CheckContext:
         same_version=plan.is_maintenance or is_empty,
         updates=next((step.take for step in plan.steps_of(InstallUpdates)), ""),
         reboots=bool(plan.steps_of(RebootNode)),
-        containerd=next((step.containerd for step in plan.steps_of(InstallContainerd)), ""),
+        containerd=plan.containerd,
         reconfigures=plan.reviewed_configuration is not None,
         renews_certificates=plan.renews_certificates,
         left_out=frozenset(node.name for node in facts.workers) - planned - set(facts.machines.owners),

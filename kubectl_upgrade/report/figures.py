@@ -17,7 +17,7 @@ from kubectl_upgrade.repair.summary import repairs
 from kubectl_upgrade.report.run_report import Apply, RunReport, TargetReport
 
 REHEARSAL = "REHEARSAL: nothing was changed"
-NOT_UPGRADED = "the container runtime, network plugin (CNI), storage drivers (CSI) and cloud controller manager"
+NOT_UPGRADED = "the network plugin (CNI), storage drivers (CSI) and cloud controller manager"
 
 Kind: TypeAlias = Literal["prepare", "kubeadm", "drain", "waits", "rest"]
 
@@ -204,7 +204,7 @@ def record_lines(report: RunReport) -> Iterator[tuple[str, str]]:
     if plan.is_maintenance:
         return
     if report.neighbours is None or report.rehearsal:
-        yield "Not upgraded", NOT_UPGRADED
+        yield "Not upgraded", NOT_UPGRADED if plan.containerd else f"the container runtime, {NOT_UPGRADED}"
     else:
         yield from (("Not upgraded", f"{kind}: {', '.join(found)}") for kind, found in other_add_ons(report.neighbours))
 

@@ -65,6 +65,12 @@ async def test_nodes_that_need_nothing_are_not_rebooted():
     assert {name for name, (_, boots) in states(operator).items() if boots} == {"cp1", "cp3", "w3"}
 
 
+async def test_only_an_unchanged_runtime_is_recorded_as_not_upgraded():
+    operator = cluster(w2=CRIO)
+    history = await operator.apply(await planned(operator, to="v1.37.3"))
+    assert history.neighbours.runtimes == ("cri-o 1.36.0 (1 node)",)
+
+
 async def test_a_failed_installation_stops_the_run_at_that_node():
     operator = cluster()
     plan = await planned(operator)
