@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering, finding_on
@@ -16,6 +16,7 @@ from kubectl_upgrade.model.versions import Version
 _GPU_TOOLKIT = "nvidia.com/gpu.deploy.container-toolkit"
 # https://containerd.io/releases/ supports these besides one minor version at a time
 _SUPPORTED_JUMPS = {("v1.7", "v2.0"), ("v1.7", "v2.3")}
+_FAIL_ON_LINKED_USERS = {"2.2.0", "2.2.1", "2.2.2"}
 _BY_HAND = "change containerd by hand there, or leave a worker out with --exclude"
 
 
@@ -137,12 +138,16 @@ def containerd_change(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
     Reports what the trial cannot show: new defaults, Docker on the same daemon, and nodes that the plan does not
     change. NVIDIA's container toolkit writes a drop-in after each boot that makes early releases of containerd 2.3 exit
-    (https://github.com/NVIDIA/aicr/issues/1688).
+    (https://github.com/NVIDIA/aicr/issues/1688), and makes 2.0 to 2.2 ignore the image settings in a version 2
+    config.toml. containerd 2.2.0 to 2.2.2 cannot start images whose /etc/passwd or /etc/group is an absolute symlink
+    (https://github.com/containerd/containerd/issues/12683).
     """
     if not is_exact(context.containerd):
         return
     wanted = Version.parse(context.containerd)
     with_docker = {node.name for node, one in containerd_nodes(facts) if one.docker}
+    # A drain can move a pod to any node.
+    linked = sorted({image for _, one in containerd_nodes(facts) for image in one.images_with_linked_users})
 
     def findings(node: NodeObject) -> Iterator[Finding]:
         running = containerd_version(node.runtime)
@@ -152,6 +157,8 @@ def containerd_change(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             yield Finding(Level.INFO, "containerd is not changed on a Machine", fix="update the machine image")
         elif running != wanted.bare and node.name not in context.left_out:
             yield from _effects(node, Version.parse(running), wanted)
+            if wanted.bare in _FAIL_ON_LINKED_USERS and running not in _FAIL_ON_LINKED_USERS:
+                yield _linked_users_defect(wanted, linked)
             if node.name in with_docker:
                 fix = f"make sure that your version of Docker supports containerd {wanted.bare}"
                 yield Finding(Level.WARN, "Docker is running, and usually shares this containerd", fix=fix)
@@ -170,6 +177,35 @@ def _effects(node: NodeObject, running: Version, wanted: Version) -> Iterator[Fi
     if wanted.minors_above(running) > 1 and (running.line, wanted.line) not in _SUPPORTED_JUMPS:
         message = f"containerd's maintainers do not test upgrades from {running.line} directly to {wanted.line}"
         yield Finding(Level.WARN, message, fix="try it on a test cluster first, or go one minor version at a time")
-    if node.labels.get(_GPU_TOOLKIT) == "true" and Version(2, 3, 0) <= wanted < Version(2, 3, 8):
-        message = f"containerd {wanted.bare} may exit when NVIDIA's GPU Operator writes its configuration"
-        yield Finding(Level.BLOCKER, message, fix="use containerd 2.3.8 or later")
+    if node.labels.get(_GPU_TOOLKIT) == "true":
+        yield from _gpu_toolkit_conflicts(running, wanted)
+
+
+def _config_format(version: Version) -> int:
+    """The `version` in the output of `containerd config dump`, which NVIDIA's toolkit copies to its drop-in."""
+    return 2 if version < Version(2, 0, 0) else 3 if version < Version(2, 3, 0) else 4
+
+
+def _gpu_toolkit_conflicts(running: Version, wanted: Version) -> Iterator[Finding]:
+    when = "when NVIDIA's GPU Operator writes its configuration"
+    if Version(2, 3, 0) <= wanted < Version(2, 3, 8):
+        yield Finding(Level.BLOCKER, f"containerd {wanted.bare} may exit {when}", fix="use containerd 2.3.8 or later")
+    elif Version(2, 0, 0) <= wanted < Version(2, 3, 0) and _config_format(running) != _config_format(wanted):
+        message = f"containerd {wanted.bare} loses the mirrors and the pause image of a version 2 config.toml {when}"
+        fix = (
+            "use containerd 2.3.8 or later; or set RUNTIME_CONFIG_SOURCE=file in toolkit.env of the ClusterPolicy, "
+            "and waive this check"
+        )
+        yield Finding(Level.BLOCKER, message, fix=fix)
+    if _config_format(wanted) < _config_format(running):
+        message = f"containerd {wanted.bare} cannot read a drop-in that NVIDIA's GPU Operator wrote for {running.bare}"
+        fix = "delete /etc/containerd/conf.d/99-nvidia.toml just before you apply, without restarting containerd"
+        yield Finding(Level.WARN, message, fix=fix)
+
+
+def _linked_users_defect(wanted: Version, images: Sequence[str]) -> Finding:
+    message = f"containerd {wanted.bare} cannot start images whose /etc/passwd or /etc/group is an absolute symlink"
+    fix = "use containerd 2.2.3 or later, or rebuild such images with relative symlinks"
+    if images:
+        return Finding(Level.BLOCKER, f"{message}: {some_of(images)}", fix=fix)
+    return Finding(Level.WARN, f"{message}, as is common with Nix; none was found in running containers", fix=fix)

@@ -43,6 +43,8 @@ class Containerd:
     """why containerd cannot be replaced on this node"""
     docker: bool = False
     """Docker is running, too"""
+    images_with_linked_users: tuple[str, ...] = ()
+    """running images whose /etc/passwd or /etc/group is an absolute symbolic link; read only for a move to 2.2"""
 
     def is_at(self, version: str) -> bool:
         """Whether this version is running and completely installed."""

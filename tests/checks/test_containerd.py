@@ -18,9 +18,9 @@ TARBALL = Containerd(version="1.7.24")
 PACKAGE = replace(TARBALL, package="containerd", installed="1.7.24", offered=("2.3.10", "2.3.9", "1.7.24"))
 
 
-def running(labels=(), **found):
+def running(labels=(), version="1.7.24", **found):
     facts = sample_facts()
-    nodes = (replace(node, runtime="containerd://1.7.24", labels=dict(labels)) for node in facts.nodes)
+    nodes = (replace(node, runtime=f"containerd://{version}", labels=dict(labels)) for node in facts.nodes)
     facts = replace(facts, nodes=tuple(nodes))
     for name, one in found.items():
         facts = with_host(facts, name, containerd=one)
@@ -73,6 +73,42 @@ def test_docker_and_the_gpu_operator():
     facts = running({"nvidia.com/gpu.deploy.container-toolkit": "true"}, cp1=replace(PACKAGE, docker=True))
     golden.check(findings_of(facts, "containerd-change", containerd="2.3.4"), "Docker", "NVIDIA", "io_uring")
     assert Level.BLOCKER not in {one.level for one in findings_of(facts, "containerd-change", containerd="2.3.8")}
+
+
+@pytest.mark.parametrize(
+    ("version", "wanted", "expected"),
+    [
+        ("1.7.24", "2.0.0", {"RUNTIME_CONFIG_SOURCE=file": Level.BLOCKER}),
+        ("1.7.24", "2.2.10", {"RUNTIME_CONFIG_SOURCE=file": Level.BLOCKER}),
+        ("2.3.8", "2.2.10", {"RUNTIME_CONFIG_SOURCE=file": Level.BLOCKER, "99-nvidia.toml": Level.WARN}),
+        ("2.2.1", "1.7.24", {"99-nvidia.toml": Level.WARN}),
+        ("2.1.9", "2.2.10", {}),
+        ("1.6.20", "1.7.24", {}),
+    ],
+)
+def test_the_gpu_operator_matters_when_the_configuration_format_changes(version, wanted, expected):
+    facts = running({"nvidia.com/gpu.deploy.container-toolkit": "true"}, version)
+    found = [one for one in findings_of(facts, "containerd-change", containerd=wanted) if "NVIDIA" in one.message]
+    for one, (name, level) in zip(found, expected.items(), strict=True):
+        assert name in one.fix
+        assert one.level == level
+    assert "NVIDIA" not in repr(findings_of(running((), version), "containerd-change", containerd=wanted))
+
+
+@pytest.mark.parametrize(
+    ("version", "wanted", "images", "levels"),
+    [
+        ("1.7.24", "2.2.1", ("cart:1",), [Level.BLOCKER]),
+        ("1.7.24", "2.2.2", (), [Level.WARN]),
+        ("1.7.24", "2.2.3", ("cart:1",), []),
+        ("2.2.0", "2.2.1", (), []),
+    ],
+)
+def test_releases_that_cannot_start_images_with_a_linked_passwd(version, wanted, images, levels):
+    facts = running((), version, cp1=replace(PACKAGE, images_with_linked_users=images))
+    found = [one for one in findings_of(facts, "containerd-change", containerd=wanted) if "passwd" in one.message]
+    assert [one.level for one in found] == levels
+    assert all(image in one.message for one in found for image in images)
 
 
 @pytest.mark.parametrize(

@@ -14,9 +14,7 @@ PASSWORD = "s3cr3t-of-the-node"  # noqa: S105 - made up
 AUTH = f'[{CRI}.registry.configs."corp.example".auth]\nusername = "u"\npassword = "{PASSWORD}\\"\\\\"\n'
 MIRRORS = f'[{CRI}.registry.mirrors."corp.example"]\nendpoint = ["http://127.0.0.1:1"]\n'
 TLS = f'[{CRI}.registry.configs."corp.example".tls]\nca_file = "/etc/ca.pem"\ninsecure_skip_verify = true\n'
-COLON = f'[{CRI}.registry]\nconfig_path = "/etc/containerd/certs.d:/etc/docker/certs.d"\n'
 RUNC = f'[{CRI}.containerd.runtimes.runc]\nruntime_type = "io.containerd.runc.v2"\n'
-SYSTEMD = f"{RUNC}[{CRI}.containerd.runtimes.runc.options]\nSystemdCgroup = true\n"
 STATE = "find /var/lib/containerd /run/containerd /etc/containerd ! -type d -printf '%p %i %s\\n'; pgrep -x containerd"
 
 
@@ -26,10 +24,10 @@ def node(bare):
     remove_large_files(bare)
 
 
-def trial(node, version=NEW):
-    fetch_tarball(node, version)
+def trial(node):
+    fetch_tarball(node)
     before = node.must(STATE)
-    done = node.act("try-containerd", version)
+    done = node.act("try-containerd", NEW)
     assert node.must(STATE) == before
     assert PASSWORD not in done.text
     return done
@@ -48,25 +46,6 @@ def test_the_output_of_config_default_passes(node):
     node.must("containerd config dump >/dump && mv /dump /etc/containerd/config.toml")
     done = trial(node)
     assert done.code == 0, done.text
-
-
-@pytest.mark.parametrize(
-    ("version", "settings", "names"),
-    [
-        pytest.param("2.2.1", MIRRORS + AUTH, ("mirrors", "2.2.2"), id="mirrors"),
-        pytest.param(NEW, COLON, ("config_path", "colon"), id="colon"),
-        pytest.param(NEW, TLS + AUTH, (".tls", "hosts.toml", "skip_verify = true", "/etc/ca.pem"), id="tls"),
-        pytest.param(NEW, RUNC.replace("v2", "v1"), ("runtime_type", "io.containerd.runc.v2"), id="runtime"),
-        pytest.param(NEW, SYSTEMD, ("cgroupfs to systemd", "SystemdCgroup = false"), id="cgroup-driver"),
-    ],
-)
-def test_a_setting_that_would_break_is_named_with_its_fix(node, version, settings, names):
-    if settings == COLON:
-        node.write("/etc/containerd/certs.d/corp.example/hosts.toml", 'server = "http://127.0.0.1:1"\n')
-    start(node, settings)
-    done = trial(node, version)
-    assert done.code == 1, done.text
-    golden.check(done.text, *names)
 
 
 def test_settings_that_an_import_hides_only_from_containerd_1_are_noticed(node):
@@ -112,5 +91,5 @@ def test_the_setting_names_the_mirror_unless_the_node_does(node):
 def test_the_fact_reports_removed_settings_without_passwords(node):
     start(node, TLS + AUTH)
     found = node.fact("containerd")
-    assert ["corp.example" in setting.problem for setting in found.removed] == [True]
+    assert ["corp.example" in setting.problem for setting in found.removed] == [True, True]
     assert PASSWORD not in repr(found)

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from kubectl_upgrade.model.containerd import ContainerdRelease
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.model.window import Window
 from kubectl_upgrade.planfile.read import load_checked
@@ -53,6 +54,13 @@ async def _move_to_cgroup_v1(model: ModelCluster) -> None:
     await cluster.patch(path, {"data": {"kubelet": f"{kubelet.rstrip()}\nfailCgroupV1: false\n"}})
 
 
+def _with_containerd_1(model: ModelCluster) -> ModelCluster:
+    for node in model.nodes.values():
+        node.runtime = "containerd://1.7.24"
+        model.store.touch(model.node_object(node))
+    return model
+
+
 async def _planned(model: ModelCluster, to: str, options: Options) -> str:
     if options.waivers:
         await _move_to_cgroup_v1(model)
@@ -72,6 +80,12 @@ async def _planned(model: ModelCluster, to: str, options: Options) -> str:
         ("two-steps.yaml", sample(3, 3, NOW), NEXT, Options(two_step=True)),
         ("machine-deployments.yaml", with_pools(sample(3, 1, NOW)), NEXT, PLAIN),
         ("canary-and-window.yaml", sample(3, 8, NOW), NEXT, BATCHES),
+        (
+            "containerd.yaml",
+            _with_containerd_1(sample(3, 3, NOW)),
+            "",
+            Options(maintenance=Maintenance(containerd=ContainerdRelease("2.3")), same_version=True),
+        ),
         (
             "patch-night.yaml",
             sample(3, 3, NOW),

@@ -19,7 +19,7 @@ from tests.support import golden
 
 PLANS = Path(__file__).parents[2] / "plans"
 BY_DEFAULT = ("three-control-planes", "single-control-plane", "two-minors", "old-etcd", "machine-deployments")
-OTHER_PURPOSES = ("rollback", "patch-night")
+OTHER_PURPOSES = ("rollback", "patch-night", "containerd")
 
 
 def example(name):

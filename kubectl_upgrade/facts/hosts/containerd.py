@@ -28,4 +28,5 @@ def containerd(lines: Lines) -> Containerd:
         download_error="".join(lines.all("download-error")),
         obstacles=lines.all("obstacle"),
         docker=bool(lines.all("docker")),
+        images_with_linked_users=lines.all("linked-users"),
     )

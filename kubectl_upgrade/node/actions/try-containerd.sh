@@ -3,16 +3,26 @@
 # new pause image where no second daemon can start.
 
 . "${0%/*}/../lib/action.sh"
-include containerd-release containerd-compare containerd-trial
+include containerd-release containerd-compare containerd-registries containerd-trial
 
 # refuse LINES: fail if there are any lines `PROBLEM<tab>FIX`.
 refuse() {
-    [ -z "$1" ] || fail "containerd $version would not work like $daemon_version with $daemon_config: $(joined_column 1 "$1")" \
+    [ -n "$1" ] || return 0
+    set -- "$(missing_format && printf '%s\n' "$1")"
+    fail "containerd $version would not work like $daemon_version with $daemon_config: $(joined_column 1 "$1")" \
         "$(joined_column 2 "$1"). Then restart containerd, and prepare or apply again. To change a cgroup driver, runtime or snapshotter, drain the node first and reboot it afterwards"
 }
 
 joined_column() {
     printf '%s\n' "$2" | cut -f "$1" | awk '!seen[$0]++ { printf "%s%s", (NR > 1 ? "; " : ""), $0 }'
+}
+
+refuse_removed_settings() {
+    local host
+    refuse "$(removed_settings old && removed_tls_settings)"
+    for host in $(hosts_with_tls_settings unknown); do
+        report_not_tried "whether http://$host works without its TLS settings, because it does not respond"
+    done
 }
 
 read_new_driver() {
@@ -33,16 +43,17 @@ try_start() {
     ! in_trial "$new_files$daemon_binary" new none read_new_driver || return 0
     error=$cri_error
     case $version:$error in
-        2.2.[01]:*mirrors*) fix="plan with containerd 2.2.2 or later, or move registry.mirrors to hosts.toml files" ;;
+        2.2.[01]:*mirrors*) refuse "$(hosts_file_advice "CRI does not start: $error" "plan with containerd 2.2.2 or later")" ;;
     esac
     in_trial "$daemon_binary" old none true ||
         fix="$fix; the installed containerd fails the same trial, so if it does restart with this file, remove try-containerd from the plan"
-    refuse "CRI does not start: $error	$fix"
+    refuse "$(problem_line "CRI does not start: $error" "$fix")"
 }
 
 # refuse_pause_image ERROR
 refuse_pause_image() {
-    refuse "the pause image would change to $pause, which this node cannot pull: $1	set sandbox_image = \"$old_pause\", or import the new image"
+    refuse "$(problem_line "the pause image would change to $pause, which this node cannot pull: $1" \
+        "set sandbox_image = \"$old_pause\", or import the new image")"
 }
 
 try_pull() {
@@ -53,7 +64,7 @@ try_pull() {
     fi
     error=$cri_error
     if in_trial "$daemon_binary" old host cri_pull "$pause"; then
-        refuse "it cannot pull $pause: $error	correct the settings of that registry"
+        refuse "$(problem_line "it cannot pull $pause: $error" "correct the settings of that registry")"
     elif [ "$pause" != "$old_pause" ] && ! cri_has_image "$pause"; then
         refuse_pause_image "$error"
     fi
@@ -65,7 +76,7 @@ unpack_release
 # for the staged files, and then for those of the package
 require_free_space "${daemon_binary%/*}" $(($(du -sk "$new_files" | cut -f 1) << 11)) "to install containerd"
 read_both_settings
-case $daemon_version:$version in 1.*:2.*) refuse "$(removed_settings old)" ;; esac
+case $daemon_version:$version in 1.*:2.*) refuse_removed_settings ;; esac
 refuse "$(changed_settings && changed_hosts_directories "$version")"
 obstacle=$(trial_obstacle)
 if [ -n "$obstacle" ]; then new_driver=$(configured_driver); else try_start; fi

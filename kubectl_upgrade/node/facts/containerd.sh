@@ -1,7 +1,7 @@
 # This node's containerd, and what it uses that containerd 2 has removed. With a version as the argument (2.3 or 2.3.8), also what
 # the node's source offers. As for OS updates, only the node's own package lists are read.
 
-include common containerd-config updates
+include common containerd-registries updates
 
 run_ctr() {
     timeout "$((5 * SLOWNESS))" ctr --address "$cri_socket" --namespace k8s.io "$@" 2>/dev/null </dev/null
@@ -9,12 +9,28 @@ run_ctr() {
 
 removed_features() {
     local used images
-    if read_settings "$daemon/exe" old; then removed_settings old | sed 's/^/removed /'; else echo "unread its configuration"; fi
+    if read_settings "$daemon/exe" old; then
+        { removed_settings old && removed_tls_settings; } | sed 's/^/removed /'
+    else
+        echo "unread its configuration"
+    fi
     # 1.6.27 and 1.7.12 have added this command
     used=$(run_ctr deprecations list) || echo "unread its use of CRI v1alpha2 and of Schema 1 images"
     echo "$used" | awk '$1 ~ /cri-api-v1alpha2$/ { print "v1alpha2", substr($2, 1, 10) }'
     images=$(run_ctr images list --quiet 'labels."io.containerd.image/converted-docker-schema1"')
     [ -z "$images" ] || run_ctr containers list | awk '{ print $2 }' | grep -Fx "$images" | sort -u | sed 's/^/schema1 /'
+}
+
+# Print the images of running containers in which /etc/passwd or /etc/group is an absolute symbolic link.
+images_with_linked_users() {
+    local state id image
+    read_settings "$daemon/exe" old || return
+    state=$(daemon_flag state | grep . || setting old state)
+    run_ctr containers list | while read -r id image _; do
+        set -- "$state/io.containerd.runtime.v2.task/k8s.io/$id/rootfs/etc"
+        [ -h "$1/passwd" ] || [ -h "$1/group" ] || continue
+        ! readlink "$1/passwd" "$1/group" | grep -q ^/ || echo "$image"
+    done | sort -u
 }
 
 listed_revisions() {
@@ -41,8 +57,10 @@ if ! find_containerd; then
     exit 0
 fi
 echo "version $daemon_version"
-case $daemon_version in 1.*) make_scratch containerd && removed_features ;; esac
+case $daemon_version:${1-} in 1.* | *:?*) make_scratch containerd ;; esac
+case $daemon_version in 1.*) removed_features ;; esac
 [ -n "${1-}" ] || exit 0
+case $1 in 2.2 | 2.2.*) images_with_linked_users | sed 's/^/linked-users /' ;; esac
 [ -w "${daemon_binary%/*}" ] || echo "obstacle ${daemon_binary%/*} is read-only"
 curl --version | grep -qw HTTP2 || echo "obstacle curl lacks HTTP/2, which is needed to test CRI"
 ! systemctl is-active --quiet docker </dev/null || echo "docker yes"

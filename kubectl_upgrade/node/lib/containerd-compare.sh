@@ -50,17 +50,25 @@ changed_hosts_directories() {
     local old new
     old=$(effective_hosts_directories old "$daemon_version")
     new=$(effective_hosts_directories new "$1")
-    [ "$old" = "$new" ] || printf '%s\t%s\n' \
+    [ "$old" = "$new" ] || problem_line \
         "with registry.config_path = \"$(setting old cri.registry.config_path)\", mirrors and CAs would come from ${new:-no directory} instead of ${old:-none}" \
         "set registry.config_path to a single directory, without a colon, that has the hosts.toml files to use"
 }
 
-# changed_cgroup_driver OLD NEW
+# changed_cgroup_driver OLD NEW. In containerd 1.x, a handler loses its default runtime_type as soon as the file sets one of its options.
 changed_cgroup_driver() {
-    local value=false
+    local value=false handler
+    handler=runtimes.$(setting old cri.default_runtime_name)
     [ "$1" != systemd ] || value=true
-    [ "$1" = "$2" ] || printf '%s\t%s\n' "the kubelet's cgroup driver would change from $1 to $2, because only containerd 2 overrides cgroupDriver" \
-        "set SystemdCgroup = $value in runtimes.$(setting old cri.default_runtime_name).options, and cgroupDriver: $1 for the kubelet"
+    [ "$1" = "$2" ] || problem_line "the kubelet's cgroup driver would change from $1 to $2, because only containerd 2 overrides cgroupDriver" \
+        "set SystemdCgroup = $value in $handler.options, runtime_type = \"$(setting new "cri.$handler.runtime_type")\" in $handler, and cgroupDriver: $1 for the kubelet"
+}
+
+# Without a `version` line, a fix in the usual sections has no effect. A file that uses the old name plugins.cri is read correctly.
+missing_format() {
+    [ "$(config_format "$daemon_config")" != 1 ] || grep -Eqs '^[[:space:]]*\[plugins\."?cri"?[].]' "$daemon_config" ||
+        problem_line "without \`version = 2\`, containerd 1.x ignores sections such as plugins.\"io.containerd.grpc.v1.cri\"" \
+            "make \`version = 2\` the first line of that file, use the full names of plugins, and give each runtime handler a runtime_type"
 }
 
 # Print the names of the settings that have a value, and that the new version ignores.

@@ -29,7 +29,7 @@ setting() {
     awk -F '\t' -v keys="^($2)\$" '$1 ~ keys { print $2 }' "$scratch/$1"
 }
 
-# removed_settings NAME: print `PROBLEM<tab>FIX` for each setting of 1.x that 2.0 has removed.
+# removed_settings NAME: print `PROBLEM<tab>FIX` for each setting of 1.x that 2.0 has removed, except those of registries.
 removed_settings() {
     awk -F '\t' '
         function removed(what, fix) { print what ", which containerd 2 has removed\t" fix }
@@ -42,26 +42,27 @@ removed_settings() {
             removed("the configuration has " $1, "move it to a handler in runtimes, " \
                 ($1 ~ /^default/ ? "and name that in default_runtime_name" : "with the name untrusted"))
         }
-        $1 ~ /^registry\.mirrors\./ { mirrors = "; also move registry.mirrors to hosts.toml files, because CRI does not start with both settings" }
         $1 == "systemd_cgroup" { removed("the configuration has " $1, "set SystemdCgroup in runtimes.runc.options instead") }
         $1 == "snapshotter" && $2 == "aufs" { removed("snapshotter is aufs", "switch to overlayfs") }
-        $1 ~ /^registry\.configs\..*\.tls\.[a-z_]+$/ {
-            host = field = substr($1, 18)
-            sub(/\.tls\.[a-z_]+$/, "", host)
-            sub(/.*\./, "", field)
-            if (!(host in known)) hosts[known[host] = ++count] = host
-            tls[host, field] = "\"" $2 "\""
-        }
-        END {
-            for (i = 1; i <= count; i++) {
-                host = hosts[i]
-                lines = "`server = \"https://" host "\"`"
-                if ((host, "ca_file") in tls) lines = lines ", `ca = " tls[host, "ca_file"] "`"
-                if ((host, "cert_file") in tls) lines = lines ", `client = [[" tls[host, "cert_file"] ", " tls[host, "key_file"] "]]`"
-                if ((host, "insecure_skip_verify") in tls) lines = lines ", `skip_verify = true`"
-                removed("the configuration has registry.configs.\"" host "\".tls", "replace it with registry.config_path = " \
-                    "\"/etc/containerd/certs.d\", and write these lines to " host "/hosts.toml in that directory: " lines mirrors)
-            }
-        }
     ' "$scratch/$1"
+}
+
+# config_format FILE: print the `version` of a configuration file. Without that line, it is 1.
+config_format() {
+    sed -En '/^[[:space:]]*\[/q; s/^[[:space:]]*"?version"?[[:space:]]*=[[:space:]]*([0-9]+).*/\1/p' "$1" 2>/dev/null | grep . || echo 1
+}
+
+# config_files NAME: print the main file, and those that it imports.
+config_files() {
+    local pattern file
+    echo "$daemon_config"
+    setting "$1" imports | tr , '\n' | while read -r pattern; do
+        case $pattern in /*) ;; *) pattern=${daemon_config%/*}/$pattern ;; esac
+        for file in $pattern; do echo "$file"; done
+    done
+}
+
+# problem_line PROBLEM FIX: print both in one line, separated by a tab.
+problem_line() {
+    printf '%s\t%s\n' "$1" "$2"
 }

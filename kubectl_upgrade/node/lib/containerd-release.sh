@@ -50,10 +50,27 @@ unpack_release() {
             "use a build for this operating system; the tarballs named containerd-static need no particular libc"
 }
 
+# An older containerd rejects a file in a later format, or silently ignores its settings.
+_require_known_formats() {
+    local newest file format fix
+    is_older "$version" "$daemon_version" || return 0
+    newest=$("$new_files$daemon_binary" config default 2>/dev/null </dev/null | config_format -)
+    for file in $(config_files old); do
+        format=$(config_format "$file")
+        case ${file##*/} in
+            99-nvidia.toml) fix="delete $file without restarting containerd; NVIDIA's GPU Operator writes it again after the reboot (without the operator, run nvidia-ctk then)" ;;
+            *) fix="rewrite that file in the format \`version = $newest\`" ;;
+        esac
+        [ "$format" -le "$newest" ] ||
+            fail "$file has \`version = $format\`, which containerd $version cannot read" "$fix. Then prepare or apply again"
+    done
+}
+
 # Read the settings `old` and `new`.
 read_both_settings() {
     read_settings "$daemon/exe" old ||
         fail "the running containerd rejects $daemon_config: $(startup_error <"$scratch/old.log")" "correct that file, then apply again"
+    _require_known_formats
     read_settings "$new_files$daemon_binary" new ||
         fail "containerd $version rejects $daemon_config: $(startup_error <"$scratch/new.log")" \
             "correct that file and those that it imports; every version reads the format \`version = 2\`"

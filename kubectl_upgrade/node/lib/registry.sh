@@ -3,19 +3,6 @@
 
 include container-runtime
 
-# Export the proxy variables of the container runtime's process. Their credentials never leave the node.
-export_runtime_proxies() {
-    local runtime_pid proxy value
-    # root's process in the node's mount namespace, not a pod's process of the same name
-    runtime_pid=$(pgrep -xo -u 0 --ns $$ --nslist mnt containerd || pgrep -xo -u 0 --ns $$ --nslist mnt crio) || return 0
-    for proxy in HTTP_PROXY HTTPS_PROXY NO_PROXY http_proxy https_proxy no_proxy; do
-        value=$(tr '\0' '\n' <"/proc/$runtime_pid/environ" 2>/dev/null | sed -n "s/^$proxy=//p" | head -n 1)
-        [ -z "$value" ] || export "$proxy=$value"
-    done
-    # curl ignores the upper-case HTTP_PROXY
-    [ -z "${HTTP_PROXY:-}" ] || [ -n "${http_proxy:-}" ] || export "http_proxy=$HTTP_PROXY"
-}
-
 # find_hosts_file HOST: set `hosts` to the registry's hosts.toml. The first directory that exists wins; that of host:5000 may be
 # named host_5000_.
 find_hosts_file() {

@@ -20,6 +20,7 @@ case "$*" in
     "show containerd --property=DropInPaths"*) ls /etc/systemd/system/containerd.service.d/* 2>/dev/null ;;
     "restart containerd")
         [ ! -e /containerd.pid ] || kill -KILL "$(cat /containerd.pid)"
+        : >/containerd.log
         setsid /usr/bin/containerd >/containerd.log 2>&1 &
         echo $! >/containerd.pid
         for try in $(seq 600); do sleep 0.1; grep -q 'successfully booted' /containerd.log && exit; done
@@ -36,6 +37,20 @@ def cache():
 
 def debian_binaries():
     return rootfs.build(cache(), 12) / "usr/bin"
+
+
+def binaries(version):
+    """The directory with containerd, ctr and the shim of 1.6.20, 2.2.1 or 2.3.8."""
+    if version == releases.OLD:
+        return debian_binaries()
+    return releases.binaries(cache()) if version == releases.NEW else like_ubuntu.containerd(cache())
+
+
+def restart(machine, version=""):
+    """Restart the daemon, optionally as another version."""
+    for name in ("containerd", "ctr") if version else ():
+        machine.must(f"cp --remove-destination {binaries(version)}/{name} /usr/bin/")
+    machine.must("systemctl restart containerd")
 
 
 def start(machine, settings="", top=""):
@@ -55,8 +70,7 @@ def import_pause(machine):
 
 
 def fetch_tarball(machine, version=releases.NEW):
-    built = releases.binaries(cache()) if version == releases.NEW else like_ubuntu.containerd(cache())
-    url = f"file://{releases.tarball(cache(), built, version)}/{releases.TARBALL}"
+    url = f"file://{releases.tarball(cache(), binaries(version), version)}/{releases.TARBALL}"
     machine.write("/etc/upgrade-cp/containerd", url, 0o644)
     done = machine.act("fetch-containerd", version, machine.fact("containerd", version).checksum)
     assert done.code == 0, done.text

@@ -120,13 +120,14 @@ def action_line(action: str, *arguments: str) -> str:
 class Machine:
     """A private copy of this machine. Paths are as seen inside."""
 
-    def __init__(self, pid: int, name: str) -> None:
+    def __init__(self, pid: int, name: str, *, offline: bool = False) -> None:
         self.pid = pid
+        self._network = ["--net"] if offline else []
         self.upper = Path(f"/proc/{pid}/root/mnt/{name}/up")
         """files that differ from the layer below"""
 
     def command(self, *arguments: str) -> list[str]:
-        return ["nsenter", f"--target={self.pid}", "--mount", "--pid", "chroot", ROOT, *arguments]
+        return ["nsenter", f"--target={self.pid}", "--mount", "--pid", *self._network, "chroot", ROOT, *arguments]
 
     def run(self, script: str) -> Result:
         done = subprocess.run(
@@ -210,13 +211,18 @@ class Overlays:
     """the layers of the operating system, uppermost first"""
 
     @contextmanager
-    def boot(self, name: str, below: str = "/") -> Iterator[Machine]:
-        """`below`: the machine's layers, uppermost first. The last one is `/`, which stands for the system."""
+    def boot(self, name: str, below: str = "/", *, offline: bool = False) -> Iterator[Machine]:
+        """`below`: the machine's layers, uppermost first. The last one is `/`, which stands for the system.
+
+        `offline`: the machine has its own network namespace, with only a loopback interface.
+        """
         below = below.removesuffix("/") + self.system
         enter = ["nsenter", f"--target={self.pid}", "--mount"]
         start = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "/bin/sh", "-c", START, "sh", below, name]
+        if offline:
+            enter += ["unshare", "--net", "/bin/sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
         with sleeping(*enter, *start, NODE, self.repository, Place.default().cache) as pid:
-            yield Machine(int(Path(f"/proc/{pid}/task/{pid}/children").read_text()), name)
+            yield Machine(int(Path(f"/proc/{pid}/task/{pid}/children").read_text()), name, offline=offline)
 
 
 @contextmanager

@@ -4,15 +4,22 @@ import hashlib
 import io
 import json
 import tarfile
+from pathlib import PurePath
 
 
 def archive(files):
+    """A content is text, bytes, or the path that a symbolic link points to."""
     data = io.BytesIO()
     with tarfile.open(fileobj=data, mode="w") as tar:
         for name, content in files.items():
             entry = tarfile.TarInfo(name)
-            entry.size, entry.mode = len(content), 0o755
-            tar.addfile(entry, io.BytesIO(content))
+            if isinstance(content, PurePath):
+                entry.type, entry.linkname = tarfile.SYMTYPE, str(content)
+                tar.addfile(entry)
+            else:
+                encoded = content.encode() if isinstance(content, str) else content
+                entry.size, entry.mode = len(encoded), 0o755
+                tar.addfile(entry, io.BytesIO(encoded))
     return data.getvalue()
 
 
@@ -28,7 +35,7 @@ def oci_archive(platforms, image):
 
     def manifest(name, contents):
         platform = dict(zip(("os", "architecture"), name.split("/"), strict=True))
-        layers = [blob("layer.v1.tar", archive({k: v.encode() for k, v in one.items()})) for one in contents]
+        layers = [blob("layer.v1.tar", archive(one)) for one in contents]
         rootfs = {"type": "layers", "diff_ids": [layer["digest"] for layer in layers]}
         config = blob("config.v1+json", platform | {"rootfs": rootfs})
         return blob("manifest.v1+json", {"schemaVersion": 2, "config": config, "layers": layers}) | {
