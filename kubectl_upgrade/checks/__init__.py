@@ -141,6 +141,7 @@ _ALL = (
     single_replicas.single_replicas,
     drains.unmanaged_pods,
     evictions.unfinished_work,
+    evictions.wait_limits,
     evictions.stateful_set_majority,
     evictions.outdated_pods,
     drains.empty_dir,

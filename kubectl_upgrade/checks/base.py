@@ -14,6 +14,7 @@ from kubectl_upgrade.model.system import Host, System
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.model.wait_limit import DRAIN_CAP_SECONDS, RECOVERY_CAP_SECONDS
 
 
 class Level(Enum):
@@ -143,6 +144,10 @@ class CheckContext:
     """drains wait for pods whose work an eviction would lose"""
     keeps_majority: bool = True
     """drains keep a majority of each StatefulSet that has no PodDisruptionBudget"""
+    drain_cap_seconds: int = DRAIN_CAP_SECONDS
+    """the longest that a drain waits, whatever its pods declare"""
+    recovery_cap_seconds: int = RECOVERY_CAP_SECONDS
+    """the same for the health gate"""
     surge: frozenset[str] = frozenset()
     """Deployments whose only pod is replaced by a rolling restart instead of evicted"""
     left_out: frozenset[str] = frozenset()

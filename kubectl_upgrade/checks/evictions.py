@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.model.facts import Facts
@@ -23,7 +23,8 @@ def unfinished_work(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     An evicted pod counts as a failure of its Job
     (https://kubernetes.io/docs/concepts/workloads/controllers/job/#pod-backoff-failure-policy), and nothing repeats a
     pod without a controller, such as a CI job's. A drain therefore waits for such pods, and for pods with the
-    do-not-evict annotation of the cluster autoscaler or Karpenter. This check names the ones that run now.
+    do-not-evict annotation of the cluster autoscaler or Karpenter if they can finish. This check names the ones that
+    run now.
     """
     held: dict[tuple[holds.Hold, bool], dict[str, None]] = {}
     repeated: dict[str, None] = {}
@@ -34,6 +35,9 @@ def unfinished_work(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             repeated[pod.workload_name] = None
     for (hold, replaced), workloads in held.items():
         names = some_of(sorted(workloads))
+        if not hold.waits:
+            yield Finding(Level.WARN, f"drains do not wait for a pod although {hold.reason}: {names}", fix=hold.fix)
+            continue
         if replaced:
             message = f"the rollout of its Machine does not wait for a pod although {hold.reason}: {names}"
             yield Finding(Level.WARN, message, fix="let them finish first, or protect them with a PodDisruptionBudget")
@@ -52,6 +56,30 @@ def unfinished_work(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     if repeated:
         message = f"drains interrupt {several(len(repeated), 'Job')} with retries left: {some_of(sorted(repeated))}"
         yield Finding(Level.INFO, message, fix="their pods start again on another node")
+
+
+@Check(levels=(Level.WARN,), reads=("nodes", "pods"))
+def wait_limits(facts: Facts, context: CheckContext) -> Iterator[Finding]:
+    """The plan waits as long as evicted pods may take to terminate and to start.
+
+    A pod may use its whole grace period
+    (https://kubernetes.io/docs/concepts/workloads/pods/pod-lifecycle/#pod-termination), as GitLab's runner does while
+    its jobs finish, and all the time that its probes allow. If the plan's limit is shorter, a healthy run stops.
+    """
+    pods = [pod for pod in _evicted(facts, context) if pod.node not in context.replaced]
+    # a PodDisruptionBudget makes the drain wait for the start of another replica
+    in_drains = ((pod, max(pod.grace_seconds, pod.probe_seconds if pod.budgets else 0)) for pod in pods)
+    if slow := _longer_than(context.drain_cap_seconds, in_drains):
+        message = f"drains time out after {context.drain_cap_seconds} s, but grace periods or probes allow more: {slow}"
+        yield Finding(Level.WARN, message, fix="if they need that time, plan with a longer --drain-timeout")
+    if slow := _longer_than(context.recovery_cap_seconds, ((pod, pod.probe_seconds) for pod in pods)):
+        message = f"the health gate times out after {context.recovery_cap_seconds} s, but probes allow more: {slow}"
+        yield Finding(Level.WARN, message, fix="if they need that time, set a longer recoveryLimitSeconds in the plan")
+
+
+def _longer_than(limit: int, declared: Iterable[tuple[MovingPod, int]]) -> str:
+    slow = sorted({f"{pod.workload} ({seconds} s)" for pod, seconds in declared if seconds > limit})
+    return some_of(slow) if slow else ""
 
 
 @Check(levels=(Level.WARN,), reads=_READS, all_nodes=True)

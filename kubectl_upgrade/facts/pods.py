@@ -10,6 +10,7 @@ from functools import lru_cache
 from sys import intern
 from typing import TypeAlias
 
+from kubectl_upgrade.facts.declared_times import probe_seconds
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.nodes import CONTROL_PLANE_LABEL
 from kubectl_upgrade.facts.shapes import PodShape
@@ -84,6 +85,8 @@ def _moving_pod(pod: Json, budgets: tuple[str, ...]) -> MovingPod:
         finishes=pod["spec"].get("restartPolicy", "Always") != "Always",
         index_failures=int(failures) if failures.isdecimal() else 0,
         do_not_evict=next((f"{k}={v}" for k, v in _DO_NOT_EVICT.items() if annotations.get(k) == v), ""),
+        grace_seconds=pod["spec"].get("terminationGracePeriodSeconds", 0),
+        probe_seconds=probe_seconds(pod),
         empty_dir=keeps_empty_dir(pod),
         pending=status.get("phase") == "Pending",
         ready=is_ready(pod),

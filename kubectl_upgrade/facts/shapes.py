@@ -74,7 +74,22 @@ class _Toleration(TypedDict, total=False):
     effect: str
 
 
+class _Probe(TypedDict, total=False):
+    initialDelaySeconds: int
+    periodSeconds: int
+    failureThreshold: int
+
+
+class _Probes(TypedDict, total=False):
+    startupProbe: _Probe | None
+    readinessProbe: _Probe | None
+    livenessProbe: _Probe | None
+
+
 class _PodSpec(TypedDict, total=False):
+    containers: list[_Probes] | None
+    initContainers: list[_Probes] | None
+    terminationGracePeriodSeconds: int
     nodeName: str
     restartPolicy: str
     tolerations: list[_Toleration] | None

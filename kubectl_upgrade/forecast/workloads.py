@@ -96,9 +96,10 @@ class Workloads:
         """Record which pods the drain waits for, and assume that they finish. Returns the pods that it then evicts."""
         finished = []
         for move, hold in [(move, self._unfinished_work(move)) for move in moves]:
-            if hold and self.step.unfinished_work != "evict" and not is_ignored(move.workload.name, self.ignored):
+            waits = self.step.unfinished_work != "evict"
+            if hold and hold.waits and waits and not is_ignored(move.workload.name, self.ignored):
                 self.effects[move.workload][Effect("waits", move.node, reason=hold.reason)] += 1
-                finished += [move] if move.facts.finishes else []
+                finished.append(move)
             # the pod of a custom resource may be a virtual machine, which a PodDisruptionBudget lets migrate first
             elif move.facts.finishes and move.facts.managed and (hold or move.facts.kind == JOB or not move.pdbs):
                 repeats = "its Job starts it again" if move.facts.kind == JOB else "its operator may start it again"

@@ -92,6 +92,9 @@ class MovingPod:
     """how often its index of an Indexed Job has failed"""
     do_not_evict: str = ""
     """the annotation that tells autoscalers not to evict it"""
+    grace_seconds: int = 0
+    probe_seconds: int = 0
+    """the time that its probes allow for its start"""
     empty_dir: bool
     """it has an emptyDir volume, whose data is lost"""
     pending: bool = False

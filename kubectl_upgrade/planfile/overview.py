@@ -155,6 +155,8 @@ def _drains(plan: Plan) -> str:
         return "none"
     drained = _nodes_with(plan, DrainNode)
     timeouts = " or ".join(map(duration, sorted({drain.timeout_seconds for drain in drains})))
+    if caps := [drain.cap_seconds for drain in drains if drain.cap_seconds > drain.timeout_seconds]:
+        timeouts += f" (pods can extend it to {duration(max(caps))})"
     skips = ", then a worker is skipped" if any(drain.on_timeout == "skip-node" for drain in drains) else ""
     deletes_data = any(drain.empty_dir == "delete" for drain in drains)
     deletes_pods = any(drain.unmanaged_pods == "delete" for drain in drains)

@@ -11,8 +11,9 @@ from kubectl_upgrade.model.inventory import ControlPlane, Pool, PoolNode, kubele
 from kubectl_upgrade.model.kept_settings import Names
 from kubectl_upgrade.model.nodes import needs_drain
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.model.wait_limit import DRAIN_SECONDS
 from kubectl_upgrade.planfile.plan import PARALLEL, PlannedStep, Stage, planned
-from kubectl_upgrade.planner.options import PoolOptions
+from kubectl_upgrade.planner.options import PoolOptions, drain_cap_seconds
 from kubectl_upgrade.planner.workers import pool_stages
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import (
@@ -71,7 +72,7 @@ class BaseOrder:
     ignored: Mapping[str, tuple[str, ...]]
     """node → preflight errors of kubeadm that steps ignore there because of a waiver"""
     max_unavailable: str
-    drain_seconds: int
+    drain_seconds: int | None
     unmanaged_pods: Literal["delete", "stop"]
     """what a drain does with pods that have no controller"""
     pool_options: PoolOptions
@@ -195,7 +196,8 @@ class BaseOrder:
 
     def _drained(self, steps: tuple[Step, ...], on_timeout: Literal["stop", "skip-node"] = "stop") -> tuple[Step, ...]:
         drain = DrainNode(
-            timeout_seconds=self.drain_seconds,
+            timeout_seconds=self.drain_seconds or DRAIN_SECONDS,
+            max_timeout_seconds=None if self.drain_seconds else drain_cap_seconds(None, self.pool_options.window),
             on_timeout=on_timeout,
             unmanaged_pods=self.unmanaged_pods,
             unfinished_work="wait",

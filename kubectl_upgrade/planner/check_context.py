@@ -14,10 +14,11 @@ from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.checks.stored_data import storage_settings
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.model.wait_limit import DRAIN_CAP_SECONDS
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags
-from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.planner.options import Options, drain_cap_seconds
 from kubectl_upgrade.planner.workers import left_out_of
 from kubectl_upgrade.steps.base import Managed
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
@@ -36,6 +37,7 @@ def context_of_options(options: Options, facts: Facts, target: Version, *, rollb
         intermediate_versions=options.via if upgrades else (),
         drains=maintenance is not None or not options.renews,
         drains_all=maintenance is not None,
+        drain_cap_seconds=drain_cap_seconds(options.drain_seconds, options.pool_options.window),
         surge=frozenset(options.surged),
         etcd_tags=choose_etcd_tags(facts, target) if moves_etcd else {},
         storage_settings=storage_settings(facts, target) if upgrades else {},
@@ -68,6 +70,8 @@ def context_of_plan(plan: Plan, facts: Facts, run: str = "") -> CheckContext:
         keeps_unmanaged=any(drain.unmanaged_pods != "delete" for drain in drains),
         waits_for_work=all(drain.unfinished_work != "evict" for drain in drains),
         keeps_majority=all(drain.keep_majority for drain in drains),
+        drain_cap_seconds=min((drain.cap_seconds for drain in drains), default=DRAIN_CAP_SECONDS),
+        recovery_cap_seconds=plan.recovery_limit_seconds,
         surge=frozenset(plan.surge),
         etcd_tags=dict(_etcd_tags(plan)),
         storage_settings={node.name: node.storage_settings for node in plan.control_planes if node.storage_settings},

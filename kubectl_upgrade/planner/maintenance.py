@@ -11,6 +11,7 @@ from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.inventory import ControlPlane, Pool
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.model.wait_limit import RECOVERY_CAP_SECONDS
 from kubectl_upgrade.planfile.plan import Hop, PlannedStep, PoolTargets, Stage, planned
 from kubectl_upgrade.planner.base_order import BaseOrder, at_once, marked
 from kubectl_upgrade.planner.inventory import component_version
@@ -125,7 +126,7 @@ def _steps(maintenance: Maintenance) -> Iterator[Step]:
         yield InstallContainerd(containerd=release.version)
     if maintenance.reboot != "never":
         yield RebootNode(when=maintenance.reboot)
-    yield WaitMachine(containerd=release.version if release else None)
+    yield WaitMachine(max_timeout_seconds=RECOVERY_CAP_SECONDS, containerd=release.version if release else None)
 
 
 def _maintained(stage: Stage, maintenance: Maintenance, members: int) -> Iterator[PlannedStep]:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Literal
 
 from kubectl_upgrade.model.containerd import ContainerdRelease
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.model.wait_limit import DRAIN_CAP_SECONDS, DRAIN_SECONDS
 from kubectl_upgrade.model.window import Window
 
 if TYPE_CHECKING:
@@ -44,6 +45,13 @@ class PoolOptions:
     window: Window | None = None
 
 
+def drain_cap_seconds(typed: int | None, window: Window | None) -> int:
+    """The longest that a drain may wait. An extension leaves half of a maintenance window for the other steps."""
+    return typed or (
+        max(DRAIN_SECONDS, min(DRAIN_CAP_SECONDS, int(window.seconds) // 2)) if window else DRAIN_CAP_SECONDS
+    )
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Maintenance:
     """What is done to the operating system of each node, in its first drain."""
@@ -65,7 +73,8 @@ class Options:
     waivers: tuple[Waiver, ...] = ()
     """without their kubeadmErrors, which the planner adds"""
     max_unavailable: str = "10%"
-    drain_seconds: int = 900
+    drain_seconds: int | None = None
+    """a fixed timeout; None for the default, which pods can extend"""
     surge: bool = False
     """start a replacement before the only pod of a Deployment stops"""
     surged: tuple[str, ...] = ()

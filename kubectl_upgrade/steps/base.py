@@ -165,6 +165,8 @@ class StepContext:
     replicas: LastReplicas
     surge: Collection[str] = ()
     """the Deployments that a drain may restart"""
+    follows_other_node: Callable[[], bool] = lambda: False
+    """whether a node that the run has cordoned before this one is still out of service"""
     progress: Callable[[str], None]
     """report a line of progress, which may only be shown with --verbose"""
     notify: Callable[[str], None]

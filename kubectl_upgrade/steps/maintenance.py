@@ -21,6 +21,7 @@ from kubectl_upgrade.model.tagged_lines import Tag, tagged
 from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.types import ContainerdVersion, Seconds
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.model.wait_limit import WaitLimit
 from kubectl_upgrade.steps.api_objects import read_node
 from kubectl_upgrade.steps.base import SHOWN, Action, NodeTarget, Step, StepContext, machine, step
 from kubectl_upgrade.steps.draining.evictions import pod_name
@@ -111,8 +112,20 @@ class WaitMachine(Step):
     """
 
     timeout_seconds: Seconds = field(default=300, metadata=SHOWN)
+    max_timeout_seconds: Seconds | None = None
+    """extend the wait for the node's pods up to this total, as long as their probes allow. Without this field,
+    `timeoutSeconds` is fixed
+    """
     containerd: ContainerdVersion | None = None
     """the version that the Node must report, if its container runtime is containerd"""
+
+    @property
+    def cap_seconds(self) -> int:
+        return max(self.timeout_seconds, self.max_timeout_seconds or 0)
+
+    def limit(self) -> WaitLimit:
+        """The limit for a wait that starts now."""
+        return WaitLimit(self.timeout_seconds, self.cap_seconds)
 
     async def run(self, context: StepContext) -> None:
         name = context.node.name

@@ -25,6 +25,8 @@ class Hold(NamedTuple):
     """the pod also stays when the drain times out. Otherwise it is evicted then"""
     fix: str = ""
     """what to do if the drain times out"""
+    waits: bool = True
+    """False if the pod may never finish. Its eviction is then only reported"""
 
 
 Jobs: TypeAlias = "Maybe[Mapping[str, Job]]"
@@ -33,7 +35,7 @@ Jobs: TypeAlias = "Maybe[Mapping[str, Job]]"
 def unfinished_work(pod: MovingPod, jobs: Jobs) -> Hold | None:
     """Why an eviction would lose the pod's work. A drain waits for such pods before it evicts any other."""
     holds = [hold for rule in _WORK_RULES if (hold := rule(pod, jobs))]
-    return max(holds, key=lambda hold: hold.firm, default=None)
+    return max(holds, key=lambda hold: (hold.waits, hold.firm), default=None)
 
 
 def _no_controller(pod: MovingPod, _: Jobs) -> Hold | None:
@@ -58,11 +60,14 @@ def _no_retry(pod: MovingPod, jobs: Jobs) -> Hold | None:
 
 
 def _do_not_evict(pod: MovingPod, _: Jobs) -> Hold | None:
-    """A pod that never finishes may have the annotation forever, so it only delays a drain. So does a pod with a
-    PodDisruptionBudget, which has the last word: a virtual machine may be migrated when its eviction is requested.
-    """
-    firm = pod.finishes and not pod.budgets
-    return Hold(f"it has the annotation {pod.do_not_evict}", firm=firm) if pod.do_not_evict else None
+    """A PodDisruptionBudget has the last word: a virtual machine may be migrated when its eviction is requested."""
+    if not pod.do_not_evict:
+        return None
+    reason = f"it has the annotation {pod.do_not_evict}"
+    if pod.finishes:
+        return Hold(reason, firm=not pod.budgets)
+    fix = "with restartPolicy Always it cannot finish; protect its work with a grace period or a PodDisruptionBudget"
+    return Hold(reason, fix=fix, waits=False)
 
 
 _WORK_RULES: tuple[Callable[[MovingPod, Jobs], Hold | None], ...] = (_no_controller, _no_retry, _do_not_evict)

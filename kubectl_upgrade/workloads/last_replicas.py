@@ -84,8 +84,6 @@ class LastReplicas:
     health: HealthReader
     baseline: Baseline | None = None
     """the run's health baseline, from its first change on"""
-    never_finishing: set[str] = field(default_factory=set)
-    """long-running workloads whose do-not-evict annotation has already outlasted a drain's timeout"""
     failed_surges: set[str] = field(default_factory=set)
     """Deployments whose second pod has not become Ready within a drain's timeout"""
     _counts: dict[Workload, _Count] = field(default_factory=dict)

@@ -16,7 +16,7 @@ from kubectl_upgrade.workloads.regressions import Regression
 from kubectl_upgrade.workloads.replicas import OWNER_RESOURCES, created_at, identity, reason_and_message
 from kubectl_upgrade.world import Json
 
-_TAINT, _LABEL, _RESOURCE = "taint", "label", "resource"
+_TAINT, _RESOURCE = "taint", "resource"
 # how the kubelet begins the message of a pod that fails its admission
 _REJECTED = "Pod was rejected"
 
@@ -63,7 +63,7 @@ class NodeState:
 
     def required_labels(self) -> dict[str, str]:
         """The node's labels that its pods select."""
-        keys = {key for pod in self.pods if not has_finished(pod) for key in _selected_labels(pod["spec"])}
+        keys = {key for pod in self.pods if not has_finished(pod) for key, _ in selected_labels(pod["spec"])}
         return {key: value for key, value in self.labels.items() if key in keys}
 
     def uncounted_pods(self) -> dict[str, Workload]:
@@ -106,7 +106,7 @@ class NodeRecord:
         )
 
     def scheduling_regressions(self, state: NodeState) -> Iterator[Regression]:
-        """Why the scheduler would no longer place the same pods on the node."""
+        """Why the scheduler would no longer place the same pods on the node, apart from its labels."""
         for key, effect in state.taints().items():
             if key not in self.taints:
                 is_new = f"is new on {state.name}"
@@ -119,14 +119,6 @@ class NodeRecord:
                     node=state.name,
                     state=f"has shrunk on {state.name}",
                     reason=f"{allocatable.get(name, 0):.15g} is allocatable, but its pods requested {required:.15g}",
-                )
-        for key, value in self.labels.items():
-            if state.labels.get(key) != value:
-                yield Regression(
-                    workload=Workload(_LABEL, key),
-                    node=state.name,
-                    state=f"has changed on {state.name}",
-                    reason=f"its pods need the value {value!r}",
                 )
 
     def killed_pods(self, state: NodeState) -> Iterator[tuple[Json, Regression]]:
@@ -172,8 +164,10 @@ def replaces(pod: Json, lost: Json) -> bool:
     return works and identity(pod)[0] == identity(lost)[0] and created_at(pod) > created_at(lost)
 
 
-def _selected_labels(spec: Json) -> Iterator[str]:
-    yield from spec.get("nodeSelector") or ()
+def selected_labels(spec: Json) -> Iterator[tuple[str, Sequence[str]]]:
+    """The node labels that a pod requires, each with the values that it accepts. Without values, it accepts any."""
+    yield from ((key, (value,)) for key, value in (spec.get("nodeSelector") or {}).items())
     affinity = (spec.get("affinity") or {}).get("nodeAffinity") or {}
     for term in (affinity.get("requiredDuringSchedulingIgnoredDuringExecution") or {}).get("nodeSelectorTerms") or ():
-        yield from (one["key"] for one in term.get("matchExpressions") or () if one["operator"] in {"In", "Exists"})
+        required = (one for one in term.get("matchExpressions") or () if one["operator"] in {"In", "Exists"})
+        yield from ((one["key"], one.get("values") or ()) for one in required)

@@ -12,6 +12,7 @@ from itertools import chain
 from operator import itemgetter
 from typing import Any, NamedTuple, TypeVar
 
+from kubectl_upgrade.facts.declared_times import probe_seconds, start_seconds
 from kubectl_upgrade.facts.forbidden import FORBIDDEN
 from kubectl_upgrade.facts.pods import UNFINISHED
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
@@ -47,7 +48,6 @@ from kubectl_upgrade.workloads.replicas import (
     reason_and_message,
     replica,
 )
-from kubectl_upgrade.workloads.start_time import probe_seconds, start_seconds
 from kubectl_upgrade.world import Json, Machine, World
 
 T = TypeVar("T")
@@ -181,13 +181,11 @@ class HealthReader:
         pods = await self._list(f"/api/v1/namespaces/{namespace}/pods", keep, shape=ReplicaShape, fields=UNFINISHED)
         return None if pods is None else Health(instances=_grouped(pods))
 
-    async def start_seconds(self, pod: Replica) -> int:
+    async def start_seconds(self, workload: Workload, pod: str) -> int:
         """How long the pod may take to start, according to its probes and its controller."""
-        namespace, _, name = pod.workload.name.partition("/")
-        pods = await self._list(
-            f"/api/v1/namespaces/{namespace}/pods", probe_seconds, fields=f"metadata.name={pod.pod}"
-        )
-        resource = {**OWNER_RESOURCES, DEPLOYMENT: "deployments"}.get(pod.workload.kind)
+        namespace, _, name = workload.name.partition("/")
+        pods = await self._list(f"/api/v1/namespaces/{namespace}/pods", probe_seconds, fields=f"metadata.name={pod}")
+        resource = {**OWNER_RESOURCES, DEPLOYMENT: "deployments"}.get(workload.kind)
         path = f"/apis/apps/v1/namespaces/{namespace}/{resource}"
         specs = await self._list(path, itemgetter("spec"), fields=f"metadata.name={name}") if resource else None
         return start_seconds(max(pods or (0,)), specs[0] if specs else {})

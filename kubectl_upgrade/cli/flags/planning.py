@@ -272,15 +272,16 @@ class WorkerFlags:
         ),
     ] = None
     drain_timeout: Annotated[
-        int,
+        int | None,
         typer.Option(
             "--drain-timeout",
             parser=whole_seconds,
             metavar="TIME",
-            help="Time limit for the drain of one node, such as 900 or 15m.",
+            help="Fixed time limit for the drain of one node, such as 900 or 15m. By default, it is 15m without "
+            "progress, which grace periods and probes can extend up to 2h.",
             rich_help_panel=topics.DRAINS,
         ),
-    ] = 900
+    ] = None
     on_drain_timeout: Annotated[
         OnDrainTimeout,
         typer.Option(

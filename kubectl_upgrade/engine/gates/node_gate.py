@@ -13,6 +13,7 @@ from kubectl_upgrade.engine.on_nodes.step_call import StepCall
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.wait_limit import WaitLimit
 from kubectl_upgrade.model.workloads import JOB
 from kubectl_upgrade.planfile.targets import StageTarget
 from kubectl_upgrade.steps.maintenance import WaitMachine
@@ -22,6 +23,7 @@ from kubectl_upgrade.workloads.health import (
     Owner,
     Workload,
 )
+from kubectl_upgrade.workloads.node_labels import lost_labels
 from kubectl_upgrade.workloads.node_record import NodeRecord, NodeState, has_finished
 from kubectl_upgrade.workloads.regressions import Regression, Scope, lost_replicas, regressions, why_not_ready
 
@@ -66,7 +68,11 @@ class _NodeComparison:
         found = await self._own(state)
         if state and state.is_ready:
             killed = [one for pod, one in record.killed_pods(state) if not await run.health.is_replaced(pod)]
-            others = (*record.scheduling_regressions(state), *killed)
+            others = (
+                *record.scheduling_regressions(state),
+                *await lost_labels(run.world.cluster, record, state),
+                *killed,
+            )
             found += [one for one in others if not run.replicas.is_ignored(one.workload.name)]
         moved = [
             workload
@@ -193,16 +199,19 @@ def is_changing_workers(run: Run) -> bool:
 
 async def require_health_after_boot(call: StepCall[WaitMachine]) -> None:
     """Wait until a rebooted node's DaemonSet pods, static pods, drivers and devices have recovered."""
-    run, name, limit_seconds = call.run, call.node.name, call.step.timeout_seconds
+    run, name, limit = call.run, call.node.name, call.step.limit()
     record = run.state(NodeRecords).unfinished.get(name)
     if record is None:
         return
-    recovery = Recovery(run, _NodeComparison(run, name, record).own, f"{name} has not recovered from its reboot")
+    recovery = Recovery(
+        run, _NodeComparison(run, name, record).own, f"{name} has not recovered from its reboot", node=name
+    )
+    first = min(limit.seconds, _AWAITED_NODE_SECONDS)
     try:
-        await recovery.wait(min(limit_seconds, _AWAITED_NODE_SECONDS))
+        await recovery.wait(WaitLimit(first, first))
     except StepError:
         health = await run.api(lambda: pods_of(run, record.local))
         if health and any(pod.unschedulable for one in record.local for pod in health.tally(one).unready):
             run.note(f"uncordoning {name} early, because its own pods may depend on pods that are pending until then")
             return
-        await recovery.wait(max(limit_seconds - _AWAITED_NODE_SECONDS, 0))
+        await recovery.wait(replace(limit, waited=first))

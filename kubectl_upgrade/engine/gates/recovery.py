@@ -5,18 +5,20 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from functools import partial
+from itertools import takewhile
 
 from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, until
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.wait_limit import WaitLimit
 from kubectl_upgrade.workloads.health import STATIC_POD, Baseline, Health, Workload, is_ignored
 from kubectl_upgrade.workloads.regressions import Regression
 
 # how long anything may take to recover, counted from the last progress. A pod that is starting may ask for more
 _RECOVERY_SECONDS = 300
-# the same for a crash loop. It is longer after a long wait, because the kubelet's back-off has grown meanwhile
-_CRASH_LOOP_SECONDS, _LONGEST_BACK_OFF_SECONDS = 180, 330
+# the kubelet's longest back-off is 300 s, and the restarted container then has to become Ready
+_CRASH_LOOP_SECONDS = 360
 # the limits are checked, and the wait is reported, this often
 _ROUND_SECONDS = 30
 # shorter waits are not worth a line
@@ -41,6 +43,11 @@ def accepted(run: Run, workload: Workload, before: Baseline, health: Health) -> 
     return ""
 
 
+def _may_need_other_node(lost: Regression) -> bool:
+    """A pod may be bound to a cordoned node, or exit until a database that is bound to one is back."""
+    return lost.lacks_pods or bool(lost.pod and (lost.pod.unschedulable or lost.pod.crash_looping))
+
+
 @dataclass(slots=True)
 class Recovery:
     """One wait. It only covers the regressions that its first comparison finds, because on a large cluster something
@@ -53,6 +60,8 @@ class Recovery:
     consequence: str
     is_delayed: Callable[[Sequence[Regression]], bool] = lambda _: False
     """whether the run's work on other nodes may be what they are waiting for"""
+    node: str = ""
+    """the node that stays cordoned during this wait. It only waits for nodes that were cordoned before it"""
     found: Sequence[Regression] = ()
     """the regressions of the last comparison"""
     _awaited: frozenset[Key] | None = None
@@ -61,8 +70,8 @@ class Recovery:
     """the API responded during the last comparison"""
     _start_seconds: dict[Workload, int] = field(default_factory=dict)
 
-    async def wait(self, limit_seconds: int | None = None) -> None:
-        """Raise StepError if regressions persist without progress. `limit_seconds` replaces the workloads' limits."""
+    async def wait(self, limit: WaitLimit | None = None) -> None:
+        """Raise StepError if regressions persist without progress. `limit` replaces that of the health gate."""
         run, clock = self.run, self.run.world.clock
         began = clock.monotonic()
         self._since = min(self._since, began)
@@ -73,30 +82,31 @@ class Recovery:
         shortest_pause = max(1.0, _PAUSE_FACTOR * (clock.monotonic() - began))
         condition = self._condition(quiet_until=clock.monotonic() + _QUIET_SECONDS)
         # counted in rounds, so the time for which this machine sleeps does not count
-        waited = progress_at = delayed_at = answered_at = 0
-        fewest, pods = self._missing(), self._pods()
+        limit = limit or WaitLimit(_RECOVERY_SECONDS, run.plan.recovery_limit_seconds, renews_cap=True)
+        limit.count(0, self._missing())
+        unanswered, pods, cordoned = 0, self._pods(), set(takewhile(lambda name: name != self.node, run.out_of_service))
         while True:
-            pause = max(shortest_pause, min(_PAUSE_SHARE * waited, _LONGEST_PAUSE))
+            pause = max(shortest_pause, min(_PAUSE_SHARE * limit.waited, _LONGEST_PAUSE))
             seconds = max(_ROUND_SECONDS, int(pause))
             try:
                 await until(clock, "workloads to recover", seconds, condition, every_seconds=pause)
             except StepError:
-                waited += seconds
-                answered_at = waited if self._answered else answered_at
-                if waited - answered_at >= API_PATIENCE_SECONDS:
+                unanswered = 0 if self._answered else unanswered + seconds
+                if unanswered >= API_PATIENCE_SECONDS:
                     raise
             else:
                 run.raise_if_stopped(self.consequence)
                 return
-            if self._missing() < fewest:
-                fewest, progress_at = self._missing(), waited
-            # a pod that another drain has moved starts all over. The ceiling still ends a series of new pods
-            pods, earlier = self._pods(), pods
-            if not self._answered or pods - earlier or self.is_delayed(self._left()):
-                delayed_at = waited
-            limit = limit_seconds if limit_seconds is not None else await self._limit(waited, progress_at)
-            at_ceiling = limit_seconds is None and waited - progress_at >= run.plan.recovery_limit_seconds
-            if self._answered and self._left() and (at_ceiling or waited - max(progress_at, delayed_at) >= limit):
+            # a pod that another drain has moved starts all over
+            pods, earlier, left = self._pods(), pods, self._left()
+            limit.count(
+                seconds,
+                self._missing(),
+                behind_own_node=any(map(_may_need_other_node, left)) and not cordoned.isdisjoint(run.out_of_service),
+                restarted=not self._answered or bool(pods - earlier) or self.is_delayed(left),
+            )
+            if self._answered and left and await limit.has_expired(self._declared_seconds):
+                at_ceiling = limit.is_at_cap and limit.renews_cap
                 raise await self._error(clock.monotonic() - self._since, at_ceiling=at_ceiling)
 
     def _condition(self, quiet_until: float) -> Callable[[], Awaitable[str | None]]:
@@ -125,17 +135,18 @@ class Recovery:
     def _missing(self) -> int:
         return sum(one.missing for one in self._left())
 
-    async def _limit(self, waited: int, progress_at: int) -> int:
+    async def _declared_seconds(self) -> int:
         """The longest limit of the regressions that are left, because the others may depend on that workload."""
         limits = [0]
         for one in self._left():
             # control plane components exit whenever their API server restarts
             if one.pod and one.pod.crash_looping and one.workload.kind != STATIC_POD:
-                limits.append(min(_CRASH_LOOP_SECONDS + progress_at, _LONGEST_BACK_OFF_SECONDS))
+                limits.append(_CRASH_LOOP_SECONDS)
                 continue
-            if one.pod and one.pod.pod and one.workload not in self._start_seconds and waited >= _RECOVERY_SECONDS:
-                self._start_seconds[one.workload] = await self.run.api(partial(self.run.health.start_seconds, one.pod))
-            limits.append(max(_RECOVERY_SECONDS, one.seconds, self._start_seconds.get(one.workload, 0)))
+            if one.pod and one.pod.pod and one.workload not in self._start_seconds:
+                read = partial(self.run.health.start_seconds, one.workload, one.pod.pod)
+                self._start_seconds[one.workload] = await self.run.api(read)
+            limits.append(max(one.seconds, self._start_seconds.get(one.workload, 0)))
         return max(limits)
 
     async def _error(self, seconds: float, *, at_ceiling: bool) -> StepError:

@@ -81,6 +81,8 @@ class Run:
     history: History
     watch: Watch
     stop: Stop
+    cordon_order: list[str] = field(default_factory=list)
+    """nodes whose turn to be drained has come, until they are uncordoned"""
     working_on: set[str] = field(default_factory=set)
     """names of the workers in progress"""
     failed: set[str] = field(default_factory=set)
@@ -116,6 +118,11 @@ class Run:
     @property
     def cluster(self) -> GuardedCluster:
         return GuardedCluster(self.world.cluster, self.fence)
+
+    @property
+    def out_of_service(self) -> list[str]:
+        """The cordoned workers that this apply is still working on, oldest first."""
+        return [name for name in self.cordon_order if name in self.working_on]
 
     @property
     def short_id(self) -> str:
@@ -172,6 +179,7 @@ def step_context(
         until=partial(until, run.world.clock, on_failure=lambda missing: run.watch(StepWaits(step_id, missing))),
         replicas=run.replicas,
         surge=plan.surge,
+        follows_other_node=lambda: target.name in run.out_of_service[1:],
         progress=lambda line: run.watch(StepSays(step_id, line)),
         notify=lambda line: run.note(f"{target.name}: {line}"),
         record=record,

@@ -22,6 +22,7 @@ from kubectl_upgrade.model.nodes import MovingPod
 from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.types import Seconds
 from kubectl_upgrade.model.unknown import Maybe, Unknown
+from kubectl_upgrade.model.wait_limit import WaitLimit
 from kubectl_upgrade.steps.api_objects import change_node, read_node
 from kubectl_upgrade.steps.base import SHOWN, EvictionRefusedError, Permission, Step, StepContext, Worker, step
 from kubectl_upgrade.steps.draining.evictions import Evictions, pod_name
@@ -56,6 +57,11 @@ class DrainNode(Step):
     """
 
     timeout_seconds: Seconds = field(default=900, metadata=SHOWN)
+    max_timeout_seconds: Seconds | None = None
+    """extend the timeout up to this total: it then counts from the last progress, lasts as long as a pod's grace
+    period, probes or activeDeadlineSeconds allow, and pauses for nodes that the run has drained earlier. Without this
+    field, `timeoutSeconds` is fixed
+    """
     on_timeout: Literal["stop", "skip-node"] = field(default="stop", metadata=SHOWN)
     """`skip-node`: leave this worker at its version and continue with the others; the run ends with a list of skipped
     nodes
@@ -76,6 +82,14 @@ class DrainNode(Step):
     restart and evict the pod, unless the new pod's containers could not even be started
     """
 
+    @property
+    def cap_seconds(self) -> int:
+        return max(self.timeout_seconds, self.max_timeout_seconds or 0)
+
+    def limit(self) -> WaitLimit:
+        """The limit for a wait that starts now."""
+        return WaitLimit(self.timeout_seconds, self.cap_seconds)
+
     async def run(self, context: StepContext) -> None:
         name, evictions = context.node.name, Evictions(context, self._refuse, falls_back=self.failed_surge == "evict")
         try:
@@ -83,9 +97,9 @@ class DrainNode(Step):
             resumed = (await read_node(context))["metadata"].get("annotations", {}).get(CORDON_ANNOTATION)
             await cordon(context)
             if self.unfinished_work != "evict":
-                await UnfinishedWork(context, pdbs, evictions.remaining, self._may_lose).wait(self.timeout_seconds)
+                await UnfinishedWork(context, pdbs, evictions.remaining, self._may_lose).wait(self.limit())
             await evictions.begin(resumed=resumed == context.short_run_id, majority=partial(self._is_member, pdbs))
-            await evictions.finish(self.timeout_seconds)
+            await evictions.finish(self.limit())
         except EvictionRefusedError as error:
             where = await _give_up(context)
             raise StepError(
@@ -108,7 +122,7 @@ class DrainNode(Step):
         self._refuse([pod for pod in pods if not self._may_finish_first(pod)])
         evicted = [pod for pod in pods if not surged_deployment(context, pod)]
         matchers = await read_pdbs(context.cluster)
-        for line in expected_delays(evicted, matchers, self.timeout_seconds):
+        for line in expected_delays(evicted, matchers, self.cap_seconds):
             context.notify(f"this will delay the drain: {line}")
         return by_namespace(matchers)
 

@@ -3,19 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 
+from kubectl_upgrade.facts.declared_times import stop_seconds
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.pods import PdbMatcher, is_ready, moving_pod, must_move, read_pdbs
 from kubectl_upgrade.model.errors import ApiError, NotFoundError, StepError
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.model.wait_limit import WaitLimit
 from kubectl_upgrade.steps.api_objects import read_node
 from kubectl_upgrade.steps.base import EvictionRefusedError, StepContext
 from kubectl_upgrade.steps.draining.surge import Surge, surged_deployment
+from kubectl_upgrade.steps.draining.waiting import wait_for
+from kubectl_upgrade.workloads.health import Workload
 from kubectl_upgrade.workloads.holds import Hold
-from kubectl_upgrade.workloads.replicas import reason_of
+from kubectl_upgrade.workloads.replicas import identity, reason_of
 from kubectl_upgrade.world import Json
 
 _FORBIDDEN = 403
@@ -57,6 +61,8 @@ class Evictions:
     """pod's uid → why the last round did not try to evict it"""
     _overdue: set[str] = field(default_factory=set)
     """uids of the pods whose hold has ended with the first timeout"""
+    _left: Sequence[Json] = ()
+    _start_seconds: dict[Workload, int] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         self._refusals = Refusals(self.context)
@@ -73,6 +79,7 @@ class Evictions:
         left = [pod for pod in pods if pod["metadata"]["uid"] in self._to_evict]
         for pod in () if left else pods:
             self._report(f"{pod_name(pod)} was placed here despite the cordon, and is not evicted")
+        self._left = left
         return left
 
     async def begin(self, *, resumed: bool = False, majority: Callable[[Json], bool] = lambda _: False) -> None:
@@ -82,7 +89,7 @@ class Evictions:
         members = {pod["metadata"]["uid"] for pod in evicted if majority(pod)}
         await self.context.replicas.begin(self.context.node.name, evicted, resumed=resumed, members=members)
 
-    async def finish(self, limit_seconds: int) -> None:
+    async def finish(self, limit: WaitLimit) -> None:
         """Evict the pods, and wait until they are gone. Raises StepError on timeout.
 
         Holds that are not firm end at the timeout, and their pods then get the same time again.
@@ -90,8 +97,7 @@ class Evictions:
         name = self.context.node.name
         while True:
             try:
-                # The list of pods is a consistent read, and a pod that is gone never comes back with the same UID.
-                return await self.context.until(f"{name} drained", limit_seconds, self.round, conclusive=True)
+                return await wait_for(self, f"{name} drained", replace(limit))
             except StepError as error:
                 firm = [hold for hold in self._holds.values() if hold.firm]
                 if firm or not self._holds or self._overdue:
@@ -99,6 +105,28 @@ class Evictions:
                     fix = firm[0].fix if firm else "fix what blocks the eviction of these pods, then run apply again"
                     raise StepError(error.message + (f"; last warning: {warning}" if warning else ""), fix) from error
             self._overdue = set(self._holds)
+
+    def missing(self) -> int:
+        """Each pod has to be evicted, and then to terminate."""
+        return sum(1 if pod["metadata"].get("deletionTimestamp") else 2 for pod in self._left)
+
+    def is_behind_own_node(self) -> bool:
+        """A pod that may not be evicted yet can depend on a replica that only runs on another drained node."""
+        return self.missing() > len(self._left) and self.context.follows_other_node()
+
+    async def declared_seconds(self) -> int:
+        """An evicted pod has its grace period. Any other waits for a replica, which has the same probes, to start."""
+        limits = [0]
+        for pod in self._left:
+            workload, metadata = identity(pod)[0], pod["metadata"]
+            if metadata.get("deletionTimestamp"):
+                limits.append(stop_seconds(pod))
+                continue
+            if workload not in self._start_seconds:
+                health = self.context.replicas.health
+                self._start_seconds[workload] = await health.start_seconds(workload, metadata["name"])
+            limits.append(self._start_seconds[workload])
+        return max(limits)
 
     async def round(self) -> str | None:
         """Evict the pods whose turn it is. Return None when no pod is left, else which are left and why."""

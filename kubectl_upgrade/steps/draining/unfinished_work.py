@@ -10,12 +10,15 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.facts.controllers import read_jobs
+from kubectl_upgrade.facts.declared_times import run_seconds
 from kubectl_upgrade.facts.pods import PdbMatcher, moving_pod
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.nodes import MovingPod
 from kubectl_upgrade.model.text import duration, some_of
+from kubectl_upgrade.model.wait_limit import WaitLimit
 from kubectl_upgrade.model.workloads import JOB
 from kubectl_upgrade.steps.base import StepContext
+from kubectl_upgrade.steps.draining.waiting import wait_for
 from kubectl_upgrade.workloads.holds import Hold, Jobs, unfinished_work
 from kubectl_upgrade.world import Json
 
@@ -40,35 +43,44 @@ class UnfinishedWork:
     may_lose: Callable[[MovingPod], bool]
     """whether the plan allows evicting this pod at the timeout"""
     _held: dict[MovingPod, Hold] = field(default_factory=dict)
+    _declared: int = 0
     _reported: set[str] = field(default_factory=set)
     _jobs: dict[str, tuple[float, Jobs]] = field(default_factory=dict)
     """a Job's name → when it was read, and the result"""
 
-    async def wait(self, limit_seconds: int) -> None:
+    async def wait(self, limit: WaitLimit) -> None:
         """Return when the node's pods may be evicted. Raises UnfinishedWorkError if some must stay."""
         try:
-            await self.context.until(
-                "pods to finish", limit_seconds, self._unfinished, every_seconds=_POLL_SECONDS, conclusive=True
-            )
+            await wait_for(self, "pods to finish", limit, _POLL_SECONDS)
         except StepError:
             # The API may have been unavailable, so decide on current pods.
-            await self._unfinished()
-            self._time_out(duration(limit_seconds))
+            await self.round()
+            self._time_out(duration(min(int(limit.waited), limit.cap_seconds)))
 
-    async def _unfinished(self) -> str | None:
-        held = {}
+    def missing(self) -> int:
+        return len(self._held)
+
+    def is_behind_own_node(self) -> bool:
+        return False
+
+    async def declared_seconds(self) -> int:
+        return self._declared
+
+    async def round(self) -> str | None:
+        """Name the pods that still have to finish, if any."""
+        held, declared = {}, 0
         for raw in await self.pods():
             pod = moving_pod(raw, self.pdbs.get(raw["metadata"]["namespace"], ()))
             if raw["metadata"].get("deletionTimestamp") or not (hold := unfinished_work(pod, await self._job(pod))):
                 continue
             if self.context.replicas.is_ignored(pod.workload_name):
                 self._report_eviction(pod, hold, "because of --ignore-workload")
-            elif pod.workload in self.context.replicas.never_finishing:
-                self._report_eviction(pod, hold, "because an earlier drain has waited for its workload in vain")
+            elif not hold.waits:
+                self._report_eviction(pod, hold, "because it may never finish")
             else:
-                held[pod] = hold
+                held[pod], declared = hold, max(declared, run_seconds(raw))
                 self._report(f"waiting for {pod} to finish: {hold.reason}")
-        self._held = held
+        self._held, self._declared = held, declared
         return f"{some_of([str(pod) for pod in held])} still running" if held else None
 
     def _time_out(self, waited: str) -> None:
@@ -82,8 +94,6 @@ class UnfinishedWork:
             )
         for pod, hold in self._held.items():
             self._report_eviction(pod, hold, f"after waiting for {waited}")
-            if not pod.finishes:
-                self.context.replicas.never_finishing.add(pod.workload)
 
     async def _job(self, pod: MovingPod) -> Jobs:
         if pod.kind != JOB:

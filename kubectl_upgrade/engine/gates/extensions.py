@@ -1,0 +1,23 @@
+"""Predicts how far the pods of a node may extend its timeouts, so that a maintenance window can allow for that."""
+
+from __future__ import annotations
+
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.facts.declared_times import probe_seconds, run_seconds, stop_seconds
+from kubectl_upgrade.facts.pods import UNFINISHED, must_move
+from kubectl_upgrade.planfile.plan import Stage
+from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.steps.maintenance import WaitMachine
+
+
+async def declared_extension(run: Run, stage: Stage, node: str) -> int:
+    """The total of the waits that the node's pods extend, each up to its cap. 0 if the stage has no window."""
+    steps: tuple[DrainNode | WaitMachine, ...] = (*stage.steps_of(DrainNode), *stage.steps_of(WaitMachine))
+    extensible = [step for step in steps if step.cap_seconds > step.timeout_seconds]
+    if stage.window is None or not extensible:
+        return 0
+    pods = await run.api(lambda: run.world.cluster.list("/api/v1/pods", fields=f"spec.nodeName={node},{UNFINISHED}"))
+    in_drain = [read(pod) for pod in pods if must_move(pod) for read in (run_seconds, stop_seconds, probe_seconds)]
+    after_boot = [probe_seconds(pod) for pod in pods if not must_move(pod)]
+    declared = ((step, max(in_drain if isinstance(step, DrainNode) else after_boot, default=0)) for step in extensible)
+    return sum(min(seconds, step.cap_seconds) for step, seconds in declared if seconds > step.timeout_seconds)

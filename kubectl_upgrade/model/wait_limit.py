@@ -1,0 +1,51 @@
+"""The rule for how long drains, rebooted nodes and the health gate wait for workloads.
+
+A wait lasts as long as the awaited objects declare, counted from the last progress. Time spent waiting for another
+node of the same run does not count. A cap from the plan ends the wait in any case.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+from math import inf
+
+# the defaults of new plans. The chart of GitLab's runner has a grace period of one hour
+DRAIN_SECONDS, DRAIN_CAP_SECONDS = 900, 7200
+RECOVERY_CAP_SECONDS = 1800
+
+
+@dataclass(slots=True)
+class WaitLimit:
+    """Decides when one wait has lasted too long. If the cap equals `seconds`, it is a fixed timeout."""
+
+    seconds: int
+    """the limit for objects that declare less"""
+    cap_seconds: int
+    renews_cap: bool = False
+    """the cap also counts from the last progress, instead of from the start"""
+    waited: float = 0
+    idle: float = 0
+    """the time that counts towards the limit"""
+    _progress_at: float = 0
+    _fewest: float = inf
+
+    def count(self, seconds: float, missing: float, *, behind_own_node: bool = False, restarted: bool = False) -> None:
+        """Add elapsed time. It is progress if fewer things are `missing` than ever before.
+
+        `restarted`: an object's own time starts again. That can happen any number of times, so it is no progress.
+        """
+        self.waited += seconds
+        has_progressed = missing < self._fewest or behind_own_node
+        self._fewest = min(self._fewest, missing)
+        self.idle = 0 if has_progressed or restarted else self.idle + seconds
+        if has_progressed:
+            self._progress_at = self.waited
+
+    @property
+    def is_at_cap(self) -> bool:
+        return self.waited - (self._progress_at if self.renews_cap else 0) >= self.cap_seconds
+
+    async def has_expired(self, declared: Callable[[], Awaitable[int]]) -> bool:
+        """`declared` may send requests, so it is only called when its result decides."""
+        return self.is_at_cap or (self.idle >= self.seconds and self.idle >= await declared())
