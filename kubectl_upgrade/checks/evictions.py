@@ -10,7 +10,7 @@ from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.nodes import MovingPod
 from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.model.workloads import JOB, STATEFUL_SET
+from kubectl_upgrade.model.workloads import JOB, RUNNER, STATEFUL_SET
 from kubectl_upgrade.workloads import holds
 
 _READS = ("nodes", "pods", "controllers")
@@ -24,38 +24,46 @@ def unfinished_work(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     (https://kubernetes.io/docs/concepts/workloads/controllers/job/#pod-backoff-failure-policy), and nothing repeats a
     pod without a controller, such as a CI job's. A drain therefore waits for such pods, and for pods with the
     do-not-evict annotation of the cluster autoscaler or Karpenter if they can finish. This check names the ones that
-    run now.
+    run now, including GitHub runners that have a job. It also names other operators' run-to-completion pods, which
+    are evicted because nothing says whether they will ever finish.
     """
     held: dict[tuple[holds.Hold, bool], dict[str, None]] = {}
     repeated: dict[str, None] = {}
+    of_operators: set[str] = set()
     for pod in _evicted(facts, context):
-        if hold := holds.unfinished_work(pod, facts.controllers.jobs):
+        if hold := holds.unfinished_work(pod, facts.controllers):
             held.setdefault((hold, pod.node in context.replaced), {})[pod.workload] = None
         elif pod.kind == JOB:
             repeated[pod.workload_name] = None
+        elif pod.finishes and "." in pod.kind and pod.kind != RUNNER and not pod.budgets:
+            of_operators.add(pod.workload)
     for (hold, replaced), workloads in held.items():
-        names = some_of(sorted(workloads))
-        if not hold.waits:
-            yield Finding(Level.WARN, f"drains do not wait for a pod although {hold.reason}: {names}", fix=hold.fix)
-            continue
-        if replaced:
-            message = f"the rollout of its Machine does not wait for a pod although {hold.reason}: {names}"
-            yield Finding(Level.WARN, message, fix="let them finish first, or protect them with a PodDisruptionBudget")
-            continue
-        if not context.waits_for_work:
-            fix = "let them finish first, or make a new plan, whose drains wait for them"
-            yield Finding(Level.WARN, f"drains do not wait for a pod although {hold.reason}: {names}", fix=fix)
-            continue
-        fix = (
-            "if one runs longer than --drain-timeout, its node is left for the next apply"
-            if hold.firm
-            else "such a pod is evicted after --drain-timeout"
+        yield _of_hold(hold, some_of(sorted(workloads)), context, replaced=replaced)
+    if of_operators:
+        yield Finding(
+            Level.WARN,
+            f"drains evict run-to-completion pods that their operators may not restart: {some_of(sorted(of_operators))}",
+            fix="to make a drain wait for one, annotate it with cluster-autoscaler.kubernetes.io/safe-to-evict=false",
         )
-        fix += "; `apply --ignore-workload NAMESPACE/NAME` evicts it at once"
-        yield Finding(Level.WARN, f"a drain waits for a pod if {hold.reason}: {names}", fix=fix)
     if repeated:
         message = f"drains interrupt {several(len(repeated), 'Job')} with retries left: {some_of(sorted(repeated))}"
         yield Finding(Level.INFO, message, fix="their pods start again on another node")
+
+
+def _of_hold(hold: holds.Hold, names: str, context: CheckContext, *, replaced: bool) -> Finding:
+    if replaced:
+        message = f"the rollout of its Machine does not wait for a pod although {hold.reason}: {names}"
+        return Finding(Level.WARN, message, fix="let them finish first, or protect them with a PodDisruptionBudget")
+    if not (hold.waits and context.waits_for_work):
+        fix = hold.fix or "let them finish first, or make a new plan, whose drains wait for them"
+        return Finding(Level.WARN, f"drains do not wait for a pod although {hold.reason}: {names}", fix=fix)
+    fix = (
+        "if one runs longer than --drain-timeout, its node is left for the next apply"
+        if hold.firm
+        else "such a pod is evicted after --drain-timeout"
+    )
+    fix += "; `apply --ignore-workload NAMESPACE/NAME` evicts it at once"
+    return Finding(Level.WARN, f"a drain waits for a pod if {hold.reason}: {names}", fix=fix)
 
 
 @Check(levels=(Level.WARN,), reads=("nodes", "pods"))

@@ -16,6 +16,9 @@ rules:
 - {apiGroups: [storage.k8s.io], resources: [csinodes], verbs: [list]}
 # a drain waits for the pods of Jobs that have no retry left; without this, it waits for those of all Jobs
 - {apiGroups: [batch], resources: [jobs], verbs: [list]}
+# a drain waits for GitHub runners that have a job; without this, it evicts them. Older releases of Actions Runner
+# Controller keep a runner's credentials in this resource (status.runnerJITConfig)
+- {apiGroups: [actions.github.com], resources: [ephemeralrunners], verbs: [list]}
 # to check what could block a drain, and which webhooks and policies could refuse kubeadm's changes
 - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [list]}
 - apiGroups: [admissionregistration.k8s.io]

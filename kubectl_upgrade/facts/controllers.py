@@ -1,31 +1,60 @@
-"""Reads Jobs and StatefulSets, whose settings decide what the eviction of one of their pods costs."""
+"""Reads Jobs, StatefulSets and GitHub runners, which decide what the eviction of one of their pods costs."""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 from math import inf
 
-from kubectl_upgrade.facts.forbidden import unless_forbidden
-from kubectl_upgrade.facts.shapes import JobShape, StatefulSetShape
+from kubectl_upgrade.facts.forbidden import FORBIDDEN, unless_forbidden
+from kubectl_upgrade.facts.shapes import JobShape, RunnerShape, StatefulSetShape
+from kubectl_upgrade.model.errors import ApiError, NotFoundError
 from kubectl_upgrade.model.unknown import Maybe, Unknown
-from kubectl_upgrade.model.workloads import JOB, STATEFUL_SET, Controllers, Job, StatefulSet
+from kubectl_upgrade.model.workloads import JOB, RUNNER, STATEFUL_SET, Controllers, Job, StatefulSet
 from kubectl_upgrade.world import Cluster, Json
 
 # the API server's default
 _BACKOFF_LIMIT = 6
 # the exit codes of a process that SIGKILL or SIGTERM has stopped
 _SIGNALLED = (137, 143)
+_LIST_RUNNERS = "list ephemeralrunners.actions.github.com"
 
 
 async def read_controllers(cluster: Cluster, kinds: Collection[str]) -> Controllers:
-    """The Jobs and StatefulSets of all namespaces. Only those of the given `kinds` are listed."""
+    """The controllers of all namespaces. Only those of the given `kinds` are listed."""
     return Controllers(
-        jobs=await read_jobs(cluster) if JOB in kinds else {},
+        jobs=await _read_jobs(cluster) if JOB in kinds else {},
         stateful_sets=await _read_stateful_sets(cluster) if STATEFUL_SET in kinds else {},
+        busy_runners=await unless_forbidden(_busy_runners(cluster), _LIST_RUNNERS) if RUNNER in kinds else frozenset(),
     )
 
 
-async def read_jobs(cluster: Cluster, namespace: str = "", name: str = "") -> Maybe[Mapping[str, Job]]:
+async def read_controller(cluster: Cluster, kind: str, namespace: str, name: str) -> Controllers:
+    """One Job or runner. An unknown runner is evicted, so any error other than a missing permission is raised."""
+    if kind == JOB:
+        return Controllers(jobs=await _read_jobs(cluster, namespace, name))
+    try:
+        return Controllers(busy_runners=await _busy_runners(cluster, namespace, name))
+    except ApiError as error:
+        if error.status != FORBIDDEN or error.starting:
+            raise
+        return Controllers(busy_runners=Unknown(error.message))
+
+
+async def _busy_runners(cluster: Cluster, namespace: str = "", name: str = "") -> frozenset[str]:
+    def busy(raw: Json) -> str | None:
+        status = raw.get("status") or {}
+        # older releases of Actions Runner Controller only have jobRequestId
+        return _name(raw) if status.get("jobId") or status.get("jobRequestId") else None
+
+    scope, fields = (f"namespaces/{namespace}/", f"metadata.name={name}") if name else ("", "")
+    path = f"/apis/actions.github.com/v1alpha1/{scope}ephemeralrunners"
+    try:
+        return frozenset(await cluster.list_mapped(path, busy, shape=RunnerShape, fields=fields))
+    except NotFoundError:  # the controller was uninstalled
+        return frozenset()
+
+
+async def _read_jobs(cluster: Cluster, namespace: str = "", name: str = "") -> Maybe[Mapping[str, Job]]:
     """The Jobs that have not completed, by `namespace/name`: all of them, or one."""
     path = f"/apis/batch/v1/namespaces/{namespace}/jobs" if namespace else "/apis/batch/v1/jobs"
     listed = cluster.list_mapped(path, _job, shape=JobShape, fields=f"metadata.name={name}" if name else "")

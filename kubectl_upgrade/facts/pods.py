@@ -80,7 +80,7 @@ def _moving_pod(pod: Json, budgets: tuple[str, ...]) -> MovingPod:
         node=intern(pod["spec"]["nodeName"]),
         managed=owner is not None,
         owner=intern(owner["name"]) if owner else "",
-        kind=intern(_kind(owner)) if owner else "",
+        kind=intern(qualified_kind(owner)) if owner else "",
         revision=intern(labels.get("controller-revision-hash") or labels.get("pod-template-hash", "")),
         finishes=pod["spec"].get("restartPolicy", "Always") != "Always",
         index_failures=int(failures) if failures.isdecimal() else 0,
@@ -99,7 +99,8 @@ def _moving_pod(pod: Json, budgets: tuple[str, ...]) -> MovingPod:
     )
 
 
-def _kind(owner: Json) -> str:
+def qualified_kind(owner: Json) -> str:
+    """The kind in an owner reference; for a custom resource, with its API group."""
     group = owner.get("apiVersion", "").rpartition("/")[0]
     return str(owner["kind"]) if group in _BUILT_IN else f"{owner['kind']}.{group}"
 

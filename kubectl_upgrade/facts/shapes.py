@@ -209,6 +209,18 @@ class JobShape(TypedDict, total=False):
     status: _JobStatus
 
 
+class _RunnerStatus(TypedDict, total=False):
+    jobId: str
+    jobRequestId: int
+
+
+class RunnerShape(TypedDict, total=False):
+    """The fields of an EphemeralRunner that say whether it has a job."""
+
+    metadata: _Metadata
+    status: _RunnerStatus
+
+
 class _StatefulSetSpec(TypedDict, total=False):
     replicas: int
     ordinals: dict[str, Any] | None

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 from kubectl_upgrade.facts.controllers import read_controllers
 from kubectl_upgrade.facts.forbidden import unless_forbidden
-from kubectl_upgrade.facts.pods import UNFINISHED, controller, is_ready
+from kubectl_upgrade.facts.pods import UNFINISHED, controller, is_ready, qualified_kind
 from kubectl_upgrade.facts.shapes import ReplicaShape
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.workloads import JOB, Controllers
@@ -34,7 +34,7 @@ async def read_census(cluster: Cluster) -> Maybe[Census]:
     census, kinds = Census(), set()
 
     def keep(pod: Json) -> tuple[str, Workload | Json | None]:
-        kind = (controller(pod) or {}).get("kind", "")
+        kind = qualified_kind(owner) if (owner := controller(pod)) else ""
         if pod["spec"].get("restartPolicy", "Always") != "Always":
             # a Job's pods have a finalizer, which the list leaves out
             metadata = {key: pod["metadata"][key] for key in ("namespace", "name")}

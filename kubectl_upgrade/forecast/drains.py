@@ -17,6 +17,7 @@ from kubectl_upgrade.model.errors import AccessError
 from kubectl_upgrade.model.nodes import Pdb
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.workloads.holds import blocking_operator
 from kubectl_upgrade.world import Clock, Cluster
 
 # No drain is skipped in the first part of the time limit. From then on drains are skipped evenly, so that the last one
@@ -188,11 +189,13 @@ class _Rehearsal:
 
     async def _start_drains(self, batch: Sequence[_Node]) -> bool:
         """Cordon the nodes whose turn it is. As in the engine's drain_turns.py, a node stays in service while an
-        earlier drain needs the same PodDisruptionBudget.
+        earlier drain needs the same PodDisruptionBudget, or a cordoned node needs the same operator.
         """
         draining, starting = [node for node in batch if node.left], []
         for node in batch:
-            if node.moves is None and not any(_conflict(node, other) for other in draining):
+            if node.moves is not None or any(_conflict(node, other) for other in draining):
+                continue
+            if not any(blocking_operator(node.needs, other.needs) for other in batch if other.moves is not None):
                 draining.append(node)
                 starting.append(node)
                 node.moves = []

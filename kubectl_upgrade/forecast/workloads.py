@@ -204,7 +204,7 @@ class Workloads:
         jobs, name = self.census.controllers.jobs, move.workload.name
         if not isinstance(jobs, Unknown) and name in jobs:
             jobs = {name: replace(jobs[name], retries=jobs[name].retries - self._interrupted[name])}
-        return holds.unfinished_work(move.facts, jobs)
+        return holds.unfinished_work(move.facts, replace(self.census.controllers, jobs=jobs))
 
     def _stateful_set(self, move: Move) -> StatefulSet:
         """For other kinds, and without the permission to read it, a StatefulSet with only the Ready replicas."""

@@ -143,6 +143,8 @@ class Pdb:
     """such as `maxUnavailable: 0`"""
     owner: str = ""
     """the controller that manages it, as `Cluster db`. It would undo an edit, and may react to a cordon"""
+    pod_kind: str = ""
+    """the custom resource of its pods, if `owner` was inferred from that"""
     allowed: int = 0
     """disruptionsAllowed"""
     current: int = 0
@@ -166,7 +168,14 @@ class Pdb:
         that resource's operator even without an ownerReference, as Longhorn's are.
         """
         is_signal = not self.owner and self.needs_all and "." in pod.kind
-        return replace(self, owner=f"{pod.kind.partition('.')[0]} {pod.owner}") if is_signal else self
+        return (
+            replace(self, owner=f"{pod.kind.partition('.')[0]} {pod.owner}", pod_kind=pod.kind) if is_signal else self
+        )
+
+    def shares_operator(self, other: Pdb) -> bool:
+        """Whether one operator manages both, as Longhorn and Rook do with a PDB for each node."""
+        mine, theirs = ((one.namespace, one.pod_kind or one.owner) for one in (self, other))
+        return bool(self.owner) and mine == theirs
 
     @property
     def never(self) -> bool:

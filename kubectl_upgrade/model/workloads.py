@@ -10,6 +10,7 @@ from kubectl_upgrade.model.unknown import Maybe
 
 JOB = "Job"
 STATEFUL_SET = "StatefulSet"
+RUNNER = "EphemeralRunner.actions.github.com"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -36,10 +37,11 @@ class StatefulSet:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Controllers:
-    """The Jobs and StatefulSets of a cluster, by `namespace/name`."""
+    """The Jobs, StatefulSets and GitHub runners of a cluster, by `namespace/name`."""
 
     jobs: Maybe[Mapping[str, Job]] = field(default_factory=dict)
     stateful_sets: Maybe[Mapping[str, StatefulSet]] = field(default_factory=dict)
+    busy_runners: Maybe[frozenset[str]] = frozenset()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, order=True)

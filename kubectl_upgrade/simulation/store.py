@@ -28,6 +28,7 @@ RESOURCE_SLICES = "/apis/resource.k8s.io/v1/resourceslices"
 RESOURCE_SLICES_BETA = [f"/apis/resource.k8s.io/{version}/resourceslices" for version in ("v1beta2", "v1beta1")]
 # an example of a custom resource that owns pods
 POD_SETS = "/apis/core.strimzi.io/v1beta2/strimzipodsets"
+RUNNERS = "/apis/actions.github.com/v1alpha1/ephemeralrunners"
 BUDGETS = "/apis/policy/v1/poddisruptionbudgets"
 AUTOSCALERS = "/apis/autoscaling/v2/horizontalpodautoscalers"
 CLAIMS = "/api/v1/persistentvolumeclaims"
@@ -68,6 +69,7 @@ RESOURCES = {
     CSI_NODES: ("CSINode", False),
     **dict.fromkeys((RESOURCE_SLICES, *RESOURCE_SLICES_BETA), ("ResourceSlice", False)),
     POD_SETS: ("StrimziPodSet", True),
+    RUNNERS: ("EphemeralRunner", True),
     BUDGETS: ("PodDisruptionBudget", True),
     LEASES: ("Lease", True),
     SIGNING_REQUESTS: ("CertificateSigningRequest", False),

@@ -84,6 +84,8 @@ class Replica(NamedTuple):
     crash_looping: bool = False
     created: float = 0
     """by the API server's clock, in seconds since 1970"""
+    of_rollout: bool = False
+    """it belongs to an Argo Rollout, which may send all traffic to one of its revisions"""
 
     def is_stable(self, now: float) -> bool:
         """Whether it is Ready, and not just between two crashes."""
@@ -118,6 +120,8 @@ class Owner:
     """why it cannot create pods"""
     update_revision: str = ""
     """the template from which a StatefulSet may recreate a pod, even if it has not rolled it out"""
+    by_revision: Mapping[str, int] = field(default_factory=dict, compare=False)
+    """the replicas of each of its ReplicaSets"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

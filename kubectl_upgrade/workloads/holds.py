@@ -5,13 +5,13 @@ The drain, the forecast and the checks all use these rules. Each of them supplie
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from typing import NamedTuple, TypeAlias
+from collections.abc import Callable, Collection
+from typing import NamedTuple
 
-from kubectl_upgrade.model.nodes import MovingPod
+from kubectl_upgrade.model.nodes import MovingPod, Pdb
 from kubectl_upgrade.model.text import several
-from kubectl_upgrade.model.unknown import Maybe, Unknown
-from kubectl_upgrade.model.workloads import JOB, STATEFUL_SET, Job, StatefulSet
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.model.workloads import JOB, RUNNER, STATEFUL_SET, Controllers, StatefulSet
 
 # a StatefulSet with fewer replicas has no majority without any one of them
 _SMALLEST_QUORUM = 3
@@ -29,24 +29,22 @@ class Hold(NamedTuple):
     """False if the pod may never finish. Its eviction is then only reported"""
 
 
-Jobs: TypeAlias = "Maybe[Mapping[str, Job]]"
-
-
-def unfinished_work(pod: MovingPod, jobs: Jobs) -> Hold | None:
+def unfinished_work(pod: MovingPod, controllers: Controllers) -> Hold | None:
     """Why an eviction would lose the pod's work. A drain waits for such pods before it evicts any other."""
-    holds = [hold for rule in _WORK_RULES if (hold := rule(pod, jobs))]
+    holds = [hold for rule in _WORK_RULES if (hold := rule(pod, controllers))]
     return max(holds, key=lambda hold: (hold.waits, hold.firm), default=None)
 
 
-def _no_controller(pod: MovingPod, _: Jobs) -> Hold | None:
+def _no_controller(pod: MovingPod, _: Controllers) -> Hold | None:
     """Such as the pod of a CI job."""
     return Hold("it runs to completion, and no controller would repeat it") if pod.is_one_off else None
 
 
-def _no_retry(pod: MovingPod, jobs: Jobs) -> Hold | None:
+def _no_retry(pod: MovingPod, controllers: Controllers) -> Hold | None:
     """An eviction counts as a failure. The drains reach every pod of a Job, so it needs a retry for each of them."""
     if pod.kind != JOB:
         return None
+    jobs = controllers.jobs
     if isinstance(jobs, Unknown):
         return Hold(f"its Job may have no retry left ({jobs.reason})", firm=False)
     job = jobs.get(pod.workload_name)
@@ -59,7 +57,17 @@ def _no_retry(pod: MovingPod, jobs: Jobs) -> Hold | None:
     return None
 
 
-def _do_not_evict(pod: MovingPod, _: Jobs) -> Hold | None:
+def _busy_runner(pod: MovingPod, controllers: Controllers) -> Hold | None:
+    """Actions Runner Controller does not repeat a job. An idle runner has the same kind of pod, and never finishes."""
+    if pod.kind != RUNNER:
+        return None
+    busy = controllers.busy_runners
+    if isinstance(busy, Unknown):
+        return Hold("it may be running a GitHub Actions job", fix=busy.reason, waits=False)
+    return Hold("it is running a GitHub Actions job") if pod.workload_name in busy else None
+
+
+def _do_not_evict(pod: MovingPod, _: Controllers) -> Hold | None:
     """A PodDisruptionBudget has the last word: a virtual machine may be migrated when its eviction is requested."""
     if not pod.do_not_evict:
         return None
@@ -70,7 +78,20 @@ def _do_not_evict(pod: MovingPod, _: Jobs) -> Hold | None:
     return Hold(reason, fix=fix, waits=False)
 
 
-_WORK_RULES: tuple[Callable[[MovingPod, Jobs], Hold | None], ...] = (_no_controller, _no_retry, _do_not_evict)
+_WORK_RULES: tuple[Callable[[MovingPod, Controllers], Hold | None], ...] = (
+    _no_controller,
+    _no_retry,
+    _busy_runner,
+    _do_not_evict,
+)
+
+
+def blocking_operator(mine: Collection[Pdb], theirs: Collection[Pdb]) -> Pdb | None:
+    """Of the PodDisruptionBudgets over two nodes' pods: one whose operator may not release either node while the other
+    is cordoned. Longhorn does not count replicas on cordoned nodes, and Rook releases one failure domain at a time.
+    """
+    pairs = ((one, other) for one in mine for other in theirs if one.shares_operator(other))
+    return next((one for one, other in pairs if not one.allowed or other.needs_all), None)
 
 
 def may_need_majority(pod: MovingPod) -> bool:

@@ -43,6 +43,8 @@ class _Count:
     """the most that were Ready at once"""
     serving: int = 0
     """how many were Ready and not claimed at the last count"""
+    is_split: bool = False
+    """they belong to several revisions of an Argo Rollout, which cannot replace each other"""
     counted_at: float = 0
     evicted_since: int = 0
     """how many were claimed after that count"""
@@ -101,6 +103,7 @@ class LastReplicas:
                 count = self._counts.setdefault(workload, _Count())
                 count.most = max(count.most, sum(one.ready for one in health.live(workload)))
                 count.serving, count.evicted_since = len(self._serving(workload, health)), 0
+                count.is_split = len({one.revision for one in health.live(workload) if one.of_rollout}) > 1
                 count.counted_at = self.health.world.clock.monotonic()
 
     async def begin(self, node: str, pods: Sequence[Json], *, resumed: bool, members: Collection[str] = ()) -> None:
@@ -162,7 +165,7 @@ class LastReplicas:
         count = self._counts.get(pod.workload)
         if self.is_ignored(pod.workload.name):
             return True
-        if count is None:
+        if count is None or count.is_split:
             return False
         if count.evicted_at is None and max(count.most, self._before(pod.workload)) <= 1:
             return True
@@ -173,13 +176,21 @@ class LastReplicas:
         if health is None:
             return None
         count, is_member = self._counts.setdefault(workload, _Count()), pod.uid in drain.members
-        others = sum(one.uid != pod.uid for one in self._serving(workload, health))
-        expected, live = max(count.most, self._before(workload)), health.live(workload)
+        expected = max(count.most, self._before(workload))
+        if is_split := count.is_split:
+            expected -= sum(one.ready and one.revision != pod.revision for one in health.live(workload))
+            health = Health(
+                instances={
+                    workload: [one for one in health.instances.get(workload, ()) if one.revision == pod.revision]
+                }
+            )
+        others, live = sum(one.uid != pod.uid for one in self._serving(workload, health)), health.live(workload)
         if others >= max(1, majority(max(expected, len(live))) if is_member else 0):
             return None
         if len(live) < expected:
             health = replace(health, owners=await self.health.owners([workload]))
-        desired = self._wanted(workload, health)
+        owner = health.owners.get(workload) if is_split else None
+        desired = owner.by_revision.get(pod.revision, 0) if owner else self._wanted(workload, health)
         healthy = min(expected, desired)
         needed = minimum_ready(desired=desired, healthy=healthy, keep_majority=is_member)
         # without evictions in this apply, the others may have been evicted by an earlier one

@@ -33,7 +33,8 @@ OWNER_RESOURCES = {
     DAEMON_SET: "daemonsets",
 }
 # labels by which Deployments and Argo's Rollouts name the template of a ReplicaSet
-_TEMPLATE_HASHES = ("pod-template-hash", "rollouts-pod-template-hash")
+_ROLLOUT_HASH = "rollouts-pod-template-hash"
+_TEMPLATE_HASHES = ("pod-template-hash", _ROLLOUT_HASH)
 _REVISION = "controller-revision-hash"
 _MANAGED_BY = "app.kubernetes.io/managed-by"
 _RESTARTS = 3
@@ -95,6 +96,7 @@ def instance(pod: Json, now: float) -> Replica | None:
         crashed_at=max((crash.at for crash in crashes), default=0),
         crash_looping=not ready and _is_crash_looping(pod, crashes, now),
         created=created_at(pod),
+        of_rollout=_ROLLOUT_HASH in (metadata.get("labels") or {}),
     )
 
 
@@ -208,4 +210,5 @@ def combined(owners: Iterable[Owner]) -> Owner:
         revisions=frozenset().union(*(part.revisions for part in parts)),
         failure=next((part.failure for part in parts if part.failure), ""),
         update_revision=next((part.update_revision for part in parts), ""),
+        by_revision={revision: part.replicas for part in parts for revision in part.revisions},
     )

@@ -1,91 +1,100 @@
-"""Drains nodes one at a time if a PodDisruptionBudget does not allow enough disruptions for both drains."""
+"""Lets nodes whose drains would block each other take turns, before they are cordoned."""
 
 from __future__ import annotations
 
-import asyncio
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
+from typing import TypeAlias
 
-from kubectl_upgrade.engine.run_state.retry import retry_api
+from kubectl_upgrade.engine.on_nodes.step_call import StepCall
+from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.pods import must_move, read_pdbs
+from kubectl_upgrade.model.names import CORDON_ANNOTATION
+from kubectl_upgrade.model.nodes import Pdb
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.steps.draining.drain import guarded
-from kubectl_upgrade.world import World
+from kubectl_upgrade.steps.draining.drain import UncordonNode, guarded
+from kubectl_upgrade.workloads.holds import blocking_operator
 
-
-@dataclass(frozen=True, slots=True)
-class NeededEvictions:
-    """Evictions that a drain needs from one PodDisruptionBudget."""
-
-    pods: int
-    """the pods on this node that the PDB selects"""
-    allowed: int
-    """the disruptions that the PDB allowed just before the drain"""
+# the number of a node's pods that each PodDisruptionBudget selects, as it was just before the drain
+Needs: TypeAlias = "Mapping[Pdb, int]"
+# this polls only the run's own state
+_POLL_SECONDS = 1.0
 
 
 @dataclass(slots=True)
 class DrainTurns:
-    """The drains in progress, each with the evictions that it needs from each PDB."""
+    """A node has a PodDisruptionBudget to itself until its drain ends, and an operator until it is uncordoned."""
 
-    _draining: dict[str, dict[str, NeededEvictions]] = field(default_factory=dict)
-    _ended: asyncio.Condition = field(default_factory=asyncio.Condition)
+    _needs: dict[str, Needs] = field(default_factory=dict)
+    _draining: set[str] = field(default_factory=set)
+    _inherited: set[str] | None = None
+    """nodes that an earlier apply has left cordoned. Their pods may be gone, so their needs are not known"""
 
     @asynccontextmanager
-    async def turn(self, world: World, name: str, waits: Callable[[str], None]) -> AsyncIterator[None]:
-        """Wait until the node may be drained, and reserve its evictions for the duration of the block.
-
-        If the drain has to wait, `waits` is called once with the reason.
-        """
-        reported = False
+    async def turn(self, run: Run, name: str) -> AsyncIterator[None]:
+        """Wait until the node may be drained, which the block then does."""
         while True:
-            needs = await _needs(world, name)
-            async with self._ended:
-                conflict = self._conflict(needs)
-                if not conflict:
-                    self._draining[name] = needs
-                    break
-                if not reported:
-                    waits(conflict)
-                reported = True
-                await self._ended.wait()
+            needs = await self._read_needs(run, name)
+            conflict = self._conflict(run, name, needs)
+            if not conflict:
+                break
+            run.notify_once(f"{name}: {conflict}")
+            while self._conflict(run, name, needs) == conflict:
+                await run.world.clock.sleep(_POLL_SECONDS)
+        self._needs[name] = needs
+        self._draining.add(name)
+        if name not in run.cordon_order:
+            run.cordon_order.append(name)
         try:
             yield
         finally:
-            async with self._ended:
-                del self._draining[name]
-                self._ended.notify_all()
+            self._draining.remove(name)
 
-    def _conflict(self, needs: dict[str, NeededEvictions]) -> str:
-        """Why a drain with these needs has to wait for another one; empty if it can start."""
-        for other, theirs in self._draining.items():
-            for budget in needs.keys() & theirs.keys():
-                mine, its = needs[budget], theirs[budget]
+    def _conflict(self, run: Run, name: str, needs: Needs) -> str:
+        """Why a drain with these needs has to wait for another node; empty if it can start."""
+        mine = {str(budget): (budget.allowed, pods) for budget, pods in needs.items()}
+        for other in (other for other in run.cordon_order if other in self._draining):
+            for budget, pods in self._needs[other].items():
+                seen, my_pods = mine.get(str(budget), (0, 0))
                 # the later drain saw fewer allowed disruptions, because the earlier one had already evicted pods
-                allowed = max(mine.allowed, its.allowed)
-                if mine.pods + its.pods > allowed:
+                allowed = max(seen, budget.allowed)
+                if my_pods and my_pods + pods > allowed:
                     return (
                         f"waiting for the drain of {other}: both nodes have pods of PodDisruptionBudget {budget}, "
                         f"which allows only {several(allowed, 'disruption')}"
                     )
+        inherited = self._inherited or set()
+        for other in () if name in run.cordon_order else run.out_of_service:
+            if shared := blocking_operator(needs, needs if other in inherited else self._needs[other]):
+                return (
+                    f"waiting until {other} is uncordoned: the operator of PodDisruptionBudget {shared} may not "
+                    "release both nodes at once"
+                )
         return ""
 
+    async def _read_needs(self, run: Run, name: str) -> Needs:
+        """Empty if PDBs cannot be read, which is safe because the Eviction API enforces them anyway."""
+        matchers = await run.api(lambda: read_pdbs(run.world.cluster))
+        if isinstance(matchers, Unknown) or not matchers:
+            return {}
+        if self._inherited is None and any(one.budget.owner or one.budget.needs_all for one in matchers):
+            await self._inherit(run)
+        pods = await run.api(lambda: run.world.cluster.list("/api/v1/pods", fields=f"spec.nodeName={name}"))
+        moving = [pod for pod in pods if must_move(pod) and not pod["metadata"].get("deletionTimestamp")]
+        # a PDB that never allows evictions blocks both drains anyway, so waiting would not help
+        return {one.budget: len(chosen) for one, chosen in guarded(moving, matchers).items() if not one.budget.never}
 
-async def _needs(world: World, name: str) -> dict[str, NeededEvictions]:
-    """The evictions that draining the node needs, by PDB.
+    async def _inherit(self, run: Run) -> None:
+        nodes = await run.api(run.node_list.fresh)
+        if self._inherited is None:
+            ours = (one for one in nodes if one.cordoned and one.annotations.get(CORDON_ANNOTATION) == run.short_id)
+            self._inherited = {one.name for one in ours} - self._needs.keys()
+            run.cordon_order[:0] = sorted(self._inherited)
 
-    Empty if PDBs cannot be read, which is safe because the Eviction API enforces them anyway.
-    """
-    matchers = await retry_api(world.clock, lambda: read_pdbs(world.cluster))
-    if isinstance(matchers, Unknown) or not matchers:
-        return {}
-    pods = await retry_api(world.clock, lambda: world.cluster.list("/api/v1/pods", fields=f"spec.nodeName={name}"))
-    moving = [pod for pod in pods if must_move(pod) and not pod["metadata"].get("deletionTimestamp")]
-    found = guarded(moving, matchers)
-    # a PDB that never allows evictions blocks both drains anyway, so waiting would not help
-    return {
-        str(g.budget): NeededEvictions(len(chosen), g.budget.allowed)
-        for g, chosen in found.items()
-        if not g.budget.never
-    }
+
+async def end_turn(call: StepCall[UncordonNode]) -> None:
+    """Let the nodes continue that have waited for this one."""
+    if call.node.name in call.run.cordon_order:
+        call.run.cordon_order.remove(call.node.name)

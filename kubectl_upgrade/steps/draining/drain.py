@@ -72,8 +72,8 @@ class DrainNode(Step):
     """what to do with pods that no controller would recreate on another node"""
     unfinished_work: Literal["evict", "wait", "wait-then-evict"] = "evict"
     """what to do with pods whose work an eviction would lose: those that run to completion without a controller, those
-    of Jobs without a retry left, and those with an autoscaler's do-not-evict annotation. With `wait`, a worker is
-    skipped if they have not finished in time, and at a control plane the run stops
+    of Jobs without a retry left, busy GitHub runners, and those that can finish and have an autoscaler's do-not-evict
+    annotation. With `wait`, a worker is skipped if they have not finished in time, and at a control plane the run stops
     """
     keep_majority: bool = False
     """keep a majority of each StatefulSet Ready if it has no PodDisruptionBudget"""

@@ -9,22 +9,22 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from kubectl_upgrade.facts.controllers import read_jobs
+from kubectl_upgrade.facts.controllers import read_controller
 from kubectl_upgrade.facts.declared_times import run_seconds
 from kubectl_upgrade.facts.pods import PdbMatcher, moving_pod
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.nodes import MovingPod
 from kubectl_upgrade.model.text import duration, some_of
 from kubectl_upgrade.model.wait_limit import WaitLimit
-from kubectl_upgrade.model.workloads import JOB
+from kubectl_upgrade.model.workloads import JOB, RUNNER, Controllers
 from kubectl_upgrade.steps.base import StepContext
 from kubectl_upgrade.steps.draining.waiting import wait_for
-from kubectl_upgrade.workloads.holds import Hold, Jobs, unfinished_work
+from kubectl_upgrade.workloads.holds import Hold, unfinished_work
 from kubectl_upgrade.world import Json
 
 _POLL_SECONDS = 3.0
-# how long a Job is cached while one of its pods is held
-_JOB_SECONDS = 30.0
+# how long a controller is cached while one of its pods is held
+_CACHE_SECONDS = 30.0
 
 
 class UnfinishedWorkError(StepError):
@@ -45,8 +45,8 @@ class UnfinishedWork:
     _held: dict[MovingPod, Hold] = field(default_factory=dict)
     _declared: int = 0
     _reported: set[str] = field(default_factory=set)
-    _jobs: dict[str, tuple[float, Jobs]] = field(default_factory=dict)
-    """a Job's name → when it was read, and the result"""
+    _controllers: dict[str, tuple[float, Controllers]] = field(default_factory=dict)
+    """a Job or runner → when it was read, and the result"""
 
     async def wait(self, limit: WaitLimit) -> None:
         """Return when the node's pods may be evicted. Raises UnfinishedWorkError if some must stay."""
@@ -71,7 +71,9 @@ class UnfinishedWork:
         held, declared = {}, 0
         for raw in await self.pods():
             pod = moving_pod(raw, self.pdbs.get(raw["metadata"]["namespace"], ()))
-            if raw["metadata"].get("deletionTimestamp") or not (hold := unfinished_work(pod, await self._job(pod))):
+            if raw["metadata"].get("deletionTimestamp") or not (
+                hold := unfinished_work(pod, await self._controller(pod))
+            ):
                 continue
             if self.context.replicas.is_ignored(pod.workload_name):
                 self._report_eviction(pod, hold, "because of --ignore-workload")
@@ -95,14 +97,15 @@ class UnfinishedWork:
         for pod, hold in self._held.items():
             self._report_eviction(pod, hold, f"after waiting for {waited}")
 
-    async def _job(self, pod: MovingPod) -> Jobs:
-        if pod.kind != JOB:
-            return {}
-        name, now = pod.workload_name, self.context.clock.monotonic()
+    async def _controller(self, pod: MovingPod) -> Controllers:
+        if pod.kind not in {JOB, RUNNER}:
+            return Controllers()
+        now, cached = self.context.clock.monotonic(), self._controllers.get(pod.workload)
         is_held = any(other.workload == pod.workload for other in self._held)
-        if name not in self._jobs or now - self._jobs[name][0] >= (_JOB_SECONDS if is_held else _POLL_SECONDS):
-            self._jobs[name] = now, await read_jobs(self.context.cluster, pod.namespace, pod.owner)
-        return self._jobs[name][1]
+        if cached is None or now - cached[0] >= (_CACHE_SECONDS if is_held else _POLL_SECONDS / 2):
+            found = await read_controller(self.context.cluster, pod.kind, pod.namespace, pod.owner)
+            cached = self._controllers[pod.workload] = now, found
+        return cached[1]
 
     def _report_eviction(self, pod: MovingPod, hold: Hold, why: str) -> None:
         if self._report(line := f"evicting {pod} {why}, although {hold.reason}"):
