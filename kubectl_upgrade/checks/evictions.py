@@ -42,7 +42,7 @@ def unfinished_work(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     if of_operators:
         yield Finding(
             Level.WARN,
-            f"drains evict run-to-completion pods that their operators may not restart: {some_of(sorted(of_operators))}",
+            f"drains evict run-to-completion pods that their operator may not restart: {some_of(sorted(of_operators))}",
             fix="to make a drain wait for one, annotate it with cluster-autoscaler.kubernetes.io/safe-to-evict=false",
         )
     if repeated:

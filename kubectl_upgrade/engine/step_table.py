@@ -11,6 +11,7 @@ from dataclasses import KW_ONLY, dataclass
 from typing import Any, Generic, TypeVar
 
 from kubectl_upgrade.engine.gates.drain_gate import require_drain_allowed, turn_to_drain
+from kubectl_upgrade.engine.gates.drain_turns import end_turn
 from kubectl_upgrade.engine.gates.node_gate import require_health_after_boot
 from kubectl_upgrade.engine.gates.node_records import recorded_taints
 from kubectl_upgrade.engine.gates.rollback_gate import require_older_kubelets
@@ -25,7 +26,7 @@ from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.control_plane import RestoreControlPlane
-from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.etcd import AllowEtcdDowngrade, BackupEtcd
 from kubectl_upgrade.steps.forecast import ForecastDrains
 from kubectl_upgrade.steps.hooks import BeforeDrain, Hook
@@ -74,6 +75,7 @@ STEP_TABLE: tuple[Handling[Any], ...] = (
     Handling(BeforeDrain, before=require_drain_allowed),
     Handling(DrainNode, around=returning_to_service),
     Handling(DrainNode, around=turn_to_drain),
+    Handling(UncordonNode, after=end_turn),
     Handling(RebootNode, before=announce_own_reboot),
     Handling(WaitMachine, after=require_health_after_boot),
     Handling(WaitControlPlane, run=wait_for_control_plane),

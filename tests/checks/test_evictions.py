@@ -42,6 +42,19 @@ def test_unfinished_work_is_named(waits):
     golden.check(found, "Pod shop/runner", "Job shop/month-end", "StatefulSet shop/airflow", "shop/export")
 
 
+def test_runners_that_cannot_be_read_and_pods_of_other_operators_are_named():
+    kinds = {"arc-x": "EphemeralRunner.actions.github.com", "build-x": "TaskRun.tekton.dev"}
+    pods = [pod(name, kind=kind, finishes=True) for name, kind in kinds.items()]
+    found = results_of(facts_with(*pods, busy_runners=Unknown("no permission")), "unfinished-work")
+    golden.check(found, "shop/arc", "shop/build")
+
+
+def test_pods_that_declare_more_than_the_plan_waits_are_named():
+    facts = facts_with(pod("gitlab-0", grace_seconds=3600), pod("model-0", probe_seconds=2400))
+    golden.check(results_of(facts, "wait-limits", drain_cap_seconds=900), "shop/gitlab", "shop/model")
+    assert results_of(facts, "wait-limits", recovery_cap_seconds=2400) == []
+
+
 def test_work_on_nodes_that_are_not_drained_is_not_named():
     assert results_of(WORK, "unfinished-work", "v1.34.9") == []
 

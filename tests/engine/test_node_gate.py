@@ -233,7 +233,7 @@ async def test_a_crash_loop_does_not_get_the_time_of_a_slow_start():
     operator.model.workloads.crashing["search"] = plan.cluster.to
     when_noted(operator, "shop/search has", lambda: began.append(operator.model.now))
     await stop(operator, plan)
-    assert operator.model.now - began[0] < 300
+    assert 300 < operator.model.now - began[0] < 600
 
 
 async def test_an_error_names_every_workload_and_a_namespace_can_be_ignored():

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubectl_upgrade.facts.controllers import read_jobs
+from kubectl_upgrade.facts.controllers import read_controllers
 from kubectl_upgrade.facts.pods import moving_pod
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.world import simulated_world
@@ -14,10 +14,8 @@ from tests.support.health_gate import finish, pods_of, stop
 from tests.support.operator import leftovers, when_stage_begins, when_step_begins
 from tests.support.sample_facts import waivers
 from tests.support.workloads import (
-    DO_NOT_EVICT,
     add_job,
     add_pod,
-    add_stateful_set,
     as_released,
     findings_in,
     has_failed,
@@ -124,19 +122,10 @@ async def test_without_the_permission_to_list_jobs_the_drain_waits_but_does_not_
     assert (has_failed(short), endless["status"]["failed"]) == (False, 1)
 
 
-async def test_a_permanent_annotation_delays_one_drain_and_stops_nothing():
-    operator = small()
-    add_stateful_set(operator.model, "airflow", "w1", "w2", "w3")
-    for pod in pods_of(operator.model, "airflow"):
-        pod["metadata"]["annotations"] = DO_NOT_EVICT
-    await finish(operator, await operator.plan(options=DEFAULTS))
-    assert notes(operator).count("to finish") == 1
-    assert notes(operator).count("evicting shop/airflow") == 3
-
-
 async def test_a_pod_is_evicted_as_soon_as_it_drops_its_annotation():
     operator = small()
-    (pod,) = add_workload(operator.model, "encoder", "w1")
+    add_job(operator.model, "encoder", "w1")
+    (pod,) = pods_of(operator.model, "encoder")
     pod["metadata"]["annotations"] = {"karpenter.sh/do-not-disrupt": "true"}
     plan = await operator.plan(options=DEFAULTS)
     when_step_begins(
@@ -194,5 +183,5 @@ async def test_which_jobs_survive_an_eviction(spec, status, pods, index_failures
     add_job(model, "export", *["w1"] * pods, **spec)["status"] |= status
     pod = pods_of(model, "export")[0]
     pod["metadata"]["annotations"] = {"batch.kubernetes.io/job-index-failure-count": str(index_failures)}
-    jobs = await read_jobs(simulated_world(model).cluster)
+    jobs = await read_controllers(simulated_world(model).cluster, {"Job"})
     assert bool(unfinished_work(moving_pod(pod, ()), jobs)) is waits

@@ -92,10 +92,15 @@ async def fewest_ready(model, apps, work):
 
 def with_drains(plan, **changes):
     """The plan with these fields in all its drains."""
+    return with_steps(plan, DrainNode, **changes)
+
+
+def with_steps(plan, kind, **changes):
+    """The plan with these fields in all its steps of this class."""
 
     def step(planned):
-        is_drain = isinstance(planned.step, DrainNode)
-        return replace(planned, step=replace(planned.step, **changes)) if is_drain else planned
+        matches = isinstance(planned.step, kind)
+        return replace(planned, step=replace(planned.step, **changes)) if matches else planned
 
     def stages(hop):
         return tuple(replace(stage, steps=tuple(map(step, stage.steps))) for stage in hop.stages)
@@ -105,7 +110,9 @@ def with_drains(plan, **changes):
 
 def as_released(plan):
     """The plan with the drains that earlier releases planned."""
-    return with_drains(plan, unfinished_work="evict", keep_majority=False, failed_surge="stop")
+    return with_drains(
+        plan, unfinished_work="evict", keep_majority=False, failed_surge="stop", max_timeout_seconds=None
+    )
 
 
 def findings_in(plan, check):

@@ -8,6 +8,7 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.engine.gates.drain_turns import DrainTurns
+from kubectl_upgrade.engine.gates.extensions import declared_extension
 from kubectl_upgrade.engine.gates.windows import require_worker_window
 from kubectl_upgrade.engine.on_nodes.evidence import (
     read_phase,
@@ -36,7 +37,7 @@ class DrainTimes:
 async def turn_to_drain(call: StepCall[DrainNode]) -> AsyncIterator[None]:
     """Let a drain wait for others that need the same PodDisruptionBudget, and measure it."""
     run, (hop, stage, target) = call.run, call.stage_target
-    async with run.state(DrainTurns).turn(run.world, target.name, lambda why: run.note(f"{target.name}: {why}")):
+    async with run.state(DrainTurns).turn(run, target.name):
         run.raise_if_stopped(str(call.stage_target))
         await require_drain_allowed(call)
         began = run.world.clock.monotonic()
@@ -50,7 +51,7 @@ async def require_drain_allowed(call: StepCall[Step]) -> None:
     """Raise StoppedError if the window or the drain limit forbids a worker's drain. Time has passed since its gate."""
     run, (hop, stage, target) = call.run, call.stage_target
     if isinstance(target, Worker) and not await is_drained(run, hop, stage, target):
-        require_worker_window(run, hop, stage)
+        require_worker_window(run, hop, stage, extension=await declared_extension(run, stage, target.name))
         require_drain_limit(run, hop, stage)
 
 

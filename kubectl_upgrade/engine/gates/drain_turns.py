@@ -49,6 +49,9 @@ class DrainTurns:
             run.cordon_order.append(name)
         try:
             yield
+        except BaseException:
+            run.cordon_order.remove(name)
+            raise
         finally:
             self._draining.remove(name)
 

@@ -5,9 +5,19 @@ from __future__ import annotations
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.declared_times import probe_seconds, run_seconds, stop_seconds
 from kubectl_upgrade.facts.pods import UNFINISHED, must_move
+from kubectl_upgrade.model.errors import ApiError
+from kubectl_upgrade.model.window import Window
 from kubectl_upgrade.planfile.plan import Stage
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.maintenance import WaitMachine
+
+# of the time that a window has beyond the usual estimate. The rest is the time in which the node can start
+_SPARE_SHARE = 0.75
+
+
+def allowance(window: Window, usual_seconds: float, extension: float) -> int:
+    """The part of an extension to allow for, so that a node can still start early in the window."""
+    return int(min(extension, max(_SPARE_SHARE * (window.seconds - usual_seconds), 0)))
 
 
 async def declared_extension(run: Run, stage: Stage, node: str) -> int:
@@ -16,7 +26,10 @@ async def declared_extension(run: Run, stage: Stage, node: str) -> int:
     extensible = [step for step in steps if step.cap_seconds > step.timeout_seconds]
     if stage.window is None or not extensible:
         return 0
-    pods = await run.api(lambda: run.world.cluster.list("/api/v1/pods", fields=f"spec.nodeName={node},{UNFINISHED}"))
+    try:
+        pods = await run.world.cluster.list("/api/v1/pods", fields=f"spec.nodeName={node},{UNFINISHED}")
+    except ApiError:  # an estimate must not hold up the run that restores the only API server
+        return 0
     in_drain = [read(pod) for pod in pods if must_move(pod) for read in (run_seconds, stop_seconds, probe_seconds)]
     after_boot = [probe_seconds(pod) for pod in pods if not must_move(pod)]
     declared = ((step, max(in_drain if isinstance(step, DrainNode) else after_boot, default=0)) for step in extensible)

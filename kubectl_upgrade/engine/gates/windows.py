@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from kubectl_upgrade.engine.gates.extensions import allowance, declared_extension
 from kubectl_upgrade.engine.on_nodes.evidence import (
     Traces,
 )
@@ -15,11 +16,16 @@ from kubectl_upgrade.planfile.sequences import StageSequence, sequence_of
 from kubectl_upgrade.planfile.targets import StageTarget, targets_of
 
 
-def require_worker_window(run: Run, hop: Hop, stage: Stage, turns: int = 1) -> None:
+def require_worker_window(run: Run, hop: Hop, stage: Stage, turns: int = 1, *, extension: int = 0) -> None:
     """Raise WindowClosedError unless `turns` workers, one at a time, are expected to finish within the window."""
     if stage.window is None:
         return
     seconds, basis = _expected_seconds(run, hop, stage)
+    if extension:
+        basis += ", plus the time that this node's pods declare"
+    # the slowest node may have had an extension too
+    usual = min(seconds, stage.longest_seconds)
+    seconds = usual + allowance(stage.window, usual, seconds - usual + extension)
     error = _does_not_fit(run, hop, stage, turns * seconds, f"a node needs {seconds:.0f} s ({basis})")
     if error is not None:
         raise error
@@ -32,9 +38,13 @@ async def require_control_plane_window(run: Run, hop: Hop, stage: Stage) -> None
     cluster with a drained control plane, or with API servers of different versions behind one address.
     """
     sequence = sequence_of(hop, stage, [node.name for node in run.plan.control_planes]) if stage.window else None
-    if sequence is None:
+    if sequence is None or stage.window is None:
         return
-    seconds = sequence.seconds_from(stage)
+    nodes = [(one, node.name) for one in sequence.changing for node in targets_of(run.plan, hop, one)]
+    extension = sum([await declared_extension(run, one, name) for one, name in nodes])
+    seconds = sequence.seconds_from(stage) + allowance(
+        stage.window, sequence.seconds_from(sequence.stages[0]), extension
+    )
     error = _does_not_fit(run, hop, stage, seconds, f"the control planes need {seconds} s")
     if error is not None and not await _has_started(run, hop, sequence):
         raise error
