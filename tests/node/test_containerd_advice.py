@@ -6,6 +6,7 @@ from pathlib import PurePath
 
 import pytest
 
+from kubectl_upgrade.model.text import visible
 from tests.lab.containerd_releases import NEW, OLD
 from tests.support import golden
 from tests.support.node.containerd import (
@@ -66,6 +67,7 @@ def refusal(node, version, *names):
     done = node.act("try-containerd", version)
     assert done.code == 1, done.text
     assert PASSWORD not in done.text
+    assert all(visible(line) == line for line in done.text.splitlines()), "the client would cut this line"
     golden.check(done.text, *names)
     return done.text
 
@@ -114,7 +116,7 @@ def test_hosts_files_replace_tls_settings_and_mirrors(node):
     assert_pulls(node, sources, OLD)
     fetch_tarball(node)
     advice = refusal(node, NEW, "corp.example:8080, corp.example:8443, mirror.example, unverified.example")
-    assert "; ".join(one.fix for one in node.fact("containerd").removed) in advice
+    assert ";\n".join(one.fix for one in node.fact("containerd").removed) in advice
     move_to_hosts_files(node, settings, advice)
     assert_pulls(node, sources, OLD)
     assert_trial_passes(node, NEW)

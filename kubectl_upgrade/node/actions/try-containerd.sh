@@ -5,16 +5,17 @@
 . "${0%/*}/../lib/action.sh"
 include containerd-release containerd-compare containerd-registries containerd-trial
 
-# refuse LINES: fail if there are any lines `PROBLEM<tab>FIX`.
+# refuse LINES: fail if there are any lines `PROBLEM<tab>FIX`. Each fix gets its own line, because the client cuts long ones.
 refuse() {
     [ -n "$1" ] || return 0
     set -- "$(missing_format && printf '%s\n' "$1")"
-    fail "containerd $version would not work like $daemon_version with $daemon_config: $(joined_column 1 "$1")" \
-        "$(joined_column 2 "$1"). Then restart containerd, and prepare or apply again. To change a cgroup driver, runtime or snapshotter, drain the node first and reboot it afterwards"
+    fail "containerd $version would not work like $daemon_version with $daemon_config: $(joined_column 1 '; ' "$1")" \
+        "$(joined_column 2 ';\n' "$1"). Then restart containerd, and prepare or apply again. To change a cgroup driver, runtime or snapshotter, drain the node first and reboot it afterwards"
 }
 
+# joined_column NUMBER SEPARATOR LINES
 joined_column() {
-    printf '%s\n' "$2" | cut -f "$1" | awk '!seen[$0]++ { printf "%s%s", (NR > 1 ? "; " : ""), $0 }'
+    printf '%s\n' "$3" | cut -f "$1" | awk -v separator="$2" '!seen[$0]++ { printf "%s%s", (NR > 1 ? separator : ""), $0 }'
 }
 
 refuse_removed_settings() {
