@@ -3,7 +3,7 @@
 #   etcd         3.6.8
 #   Maintenance  installs containerd 2.3.8, which needs a reboot; reboots the nodes that need it
 #   API          stays available if 192.0.2.1:6443 fails over: control planes restart one at a time
-#   Drains       6 nodes, timeout 15 min; they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
+#   Drains       6 nodes, timeout 15 min (pods can extend it to 2 h); they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
 #   Rollback     not applicable: the Kubernetes version does not change
 #   Waivers      none
 #
@@ -46,11 +46,11 @@ hops:
     targets: [cp1, cp2, cp3]
     steps:
     - {do: mark-node}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: keep-open-file-limit, with: {containerd: 2.3.8}}
     - {do: install-containerd, with: {containerd: 2.3.8}}
     - {do: reboot-node, with: {when: needed, timeoutSeconds: 900}}
-    - {do: wait-machine, with: {timeoutSeconds: 300, containerd: 2.3.8}}
+    - {do: wait-machine, with: {timeoutSeconds: 300, maxTimeoutSeconds: 1800, containerd: 2.3.8}}
     - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
     - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
     - {do: uncordon-node}
@@ -62,12 +62,12 @@ hops:
     maxUnavailable: 10%
     steps:
     - {do: mark-node}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: keep-open-file-limit, with: {containerd: 2.3.8}}
     - {do: install-containerd, with: {containerd: 2.3.8}}
     - {do: reboot-node, with: {when: needed, timeoutSeconds: 900}}
-    - {do: wait-machine, with: {timeoutSeconds: 300, containerd: 2.3.8}}
-    - {do: try-pod, with: {timeoutSeconds: 180}}
+    - {do: wait-machine, with: {timeoutSeconds: 300, maxTimeoutSeconds: 1800, containerd: 2.3.8}}
+    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
     - {do: uncordon-node}
     - {do: unmark-node}
 # The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
@@ -135,4 +135,4 @@ pools:
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=02262c9c clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
 # pools=62f0a99a preflight=6841d9bf v1.36.3/prepare-containerd=ad2907fc v1.36.3/backup=16ff9e66
-# v1.36.3/control-planes=8179fd9a v1.36.3/workers=1d7eb30f
+# v1.36.3/control-planes=440d3116 v1.36.3/workers=9c0200ef
