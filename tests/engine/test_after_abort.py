@@ -33,7 +33,7 @@ async def stopped(options=OPTIONS, *, node="", step="", control_planes=3):
 
 async def test_half_the_control_planes_are_upgraded():
     operator = await stopped(node="cp1", step="kubeadm-apply")
-    golden.check((await operator.abort())[-6:], "cp1", "cp2", "cp3")
+    golden.check((await operator.abort())[-8:], "cp1", "cp2", "cp3")
 
 
 async def test_control_planes_emulate_the_minor_before():

@@ -6,9 +6,10 @@
 from __future__ import annotations
 
 import argparse
+import gc
 import os
 import sys
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from dataclasses import dataclass
@@ -25,6 +26,7 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault, Point
 from kubectl_upgrade.simulation.restarts import cut, reboot
 from kubectl_upgrade.simulation.state import Folder
+from tests.resilience.branches import CAN_BRANCH, Branches
 from tests.resilience.world import (
     CONTAINERD,
     MAINTENANCE,
@@ -46,6 +48,7 @@ FinishedAction: TypeAlias = tuple[str, str, tuple[str, ...]]
 _BEGINS, _DONE = "step-begins ", "step-done "
 MOMENTS = ("before intent", "after intent", "mid-action", "after effect", "after record")
 _CUT_SECONDS = 60.0
+_BATCH_SIZE = 60
 # actions that are killed after each of their phases
 _KILLED = ("kubeadm", "replace-", "restore-control-plane")
 
@@ -117,7 +120,16 @@ def cases(control_planes: int, to: Version = TO) -> Iterator[Case]:
             point = points[number - 1]
             if point.action.startswith(_KILLED) and point.phase and point.moment == "after":
                 yield Case(
-                    control_planes, step, "", "kubeadm-killed", "kept", number, node, point.phase, point.action, to
+                    control_planes,
+                    step,
+                    "",
+                    "kubeadm-killed",
+                    "kept",
+                    number,
+                    point.node,
+                    point.phase,
+                    point.action,
+                    to,
                 )
 
 
@@ -149,13 +161,70 @@ def run_case(case: Case) -> str:
         return f"{type(bug).__name__}: {bug}"
 
 
-async def _run_scenario(case: Case) -> str:
-    model = cluster(case.control_planes)
+def run_together(batch: Sequence[Case]) -> dict[Case, str]:
+    """Like `run_case` for cases of the same run. That run is simulated once, and forked at the call of each case."""
+    if len(batch) == 1:
+        return {batch[0]: run_case(batch[0])}
+    model, branches = cluster(batch[0].control_planes), Branches()
+    results = dict.fromkeys(batch, "the run has not reached this call")
+    own: Case | None = None
+
+    def branch() -> None:
+        nonlocal own
+        gc.freeze()  # a collection would make each child copy all memory
+        for case in (case for case in batch if case.nth == model.faults.points):
+            result = branches.fork()
+            if result is None:
+                own = case
+                model.faults.clear()
+                _inject(model, case)
+                return
+            results[case] = result
+        gc.unfreeze()
+
+    async def scenario() -> None:
+        first, plan = await _plan(model, batch[0])
+        model.faults.acts.update({case.nth: branch for case in batch})
+        first_error = await _apply(first, plan)
+        if own:
+            branches.finish(await _resume_and_compare(own, first, plan, first_error))
+
+    undisturbed(batch[0].control_planes, batch[0].to)
+    try:
+        loop.run(scenario())
+    except BaseException as bug:
+        if own:
+            branches.finish(f"{type(bug).__name__}: {bug}")
+        raise
+    return results
+
+
+def _batches(chosen: Sequence[Case]) -> list[list[Case]]:
+    by_run = defaultdict(list)
+    for case in chosen:
+        by_run[case.control_planes, case.to].append(case)
+    size = _BATCH_SIZE if CAN_BRANCH else 1
+    return [same[start : start + size] for same in by_run.values() for start in range(0, len(same), size)]
+
+
+async def _plan(model: ModelCluster, case: Case) -> tuple[Operator, Plan]:
     first = Operator(model, model.folder)
     plan = await plan_for(first, case.to)
     model.faults.points = 0
-    _prepare(model, case)
-    first_error = await _apply(first, plan)
+    return first, plan
+
+
+async def _run_scenario(case: Case) -> str:
+    model = cluster(case.control_planes)
+    first, plan = await _plan(model, case)
+    model.faults.acts[case.nth] = partial(_inject, model, case)
+    return await _resume_and_compare(case, first, plan, await _apply(first, plan))
+
+
+async def _resume_and_compare(case: Case, first: Operator, plan: Plan, first_error: str) -> str:
+    model = first.model
+    if case.how in {"client-kill", "kubeadm-killed"} and not model.faults.struck:
+        return "the fault has not struck"
     if first_error:
         second = first if case.state == "kept" else Operator(model, Folder(7, case.state), case.state)
         second_error = await _resume(second, plan)
@@ -167,26 +236,19 @@ async def _run_scenario(case: Case) -> str:
     return wrong or difference(await state_of(model), expected.state)
 
 
-def _prepare(model: ModelCluster, case: Case) -> None:
+def _inject(model: ModelCluster, case: Case) -> None:
+    """Let the fault strike at the current call."""
     match case.how:
         case "client-kill":
-            model.faults.add(Fault(kind="client-kill", moment="", nth=case.nth))
+            model.faults.add(Fault(kind="client-kill", moment=""))
         case "ssh-cut":
-            model.faults.acts[case.nth] = partial(_cut, model, case.node)
+            cut(model, model.nodes[case.node], _CUT_SECONDS)
         case "node-reboot":
-            model.faults.acts[case.nth] = partial(_reboot, model, case.node)
+            # a moment later, as the current call may come from that node
+            model.later(0.0, lambda: reboot(model, model.nodes[case.node]))
         case "kubeadm-killed":
             killed = Fault(kind="kubeadm-killed", node=case.node, action=case.action, phase=case.phase, moment="after")
             model.faults.add(killed)
-
-
-def _cut(model: ModelCluster, node: str) -> None:
-    cut(model, model.nodes[node], _CUT_SECONDS)
-
-
-def _reboot(model: ModelCluster, node: str) -> None:
-    # a moment later, as the current call may come from that node
-    model.later(0.0, lambda: reboot(model, model.nodes[node]))
 
 
 async def _apply(operator: Operator, plan: Plan) -> str:
@@ -260,8 +322,8 @@ def main(words: Sequence[str]) -> int:
     if args.only:
         chosen = [case for case in chosen if str(case) == args.only]
     with ProcessPoolExecutor(os.cpu_count()) as pool:
-        results = list(pool.map(run_case, chosen, chunksize=8))
-    wrong = [(case, failure) for case, failure in zip(chosen, results, strict=True) if failure]
+        results = list(pool.map(run_together, _batches(chosen)))
+    wrong = [(case, failure) for batch in results for case, failure in batch.items() if failure]
     for case, failure in wrong:
         print_error(f"{case}: {failure}")
     print_figure("crash-matrix-wrong", len(wrong), "cases", "== 0")

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 
 import pytest
 
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.faults import Fault
 from tests.resilience import busy, chaos, crash_matrix, journal, lives, races
+from tests.resilience.branches import CAN_BRANCH
 from tests.resilience.world import cluster, difference
 from tests.support.operator import Operator
 
@@ -93,3 +95,10 @@ def test_the_crash_matrix_finds_errors() -> None:
     expected = crash_matrix.undisturbed(3).state
     changed = {**expected, "kube-proxy": "another"}
     assert difference(changed, expected).startswith(".kube-proxy: ")
+
+
+@pytest.mark.skipif(not CAN_BRANCH, reason="cases only share a run with Python 3.11")
+def test_a_forked_case_reports_its_own_result() -> None:
+    *_, good = (case for case in crash_matrix.cases(1) if case.how == "ssh-cut")
+    bad = replace(good, node="missing")
+    assert crash_matrix.run_together([bad, good]) == {bad: "KeyError: 'missing'", good: ""}
