@@ -26,6 +26,11 @@ def annotated(model):
     add_workload(model, "app", "w1", "w2")[0]["metadata"]["annotations"] = DO_NOT_EVICT
 
 
+def annotated_job(model):
+    add_job(model, "app", "w1")
+    pods_of(model, "app")[0]["metadata"]["annotations"] = DO_NOT_EVICT
+
+
 def with_pdb(model):
     add_stateful_set(model, "app", "w1", "w1", "w2")
     add_budget(model, "app", 1)
@@ -50,7 +55,8 @@ CASES = {
     "a Job without retries": (lambda model: add_job(model, "app", "w1", backoffLimit=0), "waits", "interrupted"),
     "a Job with retries": (lambda model: add_job(model, "app", "w1"), "interrupted", "interrupted"),
     "a CI pod": (lambda model: add_pod(model, "app", "w1", restartPolicy="Never"), "waits", "deleted"),
-    "an annotation": (annotated, "waits", ""),
+    "an annotation": (annotated, "", ""),
+    "an annotated Job": (annotated_job, "waits", "interrupted"),
 }
 
 

@@ -8,6 +8,7 @@ healthy upgrade must neither kill a runner's job nor take a Rollout down.
 from __future__ import annotations
 
 import argparse
+import gc
 import os
 import random
 import sys
@@ -258,7 +259,8 @@ def main(words):
     args = parser.parse_args(words)
     setup = Setup(args.workers, args.add_ons)
     seeds, passed = range(args.first, args.first + args.seeds), True
-    with ProcessPoolExecutor(os.cpu_count()) as pool:
+    # the workers need not search the imported modules for garbage
+    with ProcessPoolExecutor(os.cpu_count(), initializer=gc.freeze) as pool:
         for scenario, allowed in ((healthy, len(seeds) // 100), (harmed, 0)):
             if args.only in {None, scenario.__name__}:
                 outcomes = list(pool.map(run_seed, [(scenario, seed, setup) for seed in seeds]))
