@@ -2,7 +2,7 @@
 #   Nodes     3 control planes, 8 workers; at most 2 workers at a time
 #   etcd      3.6.8 -> 3.7.0
 #   API       stays available if 192.0.2.1:6443 fails over: control planes restart one at a time
-#   Drains    11 nodes, timeout 15 min, then a worker is skipped; they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
+#   Drains    11 nodes, timeout 15 min (pods can extend it to 2 h), then a worker is skipped; they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
 #   Rollback  possible to v1.36.3, from backups on the control planes
 #   Waivers   none
 #
@@ -87,7 +87,7 @@ hops:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
     - {do: kubeadm-preflight, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-control-plane, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
     - {do: wait-control-plane, with: {version: v1.37.3, timeoutSeconds: 600}}
@@ -106,7 +106,7 @@ hops:
     steps:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-control-plane, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
     - {do: wait-control-plane, with: {version: v1.37.3, timeoutSeconds: 600}}
@@ -137,7 +137,7 @@ hops:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
     - {do: prepare-kubelet, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: skip-node, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: skip-node, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-kubelet, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
     - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
@@ -161,7 +161,7 @@ hops:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
     - {do: prepare-kubelet, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: skip-node, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: skip-node, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-kubelet, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
     - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
@@ -242,5 +242,5 @@ pools:
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
 # pools=e53b4322 preflight=9a279a6e v1.37.3/prepare=1d83d346 v1.37.3/prepare-etcd=074aa39a v1.37.3/backup=339bf74f
-# v1.37.3/trial=b3d761a6 v1.37.3/forecast=6c7a9fdc v1.37.3/etcd-members=49f44995 v1.37.3/first-control-plane=c2698536
-# v1.37.3/other-control-planes=531300f0 v1.37.3/add-ons=bf02b1ca v1.37.3/canary=061c3b42 v1.37.3/workers=9d1df3ec
+# v1.37.3/trial=b3d761a6 v1.37.3/forecast=6c7a9fdc v1.37.3/etcd-members=49f44995 v1.37.3/first-control-plane=dd64294a
+# v1.37.3/other-control-planes=d3827936 v1.37.3/add-ons=bf02b1ca v1.37.3/canary=ec57dbd9 v1.37.3/workers=c4763a35

@@ -2,7 +2,7 @@
 #   Nodes     3 control planes, 1 worker, 2 rollouts by Machine controllers; at most 1 worker at a time
 #   etcd      3.6.8 -> 3.7.0
 #   API       stays available if 192.0.2.1:6443 fails over: control planes restart one at a time
-#   Drains    4 nodes, timeout 15 min; they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
+#   Drains    4 nodes, timeout 15 min (pods can extend it to 2 h); they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
 #   Rollback  possible to v1.36.3, from backups on the control planes
 #   Waivers   none
 #
@@ -83,7 +83,7 @@ hops:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
     - {do: kubeadm-preflight, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-control-plane, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
     - {do: wait-control-plane, with: {version: v1.37.3, timeoutSeconds: 600}}
@@ -100,7 +100,7 @@ hops:
     steps:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-control-plane, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
     - {do: wait-control-plane, with: {version: v1.37.3, timeoutSeconds: 600}}
@@ -122,7 +122,7 @@ hops:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
     - {do: prepare-kubelet, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-kubelet, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
     - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
@@ -204,5 +204,5 @@ machineDeployments:
 # availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d
 # machineDeployments=022167bf madeBy=5a4747fc pools=2c56401e preflight=a9378c72 v1.37.3/prepare=1d83d346
 # v1.37.3/prepare-etcd=074aa39a v1.37.3/backup=f2dc35f0 v1.37.3/trial=2c3eb8d3 v1.37.3/forecast=50167aab
-# v1.37.3/etcd-members=83b41218 v1.37.3/first-control-plane=0b3de38f v1.37.3/other-control-planes=17f9dac2
-# v1.37.3/add-ons=223e5e48 v1.37.3/workers=b830f0b2 v1.37.3/machine-deployments=dbd7babf
+# v1.37.3/etcd-members=83b41218 v1.37.3/first-control-plane=14695312 v1.37.3/other-control-planes=3d61fdfd
+# v1.37.3/add-ons=223e5e48 v1.37.3/workers=fbc156a9 v1.37.3/machine-deployments=dbd7babf

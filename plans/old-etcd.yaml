@@ -2,7 +2,7 @@
 #   Nodes     3 control planes, 3 workers; at most 1 worker at a time
 #   etcd      3.5.24 -> 3.6.5
 #   API       stays available if 192.0.2.1:6443 fails over: control planes restart one at a time
-#   Drains    6 nodes, timeout 15 min; they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
+#   Drains    6 nodes, timeout 15 min (pods can extend it to 2 h); they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
 #   Rollback  possible to v1.33.4, from backups on the control planes
 #   Waivers   none
 #
@@ -77,7 +77,7 @@ hops:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.34.4}}
     - {do: kubeadm-preflight, with: {version: v1.34.4}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-control-plane, with: {version: v1.34.4}}
     - {do: wait-node, with: {version: v1.34.4, timeoutSeconds: 300}}
     - {do: wait-control-plane, with: {version: v1.34.4, timeoutSeconds: 600}}
@@ -94,7 +94,7 @@ hops:
     steps:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.34.4}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-control-plane, with: {version: v1.34.4}}
     - {do: wait-node, with: {version: v1.34.4, timeoutSeconds: 300}}
     - {do: wait-control-plane, with: {version: v1.34.4, timeoutSeconds: 600}}
@@ -118,7 +118,7 @@ hops:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.34.4}}
     - {do: prepare-kubelet, with: {version: v1.34.4}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-kubelet, with: {version: v1.34.4}}
     - {do: wait-node, with: {version: v1.34.4, timeoutSeconds: 300}}
     - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
@@ -193,5 +193,5 @@ pools:
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=f482bd00 clusterConfiguration=9cf5ef50 controlPlanes=399ecd8d madeBy=5a4747fc
 # pools=4369aa2a preflight=d6b71310 v1.34.4/prepare=31db90ad v1.34.4/prepare-etcd=514facf3 v1.34.4/backup=572561a2
-# v1.34.4/trial=32052251 v1.34.4/forecast=77496a6d v1.34.4/etcd-members=fcce7040 v1.34.4/first-control-plane=c3b84a3d
-# v1.34.4/other-control-planes=68194273 v1.34.4/add-ons=757ed5b4 v1.34.4/workers=2383cdfa
+# v1.34.4/trial=32052251 v1.34.4/forecast=77496a6d v1.34.4/etcd-members=fcce7040 v1.34.4/first-control-plane=135df7d7
+# v1.34.4/other-control-planes=4f6bc111 v1.34.4/add-ons=757ed5b4 v1.34.4/workers=c198e9cb

@@ -3,7 +3,7 @@
 #   etcd         3.6.8
 #   Maintenance  installs security operating system updates, which cannot be undone; reboots the nodes that need it
 #   API          stays available if 192.0.2.1:6443 fails over: control planes restart one at a time
-#   Drains       6 nodes, timeout 15 min; they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
+#   Drains       6 nodes, timeout 15 min (pods can extend it to 2 h); they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
 #   Rollback     not applicable: the Kubernetes version does not change
 #   Waivers      none
 #
@@ -42,10 +42,10 @@ hops:
     targets: [cp1, cp2, cp3]
     steps:
     - {do: mark-node}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: install-updates, with: {take: security}}
     - {do: reboot-node, with: {when: needed, timeoutSeconds: 900}}
-    - {do: wait-machine, with: {timeoutSeconds: 300}}
+    - {do: wait-machine, with: {timeoutSeconds: 300, maxTimeoutSeconds: 1800}}
     - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
     - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
     - {do: uncordon-node}
@@ -57,10 +57,10 @@ hops:
     maxUnavailable: 10%
     steps:
     - {do: mark-node}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: install-updates, with: {take: security}}
     - {do: reboot-node, with: {when: needed, timeoutSeconds: 900}}
-    - {do: wait-machine, with: {timeoutSeconds: 300}}
+    - {do: wait-machine, with: {timeoutSeconds: 300, maxTimeoutSeconds: 1800}}
     - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
     - {do: uncordon-node}
     - {do: unmark-node}
@@ -128,4 +128,4 @@ pools:
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=02262c9c clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
 # pools=62f0a99a preflight=07c9c86f v1.36.3/prepare-updates=e5d4c0a2 v1.36.3/backup=16ff9e66
-# v1.36.3/control-planes=cebbe78b v1.36.3/workers=4b91b07d
+# v1.36.3/control-planes=33997e81 v1.36.3/workers=348f51aa

@@ -2,7 +2,7 @@
 #   Nodes     3 control planes, 3 workers; at most 1 worker at a time
 #   etcd      3.7.0 -> the version in the backups
 #   API       stays available if 192.0.2.1:6443 fails over: control planes restart one at a time
-#   Drains    6 nodes, timeout 15 min; they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
+#   Drains    6 nodes, timeout 15 min (pods can extend it to 2 h); they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
 #   Rollback  restores the backup f93dad6d-v1.37.3; data written since the upgrade is kept
 #   Waivers   none
 #
@@ -69,7 +69,7 @@ hops:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.36.3, back: true}}
     - {do: prepare-kubelet, with: {version: v1.36.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-kubelet, with: {version: v1.36.3}}
     - {do: wait-node, with: {version: v1.36.3, timeoutSeconds: 300}}
     - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
@@ -91,7 +91,7 @@ hops:
     targets: [cp3, cp2, cp1]
     steps:
     - {do: mark-node}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: restore-control-plane, with: {version: v1.36.3, etcdTag: 3.6.11-0}}
     - {do: wait-node, with: {version: v1.36.3, timeoutSeconds: 300}}
     - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
@@ -191,5 +191,5 @@ pools:
 # availability=ab3bf047 cluster=e61e7641 clusterConfiguration=9cf5ef50 controlPlanes=f8052ca9 madeBy=5a4747fc
 # pools=e2bbee70 preflight=89c7e625 replacedObjects=36f8a750 v1.36.3/prepare=44cddf7d v1.36.3/prepare-etcd=074aa39a
 # v1.36.3/backup=16ff9e66 v1.36.3/trial=6e0a70c1 v1.36.3/configuration=fd7e8023 v1.36.3/restored-add-ons=ffbf9c8a
-# v1.36.3/workers=5f5d1916 v1.36.3/last-trial=49b366ac v1.36.3/etcd-downgrade=e84c85e6 v1.36.3/control-planes=f34d204e
+# v1.36.3/workers=b380bf9f v1.36.3/last-trial=49b366ac v1.36.3/etcd-downgrade=e84c85e6 v1.36.3/control-planes=836d92f4
 # v1.36.3/etcd-members=f02d8b0c v1.36.3/add-ons=7533e946

@@ -2,7 +2,7 @@
 #   Nodes     3 control planes, 3 workers; at most 1 worker at a time
 #   etcd      3.6.8 -> 3.7.0
 #   API       stays available if 192.0.2.1:6443 fails over: control planes restart one at a time
-#   Drains    6 nodes, timeout 15 min; they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
+#   Drains    6 nodes, timeout 15 min (pods can extend it to 2 h); they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
 #   Rollback  possible to v1.36.3, from backups on the control planes
 #   Waivers   none
 #
@@ -77,7 +77,7 @@ hops:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
     - {do: kubeadm-preflight, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-control-plane, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
     - {do: wait-control-plane, with: {version: v1.37.3, timeoutSeconds: 600}}
@@ -94,7 +94,7 @@ hops:
     steps:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-control-plane, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
     - {do: wait-control-plane, with: {version: v1.37.3, timeoutSeconds: 600}}
@@ -118,7 +118,7 @@ hops:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
     - {do: prepare-kubelet, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-kubelet, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
     - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
@@ -193,5 +193,5 @@ pools:
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
 # pools=62f0a99a preflight=9a279a6e v1.37.3/prepare=1d83d346 v1.37.3/prepare-etcd=074aa39a v1.37.3/backup=f2dc35f0
-# v1.37.3/trial=2c3eb8d3 v1.37.3/forecast=50167aab v1.37.3/etcd-members=83b41218 v1.37.3/first-control-plane=0b3de38f
-# v1.37.3/other-control-planes=17f9dac2 v1.37.3/add-ons=8d51ad36 v1.37.3/workers=242f3cb3
+# v1.37.3/trial=2c3eb8d3 v1.37.3/forecast=50167aab v1.37.3/etcd-members=83b41218 v1.37.3/first-control-plane=14695312
+# v1.37.3/other-control-planes=3d61fdfd v1.37.3/add-ons=8d51ad36 v1.37.3/workers=43ddd03a

@@ -2,7 +2,7 @@
 #   Nodes     3 control planes, 3 workers; at most 1 worker at a time
 #   etcd      3.6.6 -> 3.7.0
 #   API       stays available if 192.0.2.1:6443 fails over: control planes restart one at a time
-#   Drains    6 nodes, timeout 15 min; they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
+#   Drains    6 nodes, timeout 15 min (pods can extend it to 2 h); they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
 #   Rollback  possible to v1.36.8 only, from backups on the control planes
 #   Waivers   none
 #
@@ -69,7 +69,7 @@ hops:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.36.8}}
     - {do: kubeadm-preflight, with: {version: v1.36.8}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-control-plane, with: {version: v1.36.8}}
     - {do: wait-node, with: {version: v1.36.8, timeoutSeconds: 300}}
     - {do: wait-control-plane, with: {version: v1.36.8, timeoutSeconds: 600}}
@@ -86,7 +86,7 @@ hops:
     steps:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.36.8}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-control-plane, with: {version: v1.36.8}}
     - {do: wait-node, with: {version: v1.36.8, timeoutSeconds: 300}}
     - {do: wait-control-plane, with: {version: v1.36.8, timeoutSeconds: 600}}
@@ -152,7 +152,7 @@ hops:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
     - {do: kubeadm-preflight, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-control-plane, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
     - {do: wait-control-plane, with: {version: v1.37.3, timeoutSeconds: 600}}
@@ -169,7 +169,7 @@ hops:
     steps:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-control-plane, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
     - {do: wait-control-plane, with: {version: v1.37.3, timeoutSeconds: 600}}
@@ -193,7 +193,7 @@ hops:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
     - {do: prepare-kubelet, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-kubelet, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
     - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
@@ -267,8 +267,8 @@ pools:
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=975eec22 clusterConfiguration=9cf5ef50 controlPlanes=e7937699 madeBy=5a4747fc
 # pools=fe2c6676 preflight=0ac73226 v1.36.8/pod-baseline=9bfb46e6 v1.36.8/prepare=a5274b3e v1.36.8/backup=b5654271
-# v1.36.8/trial=e57293d2 v1.36.8/forecast=0fde37f5 v1.36.8/first-control-plane=cfa91e7d
-# v1.36.8/other-control-planes=0305ed2f v1.36.8/add-ons=3cfe1919 v1.37.3/prepare=4662e0cd v1.37.3/prepare-etcd=9c7fc0b6
+# v1.36.8/trial=e57293d2 v1.36.8/forecast=0fde37f5 v1.36.8/first-control-plane=7840f7fe
+# v1.36.8/other-control-planes=efdbd11a v1.36.8/add-ons=3cfe1919 v1.37.3/prepare=4662e0cd v1.37.3/prepare-etcd=9c7fc0b6
 # v1.37.3/backup=f2dc35f0 v1.37.3/trial=2c3eb8d3 v1.37.3/forecast=50167aab v1.37.3/etcd-members=229d6ece
-# v1.37.3/first-control-plane=0b3de38f v1.37.3/other-control-planes=17f9dac2 v1.37.3/add-ons=8d51ad36
-# v1.37.3/workers=242f3cb3
+# v1.37.3/first-control-plane=14695312 v1.37.3/other-control-planes=3d61fdfd v1.37.3/add-ons=8d51ad36
+# v1.37.3/workers=43ddd03a

@@ -45,7 +45,7 @@ def test_show_prints_every_step_and_its_action() -> None:
     out = _run("show", "--text", PLAN).stdout
     assert digest(load_checked(PLAN.read_bytes(), "")) in out
     assert "      script: kubeadm-apply v1.37.3 none none " in out
-    assert "(timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, " in out
+    assert "(timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, " in out
     assert "===== actions/apt-install-kubelet.sh =====\n#!/bin/sh" in out
     # an explanation shared by several stages is printed once
     assert len(lines_with(out, "  # kubeadm first", "temporary copy")) == 1
