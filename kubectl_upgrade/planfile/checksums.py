@@ -15,6 +15,7 @@ from typing import Any, Literal, NamedTuple, TypeAlias
 
 from kubectl_upgrade.documents.codec import encode
 from kubectl_upgrade.model.text import encoding_of, some_of
+from kubectl_upgrade.planfile.choices import Option, choice_words, read_choices
 from kubectl_upgrade.planfile.plan import Plan, PoolTargets, Stage
 from kubectl_upgrade.planfile.targets import stages_of
 
@@ -27,6 +28,8 @@ _WORD = re.compile(r"(?<= )([\w./-]{1,300})=([0-9a-f]{1,8})\b", re.ASCII)
 _CONSTANT = {"apiVersion", "kind"}
 # steps are spelled with underscores there, so that searching or editing the file by a step's name does not hit them
 _COUNT = "targets"
+# a recorded choice has its value in its name, because older versions accept only hexadecimal digits after the `=`
+_CHOICE = "was"
 # the checksum of the other details: a command such as `sed /w3/d` deletes some of them, too
 _ALL = "all"
 # more workers get no checksums of their own, which would make the file a third larger
@@ -59,9 +62,10 @@ def checksum_comments(plan: Plan) -> Iterator[str]:
     """The last lines of a plan file."""
     fields = encode(plan)
     details = {
-        f"{part}/{name}": _checksum(value) for part in fields for name, value in _entries(part, fields).items()
+        f"{part}/{name}": checksum(value) for part in fields for name, value in _entries(part, fields).items()
     } | {f"{_COUNT}/{name.replace('-', '_')}": str(count) for name, count in target_counts(plan).items()}
-    details[_ALL] = _checksum(details)
+    details |= {f"{_CHOICE}/{word}": "1" for word in choice_words(fields)}
+    details[_ALL] = checksum(details)
     for heading, values in (_DETAILS, details), (_PARTS, _parts(fields)):
         yield heading
         words = " ".join(f"{name}={value}" for name, value in values.items())
@@ -79,6 +83,21 @@ def edited_parts(plan: Plan, file: bytes) -> list[Edit] | None:
     if [part for part in was if part in now] != [part for part in now if part in was]:
         edits.append(Edit("stages", "reordered"))
     return edits
+
+
+def generated_parts(file: bytes) -> dict[str, str]:
+    """The checksum of each top-level field and each stage, in the order in which they were generated."""
+    return _stored(file)[1] or {}
+
+
+def generated_choices(file: bytes) -> dict[Option, list[Any]]:
+    """The values that the plan's options were generated with. Empty if the file does not record them."""
+    return read_choices(_under(_CHOICE, _stored(file)[0]))
+
+
+def stages_by_part(fields: Mapping[str, Any]) -> dict[str, Any]:
+    """The stages of an encoded plan, by the names of their checksums."""
+    return {f"{hop['to']}/{stage['stage']}": stage for hop in fields["hops"] for stage in hop["stages"]}
 
 
 def generated_target_counts(file: bytes) -> dict[str, int]:
@@ -114,7 +133,7 @@ def _stored(file: bytes) -> tuple[dict[str, str], dict[str, str] | None]:
     if not found:
         return {}, None
     details = dict(_WORD.findall(before.partition(_DETAILS)[2]))
-    intact = details.pop(_ALL, "") == _checksum(details)
+    intact = details.pop(_ALL, "") == checksum(details)
     return details if intact else {}, dict(_WORD.findall(parts))
 
 
@@ -132,7 +151,7 @@ def _edited_entries(part: str, fields: Mapping[str, Any], details: Mapping[str, 
     was, values = _under(part, details), _entries(part, fields)
     if not was:
         return None
-    now = {name: _checksum(value) for name, value in values.items()}
+    now = {name: checksum(value) for name, value in values.items()}
     return tuple(EditedEntry(name, how, values.get(name)) for name, how in _differences(was, now))
 
 
@@ -154,10 +173,10 @@ def _entries(part: str, fields: Mapping[str, Any]) -> dict[str, Any]:
 
 def _parts(fields: Mapping[str, Any]) -> dict[str, str]:
     """One checksum for each top-level field, and one for each stage."""
-    stages = {f"{hop['to']}/{stage['stage']}": stage for hop in fields["hops"] for stage in hop["stages"]}
-    parts = {key: fields[key] for key in sorted(fields.keys() - _CONSTANT - {"hops"})} | stages
-    return {key: _checksum(part) for key, part in parts.items()}
+    parts = {key: fields[key] for key in sorted(fields.keys() - _CONSTANT - {"hops"})} | stages_by_part(fields)
+    return {key: checksum(part) for key, part in parts.items()}
 
 
-def _checksum(value: object) -> str:
+def checksum(value: object) -> str:
+    """The checksum of plain data."""
     return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:8]

@@ -61,7 +61,7 @@ EDITS = {
     ),
     "waiver of a finding removed": RiskyEdit(
         [(r"waivers:\n.*\n", ""), (r", ignorePreflightErrors: \[\w+\]", "")],
-        ["blocker/cgroup-v1"],
+        ["blocker/cgroup-v1", "edited/first-control-plane", "edited/other-control-planes", "edited/workers"],
         example="with-a-waiver",
     ),
     "backup removed": RiskyEdit(
@@ -92,8 +92,8 @@ EDITS = {
             (r"(drain-node, with: \{timeoutSeconds: )900", r"\g<1>5"),
             (r"(?s)(stage: workers\n.*?onTimeout: )stop", r"\1skip-node"),
         ],
-        ["short-timeout"],
-        ("timeout 5 s", "2 h), then a worker is skipped", "timeoutSeconds: 900 -> 5", "onTimeout: stop -> skip-node"),
+        ["short-timeout", "edited/onTimeout"],
+        ("timeout 5 s", "then a worker is skipped", "timeoutSeconds: 900 -> 5", "onTimeout: stop -> skip-node"),
     ),
     "delete unmanaged pods": RiskyEdit(
         [("unmanagedPods: stop", "unmanagedPods: delete")], ["unmanaged-pods"], ("unmanagedPods: stop -> delete",)
@@ -133,6 +133,22 @@ EDITS = {
     "another worker address": RiskyEdit(
         [(r"192\.0\.2\.102", "192.0.2.222")], ["edited/pools"], ("w2 changed (now address 192.0.2.222)",)
     ),
+    "keepMajority: false": RiskyEdit([("keepMajority: true", "keepMajority: false")], ["edited/keepMajority"]),
+    "unfinishedWork deleted": RiskyEdit(
+        [(", unfinishedWork: wait", "")], ["edited/unfinishedWork"], ("wait -> evict",)
+    ),
+    "wait-then-evict": RiskyEdit([("Work: wait", "Work: wait-then-evict")], ["edited/unfinishedWork"]),
+    "soak of 1 s": RiskyEdit(
+        [("soakSeconds: 600", "soakSeconds: 1")], ["edited/soakSeconds"], ("600 -> 1",), "canary-and-window"
+    ),
+    "window moved into the day": RiskyEdit(
+        [('"22:00", to: 04:00', '"09:00", to: "17:00"')], ["edited/window"], ("22:00 -> 09:00",), "canary-and-window"
+    ),
+    "forecast of 10 s": RiskyEdit([("limitSeconds: 90", "limitSeconds: 10")], ["edited/limitSeconds"]),
+    "recoveryLimitSeconds: 60": RiskyEdit(
+        [("(?m)^hops:", "recoveryLimitSeconds: 60\nhops:")], ["edited/recoveryLimitSeconds"], ("1800 -> 60",)
+    ),
+    "another etcd tag": RiskyEdit([("tag: 3.6.11-0", "tag: 3.6.99-0")], ["edited/tag"]),
     "window removed": RiskyEdit([(r"    window: .*\n", "")], ["removed/window"], example="canary-and-window"),
     "workers' updates removed": RiskyEdit(
         [(r"(?s)(stage: workers\n.*?)    - \{do: install-updates[^\n]*\n", r"\1")],

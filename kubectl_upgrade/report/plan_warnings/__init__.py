@@ -8,6 +8,7 @@ from datetime import date
 from kubectl_upgrade.planfile.checksums import edited_parts
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
+from kubectl_upgrade.report.plan_warnings.edited_choices import edited_choices
 from kubectl_upgrade.report.plan_warnings.edits import edits
 from kubectl_upgrade.report.plan_warnings.outdated_findings import outdated_findings
 from kubectl_upgrade.report.plan_warnings.refusals import refusals
@@ -26,9 +27,10 @@ def warnings_of(plan: Plan, file: bytes, today: date) -> tuple[PlanWarning, ...]
 def _all(plan: Plan, file: bytes, today: date) -> Iterator[PlanWarning]:
     parts = edited_parts(plan, file)
     yield from refusals(plan, today, waivers_edited=parts is None or any(edit.part == "waivers" for edit in parts))
-    yield from risks(plan)
-    yield from outdated_findings(plan)
     missing = list(missing_safeguards(plan))
-    yield from missing
-    yield from edits(plan, file, parts, reported={warning.subject for warning in missing})
+    found = [*risks(plan), *outdated_findings(plan), *missing]
+    found += edits(plan, file, parts, reported={warning.subject for warning in missing})
+    yield from found
+    if parts:
+        yield from edited_choices(plan, file, parts, reported={warning.name for warning in found})
     yield from waivers(plan, today)

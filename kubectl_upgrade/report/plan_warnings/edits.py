@@ -10,17 +10,16 @@ from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.checksums import Edit, EditedEntry, generated_target_counts, target_counts
 from kubectl_upgrade.planfile.overview import without_backup
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.targets import left_behind, stages_of
+from kubectl_upgrade.planfile.targets import left_behind
 from kubectl_upgrade.report.changes import in_words
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
+from kubectl_upgrade.report.plan_warnings.edited_choices import PLAN_OPTIONS
 from kubectl_upgrade.report.plan_warnings.safeguards import removed_step
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.etcd import BackupEtcd
-from kubectl_upgrade.steps.flags import ReplaceFlags
-from kubectl_upgrade.steps.kubeadm import KeepSettings
 
-# top-level fields that are choices, not facts of the cluster
-_CHOICES = {"madeBy", "waivers", "availability", "recoveryLimitSeconds", "stages"}
+# madeBy has no effect, each waiver is a warning anyway, and `edited_choices` covers the others
+_NOT_FACTS = {"madeBy", "waivers", "stages", *PLAN_OPTIONS}
 _OF_NODES = {"pools", "controlPlanes"}
 
 
@@ -33,10 +32,8 @@ def edits(plan: Plan, file: bytes, parts: list[Edit] | None, reported: Collectio
     gone = [entry.name for edit in parts if edit.part in _OF_NODES for entry in _entries(edit, removed=True)]
     if gone:
         yield PlanWarning("nodes-removed", "Nodes were removed from the plan, and stay as they are", some_of(gone, 10))
-    # the arguments of these steps are facts, too
-    of_facts = {f"{hop.to}/{one.stage}" for hop, one, _ in stages_of(plan) if one.steps_of(KeepSettings, ReplaceFlags)}
     for edit in parts:
-        if edit.part in of_facts or not ("/" in edit.part or edit.part in _CHOICES):
+        if "/" not in edit.part and edit.part not in _NOT_FACTS:
             yield from _edited_facts(edit)
     if not any("/" in edit.part for edit in parts):
         return
@@ -56,9 +53,8 @@ def _edited_facts(edit: Edit) -> Iterator[PlanWarning]:
     """Nodes that are only reordered, or distributed over other pools, get no warning."""
     entries = _entries(edit, removed=False) if edit.part in _OF_NODES else edit.entries or ()
     if entries or edit.entries is None:
-        field = edit.part.rpartition("/")[2]
-        text = f"What `plan` found in the cluster was edited in {field}"
-        yield PlanWarning("edited", text, some_of([*map(_described, entries)]), field)
+        text = f"What `plan` found in the cluster was edited in {edit.part}"
+        yield PlanWarning("edited", text, some_of([*map(_described, entries)]), edit.part)
 
 
 def _described(entry: EditedEntry) -> str:

@@ -17,7 +17,7 @@ from kubectl_upgrade.steps.hooks import Hook
 from kubectl_upgrade.steps.kubeadm import KeepSettings
 
 # a pod's default grace period alone is half of this
-_SHORT_SECONDS = 60
+SHORT_SECONDS = 60
 
 
 def risks(plan: Plan) -> Iterator[PlanWarning]:
@@ -69,8 +69,8 @@ def _pool_limits(plan: Plan) -> Iterator[PlanWarning]:
 
 
 def _short_timeouts(plan: Plan) -> Iterator[PlanWarning]:
-    timeouts = ((step, getattr(step, "timeout_seconds", _SHORT_SECONDS)) for step in plan.steps_of(Step))
+    timeouts = ((step, getattr(step, "timeout_seconds", SHORT_SECONDS)) for step in plan.steps_of(Step))
     ours = ((step, seconds) for step, seconds in timeouts if not isinstance(step, Hook))
-    short = (f"{step.NAME} {seconds} s" for step, seconds in ours if seconds < _SHORT_SECONDS)
+    short = (f"{step.NAME} {seconds} s" for step, seconds in ours if seconds < SHORT_SECONDS)
     if listed := list(dict.fromkeys(short)):
         yield PlanWarning("short-timeout", "Timeouts under a minute can fail a healthy node", some_of(listed))

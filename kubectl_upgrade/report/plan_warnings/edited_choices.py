@@ -1,0 +1,150 @@
+"""Edits of stages and of the plan's options. Each is a warning, unless it is harmless or has a warning of its own."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from dataclasses import MISSING
+from typing import Any, NamedTuple
+
+from kubectl_upgrade import steps
+from kubectl_upgrade.documents.codec import encode, fields_of
+from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.planfile.checksums import Edit, stages_by_part
+from kubectl_upgrade.planfile.choices import STEPS, Options, options_of, step_name
+from kubectl_upgrade.planfile.plan import Plan, Stage
+from kubectl_upgrade.planfile.targets import MANAGED
+from kubectl_upgrade.report.changes import in_words
+from kubectl_upgrade.report.plan_warnings.base import PlanWarning
+from kubectl_upgrade.report.plan_warnings.harmless import is_harmless
+from kubectl_upgrade.report.plan_warnings.originals import Originals
+from kubectl_upgrade.report.plan_warnings.risks import SHORT_SECONDS
+from kubectl_upgrade.steps.etcd import BackupEtcd
+
+# top-level fields that are options, not facts of the cluster
+PLAN_OPTIONS = frozenset({"availability", "recoveryLimitSeconds", "surge"})
+_MOST_RENAMED = 200
+_OWN_WARNINGS = {
+    "unmanagedPods": "unmanaged-pods",
+    "maxUnavailable": "max-unavailable",
+    "maxFailures": "max-failures",
+    "mayLose": "objects-lost",
+}
+
+
+class _Change(NamedTuple):
+    field: str
+    was: Any
+    now: Any
+    stage: str = ""
+    steps: tuple[str, ...] = ()
+    """the kinds of steps in that stage"""
+
+
+def edited_choices(plan: Plan, file: bytes, parts: list[Edit], reported: Collection[str]) -> Iterator[PlanWarning]:
+    """`parts`: the file's `edited_parts`. `reported`: the names of the plan's other warnings."""
+    originals, fields = Originals(plan, file), encode(plan)
+    stages = stages_by_part(fields)
+    removed = [edit.part for edit in parts if "/" in edit.part and edit.how == "removed"]
+    unmatched = dict.fromkeys(removed[:_MOST_RENAMED])
+    renamed: dict[str, str] = {}
+    changes: list[_Change] = []
+    for part, how, _ in parts:
+        if part in PLAN_OPTIONS:
+            default = _default(Plan, part)
+            was = originals.field(part, default)
+            changes.append(_Change(part, "another value" if was is None else was, fields.get(part, default)))
+        elif part in stages:
+            now, hop = options_of(stages[part]), part.partition("/")[0]
+            for name in [part] if how == "changed" else [one for one in unmatched if one.startswith(f"{hop}/")]:
+                if original := originals.stage(name, now):
+                    changes += _changes(original, now, part.partition("/")[2])
+                    renamed[part] = name
+                    unmatched.pop(name, None)
+                    break
+            else:
+                yield _edited_stage(part, how)
+    yield from _by_field([one for one in changes if _needs_warning(plan, one, reported)])
+    kinds, kept = {name.partition("/")[0] for name in reported}, set(renamed.values())
+    for part in removed:
+        default = originals.defaults.get(part)
+        if part not in kept and not (_is_removal_reported(default, reported) if default else "removed" in kinds):
+            yield _edited_stage(part, "removed")
+    if kinds.isdisjoint({"moved", "no-backup"}) and (moved := _moved(plan, originals.checksums, renamed)):
+        yield PlanWarning("edited", "The order of the stages was edited", some_of(moved), "stages")
+
+
+def _edited_stage(part: str, how: str) -> PlanWarning:
+    stage = part.partition("/")[2]
+    return PlanWarning("edited", f"The stage {stage} was {how} after the plan was generated", subject=stage)
+
+
+def _default(kind: Any, key: str) -> Any:
+    return next((encode(one.default) for one in fields_of(kind) if one.key == key and one.default is not MISSING), None)
+
+
+def _changes(was: Options, now: Options, stage: str) -> Iterator[_Change]:
+    """The arguments of a step that was added or removed are part of the change of `steps`."""
+    kinds = {"": Stage, **{step_name(step): steps.STEPS[step["do"]] for step in now[STEPS] if step in was[STEPS]}}
+    names = tuple(step["do"] for step in now[STEPS])
+    for option in was | now:
+        if option.step in kinds and was.get(option) != now.get(option):
+            default, field = _default(kinds[option.step], option.field), option.field.rpartition(".")[2]
+            yield _Change(field, was.get(option, default), now.get(option, default), stage, names)
+
+
+def _needs_warning(plan: Plan, change: _Change, reported: Collection[str]) -> bool:
+    return not is_harmless(plan, change.field, change.was, change.now) and not _is_reported(change, reported)
+
+
+def _is_reported(change: _Change, reported: Collection[str]) -> bool:
+    """Does another warning describe this change? One --allow is then enough to accept it."""
+    field, was, now = change.field, change.was, change.now
+    if field == "steps":
+        kept = [step for step in was if step in now or not _is_missing(step["do"], reported)]
+        before, after = ([step for step in one if f"moved/{step['do']}" not in reported] for one in (kept, now))
+        return before == after and len(kept) == len(now)
+    if field == "targets":
+        is_fewer = isinstance(was, list) and isinstance(now, list) and set(now) < set(was)
+        return is_fewer and all(_is_missing(step, reported) for step in change.steps)
+    if field == "timeoutSeconds":
+        return isinstance(now, int) and now < SHORT_SECONDS and "short-timeout" in reported
+    return (now is None and f"removed/{field}" in reported) or _OWN_WARNINGS.get(field, "") in reported
+
+
+def _is_missing(step: str, reported: Collection[str]) -> bool:
+    return f"removed/{step}" in reported or (step == BackupEtcd.NAME and "no-backup" in reported)
+
+
+def _is_removal_reported(stage: dict[str, Any], reported: Collection[str]) -> bool:
+    """Does another warning describe the absence of this stage of the default plan?"""
+    of_workers = isinstance(stage["targets"], dict) or str(stage["targets"]) in MANAGED
+    missing = (_is_missing(step["do"], reported) for step in stage["steps"])
+    return (of_workers and "nodes-left-behind" in reported) or any(missing)
+
+
+def _by_field(changes: list[_Change]) -> Iterator[PlanWarning]:
+    """One warning for each field, with its values and their stages."""
+    found: dict[str, dict[str, dict[str, None]]] = {}
+    for change in changes:
+        stages = found.setdefault(change.field, {}).setdefault(_values(change.was, change.now), {})
+        stages.update({change.stage: None} if change.stage else {})
+    for field, values in found.items():
+        details = (f"{text} in {some_of([*stages], 4)}" if stages else text for text, stages in values.items())
+        yield PlanWarning("edited", f"The field {field} was edited", "; ".join(details), field)
+
+
+def _values(was: Any, now: Any) -> str:
+    """`600 -> 1`. Of two mappings, only the keys that differ."""
+    if isinstance(was, dict) and isinstance(now, dict):
+        keys = (key for key in was | now if was.get(key) != now.get(key))
+        return ", ".join(f"{key} {_values(was.get(key), now.get(key))}" for key in keys)
+    return " -> ".join("not set" if value is None else in_words(value) for value in (was, now))
+
+
+def _moved(plan: Plan, generated: Collection[str], renamed: dict[str, str]) -> list[str]:
+    """The stages at another position. Pools may be upgraded in any order."""
+    parts = ((f"{hop.to}/{stage.stage}", stage) for hop in plan.hops for stage in hop.stages)
+    now = {renamed.get(part, part): stage for part, stage in parts if renamed.get(part, part) in generated}
+    pairs = zip((part for part in generated if part in now), now, strict=True)
+    moved = [now[part] for before, part in pairs if before != part]
+    return [] if all(stage.works_on_pool for stage in moved) else [stage.stage for stage in moved]

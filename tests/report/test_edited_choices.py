@@ -1,0 +1,143 @@
+"""An edit of any field in the schema is a warning, unless the manual lists it as harmless."""
+
+from __future__ import annotations
+
+import json
+import re
+from dataclasses import is_dataclass, replace
+from datetime import date
+from typing import Annotated, Literal, get_args, get_origin
+
+import pytest
+
+from kubectl_upgrade.documents.codec import fields_of, members
+from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.planfile.checksums import checksum_comments, edited_parts
+from kubectl_upgrade.planfile.plan import After, Plan, PlannedStep, Stage
+from kubectl_upgrade.planfile.read import load_checked
+from kubectl_upgrade.planfile.write import write
+from kubectl_upgrade.report.plan_warnings import warnings_of
+from kubectl_upgrade.report.plan_warnings.edited_choices import edited_choices
+from kubectl_upgrade.report.plan_warnings.edits import edits
+from kubectl_upgrade.report.plan_warnings.harmless import MAY_DECREASE, MAY_INCREASE, SAFEST
+from kubectl_upgrade.steps import STEPS
+from tests.released.samples import RELEASES
+from tests.support.plan_edits import PLANS, RiskyEdit
+
+PLAN = load_checked((PLANS / "single-control-plane.yaml").read_bytes(), "p")
+SCHEMA = json.loads((PLANS.parent / "schemas" / "plan.v1.schema.json").read_text())["$defs"]
+HARMLESS = {*MAY_INCREASE, *MAY_DECREASE, *SAFEST}
+
+
+def values_of(hint):
+    """Different values of a type. For a class: a first value, and copies of it with one field changed."""
+    origin, arguments = get_origin(hint), get_args(hint)
+    if origin is Annotated or members(hint):
+        return values_of(arguments[0])
+    if origin is Literal:
+        return list(arguments)
+    if origin is tuple:
+        return [(value,) for value in values_of(arguments[0])] + [()]
+    if is_dataclass(hint) and hint is not Version:
+        values = {field.name: values_of(field.type) for field in fields_of(hint)}
+        first = hint(**{name: some[0] for name, some in values.items()})
+        return [first, *(replace(first, **{name: other}) for name, some in values.items() for other in some[1:])]
+    return {bool: [False, True], int: [2, 3], str: ["2", "3"], Version: [PLAN.cluster.from_, PLAN.cluster.to]}[hint]
+
+
+def warns(generated, edited):
+    """Do the checksums alone lead to a warning? The plans need not be valid."""
+    file = "\n".join(checksum_comments(generated)).encode()
+    parts = edited_parts(edited, file)
+    return any(edits(edited, file, parts, ())) or any(edited_choices(edited, file, parts, ()))
+
+
+def with_stage(**fields):
+    stage = replace(PLAN.hops[0].stages[0], stage="own", **fields)
+    return replace(PLAN, hops=(replace(PLAN.hops[0], stages=(stage,)),))
+
+
+def assert_edits_warn(kind, plan_with, but=()):
+    """A field with a harmless direction must warn in exactly the other one, and any other field in both."""
+    fields = {field.key: field for field in fields_of(kind)}
+    assert SCHEMA.get(kind.__name__, {}).get("properties", {}).keys() == fields.keys()
+    for key in fields.keys() - set(but):
+        first, *others = values_of(fields[key].type)
+        for was, now in (pair for other in others for pair in ((first, other), (other, first))):
+            harmless = (key in MAY_INCREASE and now > was) or (key in MAY_DECREASE and now < was)
+            harmless |= key == "pools" and len({pool.name for pool in (*was, *now)}) > 1  # only renamed
+            plans = (plan_with(**{fields[key].name: value}) for value in (was, now))
+            assert warns(*plans) != (harmless or SAFEST.get(key) == now), (key, was, now)
+
+
+@pytest.mark.parametrize("name", [name for name, kind in STEPS.items() if fields_of(kind)])
+def test_every_field_of_a_step(name):
+    step = values_of(STEPS[name])[0]
+    assert_edits_warn(STEPS[name], lambda **field: with_stage(steps=(PlannedStep(replace(step, **field)),)))
+
+
+def test_every_field_of_a_stage():
+    assert_edits_warn(Stage, with_stage, but=("stage", "steps", "after"))
+    assert_edits_warn(After, lambda **field: with_stage(after=replace(After(soak_seconds=9), **field)))
+    steps = PLAN.hops[0].stages[0].steps
+    for edited in steps[1:], steps[::-1], (*steps, replace(steps[0], as_="again")):
+        assert warns(with_stage(), with_stage(steps=edited))
+
+
+def test_every_field_of_the_plan():
+    """Two fields are constants, madeBy has no effect, and every waiver is a warning even without an edit."""
+    others = ("apiVersion", "kind", "madeBy", "waivers", "hops")
+    assert_edits_warn(Plan, lambda **field: replace(PLAN, hops=(), **field), but=others)
+
+
+def names(text):
+    return {one.name for one in warnings_of(load_checked(text.encode(), "p"), text.encode(), date(2027, 1, 1))}
+
+
+def with_longer_timeouts(text):
+    return re.sub(r"(?<=timeoutSeconds: )\d+", lambda found: str(int(found[0]) + 7), text)
+
+
+def test_values_from_flags_can_be_made_safer_all_at_once():
+    text = RiskyEdit([("timeoutSeconds: 900", "timeoutSeconds: 1000")], [], example="canary-and-window").text()
+    text = with_longer_timeouts(write(load_checked(text.encode(), "p")))
+    text = text.replace("soakSeconds: 600", "soakSeconds: 900").replace("25%", "20%").replace("skip-node", "stop")
+    assert names(text) == set()
+
+
+@pytest.mark.parametrize(
+    ("other", "expected"),
+    [
+        (("stage: workers", "stage: others"), []),
+        (("timeoutSeconds: 900", "timeoutSeconds: 1000"), []),
+        ((".*do: kubeadm-preflight.*\n", ""), ["removed/kubeadm-preflight"]),
+    ],
+)
+def test_another_edit_of_the_stage_hides_no_risky_one(other, expected):
+    text = RiskyEdit([other, (", keepMajority: true", "")], []).text()
+    assert names(text) == {"edited/keepMajority", *expected}
+
+
+def test_a_removed_pool_stage_hides_no_removed_hook():
+    hook = Stage(stage="hook", targets="cluster", steps=(PlannedStep(STEPS["after-hop"](file=f"sha256:{'0' * 64}")),))
+    (hop,) = PLAN.hops
+    file = write(replace(PLAN, hops=(replace(hop, stages=(*hop.stages, hook)),))).encode()
+    edited = replace(PLAN, hops=(replace(hop, stages=hop.stages[:-1]),))
+    assert [one.name for one in warnings_of(edited, file, date(2027, 1, 1))] == ["nodes-left-behind", "edited/hook"]
+
+
+def test_reordered_stages_are_a_warning():
+    assert warns(PLAN, replace(PLAN, hops=(replace(PLAN.hops[0], stages=PLAN.hops[0].stages[::-1]),)))
+
+
+def test_a_released_plan_is_judged_without_recorded_values():
+    (release,) = (one for one in RELEASES if one.name == "aad00f73")
+    text = (release / "plans" / "canary-and-window.yaml").read_text()
+    assert names(text) == names(with_longer_timeouts(text)) == set()
+    assert names(text.replace("keepMajority: true", "keepMajority: false")) == {"edited/keepMajority"}
+    assert names(text.replace("soakSeconds: 600", "soakSeconds: 1")) == {"edited/canary"}
+
+
+def test_the_manual_lists_every_harmless_edit():
+    section = (PLANS.parent / "docs" / "review.md").read_text().partition("## Harmless edits")[2].partition("\n#")[0]
+    assert {field for field in HARMLESS if f"`{field}" not in section} == set()
