@@ -56,6 +56,11 @@ def marked(*steps: Step) -> tuple[Step, ...]:
     return (MarkNode(), *steps, UnmarkNode())
 
 
+def add_ons_seconds(nodes: int) -> int:
+    """The timeout of wait-add-ons in a cluster of this size."""
+    return 600 + 15 * min(nodes, KUBE_PROXY_NODES_AWAITED)
+
+
 def at_once(nodes: int) -> int:
     """How many workers prepare at the same time in a cluster of this size."""
     return max(_FEW, min(PARALLEL, nodes // 10))
@@ -153,7 +158,7 @@ class BaseOrder:
         return planned(WaitKubeletConfigAccess(), self._wait_add_ons())
 
     def _wait_add_ons(self) -> WaitAddOns:
-        return WaitAddOns(version=self.to, timeout_seconds=600 + 15 * min(self.nodes, KUBE_PROXY_NODES_AWAITED))
+        return WaitAddOns(version=self.to, timeout_seconds=add_ons_seconds(self.nodes))
 
     def _control_plane_kubelets(self, nodes: tuple[ControlPlane, ...], *steps: Step) -> Stage:
         """The stage that replaces control plane kubelets. It drains the nodes if a kubelet's minor version changes."""

@@ -59,8 +59,8 @@ def default_plan(plan: Plan) -> DefaultPlan:
         hops = _upgrade_hops(plan, drains_all=maintenance is not None)
     if maintenance is not None:
         members = len(plan.control_planes) if plan.cluster_configuration.etcd == "stacked" else 0
-        hops = tuple(with_maintenance(hops, maintenance, _node_count(plan), members))
-    made = replace(plan, availability=PROBE, surge=(), hops=with_pod_test(hops, _node_count(plan)))
+        hops = tuple(with_maintenance(hops, maintenance, node_count(plan), members))
+    made = replace(plan, availability=PROBE, surge=(), hops=with_pod_test(hops, node_count(plan)))
     return DefaultPlan(made, tuple(_variants(plan)))
 
 
@@ -89,7 +89,7 @@ def _inputs(plan: Plan, hop: Hop, *, drains_all: bool = False) -> dict[str, Any]
         one_restart=_restarts_once(hop),
         kubelet_via_endpoint=len(plan.control_planes) > 1,
         trial=_DEFAULTS.trial,
-        nodes=_node_count(plan),
+        nodes=node_count(plan),
         drains_all=drains_all,
     )
     return {field.name: getattr(order, field.name) for field in fields(order)}
@@ -184,6 +184,7 @@ def _canaries(plan: Plan) -> int:
     return max((targets.count or 0 for targets in chosen if isinstance(targets, PoolTargets)), default=0)
 
 
-def _node_count(plan: Plan) -> int:
+def node_count(plan: Plan) -> int:
+    """All nodes of the plan, including those of MachineDeployments."""
     workers = sum(len(pool.nodes) for pool in plan.pools)
     return len(plan.control_planes) + workers + sum(entry.replicas for entry in plan.machine_deployments)

@@ -1,4 +1,4 @@
-"""Groups plans that differ only in names, so that one review covers all plans of a group.
+"""Groups plans that differ only in names and size, so that one review covers all plans of a group.
 
 Only the fields that are listed here are left out of the comparison. Every other field, including any that is added to
 plans later, puts plans that differ in it into separate groups.
@@ -9,18 +9,23 @@ from __future__ import annotations
 import hashlib
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 from typing import Any, NamedTuple
 
 from kubectl_upgrade.documents.codec import encode
 from kubectl_upgrade.model.endpoint import host_and_port
+from kubectl_upgrade.model.inventory import ControlPlane, PoolNode
+from kubectl_upgrade.model.text import several
 from kubectl_upgrade.planfile.checksums import edited_parts
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.targets import node_targets
+from kubectl_upgrade.report.plan_warnings import warnings_of
+from kubectl_upgrade.report.sizes import remove_size
 from kubectl_upgrade.world import Json
 
-IGNORED = "names, addresses, UIDs, host keys and the hashes of existing files and objects"
+IGNORED = "the number of workers, names, addresses, UIDs, host keys and the hashes of existing files and objects"
 # no text in a plan may contain a control character, so no text can pass for a placeholder
 _PLACEHOLDER = "\0{}\0"
 # a whole host name or IPv4 address; or a whole IPv6 address
@@ -39,13 +44,27 @@ class GroupMember(NamedTuple):
 
 @dataclass(slots=True)
 class Group:
-    """Plans that differ only in names. The first one stands for all of them."""
+    """Plans that differ only in names and size. The first one stands for all of them."""
 
     plan: Plan
     file: bytes
     differs_in: list[str]
     """the parts of the plan that differ from the first group's"""
     members: list[GroupMember] = field(default_factory=list)
+    replicas: set[int] = field(default_factory=set)
+    """how many Machines the MachineDeployments of each member have"""
+
+    @property
+    def sizes(self) -> str:
+        """`3 control planes, 3 to 14 workers`."""
+        control_planes = len(self.plan.control_planes)
+        workers = {len(member.nodes) - control_planes for member in self.members}
+        machines = [_range(self.replicas, "Machine")] if self.plan.machine_deployments else []
+        return ", ".join((several(control_planes, "control plane"), _range(workers, "worker"), *machines))
+
+
+def _range(counts: set[int], what: str) -> str:
+    return (f"{min(counts)} to " if len(counts) > 1 else "") + several(max(counts), what)
 
 
 class Groups:
@@ -56,8 +75,12 @@ class Groups:
 
     def add(self, context: str, plan: Plan, file: bytes) -> None:
         """Add a valid plan. `file`: the bytes that it was read from."""
-        key = tuple(sorted((part, _hash(value)) for part, value in without_names(plan, file).items()))
+        # a warning can depend on the size: maxUnavailable 3 is most of a small pool
+        warnings = [(one.name, one.text) for one in warnings_of(plan, file, datetime.now(UTC).date())]
+        parts = without_names(plan, file) | {"warnings": warnings}
+        key = tuple(sorted((part, _hash(value)) for part, value in parts.items()))
         group = self._groups.setdefault(key, Group(plan, file, []))
+        group.replicas.add(sum(entry.replicas for entry in plan.machine_deployments))
         endpoint, nodes = plan.cluster_configuration.control_plane_endpoint, node_targets(plan)
         group.members.append(
             GroupMember(context, plan.cluster.name, endpoint, [node.name for node in nodes], digest(plan))
@@ -67,7 +90,8 @@ class Groups:
         """All groups, each compared with the largest one."""
         ordered = sorted(self._groups.items(), key=lambda item: -len(item[1].members))
         for key, group in ordered:
-            group.differs_in = sorted({part for part, _ in set(key) ^ set(ordered[0][0])})
+            parts = {part for part, _ in set(key) ^ set(ordered[0][0])}
+            group.differs_in = sorted(parts - {"warnings"} or parts)
         return [group for _, group in ordered]
 
 
@@ -76,9 +100,10 @@ def _hash(value: object) -> str:
 
 
 def without_names(plan: Plan, file: bytes) -> Json:
-    """The plan as data, with each name replaced by its position, and without what only identifies the cluster."""
+    """The plan as data, with each name replaced by its position, and without the cluster's identity and size."""
     names = dict(_placeholders(plan))
     data: Json = encode(plan)
+    remove_size(plan, data)
     _blank(data["cluster"], "name", "uid", "caHash")
     _blank(data.get("replacedObjects", {}), *data.get("replacedObjects", ()))
     configuration = data["clusterConfiguration"]
@@ -89,8 +114,6 @@ def without_names(plan: Plan, file: bytes) -> Json:
         _blank(node["manifests"], *(set(node["manifests"]) - {"patches"}))
         if "backup" in node:  # RUN-VERSION
             node["backup"] = node["backup"].partition("-")[2]
-    for node in (node for pool in data.get("pools", ()) for node in pool["nodes"]):
-        _blank(node, "name", "uid", "address")
     for stage in (stage for hop in data["hops"] for stage in hop["stages"]):
         if isinstance(stage["targets"], list):
             stage["targets"] = [names.get(name, name) for name in stage["targets"]]
@@ -105,9 +128,11 @@ def _placeholders(plan: Plan) -> Iterator[tuple[str, str]]:
     """Names and addresses with their placeholders. Nodes come last, and so win if the endpoint is one of them."""
     if endpoint := host_and_port(plan.cluster_configuration.control_plane_endpoint):
         yield from [(endpoint[0], _PLACEHOLDER.format("endpoint"))] if endpoint[0] != "none" else []
-    for position, node in enumerate(node_targets(plan)):
-        yield node.name, _PLACEHOLDER.format(f"node {position}")
-        yield node.address, _PLACEHOLDER.format(f"address {position}")
+    pools: list[Sequence[ControlPlane | PoolNode]] = [plan.control_planes, *(pool.nodes for pool in plan.pools)]
+    for pool, nodes in enumerate(pools):
+        for position, node in enumerate(nodes):
+            yield node.name, _PLACEHOLDER.format(f"node {pool} {position}")
+            yield node.address, _PLACEHOLDER.format(f"address {pool} {position}")
 
 
 def _blank_machines(data: Json) -> None:

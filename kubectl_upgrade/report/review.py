@@ -109,7 +109,7 @@ def with_their_nodes(found: Iterable[tuple[FindingText, str | None]]) -> list[tu
             finding
             # a text that several nodes share may name one of them
             if node is None or counts[finding] > 1
-            else finding._replace(message=_of_any(finding.message, node), fix=_of_any(finding.fix, node))
+            else finding._replace(message=of_any_node(finding.message, node), fix=of_any_node(finding.fix, node))
         )
         once.setdefault(alike, {})[node or ""] = finding
     return [
@@ -118,7 +118,8 @@ def with_their_nodes(found: Iterable[tuple[FindingText, str | None]]) -> list[tu
     ]
 
 
-def _of_any(text: str, node: str) -> str:
+def of_any_node(text: str, node: str) -> str:
+    """The text with `NODE` in place of the node's name."""
     return re.sub(rf"(?<![\w.-]){re.escape(node)}(?![\w-]|\.\w)", "NODE", text) if node in text else text
 
 

@@ -1,4 +1,4 @@
-"""`show DIR` groups plans that differ only in names, and no others."""
+"""`show DIR` groups plans that differ only in names and size, and no others."""
 
 from __future__ import annotations
 
@@ -8,10 +8,17 @@ from dataclasses import fields, is_dataclass, replace
 
 import pytest
 
+from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.planfile.plan import PreflightEntry
 from kubectl_upgrade.planfile.read import load_checked
-from kubectl_upgrade.report.groups import without_names
+from kubectl_upgrade.planfile.write import write
+from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.report.groups import Groups, without_names
+from kubectl_upgrade.simulation.sample import sample
 from tests.cli.program import run_program
+from tests.support.operator import Operator
+from tests.support.pools import NEXT, NOW
 from tests.support.site_plans import renamed
 from tests.waves.fleet import ROOT
 
@@ -20,6 +27,7 @@ EXAMPLES = sorted(file.stem for file in (ROOT / "plans").glob("*.yaml"))
 IDENTITY = re.compile(
     r"cluster\.(name|uid|ca_hash)|replaced_objects\.\w+"
     r"|control_planes\.(name|uid|address|host_key|etcd_member|manifests\.(etcd|kube_\w+))"
+    r"|pools\.nodes|machine_deployments\.replicas"
     r"|pools\.nodes\.(name|uid|address)|(machine_deployments|cluster_topologies)\.(namespace|name|uid)"
 )
 
@@ -77,6 +85,38 @@ def test_names_count_where_they_change_what_happens(old, new):
     assert one != other
 
 
+async def _plans(*sizes, **options):
+    return [await Operator(sample(1, size, NOW, pods_per_worker=0)).plan(NEXT, Options(**options)) for size in sizes]
+
+
+def _groups(*plans):
+    groups = Groups()
+    for number, plan in enumerate(plans):
+        groups.add(f"site{number}", plan, write(plan).encode())
+    return groups.largest_first()
+
+
+async def test_clusters_that_differ_only_in_size_are_one_group():
+    plans = await _plans(1, 3, 30)
+    assert [group.sizes for group in _groups(*plans)] == ["1 control plane, 1 to 30 workers"]
+
+
+async def test_a_warning_that_only_small_clusters_have_is_not_hidden():
+    assert [group.differs_in for group in _groups(*await _plans(8, 4, max_unavailable="3"))] == [[], ["warnings"]]
+
+
+async def test_findings_are_equal_if_every_worker_has_them():
+    def with_findings(plan, healthy=0):
+        names = [node.name for node in plan.pools[0].nodes][healthy:]
+        each = [PreflightEntry(check="swap", result="warn", node=name, message=f"{name} swaps") for name in names]
+        shared = PreflightEntry(check="kernel", result="warn", message=f"{some_of(['cp1', *names])}: old")
+        return replace(plan, preflight=(*each, shared))
+
+    small, large = await _plans(2, 8)
+    groups = _groups(with_findings(small), with_findings(large), with_findings(large, healthy=1))
+    assert [(len(group.members), group.differs_in) for group in groups] == [(2, []), (1, ["preflight"])]
+
+
 def test_a_node_named_like_a_value_hides_nothing():
     stops = renamed("three-control-planes", 1).replace("site1-w1", "stop")
     deletes = renamed("three-control-planes", 2).replace("site2-w1", "delete").replace("Pods: stop", "Pods: delete")
@@ -97,7 +137,7 @@ def test_every_format_shows_the_odd_plan_and_the_same_digest(plans):
     assert data["groups"][1]["review"] == json.loads(run_program("show", plans / "a-shop.yaml", "-o", "json").stdout)
     for form in ("text", "markdown"):
         text = run_program("show", plans, "-o", form).stdout
-        first, second = text.split("Group 2: 1 cluster")
+        first, second = text.rsplit("Group 2: 1 cluster", 1)
         assert "3 plans in 2 groups" in first
         assert "site2-cp1" in first
         assert first.count("Drains delete pods that have no controller") == 1

@@ -42,7 +42,7 @@ def twelve(tmp_path_factory):
 
 @pytest.mark.parametrize("form", ["text", "markdown"])
 def test_the_first_screen_has_each_warning_once_with_its_clusters(twelve, form):
-    screen = show(twelve, "-o", form).partition("Group 1: ")[0]
+    screen = show(twelve, "-o", form).rpartition("Group 1: ")[0]
     assert len(screen.splitlines()) <= 24
     assert screen.count("no-backup") == 1
     assert "eu-3, eu-10" in screen

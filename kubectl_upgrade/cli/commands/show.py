@@ -79,8 +79,8 @@ def show(
     The first screen has the warnings, a summary, and every difference from the plan that `plan` writes by default. The
     steps of each node follow.
 
-    For a directory, the first screen has each warning once, with its clusters. Plans that differ only in names are then
-    reviewed as one group, and one digest covers all plans.
+    For a directory, the first screen has each warning once, with its clusters. Plans that differ only in names and size
+    are then reviewed as one group, and one digest covers all plans.
     """
     if max_bytes is not None and (output is not Output.MARKDOWN or text):
         raise UsageError("--max-bytes shortens only Markdown without scripts", fix="use -o markdown, without --text")

@@ -1,4 +1,4 @@
-"""`show DIR`: one screen for all plans, then one review for each group of plans that differ only in names."""
+"""`show DIR`: one screen for all plans, then one review for each group of plans that differ only in names and size."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ class GroupReview(NamedTuple):
 
     @property
     def example(self) -> str:
-        return f"The review uses the names of {self.group.members[0].context}."
+        return f"The review uses the names and the size of {self.group.members[0].context}."
 
     @property
     def member_rows(self) -> list[tuple[str, ...]]:
@@ -66,7 +66,7 @@ class GroupReview(NamedTuple):
     def row(self) -> tuple[str, ...]:
         group, plan = self.group, self.group.plan
         way = f"{plan.purpose} {' -> '.join(map(str, plan.version_path))}"
-        nodes, differs = self.screen.summary["Nodes"].partition(";")[0], ", ".join(group.differs_in) or "-"
+        nodes, differs = group.sizes, ", ".join(group.differs_in) or "-"
         return str(self.number), str(len(group.members)), some_of(self.contexts, 3), way, nodes, differs
 
 
@@ -94,7 +94,7 @@ def _shared(reviews: Sequence[GroupReview]) -> tuple[list[Shared], list[Shared]]
 
 
 def overview_text(wave: Wave, reviews: Sequence[GroupReview]) -> Iterator[str]:
-    """The first screen: the digest, each warning once, and one row for each group."""
+    """The first screen: the digest, each warning once, and a summary of each group."""
     plans, (warnings, findings) = len(wave.members), _shared(reviews)
     yield escape_for_terminal(f"{quote(str(wave.directory))}: {_title(wave, reviews)}")
     yield f"digest {wave.digest}\n"
@@ -107,7 +107,11 @@ def overview_text(wave: Wave, reviews: Sequence[GroupReview]) -> Iterator[str]:
         for finding in findings:
             yield from wrapped("  ", f"{finding.name} ({finding.text}) in {finding.where(plans)}", sys.stdout)
         yield ""
-    yield from table_lines([[name.upper() for name in _GROUP_COLUMNS], *(one.row for one in reviews)])
+    for one in reviews:
+        _, _, contexts, way, nodes, differs = one.row
+        yield from wrapped("", f"{one.heading} ({contexts})", sys.stdout)
+        yield from wrapped("  ", f"{way}; {nodes}", sys.stdout)
+        yield from wrapped("  ", f"differs from group 1 in: {differs}", sys.stdout) if one.group.differs_in else ()
     yield ""
     yield from wrapped("", _ABOUT, sys.stdout)
 
