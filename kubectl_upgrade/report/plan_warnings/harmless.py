@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+from kubectl_upgrade.model.inventory import nodes_of
 from kubectl_upgrade.planfile.plan import Plan
 
 # docs/review.md lists all of these
@@ -34,16 +35,16 @@ def is_harmless(plan: Plan, field: str, was: object, now: object) -> bool:
             return False
         return now >= (min(was, _AMPLE_SECONDS) if field == "timeoutSeconds" else was)
     if field in MAY_DECREASE:
-        return _is_fewer(str(was), str(now))
+        return _is_no_more(plan, str(was), str(now))
     if field == "targets" and isinstance(was, list) and isinstance(now, list):
         # the invariants ensure that each control plane is still upgraded
         return len(was) == len(now) and {*was, *now} <= {node.name for node in plan.control_planes}
     return field == "stage"
 
 
-def _is_fewer(was: str, now: str) -> bool:
-    """Compare two numbers or two percentages. A percentage is always at least one node."""
-    before, after = (re.fullmatch("([0-9]+)(%?)", text) for text in (was, now))
-    if before is None or after is None:
+def _is_no_more(plan: Plan, was: str, now: str) -> bool:
+    """Does this number or percentage mean no more nodes than before, in each pool and among all workers?"""
+    if not all(re.fullmatch("[0-9]+%?", text) for text in (was, now)):
         return False
-    return int(after[1]) <= int(before[1]) if before[2] == after[2] else now == "1"
+    sizes = [len(pool.nodes) for pool in plan.pools]
+    return all(nodes_of(now, size) <= nodes_of(was, size) for size in {*sizes, sum(sizes)})
