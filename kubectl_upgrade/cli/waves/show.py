@@ -60,7 +60,7 @@ class GroupReview(NamedTuple):
 
     @property
     def member_rows(self) -> list[tuple[str, ...]]:
-        return [(one.context, one.cluster, one.endpoint, some_of(one.nodes)) for one in self.group.members]
+        return [(one.context, one.cluster, one.endpoint, some_of(one.nodes, 2)) for one in self.group.members]
 
     @property
     def row(self) -> tuple[str, ...]:
