@@ -238,7 +238,15 @@ pools:
 # targets/kubeadm_preflight=1 targets/drain_node=11 targets/replace_control_plane=3 targets/wait_node=11
 # targets/uncordon_node=11 targets/kubeadm_apply=1 targets/kubeadm_node=2 targets/wait_kubelet_config_access=1
 # targets/wait_add_ons=1 targets/prepare_kubelet=8 targets/replace_kubelet=8 targets/try_pod=8 targets/install_kubelet=8
-# targets/canary=1 targets/drainLimitSeconds=8 targets/pause=1 targets/soakSeconds=1 all=21c300ae
+# targets/canary=1 targets/drainLimitSeconds=8 targets/pause=1 targets/soakSeconds=1 was/parallel/dHJ1ZQ=1
+# was/at_once/Mg=1 was/pull_etcd.tag/IjMuNi4xMS0wIg=1
+# was/window/eyJkYXlzIjpbIm1vbiIsInR1ZSIsIndlZCIsInRodSJdLCJmcm9tIjoiMjI6MDAiLCJ0byI6IjA0OjAwIiwiem9uZSI6IkV1cm9wZS9CZXJsaW4ifQ=1
+# was/replace_etcd.tag/IjMuNi4xMS0wIg=1 was/wait_etcd.members/Mw=1 was/drain_node.max_timeout_seconds/NzIwMA=1
+# was/drain_node.unfinished_work/IndhaXQi=1 was/drain_node.keep_majority/dHJ1ZQ=1 was/kubeadm_apply.preflight/ZmFsc2U=1
+# was/prepare_ahead/dHJ1ZQ=1 was/wait_add_ons.timeout_seconds/NzY1=1
+# was/targets/eyJwb29sIjoid29ya2VycyIsImNvdW50IjoxfQ=1 was/drain_limit_seconds/NzIwMA=1 was/after.soak_seconds/NjAw=1
+# was/after.pause/dHJ1ZQ=1 was/drain_node.on_timeout/InNraXAtbm9kZSI=1 was/try_pod.every_worker/dHJ1ZQ=1
+# was/max_unavailable/IjI1JSI=1 was/max_failures/MQ=1 all=8f60fd9b
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
 # pools=e53b4322 preflight=9a279a6e v1.37.3/prepare=1d83d346 v1.37.3/prepare-etcd=074aa39a v1.37.3/backup=339bf74f

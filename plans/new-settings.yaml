@@ -132,7 +132,9 @@ pools:
 # clusterConfiguration/etcdImageTag=30a0924a controlPlanes/cp1=423f192a controlPlanes/cp2=af23efea
 # controlPlanes/cp3=6a4d6461 pools/w1=392faee3 pools/w2=4af8d7bc targets/try_kubelet=5 targets/take_pod_baseline=5
 # targets/backup_etcd=3 targets/try_control_plane=3 targets/mark_node=5 targets/reconfigure_node=5 targets/wait_node=5
-# targets/wait_control_plane=3 targets/wait_etcd=3 targets/unmark_node=5 targets/try_pod=2 all=1af0b207
+# targets/wait_control_plane=3 targets/wait_etcd=3 targets/unmark_node=5 targets/try_pod=2 was/parallel/dHJ1ZQ=1
+# was/at_once/Mg=1 was/try_control_plane.add_ons/ZmFsc2U=1 was/wait_etcd.members/Mw=1 was/max_unavailable/IjEwJSI=1
+# was/try_pod.every_worker/dHJ1ZQ=1 all=67ef015e
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # cluster=02262c9c clusterConfiguration=9cf5ef50 controlPlanes=d7c4a1c8 madeBy=5a4747fc pools=e8241fa5
 # preflight=d57a5c9a reviewedConfiguration=97eb0f7b v1.36.3/prepare=aeee5967 v1.36.3/backup=16ff9e66

@@ -186,7 +186,12 @@ pools:
 # targets/install_kubeadm=6 targets/prepare_kubelet=3 targets/drain_node=6 targets/replace_kubelet=3 targets/wait_node=6
 # targets/try_pod=3 targets/uncordon_node=6 targets/install_kubelet=3 targets/allow_etcd_downgrade=1
 # targets/restore_control_plane=3 targets/wait_control_plane=3 targets/wait_etcd=3 targets/wait_kubelet_config_access=1
-# all=15adaa9d
+# was/parallel/dHJ1ZQ=1 was/at_once/Mg=1 was/fetch_packages.back/dHJ1ZQ=1 was/pull_etcd.tag/IjMuNi4xMS0wIg=1
+# was/wait_add_ons.timeout_seconds/Njkw=1 was/max_unavailable/IjEwJSI=1 was/prepare_ahead/dHJ1ZQ=1
+# was/install_kubeadm.back/dHJ1ZQ=1 was/drain_node.max_timeout_seconds/NzIwMA=1
+# was/drain_node.unfinished_work/IndhaXQi=1 was/drain_node.keep_majority/dHJ1ZQ=1 was/try_pod.every_worker/dHJ1ZQ=1
+# was/install_kubelet.back/dHJ1ZQ=1 was/allow_etcd_downgrade.line/IjMuNiI=1
+# was/restore_control_plane.etcd_tag/IjMuNi4xMS0wIg=1 was/wait_etcd.members/Mw=1 all=2309ca42
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=e61e7641 clusterConfiguration=9cf5ef50 controlPlanes=f8052ca9 madeBy=5a4747fc
 # pools=e2bbee70 preflight=89c7e625 replacedObjects=36f8a750 v1.36.3/prepare=44cddf7d v1.36.3/prepare-etcd=074aa39a

@@ -114,7 +114,8 @@ pools:
 # targets/kubeadm_preflight=1 targets/replace_control_plane=1 targets/wait_node=2 targets/wait_control_plane=1
 # targets/wait_etcd=1 targets/kubeadm_apply=1 targets/unmark_node=2 targets/wait_kubelet_config_access=1
 # targets/wait_add_ons=1 targets/prepare_kubelet=1 targets/replace_kubelet=1 targets/try_pod=1 targets/install_kubelet=1
-# all=b0b991a5
+# was/parallel/dHJ1ZQ=1 was/at_once/Mg=1 was/wait_etcd.members/MQ=1 was/kubeadm_apply.preflight/ZmFsc2U=1
+# was/wait_add_ons.timeout_seconds/NjMw=1 was/max_unavailable/IjEwJSI=1 was/try_pod.every_worker/dHJ1ZQ=1 all=af251fc7
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=7a54376f clusterConfiguration=9cf5ef50 controlPlanes=0037d15a madeBy=5a4747fc
 # pools=2c56401e preflight=c3c77f9c v1.36.8/prepare=8a971954 v1.36.8/backup=7308a5c1 v1.36.8/trial=060fc8e8

@@ -189,7 +189,10 @@ pools:
 # targets/kubeadm_preflight=1 targets/drain_node=6 targets/replace_control_plane=3 targets/wait_node=6
 # targets/uncordon_node=6 targets/kubeadm_apply=1 targets/kubeadm_node=2 targets/wait_kubelet_config_access=1
 # targets/wait_add_ons=1 targets/prepare_kubelet=3 targets/replace_kubelet=3 targets/try_pod=3 targets/install_kubelet=3
-# all=dacf2745
+# was/parallel/dHJ1ZQ=1 was/at_once/Mg=1 was/pull_etcd.tag/IjMuNi4xMS0wIg=1 was/replace_etcd.tag/IjMuNi4xMS0wIg=1
+# was/wait_etcd.members/Mw=1 was/drain_node.max_timeout_seconds/NzIwMA=1 was/drain_node.unfinished_work/IndhaXQi=1
+# was/drain_node.keep_majority/dHJ1ZQ=1 was/kubeadm_apply.preflight/ZmFsc2U=1 was/prepare_ahead/dHJ1ZQ=1
+# was/wait_add_ons.timeout_seconds/Njkw=1 was/max_unavailable/IjEwJSI=1 was/try_pod.every_worker/dHJ1ZQ=1 all=f1532fb3
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
 # pools=62f0a99a preflight=9a279a6e v1.37.3/prepare=1d83d346 v1.37.3/prepare-etcd=074aa39a v1.37.3/backup=f2dc35f0

@@ -263,7 +263,11 @@ pools:
 # targets/drain_node=9 targets/replace_control_plane=6 targets/wait_node=9 targets/wait_control_plane=6
 # targets/wait_etcd=6 targets/uncordon_node=9 targets/kubeadm_apply=2 targets/unmark_node=9 targets/kubeadm_node=4
 # targets/wait_kubelet_config_access=2 targets/wait_add_ons=2 targets/pull_etcd=3 targets/replace_etcd=3
-# targets/prepare_kubelet=3 targets/replace_kubelet=3 targets/try_pod=3 targets/install_kubelet=3 all=ebe04320
+# targets/prepare_kubelet=3 targets/replace_kubelet=3 targets/try_pod=3 targets/install_kubelet=3 was/parallel/dHJ1ZQ=1
+# was/at_once/Mg=1 was/drain_node.max_timeout_seconds/NzIwMA=1 was/drain_node.unfinished_work/IndhaXQi=1
+# was/drain_node.keep_majority/dHJ1ZQ=1 was/wait_etcd.members/Mw=1 was/kubeadm_apply.preflight/ZmFsc2U=1
+# was/prepare_ahead/dHJ1ZQ=1 was/wait_add_ons.timeout_seconds/Njkw=1 was/pull_etcd.tag/IjMuNi4xMS0wIg=1
+# was/replace_etcd.tag/IjMuNi4xMS0wIg=1 was/max_unavailable/IjEwJSI=1 was/try_pod.every_worker/dHJ1ZQ=1 all=ac4a8eb2
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=975eec22 clusterConfiguration=9cf5ef50 controlPlanes=e7937699 madeBy=5a4747fc
 # pools=fe2c6676 preflight=0ac73226 v1.36.8/pod-baseline=9bfb46e6 v1.36.8/prepare=a5274b3e v1.36.8/backup=b5654271

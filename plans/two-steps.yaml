@@ -216,7 +216,13 @@ pools:
 # targets/kubeadm_node=2 targets/pause=2 targets/end_emulation=1 targets/drain_node=6 targets/replace_control_plane=3
 # targets/wait_node=6 targets/uncordon_node=6 targets/upgrade_add_ons=1 targets/wait_kubelet_config_access=1
 # targets/wait_add_ons=1 targets/prepare_kubelet=3 targets/replace_kubelet=3 targets/try_pod=3 targets/install_kubelet=3
-# all=604fd5f3
+# was/parallel/dHJ1ZQ=1 was/at_once/Mg=1 was/pull_etcd.tag/IjMuNi4xMS0wIg=1 was/try_first_step.emulated/InYxLjM2Ig=1
+# was/replace_etcd.tag/IjMuNi4xMS0wIg=1 was/wait_etcd.members/Mw=1 was/emulate_version.line/InYxLjM2Ig=1
+# was/replace_static_pods.emulated/InYxLjM2Ig=1 was/kubeadm_apply.emulated/InYxLjM2Ig=1
+# was/kubeadm_apply.preflight/ZmFsc2U=1 was/prepare_ahead/dHJ1ZQ=1 was/after.pause/dHJ1ZQ=1
+# was/kubeadm_node.emulated/InYxLjM2Ig=1 was/drain_node.max_timeout_seconds/NzIwMA=1
+# was/drain_node.unfinished_work/IndhaXQi=1 was/drain_node.keep_majority/dHJ1ZQ=1
+# was/wait_add_ons.timeout_seconds/Njkw=1 was/max_unavailable/IjEwJSI=1 was/try_pod.every_worker/dHJ1ZQ=1 all=96df8bab
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
 # pools=62f0a99a preflight=9a279a6e v1.37.3/prepare=1d83d346 v1.37.3/prepare-etcd=074aa39a v1.37.3/backup=f2dc35f0
