@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from typing import Any
 
 from kubectl_upgrade.model.text import natural, some_of
 from kubectl_upgrade.planfile.plan import Plan
@@ -61,7 +62,8 @@ def _findings(plan: Plan, findings: list[Json]) -> Iterator[Json]:
 def _lists(plan: Plan, workers: set[str]) -> Iterator[tuple[str, str]]:
     """The ways in which checks list all workers or all nodes, with their placeholders."""
     control_planes = [node.name for node in plan.control_planes]
-    for order in (str, natural):
+    orders: tuple[Callable[[str], Any], ...] = (str, natural)
+    for order in orders:
         names = sorted(workers, key=order)
         yield some_of(names), _ALL_WORKERS
         yield some_of([*sorted(control_planes, key=order), *names]), _ALL_NODES

@@ -93,7 +93,7 @@ EDITS = {
             (r"(?s)(stage: workers\n.*?onTimeout: )stop", r"\1skip-node"),
         ],
         ["short-timeout", "edited/onTimeout"],
-        ("timeout 5 s", "then a worker is skipped", "timeoutSeconds: 900 -> 5", "onTimeout: stop -> skip-node"),
+        ("timeout 5 s", "2 h), then a worker is skipped", "timeoutSeconds: 900 -> 5", "onTimeout: stop -> skip-node"),
     ),
     "delete unmanaged pods": RiskyEdit(
         [("unmanagedPods: stop", "unmanagedPods: delete")], ["unmanaged-pods"], ("unmanagedPods: stop -> delete",)

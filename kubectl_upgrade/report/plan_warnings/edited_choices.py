@@ -84,7 +84,8 @@ def _default(kind: Any, key: str) -> Any:
 
 def _changes(was: Options, now: Options, stage: str) -> Iterator[_Change]:
     """The arguments of a step that was added or removed are part of the change of `steps`."""
-    kinds = {"": Stage, **{step_name(step): steps.STEPS[step["do"]] for step in now[STEPS] if step in was[STEPS]}}
+    kinds: dict[str, Any] = {step_name(step): steps.STEPS[step["do"]] for step in now[STEPS] if step in was[STEPS]}
+    kinds[""] = Stage
     names = tuple(step["do"] for step in now[STEPS])
     for option in was | now:
         if option.step in kinds and was.get(option) != now.get(option):
