@@ -6,6 +6,7 @@ import pytest
 
 from kubectl_upgrade.engine.run_state.events import StepBegins
 from kubectl_upgrade.simulation.store import BUDGETS
+from tests.support import add_ons, harm
 from tests.support.drains import delete_budget, notes, options, small
 from tests.support.health_gate import finish
 from tests.support.scripted_copy import effects_on, forecast_of, with_copy
@@ -48,3 +49,12 @@ async def test_a_longhorn_cluster_is_upgraded_without_a_waiver():
 async def test_the_same_pdb_over_a_built_in_controller_blocks(owner):
     plan = await with_instance_managers(owner).plan(options=options(waivers=()))
     assert {one.partition(":")[0] for one in findings_in(plan, "disruption-budgets")} == {"blocker"}
+
+
+@pytest.mark.parametrize("storage_nodes", [(), WORKERS])
+async def test_the_forecast_knows_that_storage_nodes_take_turns(storage_nodes):
+    operator = small()
+    add_ons.longhorn(operator.model, storage_nodes)
+    harm.deploy(operator.model, "app", "w3")
+    forecast = await forecast_of(with_copy(operator.model), await operator.plan(options=options(max_unavailable="3")))
+    assert ("down" in effects_on(forecast, "shop/app")) is not bool(storage_nodes)

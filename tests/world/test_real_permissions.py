@@ -71,8 +71,8 @@ LATER = {
 # only a run uses these: test_health_gate.py and test_try_pod.py in tests/engine have one without them
 OF_A_RUN = {f"{verb} leases.coordination.k8s.io {BASELINE_NAME}" for verb in ("get", "patch", "delete")}
 OF_A_RUN.add(f"get namespaces {TEST_POD_NAMESPACE}")
-# only used if a drain meets the pod of a Job
-OF_A_RUN.add("list jobs.batch")
+# only used if a drain meets the pod of a Job or of a GitHub runner
+OF_A_RUN |= {"list jobs.batch", "list ephemeralrunners.actions.github.com"}
 # only used while a removed API is served: tests/checks/test_removed_apis.py has a cluster without them
 OF_REMOVED_APIS = re.compile(r"list (.*\.(flowcontrol\.apiserver|networking|resource)|volumeattr.*)\.k8s\.io")
 ALL = "all"
