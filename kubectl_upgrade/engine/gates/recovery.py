@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from itertools import takewhile
 
+from kubectl_upgrade.engine.gates.node_records import NodeRecords
 from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, until
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import StepError
@@ -99,6 +100,7 @@ class Recovery:
                 return
             # a pod that another drain has moved starts all over
             pods, earlier, left = self._pods(), pods, self._left()
+            cordoned -= run.state(NodeRecords).recovering  # two of these waits must never extend each other
             limit.count(
                 seconds,
                 self._missing(),
