@@ -6,9 +6,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from kubectl_upgrade.engine.gates.control_plane_gate import control_plane_may_stop
-from kubectl_upgrade.engine.on_nodes.evidence import (
-    Traces,
-)
+from kubectl_upgrade.engine.on_nodes.evidence import Traces
 from kubectl_upgrade.engine.on_nodes.fences import fence_node
 from kubectl_upgrade.engine.on_nodes.past_actions import PROOFS, PastActions
 from kubectl_upgrade.engine.on_nodes.phase import Phase

@@ -17,12 +17,7 @@ from kubectl_upgrade.engine.next_stage import NextStage, do_step_while_next_stag
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.engine.visit import Visit
 from kubectl_upgrade.engine.worker_queue import Turn
-from kubectl_upgrade.model.errors import (
-    LockedError,
-    NodeSkippedError,
-    StoppedError,
-    UpgradeError,
-)
+from kubectl_upgrade.model.errors import LockedError, NodeSkippedError, StoppedError, UpgradeError
 from kubectl_upgrade.planfile.targets import StageTarget
 
 

@@ -12,9 +12,7 @@ from kubectl_upgrade.engine.gates.health_gate import ensure_baseline, require_he
 from kubectl_upgrade.engine.gates.kubelet_skew import require_supported_kubelets
 from kubectl_upgrade.engine.gates.windows import require_control_plane_window
 from kubectl_upgrade.engine.next_stage import NextStage
-from kubectl_upgrade.engine.on_nodes.evidence import (
-    read_phase,
-)
+from kubectl_upgrade.engine.on_nodes.evidence import read_phase
 from kubectl_upgrade.engine.on_nodes.phase import Phase
 from kubectl_upgrade.engine.one_node import work_on
 from kubectl_upgrade.engine.pauses import is_pause_after, pause_on_request, soak_and_pause

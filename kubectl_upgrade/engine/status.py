@@ -7,9 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
-from kubectl_upgrade.engine.on_nodes.evidence import (
-    phase_without_plan,
-)
+from kubectl_upgrade.engine.on_nodes.evidence import phase_without_plan
 from kubectl_upgrade.engine.on_nodes.phase import Phase
 from kubectl_upgrade.engine.preflight.examine import require_planned_cluster
 from kubectl_upgrade.engine.run_state import lock

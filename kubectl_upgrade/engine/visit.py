@@ -7,9 +7,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.engine.gates.gate import may_prepare_ahead
-from kubectl_upgrade.engine.on_nodes.evidence import (
-    read_phase,
-)
+from kubectl_upgrade.engine.on_nodes.evidence import read_phase
 from kubectl_upgrade.engine.on_nodes.fences import fence_node, remove_late_fence, was_unused
 from kubectl_upgrade.engine.on_nodes.past_actions import PROOFS, PastActions
 from kubectl_upgrade.engine.on_nodes.phase import Phase
@@ -19,12 +17,7 @@ from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.retry import retry_ssh
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
-from kubectl_upgrade.model.errors import (
-    LockedError,
-    NodeUnreachableError,
-    StepError,
-    UpgradeError,
-)
+from kubectl_upgrade.model.errors import LockedError, NodeUnreachableError, StepError, UpgradeError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.records import NOTHING_RAN
 from kubectl_upgrade.model.unknown import Unknown

@@ -11,9 +11,7 @@ from typing import Any
 
 import pytest
 
-from kubectl_upgrade.engine.on_nodes.evidence import (
-    Traces,
-)
+from kubectl_upgrade.engine.on_nodes.evidence import Traces
 from kubectl_upgrade.engine.on_nodes.recorded_progress import awaiting_turn, finished_targets, steps_by_units
 from kubectl_upgrade.engine.preflight.examine import examine
 from kubectl_upgrade.engine.run_state.events import Event, StepBegins, StepEnds

@@ -7,9 +7,7 @@ from functools import partial
 
 from kubectl_upgrade.engine.campaigns.campaign_records import record_result
 from kubectl_upgrade.engine.gates.node_records import remove_records
-from kubectl_upgrade.engine.on_nodes.evidence import (
-    read_current_phase,
-)
+from kubectl_upgrade.engine.on_nodes.evidence import read_current_phase
 from kubectl_upgrade.engine.on_nodes.fences import is_fenced, require_identity, worked_on
 from kubectl_upgrade.engine.on_nodes.hooks import has_hooks_to_undo, run_before_undo
 from kubectl_upgrade.engine.on_nodes.phase import Phase

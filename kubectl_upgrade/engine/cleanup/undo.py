@@ -7,9 +7,7 @@ from contextlib import suppress
 from functools import partial
 
 from kubectl_upgrade.engine.on_nodes.actions import ActionRunner, newest_attempt, unit_stem
-from kubectl_upgrade.engine.on_nodes.evidence import (
-    Traces,
-)
+from kubectl_upgrade.engine.on_nodes.evidence import Traces
 from kubectl_upgrade.engine.on_nodes.fences import fence_node
 from kubectl_upgrade.engine.on_nodes.phase import Phase
 from kubectl_upgrade.engine.run_state.events import StepSays

@@ -10,9 +10,7 @@ from dataclasses import dataclass, field
 from kubectl_upgrade.engine.gates.drain_turns import DrainTurns
 from kubectl_upgrade.engine.gates.extensions import declared_extension
 from kubectl_upgrade.engine.gates.windows import require_worker_window
-from kubectl_upgrade.engine.on_nodes.evidence import (
-    read_phase,
-)
+from kubectl_upgrade.engine.on_nodes.evidence import read_phase
 from kubectl_upgrade.engine.on_nodes.phase import Phase
 from kubectl_upgrade.engine.on_nodes.step_call import StepCall
 from kubectl_upgrade.engine.run_state.run import Run

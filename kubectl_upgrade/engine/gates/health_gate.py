@@ -9,9 +9,7 @@ from kubectl_upgrade.engine.gates import baseline_store
 from kubectl_upgrade.engine.gates.node_gate import is_changing_workers, require_nodes_recovered
 from kubectl_upgrade.engine.gates.node_records import NodeRecords, load_records
 from kubectl_upgrade.engine.gates.recovery import Key, Recovery, accepted
-from kubectl_upgrade.engine.on_nodes.evidence import (
-    prepared_among,
-)
+from kubectl_upgrade.engine.on_nodes.evidence import prepared_among
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.steps.base import Target, Worker

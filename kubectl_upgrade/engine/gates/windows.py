@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 from kubectl_upgrade.engine.gates.extensions import allowance, declared_extension
-from kubectl_upgrade.engine.on_nodes.evidence import (
-    Traces,
-)
+from kubectl_upgrade.engine.on_nodes.evidence import Traces
 from kubectl_upgrade.engine.on_nodes.fences import run_records
 from kubectl_upgrade.engine.on_nodes.phase import Phase
 from kubectl_upgrade.engine.run_state.run import Run

@@ -5,9 +5,7 @@ from __future__ import annotations
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
-from kubectl_upgrade.engine.on_nodes.evidence import (
-    read_current_phase,
-)
+from kubectl_upgrade.engine.on_nodes.evidence import read_current_phase
 from kubectl_upgrade.engine.on_nodes.phase import Phase
 from kubectl_upgrade.engine.on_nodes.printed import Printed
 from kubectl_upgrade.engine.on_nodes.step_call import StepCall, named_in_lock, require_lock

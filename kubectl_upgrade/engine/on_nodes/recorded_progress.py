@@ -5,9 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubectl_upgrade.engine.on_nodes.actions import unit_stem
-from kubectl_upgrade.engine.on_nodes.evidence import (
-    Traces,
-)
+from kubectl_upgrade.engine.on_nodes.evidence import Traces
 from kubectl_upgrade.engine.on_nodes.fences import worked_on
 from kubectl_upgrade.engine.on_nodes.phase import Phase
 from kubectl_upgrade.model.facts import Facts, HostFacts

@@ -6,9 +6,7 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from kubectl_upgrade.checks import CHECKS, CheckResult, blockers, run_checks
-from kubectl_upgrade.engine.on_nodes.evidence import (
-    Traces,
-)
+from kubectl_upgrade.engine.on_nodes.evidence import Traces
 from kubectl_upgrade.engine.on_nodes.recorded_progress import (
     awaiting_turn,
     changed_and_visited,
