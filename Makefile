@@ -86,7 +86,7 @@ chaos: dev  ## Simulate 10,000 random sequences of faults and operator actions
 	$(BIN)/python -m tests.resilience.chaos
 
 busy: dev  ## Simulate 100 healthy and 100 harmful upgrades of a busy cluster
-	$(BIN)/python -m tests.resilience.busy
+	$(BIN)/python -m tests.resilience.busy $(ARGS)
 
 lives: dev  ## Simulate an upgrade and a rollback that stop after each step, then 10,000 random cluster life cycles
 	$(BIN)/python -m tests.resilience.stops

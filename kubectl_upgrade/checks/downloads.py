@@ -11,7 +11,7 @@ from kubectl_upgrade.model.system import ImageSeen, ImageState, Offers, Packages
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
 from kubectl_upgrade.model.versions import Version, package_version
-from kubectl_upgrade.packages import FAMILIES
+from kubectl_upgrade.package_families import FAMILIES
 from kubectl_upgrade.rules import needed_images, rules_for, unknown_images
 
 _UNKNOWN_FIX = (

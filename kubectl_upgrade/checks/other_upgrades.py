@@ -16,7 +16,7 @@ from kubectl_upgrade.model.names import (
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.model.system import Packages, System
-from kubectl_upgrade.packages import DNF
+from kubectl_upgrade.package_families import DNF
 
 _MARKED = "is marked as being upgraded by {owner} (label {label})"
 

@@ -12,7 +12,7 @@ from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.system import Host, Packages, System
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
-from kubectl_upgrade.packages import BINARY, FAMILIES
+from kubectl_upgrade.package_families import BINARY, FAMILIES
 
 
 @Check(levels=(Level.BLOCKER,), reads=("nodes",), on_nodes=("host", "packages", "system"), mandatory=True)

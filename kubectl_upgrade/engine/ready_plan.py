@@ -16,13 +16,7 @@ from kubectl_upgrade.engine.preflight.take_over import FoundRun, find_run, requi
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api, unanswered
-from kubectl_upgrade.model.errors import (
-    ApiError,
-    LockedError,
-    PlanError,
-    PreflightError,
-    UsageError,
-)
+from kubectl_upgrade.model.errors import ApiError, LockedError, PlanError, PreflightError, UsageError
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.world import Fence, Journal, World
 

@@ -14,13 +14,7 @@ from kubectl_upgrade.model.configuration import ComponentFlags, component_flags,
 from kubectl_upgrade.model.endpoint import host_and_port
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.etcd import EtcdPin
-from kubectl_upgrade.model.kubeadm_config import (
-    EMULATED_VERSION,
-    SECTIONS,
-    Emulation,
-    KubeadmConfig,
-    emulated_line,
-)
+from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, SECTIONS, Emulation, KubeadmConfig, emulated_line
 from kubectl_upgrade.model.names import EMULATION_ANNOTATION, ETCD_TAG_ANNOTATION
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.world import Json

@@ -129,7 +129,7 @@ class Packages:
     """Kubernetes packages on a node, and their repository (packages.sh)."""
 
     family: str
-    """a name in packages.py, `sysext` if the kubelet comes from a systemd-sysext image, or `unknown`"""
+    """a name in package_families.py, `sysext` if the kubelet comes from a systemd-sysext image, or `unknown`"""
     repository: str
     """minor that the repository serves (`v1.34`); `none` when it serves several minors, or there is no repository"""
     held: tuple[str, ...]

@@ -95,7 +95,7 @@ BackupName = Annotated[
         "a backup name such as 1a2b3c4d-v1.37.3, or none",
     ),
 ]
-# names of the families in packages.py; a test compares them
+# names of the families in package_families.py; a test compares them
 PackageFamily = Annotated[str, OneOf(("apt", "dnf", "zypper", "binary"))]
 PackageName = Annotated[str, Pattern(r"[a-z0-9][a-z0-9+.-]{0,63}", "a package name")]
 # kubeadm names its preflight errors, such as SystemVerification or Port-6443. `all` would ignore every one

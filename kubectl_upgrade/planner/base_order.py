@@ -16,23 +16,11 @@ from kubectl_upgrade.planfile.plan import PARALLEL, PlannedStep, Stage, planned
 from kubectl_upgrade.planner.options import PoolOptions, drain_cap_seconds
 from kubectl_upgrade.planner.workers import pool_stages
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import (
-    FetchPackages,
-    InstallKubeadm,
-    InstallKubelet,
-    PullImages,
-    TryKubelet,
-)
+from kubectl_upgrade.steps.binaries import FetchPackages, InstallKubeadm, InstallKubelet, PullImages, TryKubelet
 from kubectl_upgrade.steps.draining.drain import DrainNode, MarkNode, UncordonNode, UnmarkNode
 from kubectl_upgrade.steps.etcd import BackupEtcd
 from kubectl_upgrade.steps.kubeadm import KeepSettings
-from kubectl_upgrade.steps.kubelet import (
-    CleanKubeletFlags,
-    PrepareKubelet,
-    ReplaceKubelet,
-    RestartKubelet,
-    flags_left,
-)
+from kubectl_upgrade.steps.kubelet import CleanKubeletFlags, PrepareKubelet, ReplaceKubelet, RestartKubelet, flags_left
 from kubectl_upgrade.steps.waits import (
     KUBE_PROXY_NODES_AWAITED,
     WaitAddOns,

@@ -40,12 +40,7 @@ from kubectl_upgrade.planner.inventory import (
     managed_of,
     pools_of,
 )
-from kubectl_upgrade.planner.maintenance import (
-    MaintenanceOrder,
-    drains_every_node,
-    with_maintenance,
-    workers_with_etcd,
-)
+from kubectl_upgrade.planner.maintenance import MaintenanceOrder, drains_every_node, with_maintenance, workers_with_etcd
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.planner.order import Order
 from kubectl_upgrade.planner.pod_test import with_pod_test

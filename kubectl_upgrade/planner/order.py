@@ -10,10 +10,7 @@ from kubectl_upgrade.model.machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.planfile.plan import After, PlannedStep, Stage, planned
 from kubectl_upgrade.planner.base_order import BaseOrder, marked, only_if
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import (
-    InstallKubeadm,
-    TryControlPlane,
-)
+from kubectl_upgrade.steps.binaries import InstallKubeadm, TryControlPlane
 from kubectl_upgrade.steps.control_plane import KubeadmPreflight, ReplaceControlPlane, ReplaceEtcd, ReplaceStaticPods
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.emulation import EmulateVersion, EndEmulation, RewriteManifests, UpgradeAddOns
@@ -21,14 +18,9 @@ from kubectl_upgrade.steps.etcd import PullEtcd
 from kubectl_upgrade.steps.flags import ReplaceFlags
 from kubectl_upgrade.steps.forecast import ForecastDrains
 from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode
-from kubectl_upgrade.steps.kubelet import (
-    KubeletViaEndpoint,
-    KubeletViaOwnApiserver,
-)
+from kubectl_upgrade.steps.kubelet import KubeletViaEndpoint, KubeletViaOwnApiserver
 from kubectl_upgrade.steps.managed import UpgradeClusterTopology, UpgradeMachineDeployment
-from kubectl_upgrade.steps.waits import (
-    WaitNode,
-)
+from kubectl_upgrade.steps.waits import WaitNode
 
 # How long an old API server may finish its requests. Open watches would keep it running until the kubelet kills it
 # after 30 s.

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from kubectl_upgrade.model.inventory import ControlPlane, kubelets_of
 from kubectl_upgrade.model.names import OFFICIAL_BINARIES_URL, OFFICIAL_CONTAINERD_URL
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.packages import BINARY, FAMILIES
+from kubectl_upgrade.package_families import BINARY, FAMILIES
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import stages_of
 from kubectl_upgrade.planner.default_plan import default_plan

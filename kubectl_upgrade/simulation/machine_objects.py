@@ -7,10 +7,7 @@ from collections.abc import Iterator
 
 from kubectl_upgrade.model.machines import MACHINE_CONTROLLER, ClusterTopology, MachineDeployment
 from kubectl_upgrade.simulation import identity
-from kubectl_upgrade.simulation.store import (
-    CONTROL_PLANE_API,
-    copied,
-)
+from kubectl_upgrade.simulation.store import CONTROL_PLANE_API, copied
 from kubectl_upgrade.world import Json
 
 

@@ -11,7 +11,7 @@ from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.types import MinorLine, Pattern, Size
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.packages import FAMILIES
+from kubectl_upgrade.package_families import FAMILIES
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, StepContext, step
 from kubectl_upgrade.steps.renewal import manifest_arguments
 

@@ -6,18 +6,12 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 
-from kubectl_upgrade.facts.machines.objects import (
-    cluster_object,
-    spec_version,
-)
+from kubectl_upgrade.facts.machines.objects import cluster_object, spec_version
 from kubectl_upgrade.facts.machines.progress import Group, read_deployments, read_pools
 from kubectl_upgrade.facts.machines.trouble import read_troubles, rollout_trouble
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model.errors import NotFoundError, StepError
-from kubectl_upgrade.model.machines import (
-    MachineDeployment,
-    image_field,
-)
+from kubectl_upgrade.model.machines import MachineDeployment, image_field
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps import managed_object

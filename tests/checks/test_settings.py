@@ -8,6 +8,7 @@ from pathlib import Path
 from kubectl_upgrade.checks import run_checks
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.facts.hosts import FACTS
+from kubectl_upgrade.gather_and_plan import check_upgrade
 from kubectl_upgrade.model.configuration import Difference, KubeletSettings
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.kept_settings import Names, settings_to_keep
@@ -16,7 +17,6 @@ from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.planfile.invariants import check
 from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.planning import check_upgrade
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.kubeadm import KeepSettings

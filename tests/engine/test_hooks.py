@@ -7,13 +7,13 @@ from dataclasses import replace
 
 import pytest
 
+from kubectl_upgrade.gather_and_plan import plan_rollback
 from kubectl_upgrade.model.errors import PlanError, StepError, StoppedError
 from kubectl_upgrade.model.window import Window
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions
-from kubectl_upgrade.planning import plan_rollback
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world

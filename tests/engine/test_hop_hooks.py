@@ -7,11 +7,11 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.engine.run_state.run import Limits
+from kubectl_upgrade.gather_and_plan import plan_rollback
 from kubectl_upgrade.model.errors import PlanError, StepError, StoppedError
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Maintenance, PoolOptions
-from kubectl_upgrade.planning import plan_rollback
 from kubectl_upgrade.simulation.faults import HOOK_CALL, Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world

@@ -9,13 +9,13 @@ import pytest
 
 from kubectl_upgrade.engine.run_state.events import StepBegins
 from kubectl_upgrade.engine.status import status_of
+from kubectl_upgrade.gather_and_plan import check_upgrade, plan_upgrade
 from kubectl_upgrade.model.errors import AccessError, PreflightError, StepError, UpgradeError
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions
-from kubectl_upgrade.planning import check_upgrade, plan_upgrade
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.restarts import leave

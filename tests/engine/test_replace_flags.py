@@ -6,11 +6,11 @@ from dataclasses import replace
 
 import pytest
 
+from kubectl_upgrade.gather_and_plan import plan_rollback
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Stage, planned
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.planning import plan_rollback
 from kubectl_upgrade.rules.replacements import argument_changes, replaced_flags
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world

@@ -11,12 +11,12 @@ import pytest
 from kubectl_upgrade.checks import blockers
 from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.engine.run_state.run import Limits
+from kubectl_upgrade.gather_and_plan import plan_rollback
 from kubectl_upgrade.model.errors import PreflightError, StepError, StoppedError
 from kubectl_upgrade.planfile.plan import Waiver
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Selection
-from kubectl_upgrade.planning import plan_rollback
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.node import new_node
 from kubectl_upgrade.simulation.objects import KUBE_SYSTEM

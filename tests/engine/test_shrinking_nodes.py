@@ -6,13 +6,13 @@ from dataclasses import replace
 
 import pytest
 
+from kubectl_upgrade.gather_and_plan import check_upgrade, plan_upgrade
 from kubectl_upgrade.model.configuration import KubeletSettings
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.planning import check_upgrade, plan_upgrade
 from kubectl_upgrade.simulation.objects import KUBE_SYSTEM
 from kubectl_upgrade.simulation.store import CONFIG_MAPS
 from kubectl_upgrade.simulation.world import simulated_world

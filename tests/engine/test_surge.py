@@ -7,13 +7,13 @@ from dataclasses import replace
 
 import pytest
 
+from kubectl_upgrade.gather_and_plan import plan_rollback
 from kubectl_upgrade.model.errors import AccessError, PlanError
 from kubectl_upgrade.model.names import SURGE_ANNOTATION
 from kubectl_upgrade.planfile.overview import overview
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import PoolOptions
-from kubectl_upgrade.planning import plan_rollback
 from kubectl_upgrade.report.departures import departures
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.admission import Webhook

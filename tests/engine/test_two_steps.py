@@ -12,6 +12,7 @@ from kubectl_upgrade.engine.status import status_of
 from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.facts.kubeadm_config import PATH, kubeadm_config
 from kubectl_upgrade.facts.kubeadm_config_edits import with_emulation, without_emulation
+from kubectl_upgrade.gather_and_plan import plan_rollback
 from kubectl_upgrade.model.errors import PreflightError, StepError, StoppedError, UsageError
 from kubectl_upgrade.model.names import EMULATION_ANNOTATION
 from kubectl_upgrade.model.versions import Version
@@ -19,7 +20,6 @@ from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.hops import require_two_steps
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.planning import plan_rollback
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder

@@ -1,4 +1,4 @@
-"""The ways in which nodes install Kubernetes: a module for each package family, as in kubectl_upgrade/packages."""
+"""The ways in which nodes install Kubernetes: a module for each of the product's package families."""
 
 from collections.abc import Mapping
 from pathlib import Path

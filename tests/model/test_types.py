@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from kubectl_upgrade.model.text import visible
 from kubectl_upgrade.model.types import Address, HostKey, KubeadmError, NodeName, PackageFamily, Text, Uid
-from kubectl_upgrade.packages import FAMILIES
+from kubectl_upgrade.package_families import FAMILIES
 
 
 def _fits(hint: Any, text: str) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from kubectl_upgrade import node
-from kubectl_upgrade.packages import FAMILIES
+from kubectl_upgrade.package_families import FAMILIES
 
 
 @pytest.mark.parametrize("name", FAMILIES)

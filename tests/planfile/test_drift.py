@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from kubectl_upgrade.gather_and_plan import check_upgrade, plan_upgrade
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.model.unknown import Unknown
@@ -19,7 +20,6 @@ from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.planning import check_upgrade, plan_upgrade
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+from kubectl_upgrade.gather_and_plan import check_upgrade
 from kubectl_upgrade.model.repository_key import SigningKey
 from kubectl_upgrade.model.system import Offers
 from kubectl_upgrade.model.versions import RequestedVersion
@@ -14,7 +15,6 @@ from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Maintenance, Options
 from kubectl_upgrade.planner.repository_key import with_key_refresh
-from kubectl_upgrade.planning import check_upgrade
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support.checks import TARGET

@@ -12,6 +12,7 @@ from typing import Any, TypeAlias
 from kubectl_upgrade.engine.on_nodes.actions import unit_stem
 from kubectl_upgrade.engine.run_state.events import Event, Note, StepEnds
 from kubectl_upgrade.engine.run_state.lock import holder
+from kubectl_upgrade.gather_and_plan import check_upgrade, plan_rollback, plan_upgrade
 from kubectl_upgrade.model.errors import PlanError, PreflightError, StoppedError, UpgradeError, UsageError
 from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.model.versions import RequestedVersion, Version, image_version
@@ -21,7 +22,6 @@ from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.targets import left_behind, node_targets
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.planning import check_upgrade, plan_rollback, plan_upgrade
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import ClientKilled
 from kubectl_upgrade.simulation.node import new_node

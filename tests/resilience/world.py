@@ -6,12 +6,12 @@ import json
 from dataclasses import replace
 from typing import Any
 
+from kubectl_upgrade.gather_and_plan import check_upgrade, plan_rollback, plan_upgrade
 from kubectl_upgrade.model.containerd import ContainerdRelease
 from kubectl_upgrade.model.names import BASELINE_NAME
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.options import Maintenance, Options
-from kubectl_upgrade.planning import check_upgrade, plan_rollback, plan_upgrade
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.simulation.sample import sample

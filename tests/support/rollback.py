@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from kubectl_upgrade.gather_and_plan import plan_rollback
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.planning import plan_rollback
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.resilience.world import state_of

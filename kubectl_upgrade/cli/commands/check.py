@@ -29,8 +29,8 @@ from kubectl_upgrade.model.text import several, visible
 from kubectl_upgrade.planner.options import Options
 
 if TYPE_CHECKING:
+    from kubectl_upgrade.gather_and_plan import CheckedUpgrade
     from kubectl_upgrade.model.versions import RequestedVersion
-    from kubectl_upgrade.planning import CheckedUpgrade
     from kubectl_upgrade.world import World
 
 
@@ -112,7 +112,7 @@ async def checked_upgrade(
     await require_api(world)
     notify("checking the cluster and its nodes; this changes nothing")
     from kubectl_upgrade.facts.nodes import known_nodes
-    from kubectl_upgrade.planning import check_upgrade
+    from kubectl_upgrade.gather_and_plan import check_upgrade
 
     checked = await check_upgrade(world, requested, options, probe_workers=probe_workers.value)
     await world.state.remember_nodes(checked.facts.ca_hash, known_nodes(checked.facts.nodes))

@@ -193,7 +193,7 @@ def kind(step: type[Step]) -> str:
 
 def actions_run(step: type[Step]) -> tuple[str, ...]:
     """Names of the actions that a step runs: one for each package family, if it installs packages."""
-    from kubectl_upgrade.packages import FAMILIES
+    from kubectl_upgrade.package_families import FAMILIES
     from kubectl_upgrade.steps.base import Step
 
     if step.action is Step.action:

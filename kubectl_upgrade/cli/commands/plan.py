@@ -215,7 +215,7 @@ def plan(
     world = connection.world()
     checked = wait_for(world, checked_upgrade(world, requested, options, probe_workers))
     from kubectl_upgrade.checks import blockers
-    from kubectl_upgrade.planning import plan_upgrade
+    from kubectl_upgrade.gather_and_plan import plan_upgrade
 
     for line in checked.why:
         notify(line)

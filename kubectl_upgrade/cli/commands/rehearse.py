@@ -155,9 +155,9 @@ async def _sample(model: ModelCluster, planned: list[Fault], show: Show) -> None
     from kubectl_upgrade.cli.commands.plan import print_plan
     from kubectl_upgrade.cli.commands.show import outline
     from kubectl_upgrade.cli.terminal.findings import print_check_results
+    from kubectl_upgrade.gather_and_plan import check_upgrade, plan_upgrade
     from kubectl_upgrade.model.versions import RequestedVersion
     from kubectl_upgrade.planfile.write import write
-    from kubectl_upgrade.planning import check_upgrade, plan_upgrade
     from kubectl_upgrade.simulation.world import simulated_world
 
     notify(f"$ kubectl upgrade-cp plan --to {TO} -o p.yaml")

@@ -5,12 +5,7 @@ from __future__ import annotations
 from kubectl_upgrade.engine.on_nodes.past_actions import PastActions
 from kubectl_upgrade.engine.run_state.run import Run, step_context
 from kubectl_upgrade.facts.nodes import node_object
-from kubectl_upgrade.model.errors import (
-    AccessError,
-    NodeSkippedError,
-    NotFoundError,
-    StepError,
-)
+from kubectl_upgrade.model.errors import AccessError, NodeSkippedError, NotFoundError, StepError
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.targets import stage_targets

@@ -17,12 +17,7 @@ from kubectl_upgrade.model.wait_limit import WaitLimit
 from kubectl_upgrade.model.workloads import JOB
 from kubectl_upgrade.planfile.targets import StageTarget
 from kubectl_upgrade.steps.maintenance import WaitMachine
-from kubectl_upgrade.workloads.health import (
-    Baseline,
-    Health,
-    Owner,
-    Workload,
-)
+from kubectl_upgrade.workloads.health import Baseline, Health, Owner, Workload
 from kubectl_upgrade.workloads.node_labels import lost_labels
 from kubectl_upgrade.workloads.node_record import NodeRecord, NodeState, has_finished
 from kubectl_upgrade.workloads.regressions import Regression, Scope, lost_replicas, regressions, why_not_ready

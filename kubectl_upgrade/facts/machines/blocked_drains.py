@@ -5,15 +5,11 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 
 from kubectl_upgrade.facts.forbidden import if_there
-from kubectl_upgrade.facts.machines.objects import (
-    drain_limit,
-)
+from kubectl_upgrade.facts.machines.objects import drain_limit
 from kubectl_upgrade.facts.machines.progress import node_name
 from kubectl_upgrade.facts.machines.settings import read_eviction_limit
 from kubectl_upgrade.facts.pods import by_namespace, moving_pod, must_move, read_pdbs
-from kubectl_upgrade.model.machines import (
-    MACHINE_CONTROLLER,
-)
+from kubectl_upgrade.model.machines import MACHINE_CONTROLLER
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.world import Cluster, Json
 

@@ -5,17 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from kubectl_upgrade.facts.machines.objects import (
-    SKIP_DRAIN,
-)
+from kubectl_upgrade.facts.machines.objects import SKIP_DRAIN
 from kubectl_upgrade.facts.machines.read import MachineObjects
-from kubectl_upgrade.model.machines import (
-    MACHINE_CONTROLLER,
-    DeploymentObject,
-    MachineObject,
-    Machines,
-    NodeOwner,
-)
+from kubectl_upgrade.model.machines import MACHINE_CONTROLLER, DeploymentObject, MachineObject, Machines, NodeOwner
 from kubectl_upgrade.model.nodes import NodeObject
 
 # annotations that Cluster API sets on the Nodes that it creates (api/core/v1beta2/common_types.go)

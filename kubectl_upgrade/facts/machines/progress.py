@@ -18,10 +18,7 @@ from kubectl_upgrade.facts.machines.objects import (
 )
 from kubectl_upgrade.facts.pods import controller
 from kubectl_upgrade.model.errors import ApiError
-from kubectl_upgrade.model.machines import (
-    ClusterObject,
-    MachineApi,
-)
+from kubectl_upgrade.model.machines import ClusterObject, MachineApi
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.model.versions import Version

@@ -8,9 +8,7 @@ from dataclasses import dataclass
 
 from kubectl_upgrade.facts.forbidden import if_there
 from kubectl_upgrade.facts.machines.blocked_drains import blocked_drain
-from kubectl_upgrade.facts.machines.objects import (
-    rollout,
-)
+from kubectl_upgrade.facts.machines.objects import rollout
 from kubectl_upgrade.facts.machines.progress import Group, node_name
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown

@@ -13,12 +13,7 @@ from kubectl_upgrade.planfile.plan import Hop, Kind, Plan, Stage
 from kubectl_upgrade.planfile.targets import rolled_out, targets_of_hop
 from kubectl_upgrade.steps.base import Managed, Target, Worker
 from kubectl_upgrade.steps.binaries import InstallKubelet
-from kubectl_upgrade.steps.control_plane import (
-    ReplaceControlPlane,
-    ReplaceEtcd,
-    ReplaceStaticPods,
-    RestoreControlPlane,
-)
+from kubectl_upgrade.steps.control_plane import ReplaceControlPlane, ReplaceEtcd, ReplaceStaticPods, RestoreControlPlane
 from kubectl_upgrade.steps.emulation import RewriteManifests
 from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode
 from kubectl_upgrade.steps.kubelet import PrepareKubelet, ReplaceKubelet, RestartKubelet

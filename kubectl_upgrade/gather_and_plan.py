@@ -1,4 +1,4 @@
-"""Creates a plan: for the version that the user requested, or for a rollback of the last upgrade."""
+"""Gathers the facts, runs the checks and calls the planner: for an upgrade, a maintenance or a rollback."""
 
 from __future__ import annotations
 
