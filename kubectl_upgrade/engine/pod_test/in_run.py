@@ -77,7 +77,7 @@ async def run_pod_test(call: StepCall[TryPod], earlier_taints: Collection[str]) 
         lines = await _try_twice(call, earlier_taints)
     except StepError:
         # an autoscaler may have deleted the drained node
-        if not any(outcomes) and await run.api(lambda: read_node(run.world.cluster, call.target.name)):
+        if not any(outcomes) and await run.api(lambda: read_node(run.world.cluster, call.target.name)) is not None:
             run.stop.ask(f"stopped because {call.stage_target} failed")
         raise
     outcomes.append(bool(Tag.TRIED.texts(lines)))
