@@ -10,11 +10,10 @@ import typer
 
 from kubectl_upgrade.cli.connecting.connection import Connection, connected
 from kubectl_upgrade.cli.plan_file import PlanFile, load_plan
-from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, notify, write_data
+from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, notify, write_data, write_text
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.engine.run_state.api_reachable import require_api_soon
 from kubectl_upgrade.model.errors import AccessError, UsageError
-from kubectl_upgrade.model.text import escape_for_terminal
 
 if TYPE_CHECKING:
     from kubectl_upgrade.planfile.drift import Drifts
@@ -58,7 +57,7 @@ def diff(
     if not lines:
         notify(same)
         return
-    typer.echo(escape_for_terminal("\n".join(lines)))
+    write_text("\n".join(lines))
     raise typer.Exit(DIFFERENT)
 
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator
 from difflib import get_close_matches
-from textwrap import fill
 from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 
 import typer
@@ -13,6 +12,7 @@ import typer
 from kubectl_upgrade.checks.base import Level
 from kubectl_upgrade.cli.completion import explained
 from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, write_data
+from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_after, wrapped
 from kubectl_upgrade.model.errors import UsageError
 
 if TYPE_CHECKING:
@@ -92,15 +92,15 @@ def _list() -> Iterator[str]:
     width = max(map(len, (*CHECKS, *STEPS, *STAGES)))
     yield "Checks (* may be waived):"
     for name, check in CHECKS.items():
-        yield f"{'*' if check.waivable else ' '} {name:<{width}}  {check.what}"
+        yield from wrapped(f"{'*' if check.waivable else ' '} {name:<{width}}  ", check.what, sys.stdout)
     yield ""
     yield "Steps:"
     for name, step in STEPS.items():
-        yield f"  {name:<{width}}  {step.TITLE}"
+        yield from wrapped(f"  {name:<{width}}  ", step.TITLE, sys.stdout)
     yield ""
-    yield "Stages, in the order of an upgrade, followed by those of rollbacks and maintenance:"
+    yield from _paragraph("", "Stages, in the order of an upgrade, followed by those of rollbacks and maintenance:")
     for name, what in STAGES.items():
-        yield f"  {name:<{width}}  {what}"
+        yield from wrapped(f"  {name:<{width}}  ", what, sys.stdout)
 
 
 def _check(check: Check) -> Iterator[str]:
@@ -220,17 +220,21 @@ def _word(value: object) -> str:
 def _stage(name: str, what: str) -> Iterator[str]:
     yield f"{name} (stage)"
     yield ""
-    yield fill(what, _WIDTH, initial_indent="  ", subsequent_indent="  ")
+    yield from _paragraph("  ", what)
     yield ""
     yield from _pair("steps", "`show PLAN` lists the steps for each node")
 
 
 def _head(name: str, kind: str, what: str, why: str) -> Iterator[str]:
-    yield f"{name} ({kind}): {what}"
+    yield from wrapped("", f"{name} ({kind}): {what}", sys.stdout)
     yield ""
-    yield fill(" ".join(why.split()), _WIDTH, initial_indent="  ", subsequent_indent="  ")
+    yield from _paragraph("  ", why)
     yield ""
 
 
 def _pair(key: str, words: str) -> Iterator[str]:
-    yield fill(words, _WIDTH, initial_indent=f"  {key:<{_KEY - 2}}", subsequent_indent=" " * _KEY)
+    yield from _paragraph(f"  {key:<{_KEY - 2}}", words)
+
+
+def _paragraph(prefix: str, text: str) -> list[str]:
+    return wrap_after(prefix, " ".join(text.split()), min(columns_of(sys.stdout) or _WIDTH, _WIDTH))

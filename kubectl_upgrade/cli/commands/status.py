@@ -16,6 +16,7 @@ from kubectl_upgrade.cli.plan_file import is_wave
 from kubectl_upgrade.cli.repair.unfinished import upgrade_or_repair
 from kubectl_upgrade.cli.terminal.output import Output, as_text, for_display
 from kubectl_upgrade.cli.terminal.signals import wait_for
+from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_message
 from kubectl_upgrade.engine.run_state.api_reachable import require_api_or_run
 
 if TYPE_CHECKING:
@@ -72,7 +73,8 @@ async def _show(world: World, plan: Plan | None, repair: RepairPlan | None, outp
         text = _printed(found, output)
         if text != shown:
             separator = "\n" if shown and output is Output.TEXT else ""
-            sys.stdout.write(f"{separator}{text}\n")
+            columns = columns_of(sys.stdout) if output is Output.TEXT else 0
+            sys.stdout.write(f"{separator}{wrap_message(text, columns) if columns else text}\n")
             sys.stdout.flush()
         shown = text
         if not watch or not found.run:

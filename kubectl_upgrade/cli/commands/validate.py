@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -10,10 +9,9 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from kubectl_upgrade.cli.plan_file import is_wave, name_of, plan_bytes
-from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, write_data
-from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_message
+from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, write_data, write_text
 from kubectl_upgrade.model.errors import PlanError, UsageError
-from kubectl_upgrade.model.text import escape_for_terminal, several, some_of
+from kubectl_upgrade.model.text import several, some_of
 
 if TYPE_CHECKING:
     from kubectl_upgrade.cli.waves.directory import Member
@@ -60,7 +58,7 @@ def validate(
             continue
         results.append(result)
         if output is Output.TEXT:
-            typer.echo(wrap_message(escape_for_terminal("\n".join(lines)), columns_of(sys.stdout)))
+            write_text("\n".join(lines))
     if output is not Output.TEXT:
         write_data(results, output)
     errors += _strict_errors(results) if strict else []

@@ -65,6 +65,11 @@ def as_text(data: object, form: str) -> str:
     return yaml.safe_dump(data, sort_keys=False, allow_unicode=True, width=120)
 
 
+def write_text(text: str) -> None:
+    """Print lines for people to stdout. They may quote nodes, the API and files."""
+    typer.echo(wrap_message(escape_for_terminal(text), columns_of(sys.stdout)))
+
+
 def write_data(data: object, output: Output) -> None:
     """Print data to stdout as JSON or YAML."""
     sys.stdout.write(as_text(data, output.value))

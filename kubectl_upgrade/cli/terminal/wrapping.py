@@ -44,7 +44,7 @@ def columns_of(stream: TextIO) -> int:
 
 def wrapped(prefix: str, text: str, stream: TextIO) -> list[str]:
     """The text after its prefix, with control characters escaped."""
-    return _after(prefix, escape_for_terminal(text), columns_of(stream))
+    return wrap_after(prefix, escape_for_terminal(text), columns_of(stream))
 
 
 def wrap_message(message: str, columns: int) -> str:
@@ -52,15 +52,22 @@ def wrap_message(message: str, columns: int) -> str:
     lines: list[str] = []
     for line in message.split("\n"):
         lead = found[0] if (found := _LEAD.match(line)) else ""
-        lines += _after(lead, line[len(lead) :], columns)
+        lines += wrap_after(lead, line[len(lead) :], columns)
     return "\n".join(lines)
 
 
-def _after(prefix: str, text: str, columns: int) -> list[str]:
+def wrap_after(prefix: str, text: str, columns: int) -> list[str]:
+    """Wrap the text in the space beside its prefix."""
     lines = text.split("\n")
     if columns:
         lines = [part for line in lines for part in _split(line, max(columns - len(prefix), _NARROWEST))]
-    return [prefix + lines[0], *(" " * len(prefix) + line for line in lines[1:])]
+    return [prefix + lines[0], *(_indented(line, len(prefix), columns) for line in lines[1:])]
+
+
+def _indented(line: str, indent: int, columns: int) -> str:
+    """A command or a URL is indented less if it then fits."""
+    room = columns - len(line)
+    return " " * (min(indent, room) if columns and room >= 0 else indent) + line
 
 
 def _split(text: str, width: int) -> Iterator[str]:
