@@ -7,7 +7,7 @@ BIN := .venv/bin
 LAB := $(BIN)/python -m tests.lab
 PYTEST := $(BIN)/pytest -n auto --dist worksteal
 
-.PHONY: repairs golden matrix matrix-quick product dev test-root test-slow lab-cache crash-matrix chaos busy lives races waves mutation fuzz help demo test packages e2e e2e-typical e2e-tutorial e2e-full lab bench bench-plan bench-upgrade bench-wave lint schema examples docs recording
+.PHONY: scenarios repairs golden matrix matrix-quick product dev test-root test-slow lab-cache crash-matrix chaos busy lives races waves mutation fuzz help demo test packages e2e e2e-typical e2e-tutorial e2e-full lab bench bench-plan bench-upgrade bench-wave lint schema examples docs recording
 .DEFAULT_GOAL := help
 
 help:  ## List the targets
@@ -69,6 +69,9 @@ e2e-typical: dev  ## Upgrade a typical 3 + 3 cluster with injected faults (root)
 e2e-full: dev  ## Run the remaining scenarios on real clusters (root; slow)
 	LAB_SOURCE= $(BIN)/pytest -m lab tests/e2e/test_upgrade.py  # each version from its own source
 	$(BIN)/pytest -m full tests/e2e tests/machines tests/release tests/world
+
+scenarios: dev  ## Run and record scenarios of tests/e2e: ARGS="--minutes 120" for those that waited longest, or ARGS="NAME..." (root)
+	$(BIN)/python -m tools.scenarios $(ARGS)
 
 repairs: dev  ## Break real control planes in every way that plan --repair handles, and repair them (root)
 	$(BIN)/pytest $(ARGS) tests/e2e/test_repair.py tests/e2e/test_repair_single.py tests/e2e/test_breakages.py

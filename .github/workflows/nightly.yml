@@ -1,0 +1,40 @@
+# Runs the scenarios of tests/e2e that have waited longest, and commits their results (see CONTRIBUTING.md).
+name: nightly
+on:
+  schedule: [{cron: "23 21 * * *"}]
+  workflow_dispatch:
+concurrency: nightly
+permissions:
+  contents: read
+jobs:
+  scenarios:
+    runs-on: [self-hosted, upgrade-cp-lab]
+    timeout-minutes: 600
+    steps:
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd  # v6.0.2
+      - run: make packages lab-cache
+      - run: make scenarios ARGS="--minutes 480"
+      - if: always()
+        uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a  # v7.0.1
+        with: {name: results, path: tests/e2e/results.yaml, overwrite: true}
+      - if: always()
+        run: .venv/bin/python -m tests.lab down
+  # The self-hosted runner also runs pull requests as root, so it never gets a token that can push.
+  record:
+    needs: scenarios
+    if: ${{ !cancelled() }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions: {contents: write}
+    steps:
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd  # v6.0.2
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c  # v8.0.1
+        with: {name: results, path: "${{ runner.temp }}/results"}
+      - run: |
+          cp "$RUNNER_TEMP/results/results.yaml" tests/e2e/
+          if git diff --quiet; then exit 0; fi
+          git config user.name 'github-actions[bot]'
+          git config user.email '41898282+github-actions[bot]@users.noreply.github.com'
+          git commit --message 'Record the results of the nightly scenarios' tests/e2e/results.yaml
+          git pull --rebase origin "$GITHUB_REF_NAME"
+          git push origin "HEAD:$GITHUB_REF_NAME"
