@@ -29,7 +29,7 @@ test: dev  ## Run the tests that need neither root nor a cluster
 test-slow: dev  ## Run hundreds of simulated crashes, races and random faults
 	$(PYTEST) -m 'slow and not root'
 
-test-root: dev  ## Test with real package managers, ssh, kubectl and API servers (root; run make packages lab-cache first)
+test-root: dev  ## Test with real package managers, ssh, kubectl, krew and API servers (root; run make packages lab-cache first)
 	$(PYTEST) -m 'root and not lab and not full'
 
 golden: dev  ## Update the golden files, as root also those of test-root; TESTS="FILE..." updates only some
@@ -57,6 +57,7 @@ lab-cache: dev  ## Build the binaries, packages and images for real test cluster
 	$(LAB) build --version v1.36.3 --also v1.37.3 --source v1.37 --layout typical
 	$(LAB) build --version v1.33.4 --also v1.34.3
 	$(LAB).containerd_releases
+	$(BIN)/python -m tests.release.real_krew
 
 e2e: e2e-tutorial e2e-typical  ## Run the two real clusters of CI (root)
 
@@ -134,7 +135,7 @@ docs: dev  ## Regenerate the reference pages in docs/ from the code
 	$(BIN)/python -m tools.rules_page
 	$(BIN)/python -m tools.library_index
 
-.PHONY: site dist lock
+.PHONY: site dist krew-install lock
 site: dev  ## Build the documentation site in site/; fails on a broken link
 	@tools/venv.sh docs
 	NO_MKDOCS_2_WARNING=1 $(BIN)/mkdocs build --strict
@@ -143,6 +144,7 @@ site: dev  ## Build the documentation site in site/; fails on a broken link
 dist: export SOURCE_DATE_EPOCH := $(shell git log -1 --format=%ct 2>/dev/null || echo 1767225600)
 dist: export PYTHONHASHSEED := 0
 dist:  ## Build the wheel, the sdist, the standalone archive and the krew manifest (see docs/internals.md)
+	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { echo "error: this needs Python 3.11 or later: make ... PYTHON=/path/to/python3" >&2; exit 1; }
 	rm -rf dist build/program
 	$(PYTHON) -m venv --clear build/venv
 	build/venv/bin/pip install --quiet --require-hashes --requirement release/requirements.txt
@@ -151,6 +153,11 @@ dist:  ## Build the wheel, the sdist, the standalone archive and the krew manife
 	build/venv/bin/pyinstaller --noconfirm --clean --log-level WARN --distpath build/program --workpath build/work release/program.spec
 	build/venv/bin/python -m release.archive build/program/upgrade-cp $(GLIBC)
 	build/venv/bin/python -m release.krew
+
+krew-install:  ## Build the standalone archive, and install or update the plugin with your krew
+	@kubectl krew version >/dev/null || { echo "error: this needs kubectl and krew (https://krew.sigs.k8s.io); without krew, run: pipx install ." >&2; exit 1; }
+	@$(MAKE) --no-print-directory dist
+	release/krew-install.sh krew/upgrade-cp.yaml dist/kubectl-upgrade_cp_*.tar.gz
 
 lock: dev  ## Update the pinned dependencies in release/requirements.txt
 	PATH=$(BIN):$$PATH uv pip compile --quiet --universal --generate-hashes --no-header --upgrade pyproject.toml --group dist \

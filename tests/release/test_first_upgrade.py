@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -15,11 +14,11 @@ from tests.e2e.operator import FROM, TO
 from tests.lab.lab import Lab
 from tests.lab.spec import Spec
 from tests.lab.versions import Version
+from tests.release import real_krew
 
 pytestmark = pytest.mark.full
 
 ROOT = Path(__file__).parents[2]
-KREW = "sigs.k8s.io/krew/cmd/krew@v0.4.3"
 WAIVER = "cgroup-v1=nodes move to cgroup v2 in spring@until=2999-12-31"
 
 
@@ -43,18 +42,13 @@ class User:
     """A user with kubectl, krew, a kubeconfig, an ssh configuration and an empty home folder."""
 
     def __init__(self, lab: Lab, home: Path) -> None:
-        programs = home / "programs"
-        programs.mkdir()
-        subprocess.run(["go", "install", KREW], env={**os.environ, "GOBIN": str(programs)}, check=True, timeout=900)
-        (programs / "krew").rename(programs / "kubectl-krew")
         self.home = home
-        self.environment = {
-            "HOME": str(home),
-            "PATH": f"{programs}:{home}/.krew/bin:{lab.place.kubectl.parent}:/usr/bin:/bin",
+        self.environment = real_krew.set_up(home) | {
             "KUBECONFIG": str(lab.kubeconfig),
             "UPGRADE_CP_SSH_CONFIG": str(lab.ssh_config),
             "COLUMNS": "120",
         }
+        self.environment["PATH"] = f"{lab.place.kubectl.parent}:{self.environment['PATH']}"
 
     def types(self, line: str, code: int = 0) -> str:
         """Run the line in the home folder, and print it with its output as on a terminal."""

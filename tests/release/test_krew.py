@@ -1,20 +1,23 @@
-"""krew's manifest follows the rules of krew and of its plugin index."""
+"""The archive and the manifest, which real krew validates and installs."""
 
 from __future__ import annotations
 
 import re
-import tarfile
-from collections.abc import Callable, Iterator
-from hashlib import sha256
+import subprocess
+from collections.abc import Iterator
+from functools import partial
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from typing import Any
+from threading import Thread
 
 import pytest
 import yaml
 
+from kubectl_upgrade import __version__
 from release.address import image_name
-from release.archive import glibc, pack
+from release.archive import ROOT, glibc, name, pack
 from release.krew import MANIFEST, manifest
+from tests.release import real_krew
 
 PLATFORMS = {f"{system}_{architecture}" for system in ("linux", "darwin") for architecture in ("amd64", "arm64")}
 
@@ -38,49 +41,95 @@ def archives(program: Path, tmp_path: Path) -> list[Path]:
     return found
 
 
-def _violations(plugin: dict[str, Any], archives: list[Path]) -> Iterator[str]:
-    """Violations of the rules of `validate-krew-manifest` and of the index's reviewers.
-
-    https://github.com/kubernetes-sigs/krew/blob/v0.4.3/internal/index/validation/validate.go
-
-    https://krew.sigs.k8s.io/docs/developer-guide/develop/naming-guide/
-    """
-    spec = plugin["spec"]
-    if (plugin["apiVersion"], plugin["kind"]) != ("krew.googlecontainertools.github.com/v1alpha2", "Plugin"):
-        yield "kind"
-    if plugin["metadata"]["name"] != MANIFEST.stem or not re.fullmatch(r"[a-z0-9-]+", MANIFEST.stem):
-        yield "name"
-    if not re.fullmatch(r"[^\n]{1,50}", spec["shortDescription"]):
-        yield "shortDescription"
-    if max(map(len, spec["description"].splitlines())) > 80:
-        yield "description"
-    if not re.fullmatch(r"v\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?", spec["version"]):
-        yield "version"
-    selected = [entry["selector"] for entry in spec["platforms"]]
-    if any({*selector} != {"matchLabels"} or {*selector["matchLabels"]} != {"os", "arch"} for selector in selected):
-        yield "selector"
-    if {"_".join(selector["matchLabels"].values()) for selector in selected} != PLATFORMS or len(selected) != 4:
-        yield "platforms"
-    files = {archive.name: archive for archive in archives}
-    for entry in spec["platforms"]:
-        yield from _platform_violations(entry, files[entry["uri"].rpartition("/")[2]])
+@pytest.fixture
+def run(tmp_path: Path):
+    """Runs a command as a user who has krew."""
+    environment = real_krew.set_up(tmp_path)
+    return lambda *words: subprocess.run(
+        words, env=environment, input="", capture_output=True, text=True, timeout=300, check=False
+    )
 
 
-def _platform_violations(entry: dict[str, Any], archive: Path) -> Iterator[str]:
-    if not entry["uri"].startswith("https://") or entry["sha256"] != sha256(archive.read_bytes()).hexdigest():
-        yield "sha256"
-    ((taken, to),) = [(operation["from"], operation["to"]) for operation in entry["files"]]
-    with tarfile.open(archive) as tar:
-        members = tar.getmembers()
-    if not all(member.isfile() for member in members) or any(".." in member.name for member in members):
-        yield "members"
-    installed = {member.name.removeprefix(taken.removesuffix("*")): member for member in members}
-    if to != "." or not {"LICENSE", entry["bin"]} <= {*installed} or not installed[entry["bin"]].mode & 0o111:
-        yield "files"
+@pytest.fixture
+def published(archives: list[Path], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
+    """The manifest of a release on a local server."""
+    downloads = tmp_path / f"releases/download/v{__version__}"
+    downloads.mkdir(parents=True)
+    with ThreadingHTTPServer(("127.0.0.1", 0), partial(SimpleHTTPRequestHandler, directory=tmp_path)) as server:
+        monkeypatch.setenv("REPOSITORY_URL", f"http://127.0.0.1:{server.server_port}")
+        (tmp_path / MANIFEST.name).write_text(manifest(file.rename(downloads / file.name) for file in archives))
+        Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        yield tmp_path / MANIFEST.name
+        server.shutdown()
 
 
-def test_the_manifest_follows_the_rules(archives: list[Path]) -> None:
-    assert list(_violations(yaml.safe_load(manifest(archives)), archives)) == []
+@pytest.fixture
+def install(run, program: Path, tmp_path: Path):
+    """Installs a plugin that prints `text`, as `make krew-install` does after its build."""
+
+    def install(text: str, *, damaged: bool = False):
+        archive = tmp_path / name()
+        (program / "kubectl-upgrade_cp").write_text(f"#!/bin/sh\necho {text}\n")
+        pack(program, archive, 0)
+        (tmp_path / MANIFEST.name).write_text(manifest([archive]))
+        if damaged:
+            archive.write_bytes(archive.read_bytes()[:-1])
+        return run(ROOT / "release/krew-install.sh", tmp_path / MANIFEST.name, archive)
+
+    return install
+
+
+@pytest.mark.root
+def test_krew_validates_and_installs_every_platform(run, published: Path) -> None:
+    done = run("validate-krew-manifest", "-manifest", published)
+    assert done.returncode == 0, done.stderr
+    assert "all 4 spec.platforms installed" in done.stderr
+
+
+@pytest.mark.root
+@pytest.mark.parametrize(
+    ("old", "new", "reason"),
+    [
+        ("version: v", "version: ", "plugin version"),
+        ("arch: amd64", "cpu: amd64", '"cpu"'),
+        ("arch: arm64", "arch: amd64", "overlapping platform"),
+        ("sha256: ", "sha256: 0", "`sha256`"),
+        ("bin: kubectl-", "bin: ", "source binary"),
+        ("upgrade-cp/*", "upgrade-cp/kubectl-*", "LICENSE (or alike)"),
+    ],
+)
+def test_krew_rejects_a_wrong_manifest(run, published: Path, old: str, new: str, reason: str) -> None:
+    published.write_text(published.read_text().replace(old, new))
+    done = run("validate-krew-manifest", "-manifest", published)
+    assert done.returncode != 0
+    assert reason in done.stderr
+
+
+@pytest.mark.root
+def test_a_new_build_replaces_the_installed_one_unless_krew_rejects_it(run, install) -> None:
+    for text in ("first", "second"):
+        done = install(text)
+        assert done.returncode == 0, done.stderr
+        assert "pipx" not in done.stderr
+        assert run("kubectl", "upgrade-cp").stdout == f"{text}\n"
+    assert install("third", damaged=True).returncode == 1
+    assert run("kubectl", "upgrade-cp").stdout == "second\n"
+
+
+@pytest.mark.root
+def test_an_installation_that_comes_first_on_the_path_is_reported(install, tmp_path: Path) -> None:
+    other = tmp_path / "bin/kubectl-upgrade_cp"
+    other.touch(0o755)
+    assert str(other) in install("new").stderr
+
+
+def test_the_conventions_that_krew_does_not_check(archives: list[Path]) -> None:
+    plugin = yaml.safe_load(manifest(archives))
+    assert re.fullmatch(r"[a-z0-9-]+", plugin["metadata"]["name"])
+    assert len(plugin["spec"]["shortDescription"]) <= 50
+    assert max(map(len, plugin["spec"]["description"].splitlines())) <= 80
+    for entry in plugin["spec"]["platforms"]:
+        assert entry["uri"].endswith("_{os}_{arch}.tar.gz".format(**entry["selector"]["matchLabels"]))
 
 
 def test_the_image_is_named_after_the_repository(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -95,21 +144,6 @@ def test_only_a_release_supplies_the_address(archives: list[Path], monkeypatch: 
     assert set(re.findall(r"https://([^/\s]+)", manifest(archives))) == {"unpublished.invalid"}
     monkeypatch.setenv("REPOSITORY_URL", "https://example.org/ops/upgrade-cp/")
     assert "uri: https://example.org/ops/upgrade-cp/releases/download/v" in manifest(archives)
-
-
-@pytest.mark.parametrize(
-    ("fault", "change"),
-    [
-        ("shortDescription", lambda text: text.replace("shortDescription: ", "shortDescription: A tool that can ")),
-        ("version", lambda text: text.replace("version: v", "version: ")),
-        ("selector", lambda text: text.replace("arch: amd64", "cpu: amd64")),
-        ("platforms", lambda text: text.replace("arch: arm64", "arch: amd64")),
-        ("sha256", lambda text: text.replace("sha256: ", "sha256: 0")),
-        ("files", lambda text: text.replace("bin: kubectl-", "bin: ")),
-    ],
-)
-def test_violations_are_found(fault: str, change: Callable[[str], str], archives: list[Path]) -> None:
-    assert fault in _violations(yaml.safe_load(change(manifest(archives))), archives)
 
 
 def test_the_same_files_make_the_same_archive(program: Path, tmp_path: Path) -> None:

@@ -2,29 +2,22 @@
 
 from __future__ import annotations
 
-import os
 import shutil
 import subprocess
 import sys
 import tarfile
-from collections.abc import Iterator
-from contextlib import contextmanager
-from functools import partial
 from hashlib import sha256
-from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from threading import Thread
 
 import pytest
 
 from release.archive import name
-from release.krew import manifest
+from release.krew import MANIFEST
+from tests.release import real_krew
 
 pytestmark = pytest.mark.full
 
 ROOT = Path(__file__).parents[2]
-KREW = "sigs.k8s.io/krew/cmd"
-KREW_VERSION = "v0.4.3"
 # a kubeconfig whose credential plugin prints the library path that it gets
 KUBECONFIG = """\
 apiVersion: v1
@@ -96,30 +89,6 @@ def test_programs_that_it_starts_use_the_systems_libraries(minimal_debian: Path)
 
 
 def test_krew_installs_the_program(archive: Path, tmp_path: Path) -> None:
-    """Krew's validation downloads every platform's archive. Here they all are this platform's."""
-    served = [archive.with_name(f"kubectl-upgrade_cp_{system}_amd64.tar.gz") for system in ("linux", "darwin")]
-    for file in served:
-        if not file.exists():
-            shutil.copy(archive, file)
-    programs = tmp_path / "bin"
-    words = ["go", "install", f"{KREW}/krew@{KREW_VERSION}", f"{KREW}/validate-krew-manifest@{KREW_VERSION}"]
-    subprocess.run(words, env={**os.environ, "GOBIN": str(programs)}, check=True, timeout=900)
-    (programs / "krew").rename(programs / "kubectl-krew")
-    with _server(archive.parent) as address:
-        text = manifest(served)
-        (tmp_path / "upgrade-cp.yaml").write_text(text.replace(text.split("uri: ")[1].rpartition("/")[0], address))
-        validate: list[str | Path] = [programs / "validate-krew-manifest", "-manifest", tmp_path / "upgrade-cp.yaml"]
-        environment = {**os.environ, "PATH": f"{programs}:{os.environ['PATH']}"}
-        done = subprocess.run(validate, env=environment, capture_output=True, text=True, timeout=300, check=False)
-    assert "all 2 spec.platforms installed fine" in done.stderr
-
-
-@contextmanager
-def _server(folder: Path) -> Iterator[str]:
-    server = ThreadingHTTPServer(("127.0.0.1", 0), partial(SimpleHTTPRequestHandler, directory=folder))
-    Thread(target=server.serve_forever, daemon=True).start()
-    try:
-        yield f"http://127.0.0.1:{server.server_port}"
-    finally:
-        server.shutdown()
-        server.server_close()
+    environment = real_krew.set_up(tmp_path)
+    subprocess.run([ROOT / "release/krew-install.sh", MANIFEST, archive], env=environment, check=True, timeout=300)
+    assert "Exit codes" in subprocess.check_output(["kubectl", "upgrade-cp", "--help"], env=environment, text=True)
