@@ -4,7 +4,7 @@ metadata:
   name: upgrade-cp
 spec:
   version: v$version
-  homepage: $repository
+  homepage: "$homepage"
   shortDescription: Upgrade kubeadm clusters from a reviewed plan
   description: |
     Inspects a kubeadm cluster and writes an upgrade plan as YAML, with the
@@ -13,7 +13,7 @@ spec:
     upgrade the control plane, etcd and the kubelets. It refuses the plan if a
     control plane node has changed, and resumes after any interruption.
   caveats: |
-    Requires ssh access to every node, as root or as a user with passwordless sudo.
+    Requires ssh access to every node, as root or as a user with sudo.
     To add the nodes' host keys to known_hosts, run: kubectl upgrade-cp host-keys
   platforms:
   - selector:

@@ -23,7 +23,7 @@ def manifest(archives: Iterable[Path]) -> str:
     """Fill in the template for these archives. Their names contain the platform, as in NAME_linux_amd64.tar.gz."""
     head, platforms, platform = TEMPLATE.read_text().partition("  platforms:\n")
     repository = repository_url() or _UNPUBLISHED
-    text = Template(head).substitute(version=__version__, repository=repository) + platforms
+    text = Template(head).substitute(version=__version__, homepage=repository_url()) + platforms
     for archive in sorted(archives):
         system, architecture = archive.name.removesuffix(".tar.gz").split("_")[-2:]
         text += Template(platform).substitute(

@@ -142,6 +142,7 @@ def test_the_image_is_named_after_the_repository(monkeypatch: pytest.MonkeyPatch
 def test_only_a_release_supplies_the_address(archives: list[Path], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("REPOSITORY_URL", raising=False)
     assert set(re.findall(r"https://([^/\s]+)", manifest(archives))) == {"unpublished.invalid"}
+    assert not yaml.safe_load(manifest(archives))["spec"]["homepage"]
     monkeypatch.setenv("REPOSITORY_URL", "https://example.org/ops/upgrade-cp/")
     assert "uri: https://example.org/ops/upgrade-cp/releases/download/v" in manifest(archives)
 
