@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator
 from shutil import get_terminal_size
 from typing import TYPE_CHECKING
 
 from kubectl_upgrade.cli.terminal.output import notify
+from kubectl_upgrade.cli.terminal.wrapping import wrapped
 from kubectl_upgrade.model.text import duration, natural, several, some_of
 
 if TYPE_CHECKING:
@@ -36,7 +38,7 @@ def print_summary(plan: Plan, history: History) -> None:
     _print_run(plan, history, run, f"{plan.cluster.name} is at {plan.cluster.to}")
     if not plan.is_maintenance:
         if others := list(_not_touched(history.neighbours)):
-            notify("\n  ".join(("\nNot upgraded:", *others)))
+            notify("\n".join(("\nNot upgraded:", *others)))
         notify(
             f"\nIf an installer manages this cluster, set its version to {plan.cluster.to.bare} before it runs again "
             "(for example, kube_version of kubespray or versions.kubernetes of KubeOne)."
@@ -128,10 +130,10 @@ def _not_touched(neighbours: UnmanagedAddOns | None) -> Iterator[str]:
     from kubectl_upgrade.report.figures import NOT_UPGRADED, other_add_ons
 
     if neighbours is None:
-        yield f"{NOT_UPGRADED}: they could not be listed"
+        yield f"  {NOT_UPGRADED}: they could not be listed"
         return
     for kind, found in other_add_ons(neighbours):
-        yield f"{kind:<18}" + f"\n{'':20}".join(found)
+        yield from wrapped(f"  {kind:<18}", "\n".join(found), sys.stderr)
 
 
 def time_lines(times: dict[str, NodeTimes], width: int) -> Iterator[str]:
