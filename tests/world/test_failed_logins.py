@@ -64,6 +64,7 @@ def test_workers_are_blockers_in_the_plan_and_share_one_line(capsys):
     print_check_results(result.check_results, sys.stdout)
     printed = capsys.readouterr().out
     assert printed.count("authentication failed") == 1
+    golden.check_lines(printed, "authentication failed")
     golden.check_lines(printed, "ssh-copy-id")
 
 
