@@ -1,4 +1,4 @@
-"""A small client for the API server, with the administrator's kubeconfig and a new connection for each request."""
+"""A small client for the API server, with a new connection for each request."""
 
 import base64
 import http.client
@@ -31,6 +31,9 @@ class Api:
         self._host, self._port = host or str(address.hostname), int(address.port or 443)
         self._limit = limit
         self._tls = ssl.create_default_context(cadata=_plain(cluster["certificate-authority-data"]))
+        self._credentials = {"Authorization": f"Bearer {user['token']}"} if "token" in user else {}
+        if self._credentials:
+            return
         # ssl can only load a client certificate from a file
         with tempfile.NamedTemporaryFile("w", suffix=".pem") as pair:
             pair.write(_plain(user["client-certificate-data"]) + _plain(user["client-key-data"]))
@@ -50,7 +53,7 @@ class Api:
         """Send one request unchanged. Returns status code, headers and body of the answer."""
         connection = http.client.HTTPSConnection(self._host, self._port, context=self._tls, timeout=self._limit)
         try:
-            connection.request(method, path, body=body, headers=dict(headers))
+            connection.request(method, path, body=body, headers={**self._credentials, **headers})
             response = connection.getresponse()
             return response.status, response.headers, response.read()
         except http.client.HTTPException as error:

@@ -28,6 +28,8 @@ class Request(NamedTuple):
     at: float
     took: float
     failure: str
+    retries: int = 0
+    """how often it was sent again because of a Retry-After header"""
 
 
 @dataclass(frozen=True)
@@ -56,9 +58,9 @@ class Report:
 def report(kind: str, requests: Sequence[Request]) -> Report:
     """Compute the figures from the requests."""
     good = [request for request in requests if not request.failure]
-    ends = [request.at + request.took for request in good]
+    ends = sorted(request.at + request.took for request in good)
     if requests:  # an outage at the beginning or the end counts as a gap too
-        ends = [requests[0].at, *ends, requests[-1].at + requests[-1].took]
+        ends = [requests[0].at, *ends, max(request.at + request.took for request in requests)]
     took = sorted(request.took for request in good)
     gap, gap_began = max(((later - earlier, earlier) for earlier, later in pairwise(ends)), default=(0.0, 0.0))
     start = requests[0].at if requests else 0.0
