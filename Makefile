@@ -7,7 +7,7 @@ BIN := .venv/bin
 LAB := $(BIN)/python -m tests.lab
 PYTEST := $(BIN)/pytest -n auto --dist worksteal
 
-.PHONY: scenarios repairs golden matrix matrix-quick product dev test-root test-slow lab-cache crash-matrix chaos busy lives races waves mutation fuzz help demo test packages e2e e2e-typical e2e-tutorial e2e-full lab bench bench-plan bench-upgrade bench-wave lint schema examples docs recording
+.PHONY: scenarios repairs golden matrix matrix-quick product dev test-root test-slow lab-cache crash-matrix chaos busy lives races waves mutation fuzz help demo test packages e2e e2e-typical e2e-tutorial e2e-full lab bench bench-plan bench-prepare bench-upgrade bench-wave lint schema examples docs recording
 .DEFAULT_GOAL := help
 
 help:  ## List the targets
@@ -114,6 +114,9 @@ bench: dev  ## Run the benchmarks that need no lab cluster (root and Go for thre
 
 bench-plan: dev  ## Compare `plan` with kubectl and kubeadm on a real cluster (root, Debian 12, Go)
 	$(BIN)/python -m bench.plan_cost $(ARGS)
+
+bench-prepare: dev  ## Measure `prepare` beside a saturated API server, with normal and low priority (root, Debian 12, Go)
+	$(BIN)/python -m bench.prepare_priority $(ARGS)
 
 bench-upgrade: dev  ## Compare real upgrades by hand, with Ansible and with this tool (root, Debian 12, Go; over three hours)
 	$(BIN)/python -m bench.upgrade $(ARGS)

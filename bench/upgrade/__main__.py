@@ -1,4 +1,4 @@
-"""Compare three methods of upgrading lab clusters. Run as root: `python -m bench.upgrade`."""
+"""Compare methods of upgrading lab clusters. Run as root: `python -m bench.upgrade`."""
 
 from __future__ import annotations
 
@@ -6,30 +6,35 @@ import argparse
 import json
 import shutil
 import sys
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack, suppress
+from dataclasses import replace
 from datetime import UTC, datetime
+from functools import partial
+from itertools import product
 from pathlib import Path
 
-from bench.figures import log, print_figure
-from bench.upgrade import etcd, machine, verify, workload
+from bench.figures import exit_on_sigterm, log, print_figure
+from bench.upgrade import clients, machine, verify
 from bench.upgrade.ansible import ansible, installed
+from bench.upgrade.cluster import Cluster, created
 from bench.upgrade.documented import documented
-from bench.upgrade.figures import ANSIBLE, DOCUMENTED, OURS, WAYS, figures
-from bench.upgrade.ours import ours
-from bench.upgrade.results import Key, Measured, Result, Results
+from bench.upgrade.figures import ANSIBLE, DOCUMENTED, NO_HOLD, OURS, figures
+from bench.upgrade.ours import ours, roll_back
+from bench.upgrade.results import Key, Measured, Result, Results, Rollback, Size
 from bench.upgrade.run import Run
 from bench.upgrade.versions import FROM, TO
 from tests.lab.errors import LabError
 from tests.lab.host import run as run_program
-from tests.lab.lab import Lab
 from tests.lab.place import Place
-from tests.lab.probe import LIGHT
-from tests.lab.spec import Spec
-from tests.lab.versions import Version
+from tests.lab.probe import FIRST_FAILURES, LIGHT
 
-SNAPSHOT = "bench"
-UPGRADES: dict[str, Callable[[Run], Measured]] = {DOCUMENTED: documented, ANSIBLE: ansible, OURS: ours}
+UPGRADES: dict[str, Callable[[Run], Measured]] = {
+    DOCUMENTED: documented,
+    ANSIBLE: ansible,
+    OURS: ours,
+    NO_HOLD: partial(ours, hold=False),
+}
 # In smaller clusters workers are upgraded one at a time, so that the others can run the pods.
 TWO_WORKERS_AT_ONCE_FROM = 4
 
@@ -41,13 +46,21 @@ def main(words: Sequence[str]) -> int:
     args.results.mkdir(parents=True, exist_ok=True)
     results = Results(args.results / "results.json")
     failed: list[str] = []
-    for size in args.workers:
+    single = args.control_planes == 1
+    ways = args.ways or ([OURS, NO_HOLD, DOCUMENTED] if single else [DOCUMENTED, ANSIBLE, OURS])
+    workers = args.workers or ([1] if single else [2, 6])
+    sizes = [Size(args.control_planes, count, mib) for count, mib in product(workers, args.etcd_mib)]
+    for size in sizes:
         # the methods take turns, so that other load on the machine affects all of them equally
-        keys = [(size, way, number) for number in range(1, args.rounds + 1) for way in args.ways]
+        keys = [
+            (size, way, number)
+            for number, way in product(range(1, args.rounds + 1), ways)
+            if way == OURS or number == 1 or not args.others_once
+        ]
         missing = [key for key in keys if args.again or key not in results]
         if missing:
             failed += _measure_cluster(size, missing, results, args)
-    known = results.of(args.workers, args.ways)
+    known = results.of(sizes, ways)
     for result in known:
         log(f"{_name(result.key)} was measured at {result.at}, revision {result.revision}")
     for figure in figures(known):
@@ -55,79 +68,92 @@ def main(words: Sequence[str]) -> int:
     return 1 if failed else 0
 
 
-def _measure_cluster(size: int, missing: Sequence[Key], results: Results, args: argparse.Namespace) -> list[str]:
+def _measure_cluster(size: Size, missing: Sequence[Key], results: Results, args: argparse.Namespace) -> list[str]:
     """Create a cluster and measure these upgrades. Returns the names of those that failed."""
-    lab = Lab(
-        Spec(control_planes=3, workers=size, version=Version.parse(FROM), also=(Version.parse(TO),), source=args.source)
-    )
     done: list[Key] = []
     try:
-        with _cluster(lab, keep=args.keep):
+        with created(size, args.source, keep=args.keep) as cluster:
+            if any(way == ANSIBLE for _, way, _ in missing):
+                installed(cluster.lab.cache)
+            if size.control_planes == 1:
+                clients.build_client(cluster.lab.cache)
             for key in missing:
                 results.forget(key)
-                if _measure_upgrade(lab, key, results, args.results / _name(key)):
+                if _measure_upgrade(cluster, key, results, args):
                     done.append(key)
     except LabError as error:  # the lab failed, not an upgrade; a cluster of another size may still work
-        log(json.dumps({"name": f"3+{size}-failed", "value": str(error)}))
+        log(json.dumps({"name": f"{size}-failed", "value": str(error)}))
     return [_name(key) for key in missing if key not in done]
 
 
-@contextmanager
-def _cluster(lab: Lab, *, keep: bool) -> Iterator[None]:
-    """Create a cluster with a workload, and take the snapshot from which every upgrade starts."""
-    with lab.hold("make bench-upgrade"):
-        try:
-            installed(lab.cache)
-            lab.up()
-            etcd.bring_to_minimum(lab)
-            workload.deploy(lab)
-            lab.snapshot(SNAPSHOT)
-            yield
-        finally:
-            if not keep:
-                lab.down()
-
-
-def _measure_upgrade(lab: Lab, key: Key, results: Results, folder: Path) -> bool:
+def _measure_upgrade(cluster: Cluster, key: Key, results: Results, args: argparse.Namespace) -> bool:
     """Measure one upgrade and save the result. Returns False if it failed, so that others can follow."""
+    size, way, number = key
+    name = _name(key)
+    folder = args.results / name
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir()
-    name = _name(key)
+    log(f"{name}: starting from the snapshot; logs in {folder}")
     try:
-        result = measure(lab, key, folder)
+        run = Run(cluster.fresh(), folder, at_once=2 if size.workers >= TWO_WORKERS_AT_ONCE_FROM else 1)
+        result = measure(run, key, old_syn_timing=number == args.old_syn_round)
+        results.keep(result)
+        _log_result(result)
+        if args.rollback and way == OURS:
+            rollback = measure_rollback(run)
+            results.keep(replace(result, rollback=rollback))
+            log(f"{name}: rollback in {rollback.seconds:.0f} s; {rollback.writes.line()}")
     except (LabError, OSError, ValueError) as error:
         log(json.dumps({"name": f"{name}-failed", "value": f"{type(error).__name__}: {error}"}))
         with suppress(LabError, OSError):  # the upgrade's own error is logged already
-            lab.logs(folder / "nodes")
+            cluster.lab.logs(folder / "nodes")
         return False
-    results.keep(result)
-    log(f"{name}: {result.measured.seconds:.0f} s, kubeadm {result.kubeadm:.0f} s of it on control planes")
     return True
 
 
-def measure(lab: Lab, key: Key, folder: Path) -> Result:
-    """Upgrade the cluster while a probe measures the API. Fails unless every node is upgraded afterwards."""
-    log(f"{_name(key)}: starting from the snapshot; logs in {folder}")
-    lab.restore(SNAPSHOT)
-    lab.wait_settled()
-    workload.wait(lab)
-    size, way, number = key
-    run = Run(lab, folder, at_once=2 if size >= TWO_WORKERS_AT_ONCE_FROM else 1)
-    with lab.probe(LIGHT) as probe, machine.measuring(lab.place.disk) as load:
+def measure(run: Run, key: Key, *, old_syn_timing: bool) -> Result:
+    """Upgrade the cluster while clients measure the API. Fails unless every node is upgraded afterwards."""
+    lab, (size, way, number) = run.lab, key
+    probe = in_cluster = None
+    with ExitStack() as stack:
+        if size.control_planes == 1:
+            in_cluster = stack.enter_context(clients.running(lab, run.folder, old_syn_timing=old_syn_timing))
+        else:
+            probe = stack.enter_context(lab.probe(LIGHT))
+        load = stack.enter_context(machine.measuring(lab.place.disk))
         measured = UPGRADES[way](run)
     verify.wait(lab, TO)
     return Result(
-        workers=size,
+        workers=size.workers,
+        etcd_mib=size.etcd_mib,
         way=way,
         round=number,
         control_planes=tuple(run.control_planes),
         measured=measured,
-        reads=probe.read,
-        writes=probe.write,
+        reads=probe.read if probe else None,
+        writes=probe.write if probe else None,
+        in_cluster=in_cluster,
         load=load,
         at=datetime.now(UTC).isoformat(timespec="seconds"),
         revision=_revision(),
     )
+
+
+def measure_rollback(run: Run) -> Rollback:
+    """Roll the upgrade back while a probe measures the API. Fails unless every node has the old version afterwards."""
+    with run.lab.probe(LIGHT) as probe, machine.measuring(run.lab.place.disk) as load:
+        seconds = roll_back(run)
+    verify.wait(run.lab, FROM, with_etcd=False)
+    return Rollback(seconds=seconds, reads=probe.read, writes=probe.write, load=load)
+
+
+def _log_result(result: Result) -> None:
+    name = _name(result.key)
+    log(f"{name}: {result.measured.seconds:.0f} s, kubeadm {result.kubeadm:.0f} s of it on control planes")
+    if result.in_cluster:
+        log(f"{name}: operator restarts: {result.in_cluster.operator_restarts}")
+        for client, seen in result.in_cluster.clients.items():
+            log("\n    ".join([f"{name}: {client}: {seen}", *seen.failures[:FIRST_FAILURES]]))
 
 
 def _revision() -> str:
@@ -137,14 +163,21 @@ def _revision() -> str:
 
 def _name(key: Key) -> str:
     size, way, number = key
-    return f"3+{size}-{way}-{number}"
+    return f"{size}-{way}-{number}"
 
 
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="python -m bench.upgrade", description=__doc__)
-    parser.add_argument("--workers", type=int, nargs="+", default=[2, 6], help="sizes, besides three control planes")
-    parser.add_argument("--ways", nargs="+", choices=WAYS, default=list(WAYS))
+    parser.add_argument("--control-planes", type=int, choices=(1, 3), default=3)
+    parser.add_argument("--workers", type=int, nargs="+", help="default: 2 and 6, or 1 with one control plane")
+    parser.add_argument("--etcd-mib", type=int, nargs="+", default=[0], help="amounts of data to add to etcd")
+    ways = f"default: {OURS}, {DOCUMENTED}, and {NO_HOLD} with one control plane or {ANSIBLE} with three"
+    parser.add_argument("--ways", nargs="+", choices=UPGRADES, help=ways)
     parser.add_argument("--rounds", type=int, default=3, help="how often each way is measured")
+    parser.add_argument("--others-once", action="store_true", help=f"after the first round, measure only {OURS}")
+    old_syn = "with one control plane: in this round, clients repeat a SYN as Linux does before 6.5"
+    parser.add_argument("--old-syn-round", type=int, metavar="ROUND", help=old_syn)
+    parser.add_argument("--rollback", action="store_true", help=f"also measure the rollback after {OURS}")
     parser.add_argument("--again", action="store_true", help="also measure what has a saved result")
     parser.add_argument(
         "--source", default="", metavar="v1.N", help="build both versions from this minor's source: quicker"
@@ -156,4 +189,5 @@ def _parser() -> argparse.ArgumentParser:
 
 
 if __name__ == "__main__":
+    exit_on_sigterm()
     sys.exit(main(sys.argv[1:]))

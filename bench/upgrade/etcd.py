@@ -1,9 +1,13 @@
-"""Upgrades etcd to the patch that the new minor requires. This is not timed, because kubernetes.io omits it."""
+"""Prepares etcd before an upgrade is timed: its version and its amount of data."""
 
 from __future__ import annotations
 
+import base64
+import os
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
+from bench.figures import MIB
 from bench.upgrade import verify
 from bench.upgrade.versions import TO
 from tests.lab import minors, readiness
@@ -13,10 +17,23 @@ from tests.lab.versions import Version
 
 # the kubelet waits 70 s for its API server, which has no etcd during that time
 LIMIT = 300
+SECRET_BYTES = 256 * 1024
+
+
+def fill(lab: Lab, mib: int) -> None:
+    """Store this much random data in Secrets, which are as large as those of big Helm releases."""
+    api = lab.api
+
+    def create(number: int) -> None:
+        data = {"random": base64.b64encode(os.urandom(SECRET_BYTES)).decode()}
+        api.must("POST", "/api/v1/namespaces/default/secrets", {"metadata": {"name": f"fill-{number}"}, "data": data})
+
+    with ThreadPoolExecutor(4) as pool:
+        list(pool.map(create, range(mib * MIB // SECRET_BYTES)))
 
 
 def bring_to_minimum(lab: Lab) -> None:
-    """Replace the members one at a time, and wait for each."""
+    """Upgrade each member to the patch that the new minor requires, which kubernetes.io omits."""
     if lab.spec.source == Version.parse(TO).minor_name:
         return  # the cluster was created with the etcd of the new minor
     tag = f"{minors.ETCD_BEFORE[Version.parse(TO).minor_name]}-0"

@@ -7,7 +7,7 @@ import time
 from collections.abc import Mapping
 from pathlib import Path
 
-from bench.upgrade.program import run_logged
+from bench.upgrade.program import LIMIT, run_logged
 from bench.upgrade.results import Measured
 from bench.upgrade.run import Run
 from bench.upgrade.versions import TO
@@ -17,17 +17,47 @@ from kubectl_upgrade.world.journal import read_entries
 from tests.e2e.operator import WAIVER
 from tests.lab.errors import LabError
 
+HOLD = "holdConnections"
 
-def ours(run: Run) -> Measured:
-    """Run `plan` and `apply --yes`. Both are included in the time."""
-    lab, plan = run.lab, run.folder / "plan.yaml"
-    program = Path(sys.executable).with_name("kubectl-upgrade_cp")
-    flags = ("--kubeconfig", lab.kubeconfig, "--ssh-config", lab.ssh_config)
+
+def command(run: Run, name: str, *words: str | Path, out: Path | None = None, limit: float = LIMIT) -> None:
+    """Run a command of the plugin. Its log is named after the command and the plan."""
+    binary = Path(sys.executable).with_name("kubectl-upgrade_cp")
+    flags = ("--kubeconfig", run.lab.kubeconfig, "--ssh-config", run.lab.ssh_config)
     environment = {**run.environment, "XDG_STATE_HOME": str(run.folder / "state"), "COLUMNS": "200"}
-    options = ("--to", TO, *WAIVER, "--max-unavailable", str(run.at_once))
+    log = "-".join([name, *(word.stem for word in words if isinstance(word, Path))])
+    run_logged((binary, name, *words, *flags), run.folder / f"{log}.log", environment, out=out, limit=limit)
+
+
+def make_plan(run: Run) -> Path:
+    """Plan the upgrade, and return the file."""
+    plan = run.folder / "plan.yaml"
+    command(run, "plan", "--to", TO, *WAIVER, "--max-unavailable", str(run.at_once), out=plan)
+    return plan
+
+
+def without_hold(plan: str) -> str:
+    """Turn off the holding of connections, as a reviewer would."""
+    if f"{HOLD}: true" not in plan:
+        raise LabError(f"the plan has no `{HOLD}: true` to turn off")
+    return plan.replace(f"{HOLD}: true", f"{HOLD}: false")
+
+
+def roll_back(run: Run) -> float:
+    """Run `rollback` and `apply --yes` after `ours`. Returns the seconds of both."""
+    plan, began = run.folder / "rollback.yaml", time.monotonic()
+    command(run, "rollback", *WAIVER, out=plan)
+    command(run, "apply", plan, "--yes")
+    return time.monotonic() - began
+
+
+def ours(run: Run, *, hold: bool = True) -> Measured:
+    """Run `plan` and `apply --yes`. Both are included in the time."""
     began = time.monotonic()
-    run_logged((program, "plan", *options, *flags), run.folder / "plan.log", environment, out=plan)
-    run_logged((program, "apply", plan, "--yes", *flags), run.folder / "apply.log", environment)
+    plan = make_plan(run)
+    if not hold:
+        plan.write_text(without_hold(plan.read_text()))
+    command(run, "apply", plan, "--yes")
     seconds = time.monotonic() - began
     past = _past(run)
     times = times_of(past)

@@ -6,13 +6,28 @@ import json
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import NamedTuple
 
+import msgspec
+
+from bench.upgrade.clients import InCluster
 from bench.upgrade.machine import Load
 from tests.lab.probe import Report
 
-Key = tuple[int, str, int]
-"""the number of workers, the way to upgrade, and the round"""
+
+class Size(NamedTuple):
+    """The nodes of a cluster, and the data that is added to its etcd."""
+
+    control_planes: int
+    workers: int
+    etcd_mib: int = 0
+
+    def __str__(self) -> str:
+        return f"{self.control_planes}+{self.workers}" + (f"-{self.etcd_mib}MiB" if self.etcd_mib else "")
+
+
+Key = tuple[Size, str, int]
+"""the cluster, the way to upgrade, and the round"""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -30,6 +45,16 @@ class Measured:
 
 
 @dataclass(frozen=True, kw_only=True)
+class Rollback:
+    """The measurements of the rollback after an upgrade."""
+
+    seconds: float
+    reads: Report
+    writes: Report
+    load: Load
+
+
+@dataclass(frozen=True, kw_only=True)
 class Result:
     """The measurements of one successful upgrade."""
 
@@ -38,21 +63,30 @@ class Result:
     round: int
     control_planes: tuple[str, ...]
     measured: Measured
-    reads: Report
-    writes: Report
+    etcd_mib: int = 0
+    reads: Report | None = None
+    writes: Report | None = None
+    """through the load balancer; only with several control planes"""
+    in_cluster: InCluster | None = None
+    """only with a single control plane"""
+    rollback: Rollback | None = None
     load: Load | None = None
     at: str
     revision: str
     """the commit of this repository"""
 
     @property
+    def size(self) -> Size:
+        return Size(len(self.control_planes), self.workers, self.etcd_mib)
+
+    @property
     def key(self) -> Key:
-        return self.workers, self.way, self.round
+        return self.size, self.way, self.round
 
     @property
     def failures(self) -> int:
-        """The number of requests that failed."""
-        return self.reads.failures + self.writes.failures
+        """The number of requests through the load balancer that failed."""
+        return sum(report.failures for report in (self.reads, self.writes) if report)
 
     @property
     def kubeadm(self) -> float:
@@ -65,17 +99,17 @@ class Results:
 
     def __init__(self, file: Path) -> None:
         self._file = file
-        texts = json.loads(file.read_text()) if file.exists() else []
-        self._kept = {result.key: result for result in map(_result, texts)}
+        saved = msgspec.json.decode(file.read_bytes(), type=list[Result]) if file.exists() else []
+        self._kept = {result.key: result for result in saved}
 
     def __contains__(self, key: Key) -> bool:
         return key in self._kept
 
-    def of(self, sizes: Iterable[int], ways: Iterable[str]) -> list[Result]:
+    def of(self, sizes: Iterable[Size], ways: Iterable[str]) -> list[Result]:
         """The saved results for these sizes and ways, by size and round."""
         sizes, ways = tuple(sizes), tuple(ways)
-        found = [kept for kept in self._kept.values() if kept.workers in sizes and kept.way in ways]
-        return sorted(found, key=lambda kept: (sizes.index(kept.workers), kept.round, ways.index(kept.way)))
+        found = [kept for kept in self._kept.values() if kept.size in sizes and kept.way in ways]
+        return sorted(found, key=lambda kept: (sizes.index(kept.size), kept.round, ways.index(kept.way)))
 
     def keep(self, result: Result) -> None:
         """Save a result, and replace an older one of the same size, way and round."""
@@ -91,21 +125,3 @@ class Results:
         new = self._file.with_suffix(".new")
         new.write_text(json.dumps([asdict(kept) for kept in self._kept.values()], indent=1) + "\n")
         new.replace(self._file)
-
-
-def _result(text: Mapping[str, Any]) -> Result:
-    return Result(
-        **{
-            **text,
-            "control_planes": tuple(text["control_planes"]),
-            "measured": Measured(**text["measured"]),
-            "reads": _report(text["reads"]),
-            "writes": _report(text["writes"]),
-            "load": Load(**text["load"]) if text.get("load") else None,
-        }
-    )
-
-
-def _report(text: Mapping[str, Any]) -> Report:
-    lists = {name: tuple(text.get(name, ())) for name in ("first_failures", "failed_at")}
-    return Report(**{**text, **lists})

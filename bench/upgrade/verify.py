@@ -18,10 +18,10 @@ PROXY = "/apis/apps/v1/namespaces/kube-system/daemonsets/kube-proxy"
 OF_THE_VERSION = ("kube-apiserver", "kube-controller-manager", "kube-scheduler")
 
 
-def wait(lab: Lab, to: str) -> None:
-    """Wait until the whole cluster runs the new version. A restarted kubelet needs seconds to report it."""
+def wait(lab: Lab, to: str, *, with_etcd: bool = True) -> None:
+    """Wait until the whole cluster runs this version. A restarted kubelet needs seconds to report it."""
     etcd = minors.source_version(Version.parse(to).minor_name, "etcd", "go.etcd.io/etcd/server/v3").removeprefix("v")
-    expected = {**dict.fromkeys(OF_THE_VERSION, to), "etcd": f"{etcd}-0"}
+    expected = dict.fromkeys(OF_THE_VERSION, to) | ({"etcd": f"{etcd}-0"} if with_etcd else {})
     control_planes = [node.name for node in lab.spec.control_plane_nodes]
 
     def missing() -> str:

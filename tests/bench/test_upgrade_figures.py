@@ -10,9 +10,13 @@ from pathlib import Path
 import pytest
 
 from bench.upgrade.__main__ import main
+from bench.upgrade.clients import InCluster
 from bench.upgrade.figures import figures
-from bench.upgrade.machine import measuring
-from bench.upgrade.results import Measured, Result, Results
+from bench.upgrade.machine import Load, measuring
+from bench.upgrade.ours import without_hold
+from bench.upgrade.results import Measured, Result, Results, Rollback, Size
+from tests.lab.errors import LabError
+from tests.lab.in_cluster_probe import Availability
 from tests.lab.probe import Request, report
 
 CONTROL_PLANES = ("cp1", "cp2", "cp3")
@@ -107,9 +111,9 @@ def test_results_are_saved(tmp_path: Path) -> None:
         first.keep(one)
     first.keep(result("ours", 400, 90))
     again = Results(file)
-    assert (6, "ours", 1) in again
-    assert (6, "ours", 2) not in again
-    assert again.of([2, 6], ["documented", "ours"]) == [ALL[0], result("ours", 400, 90)]
+    assert (Size(3, 6), "ours", 1) in again
+    assert (Size(3, 6), "ours", 2) not in again
+    assert again.of([Size(3, 2), Size(3, 6)], ["documented", "ours"]) == [ALL[0], result("ours", 400, 90)]
 
 
 def test_the_machines_load_is_measured_saved_and_printed(tmp_path: Path) -> None:
@@ -117,7 +121,9 @@ def test_the_machines_load_is_measured_saved_and_printed(tmp_path: Path) -> None
         sum(range(10**7))
     assert list(tmp_path.iterdir()) == []
     Results(tmp_path / "results.json").keep(replace(ALL[0], load=load))
-    found = {one.name: one.value for one in figures(Results(tmp_path / "results.json").of([6], ["documented"]))}
+    found = {
+        one.name: one.value for one in figures(Results(tmp_path / "results.json").of([Size(3, 6)], ["documented"]))
+    }
     assert 0 < found["processors-busy-3+6-documented"] <= 100
     assert found["disk-longest-sync-3+6-documented"] == load.longest_sync > 0
 
@@ -137,3 +143,42 @@ def test_saved_results_are_printed_and_not_measured_again(tmp_path: Path, capsys
     printed = capsys.readouterr()
     assert [json.loads(line)["name"] for line in printed.out.splitlines()] == [one.name for one in figures(ALL)]
     assert "3+6-ours-1 was measured at 2026-11-25T00:00:00+00:00, revision 6d3d361" in printed.err
+
+
+def single(way: str, number: int, gap: float, failure: str = "") -> Result:
+    writes = Availability.of([Request(0, gap, ""), Request(0, gap, failure)])
+    seen = InCluster(old_syn_timing=number == 3, clients={"writes": writes})
+    base = replace(result(way, 100, 10, workers=1), reads=None, writes=None)
+    return replace(base, control_planes=("cp1",), etcd_mib=500, round=number, in_cluster=seen)
+
+
+def test_each_round_with_the_hold_has_to_reach_the_goals(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    held = [single("ours", 1, 5), single("ours", 2, 5), single("ours", 3, 7, "refused")]
+    for one in (*held, single("no-hold", 1, 10), single("documented", 1, 30)):
+        Results(tmp_path / "results.json").keep(one)
+    assert main(["--control-planes", "1", "--etcd-mib", "500", "--others-once", "--results", str(tmp_path)]) == 0
+    found = {one["name"]: (one["value"], one["goal"]) for one in map(json.loads, capsys.readouterr().out.splitlines())}
+    assert found["longest-write-gap-ratio-to-no-hold-1+1-500MiB-ours-3-old-syn-timing"] == (0.7, "<= 0.6")
+    assert found["service-writes-failed-1+1-500MiB-ours-3-old-syn-timing"] == (1, "<= 0")
+    assert found["operator-restarts-1+1-500MiB-no-hold-1"] == (0, "reported")
+
+
+def test_a_request_that_waits_while_others_succeed_is_delayed_and_no_gap() -> None:
+    requests = [Request(0, 4, "", retries=1), Request(1, 0, ""), Request(2, 0, "403: forbidden"), Request(3, 0, "")]
+    assert str(Availability.of(requests)) == (
+        "1 of 4 requests failed {'403': 1}, 1 delayed, 1 retried; slowest 4.0 s, longest gap 2.0 s"
+    )
+
+
+def test_a_plan_that_never_had_the_hold_is_no_comparison() -> None:
+    assert without_hold("with: {holdConnections: true}") == "with: {holdConnections: false}"
+    with pytest.raises(LabError, match="has no `holdConnections: true`"):
+        without_hold("with: {}")
+
+
+def test_the_gap_of_a_rollback_is_saved_and_has_a_goal(tmp_path: Path) -> None:
+    writes = report("write", [Request(0, 0, ""), Request(6, 0, "")])
+    rollback = Rollback(seconds=200, reads=report("read", []), writes=writes, load=Load())
+    Results(tmp_path / "results.json").keep(replace(ALL[2], rollback=rollback))
+    found = values(Results(tmp_path / "results.json").of([Size(3, 6)], ["ours"]))
+    assert found["rollback-writes-longest-gap-3+6"] == (6, "<= 5")
