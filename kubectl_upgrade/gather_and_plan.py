@@ -116,8 +116,8 @@ async def _with_compatibility(world: World, facts: Facts, target: Version) -> Fa
     return replace(facts, running_images=images, api_writers=writers)
 
 
-def _maintenance_questions(options: Options) -> Iterator[str]:
-    """The additional facts that maintenance needs from nodes."""
+def _questions_for(options: Options) -> Iterator[str]:
+    """The additional facts that these options need from nodes."""
     if options.maintenance:
         yield "etcd-services"
     if options.maintenance and options.maintenance.updates:
@@ -126,6 +126,8 @@ def _maintenance_questions(options: Options) -> Iterator[str]:
         yield f"containerd {options.containerd.version}"
     if options.maintenance and options.maintenance.reboots:
         yield "reboot"
+    if options.renews or not options.same_version:
+        yield "connection-hold"
     if options.reconfigure:
         yield from ("rendered", "kubelet-settings", "kubeadm-objects")
 
@@ -193,7 +195,7 @@ async def _gather_for_maintenance(world: World, options: Options, probe_workers:
         # with a version, pods are read only if a kubelet of another minor would be drained
         target=config.kubernetes_version if options.renews and options.maintenance is None else None,
         config=config,
-        on_demand=(*_maintenance_questions(options), *paths, *key),
+        on_demand=(*_questions_for(options), *paths, *key),
     )
     if not options.reconfigure:
         return facts
@@ -255,7 +257,7 @@ async def gather_for_upgrade(
         offers_question(newest_minor_to_ask_for(config.kubernetes_version, requested)),
         *images_question(images),
         *configured_paths_question(config),
-        *_maintenance_questions(options),
+        *_questions_for(options),
         *(() if options.containerd else ("containerd",)),
         *also,
     )
@@ -296,7 +298,7 @@ async def plan_rollback(world: World, options: Options, short_run_id: str = "") 
     chosen = choose_backups(newest_apiserver(facts), backups_of(facts.hosts, names), short_run_id)
     target = target_of(chosen)
     source = with_objects(chosen, names)
-    further = (f"saved-config-maps {chosen[source].name}", "rendered", offers_question(target.line))
+    further = (f"saved-config-maps {chosen[source].name}", "rendered", "connection-hold", offers_question(target.line))
     # probe every worker: it may have a newer kubelet installed that is not running yet
     facts = await gather(world, probe_workers="all", target=target, on_demand=further)
     # hash them first, so that a change during the comparison makes the plan stale

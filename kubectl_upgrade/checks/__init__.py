@@ -150,6 +150,7 @@ _ALL = (
     rollouts.machine_drains,
     restarts.one_restart,
     restarts.kubelets_via_endpoint,
+    restarts.connection_hold,
     virtual_ip.virtual_ip,
 )
 CHECKS: dict[str, Check] = {check.name: check for check in _ALL}

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.kubelet_endpoint import endpoint_helps, endpoint_obstacle, one_restart_obstacle
+from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 
 
@@ -28,7 +29,8 @@ def one_restart(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     versions = (*context.intermediate_versions, context.target)
     for obstacle, hops in _one_restart_obstacles(facts, versions).items() if context.one_restart else ():
         where = "" if len(hops) == len(versions) else f" in the upgrade to {' and '.join(map(str, hops))}"
-        message = f"kubeadm restarts the components of each control plane one at a time{where}: {obstacle}"
+        unheld = ", without holding connections" if len(facts.control_planes) == 1 else ""
+        message = f"kubeadm restarts the components of each control plane one at a time{where}{unheld}: {obstacle}"
         yield Finding(Level.INFO, message)
 
 
@@ -64,3 +66,19 @@ def kubelets_via_endpoint(facts: Facts, context: CheckContext) -> Iterator[Findi
     if obstacle:
         message = f"kubeadm takes a minute or two longer on each control plane: {obstacle.why}"
         yield Finding(Level.INFO, message, node=obstacle.node)
+
+
+@Check(levels=(Level.INFO,), reads=("nodes",), on_nodes=("host", "connection_hold"), only_planning=True)
+def connection_hold(facts: Facts, _: CheckContext) -> Iterator[Finding]:
+    """A single control plane can make clients wait while its API server restarts.
+
+    This needs iptables with the `time` match, a stacked etcd and the default endpoint reconciler. Otherwise the plan
+    does not set `holdConnections`. Requests then fail during the restart, and controllers that use leader election may
+    restart too.
+    """
+    for node, host in answering(facts):
+        found = host.connection_hold
+        obstacle = (found.reason if found.needed else "") if isinstance(found, Unknown) else found.obstacle
+        if obstacle:
+            message = f"requests fail while the API server restarts, because connections cannot be held: {obstacle}"
+            yield Finding(Level.INFO, message, node=node.name)

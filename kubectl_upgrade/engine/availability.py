@@ -12,7 +12,7 @@ from typing import Literal
 from kubectl_upgrade.engine.run_state.events import ApiAsked, Watch
 from kubectl_upgrade.engine.run_state.retry import unanswered
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.model.errors import AccessError, ApiError, ConflictError, UpgradeError
+from kubectl_upgrade.model.errors import AccessError, ApiError, ConflictError, ConnectTimeoutError, UpgradeError
 from kubectl_upgrade.model.names import LOCK_COLLECTION, PROBE_NAME, PROBE_PATH
 from kubectl_upgrade.world import Clock, Cluster, Json
 
@@ -20,6 +20,10 @@ from kubectl_upgrade.world import Clock, Cluster, Json
 _CREATE_SECONDS = 10
 # outages recorded in the journal, for each kind of request and each apply
 _MAX_OUTAGES = 200
+# a successful request that takes longer counts as delayed
+DELAY_SECONDS = 2
+# client-go's timeout for connecting
+_CONNECT_SECONDS = 30
 
 
 @dataclass(slots=True)
@@ -28,6 +32,8 @@ class RequestCounts:
 
     requests: int = 0
     failed: int = 0
+    delayed: int = 0
+    """requests that succeeded after more than DELAY_SECONDS"""
     twice: bool = False
     """two consecutive requests failed"""
     gap: float = 0.0
@@ -69,6 +75,16 @@ class Probe:
 
         await asyncio.gather(self._repeat(read, "reads", self.reads), self._repeat(write, "writes", self.writes))
 
+    async def _send(self, request: Callable[[], Awaitable[None]]) -> None:
+        """Wait for a connection as long as other clients do, although the probe's requests have a short timeout."""
+        deadline = self._clock.monotonic() + _CONNECT_SECONDS
+        while True:
+            try:
+                return await request()
+            except ConnectTimeoutError:
+                if self._clock.monotonic() >= deadline:
+                    raise
+
     async def _repeat(
         self, request: Callable[[], Awaitable[None]], kind: Literal["reads", "writes"], counts: RequestCounts
     ) -> None:
@@ -78,7 +94,7 @@ class Probe:
             while True:
                 began = self._clock.monotonic()
                 try:
-                    await request()
+                    await self._send(request)
                 except AccessError as error:
                     if isinstance(error, ApiError) and not error.starting and not unanswered(error):
                         self.refused = self.refused or error.message
@@ -90,6 +106,7 @@ class Probe:
                 else:
                     now = self._clock.monotonic()
                     self._watch(ApiAsked(kind, answered=True, silent=now - answered))
+                    counts.delayed += now - began > DELAY_SECONDS
                     if failing:
                         counts.add_outage(self._clock.now(), now - answered, failing)
                     counts.gap, answered, failing = max(counts.gap, now - answered), now, 0

@@ -13,7 +13,7 @@ from kubectl_upgrade.facts.add_ons import kube_proxy_gates, read_add_ons, read_k
 from kubectl_upgrade.facts.admission import read_admission
 from kubectl_upgrade.facts.certificates import CA_PATH, ca_hash, read_unsigned_kubelets
 from kubectl_upgrade.facts.controllers import read_controllers
-from kubectl_upgrade.facts.hosts import FACTS, OF_CONTROL_PLANES, OF_ONE, ON_DEMAND
+from kubectl_upgrade.facts.hosts import FACTS, OF_CONTROL_PLANES, OF_ONE, OF_SINGLE, ON_DEMAND
 from kubectl_upgrade.facts.hosts.packages import images_question
 from kubectl_upgrade.facts.machines.membership import objects_of_cluster
 from kubectl_upgrade.facts.machines.read import read_machines
@@ -211,6 +211,8 @@ async def _hosts(
 ) -> dict[str, Maybe[HostFacts]]:
     control_planes = [node for node in objects if node.control_plane]
     chosen = _chosen([node for node in objects if not node.control_plane and not node.windows], workers)
+    if len(control_planes) > 1:
+        wanted = _without(wanted, OF_SINGLE)
     one, others, on_workers = await asyncio.gather(
         probe_nodes(world, control_planes[:1], wanted),
         probe_nodes(world, control_planes[1:], _without(wanted, OF_ONE)),

@@ -105,3 +105,11 @@ class Rehearsal:
     """the webhook or policy that decided, as the API server names it"""
     said: str = ""
     """the API server's answer"""
+
+
+@dataclass(frozen=True, slots=True)
+class ConnectionHold:
+    """Whether a node can make clients wait while its API server restarts (connection-hold.sh)."""
+
+    obstacle: str
+    """why it cannot; empty if it can"""

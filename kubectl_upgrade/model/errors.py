@@ -148,6 +148,10 @@ class ApiError(AccessError):
         self.timed_out = timed_out
 
 
+class ConnectTimeoutError(ApiError):
+    """The connection was neither accepted nor refused, so the request was not sent."""
+
+
 class NotFoundError(ApiError):
     """HTTP 404: the object does not exist."""
 

@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Literal
 
-from kubectl_upgrade.model.apiserver import Admission, Apiserver, ApiUse
+from kubectl_upgrade.model.apiserver import Admission, Apiserver, ApiUse, ConnectionHold
 from kubectl_upgrade.model.certificates import Certificates, Identity
 from kubectl_upgrade.model.configuration import (
     ComponentFlags,
@@ -160,6 +160,7 @@ class HostFacts:
     run: Maybe[RunRecord] = NOT_ASKED
     external_etcd: Maybe[tuple[EtcdEndpoint, ...]] = NOT_ASKED
     etcd_services: Maybe[tuple[EtcdService, ...]] = NOT_ASKED
+    connection_hold: Maybe[ConnectionHold] = NOT_ASKED
     last_output: Maybe[LastOutput] = NOT_ASKED
     certificates: Maybe[Certificates] = NOT_ASKED
     identity: Maybe[Identity] = NOT_ASKED

@@ -48,6 +48,7 @@ from kubectl_upgrade.steps.emulation import EmulateVersion, EndEmulation, Upgrad
 from kubectl_upgrade.steps.hooks import AfterDrain, AfterHop, BeforeDrain, BeforeUncordon, Hook
 from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
 from kubectl_upgrade.steps.renewal import ReconfigureNode, RenewCertificates
+from kubectl_upgrade.steps.restart import OneRestart
 
 API_VERSION = "upgrade-cp/v1"
 KIND = "UpgradePlan"
@@ -101,6 +102,11 @@ class Plan:
     def containerd(self) -> str:
         """The version of containerd that this plan installs; empty if it installs none."""
         return next((step.containerd for step in self.steps_of(InstallContainerd)), "")
+
+    @property
+    def may_hold_connections(self) -> bool:
+        """Whether the cluster has one API server, whose lease is in an etcd that a run may change."""
+        return len(self.control_planes) == 1 and self.cluster_configuration.etcd == "stacked"
 
     @property
     def is_rollback(self) -> bool:
@@ -274,6 +280,11 @@ class Stage:
     def is_harmless(self) -> bool:
         """Are all steps non-disruptive? Such a stage needs no health gates."""
         return all(planned.step.NON_DISRUPTIVE for planned in self.steps)
+
+    @property
+    def holds_connections(self) -> bool:
+        """Whether clients wait while a step of this stage restarts the API server."""
+        return any(step.hold_connections for step in self.steps_of(OneRestart))
 
     @property
     def restarts_components(self) -> bool:

@@ -124,6 +124,12 @@ def _reasons(stage: Stage, *, upgrade: bool) -> list[str]:
         )
         if stage.steps_of(*KUBEADM):
             lines[-1] += " `kubeadm upgrade` then finds them up to date and runs its remaining phases."
+    if stage.holds_connections:
+        lines.append(
+            "holdConnections makes clients wait for the API server instead of failing. Firewall rules that expire by "
+            "themselves delay new connections to its port, and its key in etcd's masterleases is deleted, so that the "
+            "Service `kubernetes` keeps its endpoint. Set the field to false to restart without that."
+        )
     if stage.steps_of(KubeadmPreflight) and any(not step.preflight for step in stage.steps_of(KubeadmApply)):
         lines.append(
             "`preflight: false` does not skip any check: kubeadm-preflight runs them before the node is changed."

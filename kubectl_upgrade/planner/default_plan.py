@@ -18,6 +18,7 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.expected import etcd_before_hop
 from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PoolTargets
 from kubectl_upgrade.planner.base_order import BaseOrder
+from kubectl_upgrade.planner.connection_hold import with_connection_hold
 from kubectl_upgrade.planner.hops import hops_of
 from kubectl_upgrade.planner.inventory import ManagedEntries
 from kubectl_upgrade.planner.maintenance import MaintenanceOrder, drains_every_node, with_maintenance
@@ -61,7 +62,7 @@ def default_plan(plan: Plan) -> DefaultPlan:
         members = len(plan.control_planes) if plan.cluster_configuration.etcd == "stacked" else 0
         hops = tuple(with_maintenance(hops, maintenance, node_count(plan), members))
     made = replace(plan, availability=PROBE, surge=(), hops=with_pod_test(hops, node_count(plan)))
-    return DefaultPlan(made, tuple(_variants(plan)))
+    return DefaultPlan(with_connection_hold(made), tuple(_variants(plan)))
 
 
 def _variants(plan: Plan) -> Iterator[str]:

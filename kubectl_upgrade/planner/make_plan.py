@@ -29,6 +29,7 @@ from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PlanCluster, Preflig
 from kubectl_upgrade.planfile.read import MADE_BY
 from kubectl_upgrade.planner.base_order import BaseOrder
 from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags
+from kubectl_upgrade.planner.connection_hold import with_connection_hold
 from kubectl_upgrade.planner.containerd import needs_nothing
 from kubectl_upgrade.planner.hooks import with_hooks
 from kubectl_upgrade.planner.hops import hops_of, require_two_steps, unchosen_minors, way_to
@@ -159,7 +160,7 @@ def _maintained(basis: Basis, target: Version, hops: tuple[Hop, ...]) -> tuple[H
 def assembled(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, ...]) -> Plan:
     """Put a plan together from its parts. `way`: the versions at its start and its end."""
     facts, options, config = basis.facts, basis.options, basis.facts.kubeadm_config
-    return Plan(
+    plan = Plan(
         made_by=MADE_BY,
         cluster=PlanCluster(
             name=visible(config.cluster_name), uid=facts.uid, ca_hash=facts.ca_hash, from_=way[0], to=way[1]
@@ -190,6 +191,7 @@ def assembled(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, ...])
             basis.control_planes,
         ),
     )
+    return with_connection_hold(plan)
 
 
 def _hops(basis: Basis, start: Version, target: Version, managed: ManagedEntries) -> tuple[Hop, ...]:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Literal, TypeAlias
 
+from kubectl_upgrade.engine.availability import DELAY_SECONDS
 from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model.text import duration, some_of
@@ -92,6 +93,7 @@ class Availability:
 
     requests: int
     failed: int
+    delayed: int = 0
     gap: float
     """longest time between two successful requests of one apply, in seconds"""
     twice: bool
@@ -108,7 +110,13 @@ def availability_of(past: JournalState) -> dict[str, Availability]:
 def availability_lines(found: dict[str, Availability]) -> Iterator[str]:
     """The figures as lines of text."""
     for kind, seen in found.items():
-        yield f"{'API ' + kind:<12}{seen.requests:>6}, failed {seen.failed}, longest gap {seen.gap:.1f} s"
+        delayed = f", delayed {seen.delayed}" if seen.delayed else ""
+        yield f"{'API ' + kind:<12}{seen.requests:>6}, failed {seen.failed}{delayed}, longest gap {seen.gap:.1f} s"
+    if any(seen.delayed for seen in found.values()):
+        yield (
+            f"A delayed request succeeded after more than {DELAY_SECONDS} s. Clients and load balancers with a timeout "
+            "shorter than the gap saw errors. Watches end whenever their API server restarts."
+        )
     if found:
         twice = any(seen.twice for seen in found.values())
         if twice:
@@ -121,6 +129,7 @@ def _sum(parts: list[dict[str, float]]) -> Availability:
     return Availability(
         requests=int(sum(part["requests"] for part in parts)),
         failed=int(sum(part["failed"] for part in parts)),
+        delayed=int(sum(part.get("delayed", 0) for part in parts)),
         gap=max(part["gap"] for part in parts),
         twice=any(part["twice"] for part in parts),
     )
@@ -231,7 +240,8 @@ def api_availability(report: RunReport) -> str:
     if not report.measured:
         return "reported when the apply ends" if has_not_ended(report) else "not measured"
     if not report.outages:
-        return "always available"
+        delayed = sum(one.delayed for one in report.measured)
+        return f"no request failed, {delayed} delayed" if delayed else "always available"
     longest = max(outage.seconds for outage in report.outages)
     return f"longest outage {duration(longest)}"
 

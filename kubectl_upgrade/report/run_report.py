@@ -84,6 +84,7 @@ class Measured:
     until: datetime
     requests: int
     failed: int
+    delayed: int = 0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -283,8 +284,9 @@ class _Replay:
     def _availability(self, entry: Json, at: datetime) -> None:
         kinds: tuple[Literal["reads", "writes"], ...] = ("reads", "writes")
         requests, failed = (sum(entry[kind][what] for kind in kinds) for what in ("requests", "failed"))
+        delayed = sum(entry[kind].get("delayed", 0) for kind in kinds)
         since = datetime.fromisoformat(entry["since"])
-        self._report.measured.append(Measured(since=since, until=at, requests=requests, failed=failed))
+        self._report.measured.append(Measured(since=since, until=at, requests=requests, failed=failed, delayed=delayed))
         for kind in kinds:
             for outage in entry[kind]["outages"]:
                 began = datetime.fromisoformat(outage["since"])

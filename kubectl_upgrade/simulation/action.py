@@ -33,16 +33,16 @@ class Action:
     def __init__(self, cluster: ModelCluster, node: Node, unit: Unit) -> None:
         self.cluster = cluster
         self.node = node
-        self._unit = unit
+        self.unit = unit
         self._draw = Random(f"{cluster.seed}/{node.name}/{unit.name}")  # noqa: S311 - reproducible, no secret
 
     @property
     def short_run_id(self) -> str:
         """The first eight digits of the run's id, from the unit's name."""
-        return self._unit.name.split("-")[2]
+        return self.unit.name.split("-")[2]
 
     def log(self, line: str) -> None:
-        self._unit.output += f"{line}\n".encode()
+        self.unit.output += f"{line}\n".encode()
 
     async def takes(self, low: float, high: float | None = None) -> None:
         """Let time pass: between `low` and `high` seconds, or `low` with up to 10 % difference."""
@@ -54,7 +54,7 @@ class Action:
     @asynccontextmanager
     async def phase(self, name: str) -> AsyncIterator[None]:
         """Mark a part of the action. Faults can fire at its start and at its end."""
-        point = Point(node=self.node.name, action=self._unit.action, phase=name)
+        point = Point(node=self.node.name, action=self.unit.action, phase=name)
         await self._apply_faults(point, "before")
         yield
         await self._apply_faults(point, "after")

@@ -31,6 +31,7 @@ from kubectl_upgrade.simulation.facts import RECORDED, observe
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.helper import Unit
 from kubectl_upgrade.simulation.node import ActionRecord, Node
+from kubectl_upgrade.simulation.one_restart import HOLD
 from kubectl_upgrade.simulation.quorum import require_quorum
 from kubectl_upgrade.simulation.releases import release, unknown_flags
 from kubectl_upgrade.simulation.restarts import start_kubelet
@@ -215,10 +216,11 @@ _OPTIONAL = {
     "kubeadm-apply": rf"{_PINS}|preflight=done",
     "kubeadm-node": _PINS,
     "remove-backups": _REMOVED,
-    "renew-files": _FILE,
-    "replace-control-plane": _EMULATED,
-    "restore-control-plane": r"etcd=3\.[0-9]{1,3}\.[0-9]{1,3}-[0-9]{1,3}",
-    "restore-manifests": rf"etcd=3\.[0-9]{{1,3}}\.[0-9]{{1,3}}-[0-9]{{1,3}}|{_SPEED_UPS}",
+    "renew-files": rf"{_FILE}|{HOLD}",
+    "replace-control-plane": rf"{_EMULATED}|{HOLD}",
+    "replace-etcd": HOLD,
+    "restore-control-plane": rf"etcd=3\.[0-9]{{1,3}}\.[0-9]{{1,3}}-[0-9]{{1,3}}|{HOLD}",
+    "restore-manifests": rf"etcd=3\.[0-9]{{1,3}}\.[0-9]{{1,3}}-[0-9]{{1,3}}|{_SPEED_UPS}|{HOLD}",
     "rewrite-manifests": _SPEED_UPS,
     "take-pod-baseline": r"\S+",
     "try-pod": r"\S+",
@@ -259,7 +261,7 @@ async def run_unit(cluster: ModelCluster, node: Node, unit: Unit, model: Model) 
     action = Action(cluster, node, unit)
     code: int | None = None
     try:
-        await model(action, *unit.args)
+        await model(action, *(arg for arg in unit.args if arg != HOLD))
         code = 0
     except ActionFailedError as error:
         code = error.exit_code

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 import builtins
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from typing import Any, TypeVar
 
-from kubectl_upgrade.model.errors import ApiError
+from kubectl_upgrade.model.errors import ApiError, ConnectTimeoutError
 from kubectl_upgrade.simulation.client import Client
 from kubectl_upgrade.simulation.faults import Point, UnplannedError
 from kubectl_upgrade.simulation.node import Node
@@ -34,6 +35,8 @@ _REQUEST = 0.02
 # in /apis/GROUP/VERSION
 _DISCOVERY_SLASHES = 3
 _ACCESS_REVIEWS = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
+# the shortest timeout of a real client, which is the availability probe's
+_TIMEOUT_SECONDS = 5
 
 
 class SimulatedApi:
@@ -140,10 +143,22 @@ class SimulatedApi:
     def _show(self, at: Location, obj: Json) -> Json:
         return present(self._cluster, at.collection, obj)
 
+    async def _connect(self) -> Node | None:
+        """The API server that answers. A held connection is tried every second, until the request times out."""
+        cluster = self._cluster
+        for _ in range(_TIMEOUT_SECONDS):
+            server = cluster.api_server()
+            if server is not None or not any(node.holds_connections for node in cluster.control_planes):
+                return server
+            await asyncio.sleep(1)
+            self._client.check()
+        message = f"no response from {cluster.configuration.endpoint} within {_TIMEOUT_SECONDS} s"
+        raise ConnectTimeoutError(message, timed_out=True)
+
     @asynccontextmanager
     async def _request(self, call: str, path: str) -> AsyncIterator[Node]:
         async with self._client.call(Point(call=f"cluster.{call}", path=path), _REQUEST):
-            server = self._cluster.api_server()
+            server = await self._connect()
             if server is None or self._cluster.now < self._cluster.api_cut_until:
                 endpoint = self._cluster.configuration.endpoint
                 raise ApiError(

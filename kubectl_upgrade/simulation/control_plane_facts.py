@@ -131,6 +131,13 @@ def etcd_services(cluster: ModelCluster, node: Node) -> list[str]:
     return [f"service {len(cluster.etcd_services)} https://{node.address}:2380"] if node.etcd_service else []
 
 
+def connection_hold(_: ModelCluster, node: Node) -> list[str]:
+    """Simulates connection-hold.sh."""
+    if "etcd" not in node.static_pods:
+        return ["obstacle that requires deleting a key in etcd, and an external etcd is never changed"]
+    return [f"obstacle {'none' if node.has_iptables else 'iptables is not installed'}"]
+
+
 def rendered(cluster: ModelCluster, node: Node) -> list[str]:
     """Simulates rendered.sh. kubeadm renders kubeadm-config; manually added flags are only in the node's manifests."""
     if not node.control_plane:

@@ -267,6 +267,9 @@ class Node(NodeWithHelper):
     """complete or partial backups that belong to no upgrade → whether later ones replace them"""
     unfinished: Unfinished | None = None
     """the files that are restored when the kubelet starts, unless the action that replaces them is still running"""
+    has_iptables: bool = True
+    holds_connections: bool = False
+    """requests wait while its API server restarts"""
     kubelet_package: Version | None = None
     """what the package manager reports while one restart has replaced only the binary"""
     kept_server: bool = False

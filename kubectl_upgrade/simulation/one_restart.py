@@ -25,6 +25,8 @@ from kubectl_upgrade.simulation.quorum import require_quorum
 from kubectl_upgrade.simulation.releases import etcd_version, kubeadm_flags
 from kubectl_upgrade.simulation.restarts import replace_static_pod, start_kubelet
 
+HOLD = "hold-connections"
+
 # seconds
 # the old static pods end, or a kubelet alone
 _ENDED_AFTER, _KUBELET_ENDED_AFTER = 4, 0.5
@@ -228,6 +230,15 @@ def _returned_flags(node: Node, target: Version) -> list[str]:
 
 async def _restart(action: Action, components: list[str], *, put_back: bool = False) -> str | None:
     """Stop these static pods and the kubelet, and start what is on disk. Return why the kubelet refuses to start."""
+    node = action.node
+    node.holds_connections = HOLD in action.unit.args and node.has_iptables
+    try:
+        return await _stop_and_start(action, components, put_back=put_back)
+    finally:
+        node.holds_connections = False
+
+
+async def _stop_and_start(action: Action, components: list[str], *, put_back: bool) -> str | None:
     node, cluster = action.node, action.cluster
     node.kubelet.active = False
     for component in components:

@@ -9,6 +9,7 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, step
 from kubectl_upgrade.steps.binaries import older_binary
 from kubectl_upgrade.steps.kubeadm import ignored, older_manifest
+from kubectl_upgrade.steps.restart import OneRestart
 from kubectl_upgrade.steps.rollback import PUTS_ITSELF_BACK, FromBackup
 
 # Enough to repeat the trial if settings have changed, to wait five minutes each for the new components and for a
@@ -33,7 +34,7 @@ class KubeadmPreflight(Step):
     undo=PUTS_ITSELF_BACK,
     changes=_STATIC_PODS | {"kubelet", "held"},
 )
-class ReplaceControlPlane(Step):
+class ReplaceControlPlane(OneRestart):
     """Run the target's kubeadm on a copy of this node's files, to generate its manifests, certificates and kubelet
     configuration. Then stop the kubelet and the old components, install the new files and the new kubelet, and start
     it. All slow work is done while the old components are still running, so the node's API server is unavailable for
@@ -43,7 +44,8 @@ class ReplaceControlPlane(Step):
     version: Version
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
-        return Action(self.NAME, (str(self.version), target.patches, target.packages), _LIMIT_SECONDS)
+        args = (str(self.version), target.patches, target.packages, *self.hold_arguments)
+        return Action(self.NAME, args, _LIMIT_SECONDS)
 
     def missing_effect(self, host: HostFacts) -> str | None:
         return older_manifest(host, self.version) or older_binary(host, "kubelet", self.version)
@@ -55,7 +57,7 @@ class ReplaceControlPlane(Step):
     changes=_STATIC_PODS,
     action="replace-control-plane",
 )
-class ReplaceStaticPods(Step):
+class ReplaceStaticPods(OneRestart):
     """Like replace-control-plane, but keep the current kubelet: it must not be newer than the minor version that the
     new components emulate.
     """
@@ -66,7 +68,7 @@ class ReplaceStaticPods(Step):
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         emulated = f"emulated={self.emulated.removeprefix('v')}"
-        args = (str(self.version), target.patches, target.packages, emulated)
+        args = (str(self.version), target.patches, target.packages, emulated, *self.hold_arguments)
         return Action(self.ACTION, args, _LIMIT_SECONDS)
 
     def missing_effect(self, host: HostFacts) -> str | None:
@@ -74,13 +76,13 @@ class ReplaceStaticPods(Step):
 
 
 @step("upgrade etcd to a newer patch version", undo=PUTS_ITSELF_BACK, changes={"etcd", "manifests"})
-class ReplaceEtcd(Step):
+class ReplaceEtcd(OneRestart):
     """Restart this node's etcd member with a newer image and its current settings."""
 
     tag: EtcdTag
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
-        return Action(self.NAME, (self.tag,), _LIMIT_SECONDS)
+        return Action(self.NAME, (self.tag, *self.hold_arguments), _LIMIT_SECONDS)
 
 
 @step(
@@ -88,7 +90,7 @@ class ReplaceEtcd(Step):
     undo=PUTS_ITSELF_BACK,
     changes=_STATIC_PODS | {"kubelet", "held"},
 )
-class RestoreControlPlane(FromBackup):
+class RestoreControlPlane(FromBackup, OneRestart):
     """Restore the manifests and the kubelet's settings from the node's backup, together with the kubelet of that
     version. etcd's data is not changed.
     """
@@ -100,5 +102,5 @@ class RestoreControlPlane(FromBackup):
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         etcd = () if self.etcd_tag == "none" else (f"etcd={self.etcd_tag}",)
-        args = (self.backup_of(target), str(self.version), target.packages, *etcd)
+        args = (self.backup_of(target), str(self.version), target.packages, *etcd, *self.hold_arguments)
         return Action(self.NAME, args, _LIMIT_SECONDS)

@@ -8,7 +8,8 @@ from typing import Annotated
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.types import CertificateName, Size
-from kubectl_upgrade.steps.base import Action, NodeTarget, Step, StepContext, step
+from kubectl_upgrade.steps.base import Action, NodeTarget, StepContext, step
+from kubectl_upgrade.steps.restart import OneRestart
 from kubectl_upgrade.steps.rollback import PUTS_ITSELF_BACK
 
 _ACTION = "renew-files"
@@ -17,7 +18,7 @@ _LIMIT_SECONDS = 1800
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Renewal(Step):
+class Renewal(OneRestart):
     """Run the action, and report the new expiry date of the certificates."""
 
     async def run(self, context: StepContext) -> None:
@@ -49,7 +50,7 @@ class ReconfigureNode(Renewal):
         if isinstance(target, ControlPlane):
             files += ["names"] if self.names else []
             files += ["certificates"] if self.renew_certificates else []
-        return Action(self.ACTION, (target.patches, *files), _LIMIT_SECONDS)
+        return Action(self.ACTION, (target.patches, *files, *self.hold_arguments), _LIMIT_SECONDS)
 
 
 @step("renew certificates in one restart", undo=PUTS_ITSELF_BACK, changes={"etcd"}, action=_ACTION)
@@ -59,7 +60,7 @@ class RenewCertificates(Renewal):
     """
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
-        return Action(self.ACTION, ("none", "certificates"), _LIMIT_SECONDS)
+        return Action(self.ACTION, ("none", "certificates", *self.hold_arguments), _LIMIT_SECONDS)
 
 
 def manifest_arguments(target: NodeTarget) -> tuple[str, ...]:

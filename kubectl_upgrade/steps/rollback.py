@@ -9,6 +9,7 @@ from kubectl_upgrade.model.types import EtcdTagOrNone
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, step
 from kubectl_upgrade.steps.kubeadm import KUBELETS_GRACE, Grace, optional_arguments
+from kubectl_upgrade.steps.restart import OneRestart
 
 PUTS_ITSELF_BACK = (
     "if a component does not become ready, the node restores the previous files automatically, even after a power "
@@ -51,7 +52,7 @@ class RestoreKubeletSettings(FromBackup):
     undo=PUTS_ITSELF_BACK,
     changes={"apiserver", "controllerManager", "scheduler", "etcd", "manifests"},
 )
-class RestoreManifests(FromBackup):
+class RestoreManifests(FromBackup, OneRestart):
     """Restore the manifests of etcd, the API server, the controller manager and the scheduler from the node's backup,
     in one restart. The kubelet and etcd's data do not change.
     """
@@ -68,4 +69,5 @@ class RestoreManifests(FromBackup):
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         optional = optional_arguments(target, grace_seconds=self.apiserver_grace_seconds, nudge=self.nudge_kubelet)
         etcd = () if self.etcd_tag == "none" else (f"etcd={self.etcd_tag}",)
-        return Action(self.NAME, (self.backup_of(target), str(self.version), *etcd, *optional), 7200)
+        args = (self.backup_of(target), str(self.version), *etcd, *optional, *self.hold_arguments)
+        return Action(self.NAME, args, 7200)

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 import urllib3
 
-from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError
+from kubectl_upgrade.model.errors import ApiError, ConflictError, ConnectTimeoutError, NotFoundError
 from kubectl_upgrade.model.names import PLAN_REPAIR
 from kubectl_upgrade.world.credentials import Credential
 
@@ -96,7 +96,9 @@ def no_answer(server: str, error: BaseException, limit_seconds: float | None) ->
     """The error for a request to `server` that got no response. `limit_seconds` is the request's timeout."""
     causes = list(_causes(error))
     if limit_seconds and any(isinstance(cause, TimeoutError) and not cause.errno for cause in causes):
-        return ApiError(f"no response from {server} within {limit_seconds:g} s", _NO_ANSWER, timed_out=True)
+        connecting = any(isinstance(cause, urllib3.exceptions.ConnectTimeoutError) for cause in causes)
+        kind = ConnectTimeoutError if connecting else ApiError
+        return kind(f"no response from {server} within {limit_seconds:g} s", _NO_ANSWER, timed_out=True)
     if any(isinstance(cause, _CLOSED) for cause in causes):
         return BrokenConnectionError(f"no response from {server}: it closed the connection unexpectedly", _NO_ANSWER)
     if any(isinstance(cause, urllib3.exceptions.ProtocolError) for cause in causes):

@@ -6,6 +6,7 @@ import sys
 from itertools import pairwise
 
 import pytest
+from tests.lab.in_cluster_probe import probing_in_cluster
 
 from bench.upgrade import workload
 from tests.e2e.cluster_state import assert_restored, state
@@ -108,7 +109,14 @@ def test_a_cluster_from_a_tutorial_is_upgraded_rolled_back_and_repaired_from_its
     assert (set(samples), files) == ({""}, {"cp1": [], "w1": ["/root/planted"]})
 
     user.types("kubectl upgrade-cp rollback > back.yaml")
-    assert_rolled_back(cluster, old, user.types("kubectl upgrade-cp apply back.yaml --yes"), before, etcd_before)
+    with probing_in_cluster(cluster, every=0.5) as probe:
+        rolled_back = user.types("kubectl upgrade-cp apply back.yaml --yes")
+    assert_rolled_back(cluster, old, rolled_back, before, etcd_before)
+    seen = probe.availability()
+    sys.stdout.write(f"through the Service: {seen}\n")
+    # a request may time out on a slow machine
+    assert {"refused", "401", "403", "404"}.isdisjoint(seen.reasons), seen.failures
+    assert seen.delayed
 
     disasters.damage_etcd(cluster, cp1="log")
     user.types("kubectl upgrade-cp plan --repair > repair.yaml")

@@ -91,7 +91,7 @@ def test_a_minor_upgrade_waits_for_the_only_api_server(single: Lab, limited: Ope
         output = limited.run("apply", str(plan), "--yes").stderr
     assert f"is at {TO}" in output
     assert _versions(single) == {(TO, False)}
-    assert probe.write.failures > 0, "the API was never away, so nothing was tested"
+    assert probe.write.longest_gap > 2, "the API was never away, so nothing was tested"
     availability("single-control-plane", probe)
     # the bundle that the administrator installed stays, and nothing of the run
     left = {node.name: single.run(node.name, f"ls -A {BASE}").out.split() for node in single.nodes}

@@ -45,7 +45,9 @@ async def test_three_control_planes_have_no_outage(operator: Operator) -> None:
 
 @pytest.mark.parametrize(("one_restart", "least", "most"), [(True, 5, 30), (False, 50, 250)])
 async def test_the_outage_of_a_single_control_plane_is_counted(least: int, most: int, *, one_restart: bool) -> None:
-    found = availability_of(await _apply(Operator(sample(1, 1)), Options(one_restart=one_restart)))
+    operator = Operator(sample(1, 1))
+    operator.model.nodes["cp1"].has_iptables = False
+    found = availability_of(await _apply(operator, Options(one_restart=one_restart)))
     for seen in found.values():
         assert least < seen.failed < most
         assert seen.twice

@@ -19,6 +19,7 @@ PROGRAMS = {
     "gpg": "gpg",
     "gpgconf": "gpgconf",
     "ip": "iproute2",
+    "iptables": "iptables",
     "ssh": "openssh-client",
     "sshd": "openssh-server",
     "dpkg-scanpackages": "dpkg-dev",

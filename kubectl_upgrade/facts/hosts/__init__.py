@@ -49,6 +49,7 @@ FACTS: Mapping[str, Callable[[FactOutput], object]] = {
     "kubelet-config-access": kubelet.kubelet_config_access,
     "external-etcd": control_plane.external_etcd,
     "etcd-services": control_plane.etcd_services,
+    "connection-hold": control_plane.connection_hold,
     "last-output": runs.last_output,
     "evidence": runs.evidence,
     "health": health.health,
@@ -73,6 +74,7 @@ ON_DEMAND = frozenset(
         "components",
         "external-etcd",
         "etcd-services",
+        "connection-hold",
         "last-output",
         "evidence",
         "health",
@@ -93,6 +95,8 @@ ON_DEMAND = frozenset(
 )
 # one control plane can report these for the whole cluster
 OF_ONE = frozenset({"kubeadm-objects"})
+# asked only in a cluster with one control plane
+OF_SINGLE = frozenset({"connection-hold"})
 # workers are never asked for these
 OF_CONTROL_PLANES = frozenset(
     {
@@ -101,6 +105,7 @@ OF_CONTROL_PLANES = frozenset(
         "apiserver",
         "deprecated-apis",
         "endpoint",
+        "connection-hold",
         "external-etcd",
         "images",
         "rendered",

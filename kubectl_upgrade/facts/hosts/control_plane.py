@@ -8,7 +8,7 @@ from http import HTTPStatus
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.facts.pods import static_pod
-from kubectl_upgrade.model.apiserver import Apiserver, ApiUse, DeprecatedApi
+from kubectl_upgrade.model.apiserver import Apiserver, ApiUse, ConnectionHold, DeprecatedApi
 from kubectl_upgrade.model.etcd import Etcd, EtcdEndpoint, EtcdMember, EtcdService
 from kubectl_upgrade.model.facts import Components, StaticPod
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
@@ -82,6 +82,13 @@ def etcd_services(lines: Lines) -> tuple[EtcdService, ...]:
     """The etcd members that run on a node outside Kubernetes."""
     found = (line.split(" ") for line in lines.all("service"))
     return tuple(EtcdService(peer_url=url, voting=int(voting)) for voting, url in found)
+
+
+@parser
+def connection_hold(lines: Lines) -> ConnectionHold:
+    """Whether a node can hold connections."""
+    obstacle = lines.one("obstacle")
+    return ConnectionHold("" if obstacle == "none" else obstacle)
 
 
 def _field(answer: str, name: str) -> str:

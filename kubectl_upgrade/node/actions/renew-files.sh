@@ -3,6 +3,7 @@
 # is `kubelet` (its configuration), `certificates` (all that kubeadm manages), `names` (the API server's certificate, with the
 # names that kubeadm-config adds), or a manifest with its reviewed hash: kube-apiserver=sha256:…. If a component does not become
 # ready, all files are restored.
+# With hold-connections, clients wait for the API server instead of being refused.
 
 . "${0%/*}/../lib/action.sh"
 include one-restart node-copy
@@ -12,8 +13,8 @@ with_patches=$1
 shift
 [ "$#" -gt 0 ] || fail "no file was specified" "plan again"
 for file; do
-    check_argument FILE "$file" "kubelet|certificates|names|$reviewed_pattern"
-    case $file in *=*) reviewed="$reviewed $file" ;; esac
+    check_argument FILE "$file" "kubelet|certificates|names|hold-connections|$reviewed_pattern"
+    case $file in *=*) reviewed="$reviewed $file" ;; hold-connections) hold=yes ;; esac
 done
 
 # is_named FILE

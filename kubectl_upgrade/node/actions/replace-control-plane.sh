@@ -2,6 +2,7 @@
 # Replace this node's control plane components and kubelet by those of VERSION (v1.37.3) in one restart, with the files that the
 # kubeadm of VERSION writes. PATCHES is none or standard, FAMILY is the kubelet's package family (apt). If a component does not
 # become ready, the node is reverted. With emulated=1.36 the new components emulate that minor, and the kubelet is not replaced.
+# With hold-connections, clients wait for the API server instead of being refused.
 
 . "${0%/*}/../lib/action.sh"
 include one-restart node-copy new-kubelet
@@ -11,7 +12,13 @@ check_argument PATCHES "$2" 'none|standard'
 check_argument FAMILY "$3" '[a-z]+'
 version=$1 with_patches=$2 family=$3
 emulated=
-[ -z "${4-}" ] || { check_argument EMULATED "$4" 'emulated=1\.[0-9]{1,4}' && emulated=${4#*=}; }
+shift 3
+for option; do
+    case $option in
+        hold-connections) hold=yes ;;
+        *) check_argument EMULATED "$option" 'emulated=1\.[0-9]{1,4}' && emulated=${option#*=} ;;
+    esac
+done
 
 # Start only manifests that have passed the trial: kubeadm-config may have changed since.
 try_again_if_changed() {

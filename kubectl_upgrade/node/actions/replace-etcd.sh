@@ -1,11 +1,13 @@
 #!/bin/sh
 # Restart this node's etcd member with the image of TAG (3.6.11-0) and its present settings. The API server restarts with it. If
 # the new member does not become ready, the old one is started again.
+# With hold-connections, clients wait for the API server instead of being refused.
 
 . "${0%/*}/../lib/action.sh"
 include one-restart
 
 check_argument TAG "$1" '3\.[0-9]{1,3}\.[0-9]{1,3}-[0-9]{1,3}'
+[ -z "${2-}" ] || { check_argument OPTION "$2" hold-connections && hold=yes; }
 recover_exchange
 current=$(manifest_tag etcd)
 if is_older "$1" "$current"; then

@@ -4,6 +4,9 @@
 
 include exchange-undo static-pod
 
+# the PID of an API server that gets its second SIGTERM from requests-in-flight.sh
+awaited_apiserver=
+
 # process_flag PID NAME
 process_flag() {
     tr '\0' '\n' 2>/dev/null <"/proc/$1/cmdline" | flag_value "$2"
@@ -28,7 +31,7 @@ find_apiserver() {
         reason="cannot identify the process on port $apiserver_port"
     elif [ -n "$(process_flag "$apiserver_pid" shutdown-watch-termination-grace-period)" ]; then
         reason="it has --shutdown-watch-termination-grace-period"
-    elif [ "$(_grace_period)" != 30 ]; then
+    elif [ "$(apiserver_grace_period)" != 30 ]; then
         reason="its manifest sets terminationGracePeriodSeconds"
     else
         apiserver_start=$(process_start "$apiserver_pid")
@@ -39,12 +42,12 @@ find_apiserver() {
     return 1
 }
 
-_grace_period() {
+apiserver_grace_period() {
     manifest_value kube-apiserver grace | grep -Ex '[0-9]{1,6}' || echo 30
 }
 
-# _shutdown_delay PID: print its --shutdown-delay-duration, such as 1m10s, in whole seconds.
-_shutdown_delay() {
+# shutdown_delay PID: print its --shutdown-delay-duration, such as 1m10s, in whole seconds.
+shutdown_delay() {
     process_flag "$1" shutdown-delay-duration | awk '
         BEGIN { factor["h"] = 3600; factor["m"] = 60; factor["s"] = 1; factor["ms"] = 0.001 }
         {
@@ -58,11 +61,11 @@ _shutdown_delay() {
 stop_apiserver() {
     local started delay
     started=$(process_start "$1")
-    delay=$(_shutdown_delay "$1")
+    delay=$(shutdown_delay "$1")
     [ "$delay" = 0 ] || info "waiting for the API server's --shutdown-delay-duration of $delay s"
-    if find_apiserver "$1"; then shorten_grace "$2" & fi
+    if [ "$1" != "$awaited_apiserver" ] && find_apiserver "$1"; then shorten_grace "$2" & fi
     kill -TERM "$1" 2>/dev/null || return 0
-    await_exit "$1" "$started" $((delay + $(_grace_period))) || kill -KILL "$1" 2>/dev/null
+    await_exit "$1" "$started" $((delay + $(apiserver_grace_period))) || kill -KILL "$1" 2>/dev/null
 }
 
 # shorten_grace SECONDS: send the second SIGTERM when the API server's port has been closed for SECONDS.

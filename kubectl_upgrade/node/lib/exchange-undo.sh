@@ -7,6 +7,7 @@
 # The copy must be named put-back.sh, so that every version can clean up after a run of another.
 
 restore_drop_in=/etc/systemd/system/kubelet.service.d/99-upgrade-cp.conf
+hold_comment=upgrade-cp-hold
 
 # Print when a process started, in ticks since the boot. Pids are reused; pid and start together are not.
 process_start() {
@@ -16,11 +17,11 @@ process_start() {
 # await_exit PID START SECONDS: wait for the process to exit; return 1 after SECONDS.
 await_exit() {
     local left
-    left=$(($3 * 5))
+    left=$(($3 * 10))
     while [ "$(process_start "$1")" = "$2" ]; do
         [ "$left" -gt 0 ] || return 1
         left=$((left - 1))
-        sleep 0.2
+        sleep 0.1
     done
 }
 
@@ -62,9 +63,20 @@ sync_directories() {
     cut -d ' ' -f 2- "$1/files" | sed 's,/[^/]*$,,' | sort -u | while IFS= read -r path; do sync -d "$path" || exit; done
 }
 
-# remove_exchange DIRECTORY: remove the staged and saved files, and the kubelet's drop-in.
+# remove_hold_rules [EXPIRY]: remove the firewall rules of connection-hold.sh, except those that expire at that time.
+remove_hold_rules() {
+    local iptables
+    for iptables in iptables ip6tables; do
+        "$iptables" -w 2 -t mangle -S INPUT 2>/dev/null | grep -E -e "--comment \"?$hold_comment\"? -j DROP" |
+            grep -Fv -e "--datestop ${1:-never}" | sed 's/^-A/-D/; s/ *$//' | xargs -r -L 1 "$iptables" -w 2 -t mangle
+    done
+    return 0
+}
+
+# remove_exchange DIRECTORY: remove the staged and saved files, the kubelet's drop-in, and any rule that holds connections.
 remove_exchange() {
     local path
+    [ ! -e "$1/held" ] || remove_hold_rules
     [ ! -e "$1/files" ] || cut -d ' ' -f 2- "$1/files" |
         while IFS= read -r path; do rm -f "$(staged_path "$path")" "$(saved_path "$path")"; done
     if [ -e "$restore_drop_in" ]; then

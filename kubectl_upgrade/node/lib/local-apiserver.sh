@@ -13,6 +13,11 @@ local_apiserver() (
     echo "https://$(local_host "$address"):${port:-6443}"
 )
 
+# Print a value for curl's --connect-to that bypasses held connections, even if the advertised address is behind NAT.
+over_loopback() {
+    echo "::$(local_host "$(manifest_flag kube-apiserver bind-address)"):"
+}
+
 # Sets `server` to its URL, and `code` and `answer` like call_api.
 local_apiserver_is_ready() {
     server=$(local_apiserver 2>/dev/null) && call_api kubelet.conf --max-time "$((4 * SLOWNESS))" "$server/readyz" && [ "$answer" = ok ]

@@ -6,7 +6,7 @@
 #   old_etcd_minor  etcd's minor version before the exchange
 
 include manifest-hashes etcd-member etcd-quorum exchange-undo virtual-ip-move before-stop stale-pods kubelet-health await-etcd
-include exchange component-processes component-health
+include exchange component-processes component-health connection-hold
 
 # Print the version of this control plane, or of a worker's kubelet.
 node_version() {
@@ -26,7 +26,7 @@ recover_exchange() {
     if ! { all_exchanged && await_components 30; }; then
         restarting=$(local_components)
         _restart_with_old_files keep-new-etcd
-        await_components 300 || fail "$why" "fix the cause on this node, then apply again"
+        _await_old_components || fail "$why" "fix the cause on this node, then apply again"
     fi
     close_exchange
 }
@@ -79,6 +79,7 @@ _restart_with_new_files() {
         _fail_if_quorum_lost "$why"
         _revert "$why" "$old_version"
     fi
+    release_connections
     close_exchange
     record_manifest_hashes >/dev/null ||
         info "cannot write $UPGRADE_CP_KEEP/manifests: this run will not notice further changes to this node's manifests"
@@ -145,6 +146,7 @@ _storage_version_is() {
 _stop_kubelet_and_components() {
     stopped_at=$(seconds_since_boot)
     systemctl stop kubelet
+    case $restarting in *kube-apiserver*) hold_connections ;; esac
     # shellcheck disable=SC2086 # a list of words
     stop_all_except_etcd $restarting
 }
@@ -169,6 +171,7 @@ _start_kubelet() {
 # starts the same components again.
 _cancel_for_quorum() {
     _start_kubelet
+    release_connections
     close_exchange
     record_manifest_hashes >/dev/null
     fail_for_quorum "finish restarting this control plane"
@@ -192,6 +195,13 @@ _restart_with_old_files() {
     _stop_etcd_and_start_after undo_exchange "$exchange" "$@"
 }
 
+_await_old_components() {
+    local failed=0
+    await_components 300 || failed=1
+    release_connections
+    return "$failed"
+}
+
 # _revert FAILURE OLD_VERSION: the new components did not become ready. Start the old ones again, and fail.
 _revert() {
     local since etcd status why
@@ -204,7 +214,7 @@ _revert() {
         etcd=keep-new-etcd
     _restart_with_old_files "$etcd" || fail "$1. The old files could not be restored" \
         "move each .upgrade-cp-old-* file over the file beside it (see $exchange/files), then restart the kubelet"
-    await_components 300 || fail "$1. The files of $2 are restored, but $why" \
+    _await_old_components || fail "$1. The files of $2 are restored, but $why" \
         "read the logs in /var/log/pods and journalctl -u kubelet, fix the cause, then apply again"
     close_exchange
     resume_virtual_ip

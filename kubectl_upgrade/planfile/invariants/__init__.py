@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from kubectl_upgrade.documents.problem import Problem
+from kubectl_upgrade.planfile.invariants.connection_hold import only_a_single_apiserver_holds_connections
 from kubectl_upgrade.planfile.invariants.containerd import containerd_has_one_version, containerd_steps_are_in_order
 from kubectl_upgrade.planfile.invariants.endpoint import kubelets_return_from_the_endpoint, the_endpoint_serves_kubelets
 from kubectl_upgrade.planfile.invariants.etcd import (
@@ -109,6 +110,7 @@ _ALWAYS = (
     containerd_steps_are_in_order,
     kubelets_return_from_the_endpoint,
     the_endpoint_serves_kubelets,
+    only_a_single_apiserver_holds_connections,
     waivers_are_allowed,
     ignored_errors_are_waived,
     emulation_begins_and_ends,

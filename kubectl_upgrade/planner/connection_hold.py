@@ -1,0 +1,26 @@
+"""Makes the steps that restart a cluster's only API server hold connections."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from kubectl_upgrade.checks.restarts import connection_hold
+from kubectl_upgrade.planfile.plan import Plan, Stage
+from kubectl_upgrade.steps.restart import OneRestart
+
+
+def with_connection_hold(plan: Plan) -> Plan:
+    """Set `holdConnections` wherever it applies, unless the plan records an obstacle."""
+    if not plan.may_hold_connections or any(entry.check == connection_hold.name for entry in plan.preflight):
+        return plan
+    return replace(plan, hops=tuple(replace(hop, stages=tuple(map(_holding, hop.stages))) for hop in plan.hops))
+
+
+def _holding(stage: Stage) -> Stage:
+    if stage.works_on_pool:
+        return stage
+    steps = (
+        replace(one, step=replace(one.step, hold_connections=True)) if isinstance(one.step, OneRestart) else one
+        for one in stage.steps
+    )
+    return replace(stage, steps=tuple(steps))

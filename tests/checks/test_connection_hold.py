@@ -1,0 +1,25 @@
+"""The check reports why a single control plane cannot hold connections."""
+
+from __future__ import annotations
+
+import pytest
+
+from kubectl_upgrade.model.apiserver import ConnectionHold
+from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
+from tests.support.checks import levels_of, with_host
+from tests.support.sample_facts import sample_facts
+
+TO = "v1.34.4"
+
+
+@pytest.mark.parametrize(
+    ("found", "levels"),
+    [
+        (NOT_ASKED, []),
+        (ConnectionHold(""), []),
+        (ConnectionHold("iptables is not installed"), [("info", "cp1")]),
+        (Unknown("no answer"), [("info", "cp1")]),
+    ],
+)
+def test_an_obstacle_is_reported_but_never_blocks(found, levels):
+    assert levels_of(with_host(sample_facts(), "cp1", connection_hold=found), "connection-hold", TO) == levels

@@ -1,0 +1,241 @@
+"""Clients wait while the only API server restarts, and no fault leaves them locked out."""
+
+from __future__ import annotations
+
+import base64
+import json
+import ssl
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from http.server import ThreadingHTTPServer
+
+import pytest
+from tests.lab.in_cluster_probe import CONFIG_MAPS, probing_in_cluster
+
+from tests.e2e.actions import config_map
+from tests.e2e.operator import Operator
+from tests.lab import authority, guard
+from tests.lab.api import Api
+from tests.lab.hardened import WEBHOOK
+from tests.lab.host import run
+from tests.lab.lab import Lab
+from tests.lab.spec import GATEWAY, Spec
+from tests.lab.until import until
+from tests.lab.versions import Version
+from tests.support.output import lines_with
+
+pytestmark = pytest.mark.full
+
+HOLD_RULES = "iptables -t mangle -S INPUT | grep upgrade-cp-hold"
+WEBHOOK_SECONDS = 1.5
+
+
+@pytest.fixture(scope="module")
+def lab():
+    versions = {"version": Version.parse("v1.33.4"), "also": (Version.parse("v1.34.3"),)}
+    cluster = Lab(Spec(control_planes=1, workers=1, load_balancer=False, **versions))
+    with cluster.hold("the tests of held connections"):
+        cluster.up()
+        yield cluster
+        cluster.down()
+
+
+@pytest.fixture
+def operator(lab, tmp_path):
+    lab.wait_settled()
+    return Operator(lab, tmp_path / "state")
+
+
+def show(text):
+    sys.stdout.write(f"result: {text}\n")
+
+
+def planned(operator, *flags):
+    file = operator.state.with_name("p.yaml")
+    file.write_text(operator.run("plan", *(flags or ["--renew-certificates"])).stdout)
+    return file
+
+
+def apply(operator, plan, code=0):
+    return operator.run("apply", str(plan), "--yes", "--verbose", code=code).stderr
+
+
+@contextmanager
+def firewall_unchanged(lab):
+    """Compare all rules and policies of cp1, except kube-proxy's chains, which follow the pods."""
+
+    def rules():
+        listed = "for t in raw mangle nat filter; do iptables -t $t -S; ip6tables -t $t -S; done"
+        return lab.run("cp1", f"{listed} | grep -v '^-[AN] KUBE-'").out.splitlines()
+
+    before = rules()
+    yield
+    after = rules()
+    show(f"{len(before)} rules before, {len(after)} after; differences: {sorted({*before} ^ {*after})}")
+    assert after == before
+
+
+def apiserver_flags(lab, flags):
+    def change(config):
+        extra = config["apiServer"].setdefault("extraArgs", [])
+        extra += [{"name": name, "value": value} for name, value in flags.items()]
+
+    return config_map(lab, "kubeadm-config", "ClusterConfiguration", change)
+
+
+class SlowWebhook(guard.Handler):
+    def do_POST(self):  # noqa: N802 - http.server's name
+        threading.Event().wait(WEBHOOK_SECONDS)
+        super().do_POST()
+
+
+@contextmanager
+def slow_webhook(lab):
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(authority.pair(lab.place, "slow", f"IP:{GATEWAY}"))
+    with ThreadingHTTPServer((GATEWAY, 0), SlowWebhook) as server:
+        server.socket = tls.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
+        server.socket.listen(128)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        webhook = {
+            "name": "slow.lab.example",
+            "clientConfig": {"url": f"https://{GATEWAY}:{server.server_port}", "caBundle": authority.bundle(lab.place)},
+            "rules": [{"apiGroups": [""], "apiVersions": ["*"], "resources": ["configmaps"], "operations": ["CREATE"]}],
+            "objectSelector": {"matchLabels": {"slow": "yes"}},
+            "sideEffects": "None",
+            "admissionReviewVersions": ["v1"],
+        }
+        lab.api.must("POST", WEBHOOK, {"metadata": {"name": "slow"}, "webhooks": [webhook]})
+        try:
+            yield
+        finally:
+            lab.api.must("DELETE", f"{WEBHOOK}/slow")
+            server.shutdown()
+
+
+def restart_during_slow_writes(lab, operator):
+    """Several writes are waiting for the webhook at any time. Returns their audit IDs."""
+    plan, api, writes = planned(operator), Api(lab.kubeconfig, 60), []
+    body = json.dumps({"metadata": {"generateName": "slow-", "labels": {"slow": "yes"}}}).encode()
+    with firewall_unchanged(lab), slow_webhook(lab), ThreadPoolExecutor(200) as pool:
+        applying = pool.submit(apply, operator, plan)
+        while not applying.done():
+            writes.append(pool.submit(api.exchange, "POST", CONFIG_MAPS, body, {"Content-Type": "application/json"}))
+            threading.Event().wait(0.3)
+    failed = [write.exception() or write.result() for write in writes if write.exception() or write.result()[0] != 201]
+    show(f"{len(failed)} of {len(writes)} slow writes failed")
+    assert failed == []
+    assert "answered its requests" in applying.result()
+    return {write.result()[1]["Audit-Id"] for write in writes}
+
+
+def test_writes_that_wait_for_a_webhook_are_answered(lab, operator):
+    restart_during_slow_writes(lab, operator)
+
+
+def test_ufw_keeps_its_rules_and_no_pod_is_refused(lab, operator):
+    """The probe on cp1 is like a pod in the host's network."""
+    download = lab.cache.folder("ufw", {}, lambda folder: run(["apt-get", "download", "ufw"], cwd=folder))
+    package = base64.b64encode(next(download.glob("*.deb")).read_bytes()).decode()
+    lab.run("cp1", f"echo {package} | base64 -d >/root/ufw.deb")
+    lab.run("cp1", "DEBIAN_FRONTEND=noninteractive dpkg -i /root/ufw.deb")
+    lab.run("cp1", "ufw default allow routed && ufw allow 22,6443,10250/tcp && ufw --force enable")
+    with (
+        firewall_unchanged(lab),
+        probing_in_cluster(lab) as worker,
+        probing_in_cluster(lab, "cp1", every=0.5) as local,
+    ):
+        output = apply(operator, planned(operator))
+    lab.run("cp1", "ufw disable")
+    show(f"w1: {worker.availability()}; cp1: {local.availability()}")
+    assert worker.availability().failures == local.availability().failures == []
+    assert worker.availability().delayed
+    assert lines_with(output, "API writes", "failed 0", "delayed")
+
+
+def test_a_node_without_iptables_restarts_without_the_hold(lab, operator):
+    with firewall_unchanged(lab):
+        holding = planned(operator).read_text()
+        lab.run("cp1", "mv /usr/sbin/iptables /root/")
+        try:
+            plan = planned(operator)
+            assert "holdConnections" not in plan.read_text()
+            assert "iptables is not installed" in plan.read_text()
+            plan.write_text(holding)
+            (warning,) = lines_with(apply(operator, plan), "iptables is not installed")
+            show(warning)
+        finally:
+            lab.run("cp1", "mv /root/iptables /usr/sbin/")
+
+
+def kill_during_the_hold(lab, operator, plan, condition):
+    """Kill the action and the client, which would start the action again."""
+    client = operator.start("apply", str(plan), "--yes")
+    lab.run("cp1", "until grep -qs 'action renew-files' /var/lib/upgrade-cp/units/*/start; do sleep 0.2; done")
+    client.kill()
+    client.communicate()
+    kill = "systemctl kill --signal KILL 'upgrade-cp-*'"
+    lab.run("cp1", f"until {HOLD_RULES} && {condition}; do sleep 0.1; done; {kill}")
+    show(lab.run("cp1", HOLD_RULES).out)
+
+
+def test_the_next_run_cleans_up_after_a_killed_action(lab, operator):
+    with firewall_unchanged(lab):
+        plan = planned(operator)
+        kill_during_the_hold(lab, operator, plan, "! pidof kube-apiserver")
+        apply(operator, plan)
+
+
+def test_the_rules_of_a_killed_action_expire_and_abort_removes_them(lab, operator):
+    with firewall_unchanged(lab):
+        kill_during_the_hold(lab, operator, planned(operator), "systemctl is-active kubelet")
+        until("the API", 90, lambda: "" if lab.api.ask("GET", "/readyz")[0] == 200 else "it is not ready")
+        assert lab.run("cp1", HOLD_RULES).out
+        show(f"the API answers at {lab.run('cp1', 'date -u +%T').out}")
+        operator.run("abort", "--yes")
+
+
+def test_clients_wait_for_the_revert_of_an_api_server_that_does_not_start(lab, operator):
+    with firewall_unchanged(lab), apiserver_flags(lab, {"max-requests-inflight": "many"}):
+        plan = planned(operator, "--reconfigure", "--no-trial")
+        with probing_in_cluster(lab) as probe:
+            output = apply(operator, plan, code=5)
+    operator.run("abort", "--yes")
+    show(probe.availability())
+    assert lines_with(output, "kube-apiserver", "max-requests-inflight")
+    assert set(probe.availability().reasons) <= {"timeout"}
+
+
+def test_batched_audit_events_are_written(lab, operator):
+    policy = {"apiVersion": "audit.k8s.io/v1", "kind": "Policy", "rules": [{"level": "Metadata", "verbs": ["create"]}]}
+    lab.run("cp1", f"echo '{json.dumps(policy)}' >/etc/kubernetes/pki/audit.json")
+    flags = {
+        "audit-policy-file": "/etc/kubernetes/pki/audit.json",
+        "audit-log-path": "-",
+        "audit-log-mode": "batch",
+        "audit-log-batch-max-size": "400",
+        "audit-log-batch-max-wait": "20s",
+        "profiling": "false",
+    }
+    with apiserver_flags(lab, flags):
+        apply(operator, planned(operator, "--reconfigure", "--no-trial"))
+        written = restart_during_slow_writes(lab, operator)
+
+    def missing():
+        events = lab.run("cp1", "grep -h ResponseComplete /var/log/pods/*kube-apiserver*/*/*.log").out
+        return " ".join(audit_id for audit_id in written if audit_id not in events)
+
+    until("the audit events", 60, missing, every=2)
+    show(f"all {len(written)} writes are in the audit log")
+
+
+def test_a_shutdown_delay_is_respected(lab, operator):
+    with apiserver_flags(lab, {"shutdown-delay-duration": "8s"}):
+        apply(operator, planned(operator, "--reconfigure", "--no-trial"))
+        with firewall_unchanged(lab), probing_in_cluster(lab) as probe:
+            output = apply(operator, planned(operator))
+    show(probe.availability())
+    assert lines_with(output, "--shutdown-delay-duration", "8 s")
+    assert probe.availability().failures == []

@@ -1,0 +1,53 @@
+"""Which plans hold connections, and what their runs report."""
+
+from __future__ import annotations
+
+import pytest
+
+from kubectl_upgrade.model.errors import PlanError
+from kubectl_upgrade.planfile.read import load_checked
+from kubectl_upgrade.planfile.write import write
+from kubectl_upgrade.planner.default_plan import default_plan
+from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.report.figures import availability_lines, availability_of
+from kubectl_upgrade.simulation.sample import sample
+from kubectl_upgrade.steps.restart import OneRestart
+from tests.support import golden
+from tests.support.operator import Operator
+
+
+def holds(plan):
+    return {step.hold_connections for step in plan.steps_of(OneRestart)}
+
+
+@pytest.mark.parametrize("options", [Options(), Options(two_step=True)], ids=["upgrade", "two-step"])
+async def test_requests_to_a_single_control_plane_are_delayed_instead_of_failing(options):
+    operator = Operator(sample(1, 1))
+    plan = await operator.plan(options=options)
+    assert holds(plan) == holds(default_plan(plan).plan) == {True}
+    found = availability_of(await operator.apply(plan))
+    assert {(seen.failed, seen.delayed) for seen in found.values()} == {(0, len(plan.steps_of(OneRestart)))}
+    golden.check(list(availability_lines(found))[-1], "delayed")
+
+
+async def test_a_reviewer_can_switch_the_hold_off():
+    operator = Operator(sample(1, 1))
+    text = write(await operator.plan(options=Options())).replace("holdConnections: true", "holdConnections: false")
+    writes = availability_of(await operator.apply(load_checked(text.encode(), "p.yaml")))["writes"]
+    assert writes.failed > writes.delayed == 0
+
+
+async def test_the_plan_says_why_a_node_cannot_hold():
+    operator = Operator(sample(1, 1))
+    operator.model.nodes["cp1"].has_iptables = False
+    plan = await operator.plan()
+    assert holds(plan) == holds(default_plan(plan).plan) == {False}
+    golden.check_lines(write(plan), "iptables")
+
+
+async def test_several_api_servers_never_hold():
+    plan = await Operator(sample(3, 1)).plan()
+    assert holds(plan) == {False}
+    step = "do: replace-control-plane, with: {"
+    with pytest.raises(PlanError, match="holdConnections"):
+        load_checked(write(plan).replace(step, f"{step}holdConnections: true, ").encode(), "p.yaml")
