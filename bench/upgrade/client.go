@@ -1,5 +1,5 @@
-// A client-go client with one HTTP/2 connection, as controllers have: client KUBECONFIG CONFIGMAP
-// It patches the ConfigMap ten times a second until stdin is closed, and prints a line of JSON for each request.
+// A client-go client with one HTTP/2 connection, as controllers have: client KUBECONFIG CONFIGMAP...
+// It patches one of them every 100 ms until stdin is closed, and prints a line of JSON for each request.
 package main
 
 import (
@@ -86,12 +86,13 @@ func main() {
 	}()
 	var pending sync.WaitGroup
 	defer pending.Wait()
-	for ticks := time.Tick(100 * time.Millisecond); ; {
+	names, ticks := os.Args[2:], time.Tick(100*time.Millisecond)
+	for turn := 0; ; turn++ {
 		select {
 		case <-closed:
 			return
 		case <-ticks:
-			pending.Go(func() { write(configMaps, os.Args[2]) })
+			pending.Go(func() { write(configMaps, names[turn%len(names)]) })
 		}
 	}
 }

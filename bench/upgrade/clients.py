@@ -15,7 +15,7 @@ from bench.upgrade.versions import TO
 from tests.lab import host, minors, network
 from tests.lab.cache import Cache
 from tests.lab.errors import LabError
-from tests.lab.in_cluster_probe import NAME, Availability, probing_in_cluster
+from tests.lab.in_cluster_probe import CONFIG_MAPS, NAME, Availability, probing_in_cluster
 from tests.lab.lab import Lab
 from tests.lab.probe import LIGHT, Request
 from tests.lab.until import until
@@ -53,7 +53,7 @@ def running(lab: Lab, logs: Path, *, old_syn_timing: bool) -> Iterator[InCluster
     with (
         probing_in_cluster(lab, WORKER, every=LIGHT / 2) as probe,
         _operator(lab, probe.kubeconfig, logs, seen),
-        _client_go(build_client(lab.cache), probe.kubeconfig, logs / "client-go.jsonl", seen),
+        _client_go(lab, probe.kubeconfig, logs / "client-go.jsonl", seen),
     ):
         yield seen
     (logs / "probe.json").write_text(json.dumps(probe.requests))
@@ -70,8 +70,12 @@ def _set_syn_timing(*, old: bool) -> bool:
 
 
 @contextmanager
-def _client_go(binary: Path, kubeconfig: Path, log: Path, seen: InCluster) -> Iterator[None]:
-    argv = [*ON_WORKER, str(binary), str(kubeconfig), NAME]
+def _client_go(lab: Lab, kubeconfig: Path, log: Path, seen: InCluster) -> Iterator[None]:
+    binary, api = build_client(lab.cache), lab.api
+    names = [f"client-go-{number}" for number in range(40)]  # so that held writes rarely conflict
+    for name in names:
+        api.must("POST", CONFIG_MAPS, {"metadata": {"name": name}})
+    argv = [*ON_WORKER, str(binary), str(kubeconfig), *names]
     with log.open("w") as out, subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=out) as client:
         until("client-go", START_LIMIT, lambda: "" if '"failure":""' in log.read_text() else f"no success in {log}")
         yield

@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from http import HTTPStatus
-from itertools import cycle
+from itertools import cycle, product
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Self
@@ -30,6 +30,8 @@ from tests.lab.probe import Request, report
 from tests.lab.until import until
 
 NAME = "in-cluster-probe"
+# Held writes arrive together. On a single object they would conflict, and delay each other for seconds.
+OBJECT_NAMES = tuple(f"{NAME}-{number}" for number in range(8))
 GROUP = "lab.example"
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
 CUSTOM_RESOURCES = f"/apis/{GROUP}/v1/namespaces/default/probes"
@@ -117,7 +119,7 @@ def probing_in_cluster(lab: Lab, worker: str = "w1", every: float = 0.25) -> Ite
         until(
             f"the Service kubernetes on {worker}",
             SETUP_LIMIT,
-            lambda: "".join(on_worker.map(lambda kind: send(api, kind).failure, KINDS)),
+            lambda: "".join(on_worker.map(lambda kind: _send(api, OBJECT_NAMES[0], kind).failure, KINDS)),
         )
         sending = on_worker.submit(_send_until, ended, api, probe, every)
         try:
@@ -127,14 +129,14 @@ def probing_in_cluster(lab: Lab, worker: str = "w1", every: float = 0.25) -> Ite
             sending.result()
 
 
-def send(api: Api, kind: str) -> Request:
+def _send(api: Api, name: str, kind: str) -> Request:
     """Send one request. Like client-go, repeat it after a 429 or 5xx response that has a Retry-After header."""
     method, collection = KINDS[kind]
     at, began, retries = time.time(), time.monotonic(), 0  # noqa: TID251 - to compare with the logs of nodes
     body = json.dumps({"data": {"at": str(at)}}).encode() if method == "PATCH" else None
     try:
         while True:
-            code, headers, answer = api.exchange(method, f"{collection}/{NAME}", body, {"Content-Type": MERGE})
+            code, headers, answer = api.exchange(method, f"{collection}/{name}", body, {"Content-Type": MERGE})
             pause = headers.get("Retry-After", "")
             temporary = code == HTTPStatus.TOO_MANY_REQUESTS or code >= HTTPStatus.INTERNAL_SERVER_ERROR
             if not (temporary and pause.isdigit() and retries < MAX_RETRIES):
@@ -144,19 +146,19 @@ def send(api: Api, kind: str) -> Request:
         failure = "" if code == HTTPStatus.OK else f"{code}: {kind}: {answer.decode(errors='replace'):.250}"
     except (OSError, LabError) as error:
         cause = error.__cause__ or error
-        reason = next((name for known, name in REASONS.items() if isinstance(cause, known)), type(cause).__name__)
+        reason = next((word for known, word in REASONS.items() if isinstance(cause, known)), type(cause).__name__)
         failure = f"{reason}: {kind}: {cause}"
     return Request(at, time.monotonic() - began, failure, retries)
 
 
 def _send_until(ended: threading.Event, api: Api, probe: InClusterProbe, every: float) -> None:
-    def record(kind: str) -> None:
-        probe.requests[kind].append(send(api, kind))
+    def record(name: str, kind: str) -> None:
+        probe.requests[kind].append(_send(api, name, kind))
 
-    kinds, started = cycle(KINDS), []
+    turns, started = cycle(product(OBJECT_NAMES, KINDS)), []
     with ThreadPoolExecutor(round(4 * TIMEOUT / every)) as pool:
         while not ended.wait(every):
-            started.append(pool.submit(record, next(kinds)))
+            started.append(pool.submit(record, *next(turns)))
     for request in started:
         request.result()
 
@@ -204,9 +206,10 @@ def _create_objects(api: Api) -> str:
         CUSTOM_RESOURCES: {"apiVersion": f"{GROUP}/v1", "kind": "Probe"},
     }
     for path, fields in objects.items():
-        code, answer = api.ask("POST", path, {"metadata": {"name": NAME}, **fields})
-        if code not in (HTTPStatus.CREATED, HTTPStatus.CONFLICT):
-            return f"{path}: {code}: {answer}"
+        for name in OBJECT_NAMES if path in (CONFIG_MAPS, CUSTOM_RESOURCES) else (NAME,):
+            code, answer = api.ask("POST", path, {"metadata": {"name": name}, **fields})
+            if code not in (HTTPStatus.CREATED, HTTPStatus.CONFLICT):
+                return f"{path}: {code}: {answer}"
     return ""
 
 
