@@ -16,6 +16,7 @@ from pathlib import Path
 from bench.figures import Usage, log, print_figure, run_measured
 from bench.plan_cost.counting import CountedSsh, counted_api
 from bench.plan_cost.figures import Measured, figures
+from bench.plan_cost.node_cost import node_cost
 from bench.upgrade.versions import FROM, TO
 from tests.e2e.operator import WAIVER
 from tests.lab import machine, minors
@@ -25,6 +26,7 @@ from tests.lab.spec import Spec
 from tests.lab.versions import Version
 
 FIRST = "cp1"
+PLUGIN = Path(sys.executable).with_name("kubectl-upgrade_cp")
 KUBEADM = "/root/kubeadm-of-the-target"
 # The tool logs in as `ops`, the lab itself as root.
 COUNT_LOGINS = "journalctl --unit ssh --output cat | grep -c 'Accepted publickey for ops ' || true"
@@ -37,10 +39,13 @@ class Programs:
     lab: Lab
     folder: Path
 
+    def check(self) -> Sequence[str | Path]:
+        flags = ("--kubeconfig", self.lab.kubeconfig, "--ssh-config", self.lab.ssh_config)
+        return (PLUGIN, "check", "--to", TO, *WAIVER, *flags)
+
     def plan(self, kubeconfig: Path) -> Sequence[str | Path]:
-        program = Path(sys.executable).with_name("kubectl-upgrade_cp")
         flags = ("--kubeconfig", kubeconfig, "--ssh-config", self.lab.ssh_config)
-        return (program, "plan", "--to", TO, *WAIVER, *flags)
+        return (PLUGIN, "plan", "--to", TO, *WAIVER, *flags)
 
     def kubectl(self, kubeconfig: Path) -> Sequence[str | Path]:
         flags = (f"--kubeconfig={kubeconfig}", f"--cache-dir={self.folder / 'discovery'}")
@@ -105,6 +110,7 @@ def measure(lab: Lab, rounds: int) -> Measured:
             plan_mib=[usage.mib for usage in plan],
             kubectl=[usage.seconds for usage in kubectl],
             kubeadm=[usage.seconds for usage in kubeadm],
+            on_node=[node_cost(lab, FIRST, lambda: programs.run(programs.check())) for _ in range(rounds)],
             **_count_calls(programs),
         )
 

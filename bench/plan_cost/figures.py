@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from bench.figures import Figure
+from bench.plan_cost.node_cost import NodeCost
 from bench.upgrade.figures import RATIO, REPORTED
 
 
@@ -30,6 +31,8 @@ class Measured:
     requests: int
     """API requests of `plan`"""
     kubectl_requests: int
+    on_node: Sequence[NodeCost]
+    """what `check` costs on the first control plane"""
 
 
 def figures(measured: Measured) -> Iterator[Figure]:
@@ -46,3 +49,5 @@ def figures(measured: Measured) -> Iterator[Figure]:
     yield Figure("plan-ssh-sessions", measured.sessions, "count", REPORTED)
     yield Figure("plan-api-requests", measured.requests, "count", REPORTED)
     yield Figure("kubectl-get-api-requests", measured.kubectl_requests, "count", REPORTED)
+    yield Figure("check-node-cpu", statistics.median(one.cpu_seconds for one in measured.on_node), "s", REPORTED)
+    yield Figure("check-node-pids", statistics.median(one.pids for one in measured.on_node), "count", REPORTED)

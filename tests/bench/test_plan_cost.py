@@ -14,6 +14,7 @@ import yaml
 
 from bench.plan_cost.counting import CountedSsh, counted_api
 from bench.plan_cost.figures import Measured, figures
+from bench.plan_cost.node_cost import NodeCost
 
 
 class Server:
@@ -68,6 +69,7 @@ def test_figures_are_medians_and_ratios_come_first() -> None:
         sessions=7,
         requests=20,
         kubectl_requests=2,
+        on_node=(NodeCost(9.0, 100), NodeCost(2.0, 300), NodeCost(3.0, 900)),
     )
     found = list(figures(measured))
     assert [(each.name, each.value) for each in found][:3] == [
@@ -75,4 +77,5 @@ def test_figures_are_medians_and_ratios_come_first() -> None:
         ("plan-wall-ratio-to-kubectl", 8.0),
         ("plan-wall", 4.0),
     ]
+    assert [(each.name, each.value) for each in found][-2:] == [("check-node-cpu", 3.0), ("check-node-pids", 300)]
     assert {each.name: each.goal for each in found}["plan-ssh-connections"] == "<= 6"
