@@ -28,3 +28,15 @@ def test_files_of_units_count_where_systemd_uses_them(machine: Machine) -> None:
 
 def test_plain_files_belong_to_no_package(bare: Machine) -> None:
     assert bare.fact("changed-files") == ()
+
+
+def test_untouched_packages_are_not_hashed(machine: Machine) -> None:
+    machine.program("dpkg", '#!/bin/sh\necho "$*" >>/calls\nexec /usr/bin/dpkg "$@"\n')
+    machine.must("touch /usr/bin/kubelet")
+    assert machine.fact("changed-files") == ()
+    assert machine.must("cat /calls") == "--verify kubelet\n"
+
+
+def test_a_change_that_keeps_size_and_mtime_is_found(machine: Machine) -> None:
+    machine.must("cd /usr/bin && cp -p kubelet /old && tr a b </old >kubelet && touch -r /old kubelet")
+    assert machine.fact("changed-files") == ("/usr/bin/kubelet",)
