@@ -1,6 +1,6 @@
 #!/bin/sh
 # Defines `fact`, which runs the script of one fact. This text is piped to a node's shell, followed by one line
-# `fact NAME SCRIPT ARGUMENT…` for each fact; an installed bundle sources it instead. It writes no files. Facts run one at a
+# `fact NAME SCRIPT ARGUMENT…` for each fact; an installed bundle sources it instead. It leaves no files. Facts run one at a
 # time: two at once made the API servers of small control planes unready for a moment.
 set -u
 # /opt/bin is for systems with a read-only /usr
@@ -10,8 +10,16 @@ export PATH LC_ALL
 umask 077
 cd / || exit 70
 
-include time-limits
+include common
 measure_slowness
+
+# see probe-cache.sh; facts also work without it
+probe_cache=
+# shellcheck disable=SC2016 # expanded on exit
+on_exit '[ -z "$probe_cache" ] || rm -rf "$probe_cache"'
+# the client may disconnect at any time
+trap 'exit 141' PIPE
+probe_cache=$(mktemp -d /run/upgrade-cp-probe.XXXXXX 2>/dev/null)
 
 # fact NAME SCRIPT ARGUMENT…: print `upgrade-cp: NAME BASE64`, with the last 256 KiB of the script's output and a last line with
 # its exit code. The environment is that of actions (helper.sh): a check must not pass because of a proxy that only logins have.
@@ -25,7 +33,7 @@ fact() {
     seconds=$((${seconds:-30} * SLOWNESS))
     printf 'upgrade-cp: %s ' "$name"
     {
-        env -i PATH="$PATH" LC_ALL=C HOME=/root SLOWNESS="$SLOWNESS" \
+        env -i PATH="$PATH" LC_ALL=C HOME=/root SLOWNESS="$SLOWNESS" PROBE_CACHE="$probe_cache" \
             timeout -k "$((5 * SLOWNESS))" "$seconds" /bin/sh -c "$script" "$name" "$@" </dev/null 2>&1
         code=$?
         [ "$code" != 124 ] || echo "the script for the fact $name did not finish within $seconds s"

@@ -16,9 +16,8 @@ from tests.support.node.machine import PORT_1_REFUSED, Machine
 
 CTR = """\
 #!/bin/sh
-for last; do true; done
 case "$*" in
-    *" images ls -q name=="*) grep -x "${last#name==}" /images; true ;;
+    *" images ls -q name=="*) printf '%s\\n' "$@" | sed -n 's/^name==//p' | grep -Fxf - /images; true ;;
     *) echo "$*" >>/pulled ;;
 esac
 """
@@ -267,3 +266,10 @@ def test_no_files_are_left(containerd_node: Machine, registry: str) -> None:
     before = {str(path) for path in containerd_node.upper.rglob("*")}
     asked(containerd_node, "3.5.32-0", "3.5.26-0")
     assert {str(path) for path in containerd_node.upper.rglob("*")} == before
+
+
+def test_each_of_several_images_gets_its_own_answer(containerd_node: Machine, registry: str) -> None:
+    mirrored(containerd_node, f'server = "{registry}"\n')
+    found = asked(containerd_node, "3.5.99-0", "3.5.40-0", "3.5.26-0", "3.5.41-0")
+    states = {tag: seen.state for tag, seen in found.items()}
+    assert states == {"3.5.99-0": "absent", "3.5.40-0": "offered", "3.5.26-0": "guarded", "3.5.41-0": "offered"}

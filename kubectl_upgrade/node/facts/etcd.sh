@@ -4,6 +4,9 @@ include etcd-member
 
 find_member || die "$why"
 
+# as in run_go
+export GOGC=off GOMAXPROCS=1
+
 query() {
     etcdctl 8 "$@" -w json
 }

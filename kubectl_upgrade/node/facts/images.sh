@@ -1,5 +1,6 @@
 # For each IMAGE (registry.k8s.io/etcd:3.5.32-0), concurrently: whether the container runtime has it, or else whether the registry
 # that the runtime would pull from has it. Nothing is pulled.
+# Time limit: 45 s.
 
 include container-runtime registry
 
@@ -11,11 +12,31 @@ fits() {
     [ "${#1}" -le 256 ] && printf '%s' "$1" | grep -Exq -e "$2"
 }
 
+# is_among IMAGE FULL_NAMES
+is_among() {
+    local name wanted
+    wanted=$(full_image_name "$1")
+    for name in $2; do [ "$name" != "$wanted" ] || return 0; done
+    return 1
+}
+
+# present_images IMAGE…: print the full names of those that are on this node. ctr accepts several filters in one call.
+present_images() {
+    local image
+    if [ "$client" = ctr ]; then
+        # shellcheck disable=SC2046 # a list of words
+        run_image_client ls -q $(for image; do printf 'name==' && full_image_name "$image"; done) 2>/dev/null
+    else
+        for image; do has_image "$image" && full_image_name "$image" & done
+        wait
+    fi
+}
+
 # Print one line with a single write, because the lookups run concurrently.
 find_image() {
-    if has_image "$1"; then
+    if is_among "$1" "$present"; then
         echo "here $1"
-    elif registry_has "$(full_image_name "${1%:*}")" "${1##*:}" "$answer_seconds"; then
+    elif is_among "$1" "$public" || registry_has "$(full_image_name "${1%:*}")" "${1##*:}" "$answer_seconds"; then
         echo "offered $1"
     else
         echo "${answer:-unknown} $1 ${message:-no registry was queried}"
@@ -31,6 +52,10 @@ find_runtime
 # shellcheck disable=SC2034 # registry.sh reads it
 hosts_roots=$(hosts_directories)
 export_runtime_proxies
+present=$(present_images "$@")
+missing=$(for image; do is_among "$image" "$present" || full_image_name "$image"; done)
+# shellcheck disable=SC2086 # a list of words
+public=$(set -- $missing && [ "$#" -gt 1 ] && public_images "$@")
 {
     for image; do find_image "$image" & done
     wait

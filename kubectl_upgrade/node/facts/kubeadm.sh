@@ -6,17 +6,16 @@ exists() {
     if [ -e "$1" ]; then echo yes; else echo no; fi
 }
 
-# version_of BINARY ARGUMENT…: run it with a time limit.
-version_of() {
-    timeout "$((10 * SLOWNESS))" "$@" </dev/null && return
-    [ "$?" != 124 ] || die "$1 did not print its version within $((10 * SLOWNESS)) s: is this node very busy?"
+# no_version BINARY EXIT_CODE
+no_version() {
+    [ "$2" != 124 ] || die "$1 did not print its version within $((10 * SLOWNESS)) s: is this node very busy?"
     exit 1
 }
 
 kubeadm=none kubelet=none patches=none
-! command -v kubeadm >/dev/null || kubeadm=$(version_of kubeadm version -o short) || exit 1
+! command -v kubeadm >/dev/null || kubeadm=$(kubeadm_version) || no_version kubeadm "$?"
 binary=$(kubelet_binary)
-[ ! -x "$binary" ] || is_kubelet_wrapper "$binary" || kubelet=$(version_of "$binary" --version) || exit 1
+[ ! -x "$binary" ] || is_kubelet_wrapper "$binary" || kubelet=$(run_go 10 "$binary" --version) || no_version "$binary" "$?"
 [ -z "$(ls -A /etc/kubernetes/patches 2>/dev/null)" ] || patches=standard
 echo "initialised $(exists /etc/kubernetes/kubelet.conf)"
 echo "control-plane $(exists /etc/kubernetes/manifests/kube-apiserver.yaml)"

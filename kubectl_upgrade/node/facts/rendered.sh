@@ -21,7 +21,7 @@ server=$(local_apiserver) || exit 1
 load_configuration || exit 1
 cluster=$(configuration_value kubernetesVersion)
 [ -n "$cluster" ] || die "no kubernetesVersion can be read in the ConfigMap kubeadm-config"
-kubeadm=$(timeout "$((10 * SLOWNESS))" kubeadm version -o short </dev/null) || die "kubeadm does not print its version"
+kubeadm=$(kubeadm_version) || die "kubeadm does not print its version"
 present=$(present_manifests) || exit 1
 if printf '%s\n' "$configuration" | grep -q 'RootlessControlPlane: *true'; then
     die "kubeadm's dry run leaves out what its feature gate RootlessControlPlane adds"

@@ -69,7 +69,8 @@ compare_keys() {
     find_keyring && cp "$scratch/trusted" "$refreshed" && cp "$scratch/trusted.packets" "$refreshed.packets" || return 1
     [ -z "$key_timed_out" ] || return 0
     add_signatures "$refreshed" "$scratch/published.packets"
-    renew_from_other_minors "$refreshed" apt_download "$(key_url "$1")" "$(printf '%s\n' "$1" "$source_minor" | sort -V | head -n 1)"
+    ! expires_soon "$refreshed.packets" ||
+        renew_from_other_minors "$refreshed" apt_download "$(key_url "$1")" "$(printf '%s\n' "$1" "$source_minor" | sort -V | head -n 1)"
     ! cmp -s "$scratch/trusted" "$refreshed" && mkdir -p "$scratch/keyrings" &&
         write_keyring "$keyring" <"$refreshed" >"$scratch/keyrings/${keyring##*/}" &&
         refreshed_keyring=$scratch/keyrings/${keyring##*/}

@@ -3,6 +3,8 @@
 include apt-repository package-family repository-timeout
 
 probe_options="-o APT::Sandbox::User=root -o Acquire::Retries=0 -o Acquire::http::Timeout=$idle_seconds -o Acquire::https::Timeout=$idle_seconds"
+# Without cache files, apt would parse the list of all installed packages in each call. These queries do not depend on it.
+index_only='-o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= -o Dir::State::status=/dev/null'
 # set by compare_keys (apt-key.sh)
 keyring='' refreshed_keyring=''
 
@@ -19,7 +21,8 @@ write_probe_source() {
 # apt_listed OPTION…: print `PACKAGE|REVISION` for each kubeadm and kubelet in apt's package lists. The third column is a URL,
 # which may contain a token.
 apt_listed() {
-    apt-cache -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= "$@" madison kubeadm kubelet </dev/null | sed 's/ //g' | cut -d '|' -f 1,2
+    # shellcheck disable=SC2086 # a list of words
+    apt-cache $index_only "$@" madison kubeadm kubelet </dev/null | sed 's/ //g' | cut -d '|' -f 1,2
 }
 
 # query_apt_repository v1.N: set `packages` to what the repository's index lists, and `error` to apt's first error. Returns 124
@@ -37,7 +40,7 @@ query_apt_repository() {
     [ -z "$refreshed_keyring" ] || set -- "$@" -o "Dir::Etc::trusted=$scratch/none.gpg" -o "Dir::Etc::trustedparts=$scratch/keyrings"
     started=$(seconds_since_boot)
     # shellcheck disable=SC2086 # a list of words
-    error=$(apt-get -q -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= "$@" $probe_options \
+    error=$(apt-get -q $index_only "$@" $probe_options \
         -o APT::Update::Error-Mode=any update 2>&1 </dev/null) || ! timed_out "$started" "$error" || return 124
     packages=$(apt_listed "$@")
     error=$(printf '%s\n' "$error" | sed -n 's/^[EW]: //p' | head -n 1 | cut -c 1-500)

@@ -1,6 +1,6 @@
 # Small helpers for both facts and actions.
 
-include time-limits
+include probe-cache time-limits
 
 kubernetes_components='kube-apiserver kube-controller-manager kube-scheduler'
 # shellcheck disable=SC2034 # not every script uses it
@@ -51,6 +51,14 @@ make_scratch() {
     scratch=$(mktemp -d "/run/upgrade-cp-$1.XXXXXX") || exit 1
     # shellcheck disable=SC2016 # expanded on exit
     on_exit 'rm -rf "$scratch"'
+}
+
+# run_go SECONDS COMMAND…: run a Go binary that only prints its version or configuration, with a time limit. It exits too soon to
+# benefit from garbage collection or a second CPU.
+run_go() {
+    local seconds="$1"
+    shift
+    GOGC=off GOMAXPROCS=1 timeout "$((seconds * SLOWNESS))" "$@" </dev/null
 }
 
 # kubelet_property NAME: print a property of the kubelet's systemd unit.

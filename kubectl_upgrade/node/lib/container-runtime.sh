@@ -7,12 +7,13 @@ runtime_endpoint() {
     local socket
     socket=$(kubelet_setting containerRuntimeEndpoint container-runtime-endpoint)
     [ -n "$socket" ] || socket=$(echo /var/lib/kubelet/instance-config.yaml | config_value containerRuntimeEndpoint)
-    printf '%s\n' "${socket:-/run/containerd/containerd.sock}" | sed 's#^/#unix:///#'
+    case ${socket:=/run/containerd/containerd.sock} in /*) socket=unix://$socket ;; esac
+    printf '%s\n' "$socket"
 }
 
 # Print containerd's configuration, including the files that it imports.
 containerd_settings() {
-    timeout "$((5 * SLOWNESS))" containerd config dump 2>/dev/null </dev/null || cat /etc/containerd/config.toml 2>/dev/null
+    cached containerd-config run_go 5 containerd config dump 2>/dev/null || cat /etc/containerd/config.toml 2>/dev/null
 }
 
 # Print the directories in which containerd looks for a registry's hosts.toml, in order.
@@ -45,10 +46,10 @@ has_image_service() {
 
 # full_image_name IMAGE: complete a short name as containerd's CRI plugin does. ctr and registries accept only full names.
 full_image_name() {
-    case $1 in
-        */*) case ${1%%/*} in *.* | *:* | localhost) echo "$1" ;; *) echo "docker.io/$1" ;; esac ;;
-        *) echo "docker.io/$1" ;;
-    esac | sed 's,^docker\.io/\([^/]*\)$,docker.io/library/\1,'
+    local name="docker.io/$1"
+    case $1 in */*) case ${1%%/*} in *.* | *:* | localhost) name=$1 ;; esac ;; esac
+    case $name in docker.io/*/*) ;; docker.io/*) name=docker.io/library/${name#*/} ;; esac
+    echo "$name"
 }
 
 # run_image_client ARGUMENT…: run crictl, or `ctr images`, on the kubelet's endpoints.

@@ -6,7 +6,7 @@ include containerd-service
 # read_settings BINARY NAME: write $scratch/NAME, and the binary's own output to NAME.toml and NAME.log. Returns 1 if the binary
 # rejects the configuration.
 read_settings() {
-    timeout "$((20 * SLOWNESS))" "$1" --config "$daemon_config" config dump >"$scratch/$2.toml" 2>"$scratch/$2.log" </dev/null || return 1
+    _dump_config "$1" >"$scratch/$2.toml" 2>"$scratch/$2.log" || return 1
     awk -v version="$(containerd_version "$1")" '
         # A dump also repeats the sections that this version ignores.
         BEGIN { cri = "^plugins.io.containerd." (version ~ /^1\./ ? "grpc.v1.cri" : "cri.v1.(images|runtime)") }
@@ -22,6 +22,15 @@ read_settings() {
             if (value !~ /^(false|0)?$/ && !seen[key]++) print key "\t" value
         }
     ' "$scratch/$2.toml" >"$scratch/$2"
+}
+
+# _dump_config BINARY: with the default binary and file, this is the same dump as that of containerd_settings.
+_dump_config() {
+    if [ "$daemon_config" = /etc/containerd/config.toml ] && [ "$1" -ef "$(command -v containerd)" ]; then
+        cached containerd-config run_go 20 "$1" --config "$daemon_config" config dump
+    else
+        run_go 20 "$1" --config "$daemon_config" config dump
+    fi
 }
 
 # setting NAME KEYS: print the values of the keys that match a regular expression.

@@ -12,7 +12,8 @@ containerd_property() {
 
 # containerd_version BINARY: print 1.6.20 for 1.6.20~ds1 and for v1.6.20.
 containerd_version() {
-    "$1" --version 2>/dev/null </dev/null | sed -En 's/^containerd [^ ]+ v?([0-9]+\.[0-9]+\.[0-9]+).*/\1/p'
+    cached "version$(printf '%s' "$1" | tr / :)" run_go 60 "$1" --version 2>/dev/null |
+        sed -En 's/^containerd [^ ]+ v?([0-9]+\.[0-9]+\.[0-9]+).*/\1/p'
 }
 
 # Sets `daemon` (its directory in /proc), `daemon_binary`, `daemon_version`, `daemon_config` and `cri_socket`. Returns 1 if the

@@ -39,10 +39,21 @@ use_directory() {
 '
 eval "$file_access"
 
+# curl_reads_all FILE…: the usual case needs only one curl, which is slow to start.
+curl_reads_all() {
+    local file
+    for file; do
+        shift
+        set -- "$@" --output /dev/null "file://$file"
+    done
+    curl -q --silent --globoff --fail-early "$@" 2>/dev/null
+}
+
 # try_files PROGRAM FILE…: report the directories of those that exist, and that it cannot read.
 try_files() {
     local program="$1" file
     shift
+    [ "$program" != curl ] || ! curl_reads_all "$@" || return 0
     for file; do
         [ ! -r "$file" ] || use_file "$program" "$file" || report_denied "$program" "$(dirname "$(readlink -f "$file")")"
     done

@@ -116,7 +116,7 @@ ignored_fields='^metadata	(uid|resourceVersion|generation|creationTimestamp)	|	a
 # kubeadm adds the proxy variables of its environment to kube-proxy, but does not print them.
 settings_from_environment() {
     [ "$1" != daemonsets/kube-proxy ] ||
-        proxy_variables | sed 's/\([^=]*\)=\(.*\)/spec	template	spec	containers	[kube-proxy]	env	[]	{"name": "\1","value": "\2"}/'
+        cached proxy-variables proxy_variables | sed 's/\([^=]*\)=\(.*\)/spec	template	spec	containers	[kube-proxy]	env	[]	{"name": "\1","value": "\2"}/'
 }
 
 # request_object OBJECT [CURL_ARGUMENT…]: see call_api.
@@ -137,17 +137,24 @@ request_objects() {
 
 # was_found FILE: returns 1 if the request for that output file got 404. Exits after any other error.
 was_found() {
-    ! grep -Fxq "404 $1" codes || return 1
-    grep -Fxq "200 $1" codes || die "${1#*/}: $({ cat "$1" 2>/dev/null || grep -m 1 -v '^[0-9]' codes; } | one_line 300)"
+    local line
+    while read -r line; do
+        case $line in "200 $1") return 0 ;; "404 $1") return 1 ;; esac
+    done <codes
+    die "${1#*/}: $({ cat "$1" 2>/dev/null || grep -m 1 -v '^[0-9]' codes; } | one_line 300)"
 }
 
 # compare_object OBJECT: print `lost NAME SETTING` for each setting that is only in the file now/OBJECT, `back NAME SETTING` for
 # each that is only in later/OBJECT, and then the object's managedFields. NAME is the setting's name in plans:
 # deployments/coredns/spec.template.spec.nodeSelector.pool.
 compare_object() {
+    local added
+    added=$(settings_from_environment "$1")
+    [ -n "$added" ] || ! cmp -s "now/$1" "later/$1" || return 0
     flatten_object <"now/$1" | grep -Ev "$ignored_fields" >now.settings || die "cannot write to $scratch"
-    { flatten_object <"later/$1" && settings_from_environment "$1"; } | grep -Ev "$ignored_fields" >later.settings ||
+    { flatten_object <"later/$1" && print_lines "$added"; } | grep -Ev "$ignored_fields" >later.settings ||
         die "cannot write to $scratch"
+    ! cmp -s now.settings later.settings || return 0
     {
         grep -Fxv -f later.settings now.settings | sed 's/^/lost\t/'
         grep -Fxv -f now.settings later.settings | sed 's/^/back\t/'
@@ -173,7 +180,7 @@ taken_address() {
 # `other-version` means that kubeadm's version differs from the cluster's, so some differences are its own changes. Call it in a subshell.
 compare_objects() {
     local installed texts objects object present=''
-    installed=$(timeout "$((10 * SLOWNESS))" kubeadm version -o short </dev/null) || exit 1
+    installed=$(kubeadm_version) || exit 1
     [ "$installed" = "$(configuration_value kubernetesVersion)" ] || echo "other-version $installed"
     make_scratch objects
     texts=$(add_on_manifests) && cd "$scratch" && objects=$(printf '%s\n' "$texts" | split_manifests) || exit 1

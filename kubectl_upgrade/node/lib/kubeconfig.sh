@@ -7,7 +7,7 @@ config_maps=/api/v1/namespaces/kube-system/configmaps
 
 # kubeconfig_value FILE KEY: print the value of a key, without quotes.
 kubeconfig_value() {
-    sed -n "s/^ *$2: *[\"']\{0,1\}\([^\"' ]*\).*/\1/p" "$1" 2>/dev/null | head -n 1
+    awk -v key="$2" 'sub("^ *" key ": *[\"\047]?", "") { sub(/["\047 ].*/, ""); print; exit }' "$1" 2>/dev/null </dev/null || true
 }
 
 # kubeconfig_pem FILE NAME: print the PEM that is embedded as NAME-data, or else the file that NAME points to, as client-go does.

@@ -78,7 +78,7 @@ parse_unit() {
 # Print the arguments that the unit passes at the next start. Returns 1 if systemd has no unit named kubelet.
 kubelet_unit_args() {
     local units
-    units=$(kubelet_unit_files)
+    units=$(cached kubelet-unit-files kubelet_unit_files)
     # shellcheck disable=SC2086 # a list of paths
     [ -n "$units" ] && parse_unit $units
 }

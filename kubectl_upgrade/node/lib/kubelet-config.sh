@@ -5,7 +5,11 @@ include kubelet-args
 
 # Sets `kubelet_flags`, so that the functions below do not query systemd each time.
 load_kubelet_flags() {
-    kubelet_flags=$(kubelet_args | as_flags)
+    kubelet_flags=$(cached kubelet-flags _kubelet_flags)
+}
+
+_kubelet_flags() {
+    kubelet_args | as_flags
 }
 
 # kubelet_flag NAME: print the value of the last --NAME. Returns 1 if the kubelet does not have that flag.

@@ -3,7 +3,11 @@
 include kubeconfig static-pod
 
 # Print its URL according to its manifest. Returns 1 after printing an error.
-local_apiserver() (
+local_apiserver() {
+    cached local-apiserver _local_apiserver
+}
+
+_local_apiserver() (
     manifest=$manifests/kube-apiserver.yaml
     [ -e "$manifest" ] || die "no $manifest on this node"
     arguments=$(manifest_value kube-apiserver word)

@@ -5,6 +5,10 @@ include common
 # Print the path of the kubelet that systemd would start now. If the unit starts a wrapper, print the running kubelet,
 # or else the first one on the PATH, or else the wrapper.
 kubelet_binary() {
+    cached kubelet-binary _kubelet_binary
+}
+
+_kubelet_binary() {
     local unit started running
     unit=$(systemctl show kubelet --property=ExecStart --property=MainPID </dev/null 2>/dev/null)
     started=$(printf '%s\n' "$unit" | sed -n 's/^ExecStart={ path=\([^ ;]*\) ;.*/\1/p' | tail -n 1)
@@ -28,6 +32,11 @@ running_kubelet() {
     # the unit's main process may be a wrapper, which must not be run
     case $(readlink "$running") in */kubelet | */kubelet' (deleted)') ;; *) return 1 ;; esac
     "$running" --version 2>/dev/null </dev/null
+}
+
+# Print the version of the installed kubeadm, such as v1.35.4. Returns 124 after a timeout.
+kubeadm_version() {
+    cached kubeadm-version run_go 10 kubeadm version -o short
 }
 
 # is_kubelet_wrapper FILE: is it a wrapper script from kubelet_binary? Never run one, as it might start a kubelet.

@@ -1,13 +1,13 @@
 # Which package manager owns kubeadm and kubelet on this node, and which of its sources serves Kubernetes.
 # shellcheck disable=SC2034 # not every script uses every variable
 
-include apt-repository rpm-repository
+include apt-repository common rpm-repository
 
 kubernetes_packages='kubeadm kubelet kubectl cri-tools kubernetes-cni'
 
 # Set `family` to apt, dnf or zypper. Returns 1 if neither kubeadm nor kubelet is a package.
 find_family() {
-    if dpkg-query -W -f '${db:Status-Status}\n' kubeadm kubelet 2>/dev/null | grep -qx installed; then
+    if cached package-states dpkg-query -W -f '${db:Status-Status}\n' kubeadm kubelet 2>/dev/null | grep -qx installed; then
         family=apt
     elif ! rpm -q --qf '%{NAME}\n' kubeadm kubelet 2>/dev/null | grep -Eqx 'kubeadm|kubelet'; then
         return 1
@@ -32,7 +32,7 @@ find_family() {
 find_source() {
     local sources minor chosen
     source_error="$family cannot read its sources" source_minors=
-    source_urls=$(if [ "$family" = apt ]; then apt_sources; else rpm_sources; fi) || return 1
+    source_urls=$(if [ "$family" = apt ]; then cached apt-sources apt_sources; else rpm_sources; fi) || return 1
     sources=$(printf '%s\n' "$source_urls" | cut -d ' ' -f 1,3 | sort -u)
     if [ "$(printf '%s\n' "$sources" | wc -l)" -gt 1 ]; then
         source_error="several $family sources serve Kubernetes, keep one of them: $(printf '%s' "$sources" | tr '\n' ' ')"

@@ -3,15 +3,17 @@
 
 include container-runtime
 
-# find_hosts_file HOST: set `hosts` to the registry's hosts.toml. The first directory that exists wins; that of host:5000 may be
-# named host_5000_.
+# find_hosts_file HOST: set `hosts` to the registry's hosts.toml, and `own_ca` if that has TLS settings. The first directory that
+# exists wins; that of host:5000 may be named host_5000_.
 find_hosts_file() {
-    local root name
-    hosts=/dev/null
+    local root name escaped="$1"
+    case $1 in *:*[0-9]) escaped=${1%:*}_${1##*:}_ ;; esac
+    hosts=/dev/null own_ca=''
     for root in $hosts_roots; do
-        for name in "$(printf '%s' "$1" | sed 's/:\([0-9]*\)$/_\1_/')" "$1" _default; do
+        for name in "$escaped" "$1" _default; do
             [ -d "$root/$name" ] || continue
             [ ! -e "$root/$name/hosts.toml" ] || hosts=$root/$name/hosts.toml
+            own_ca=$(grep -E '^ *(ca|skip_verify) *=' "$hosts")
             return
         done
     done
@@ -21,16 +23,16 @@ find_hosts_file() {
 # NAMESPACE is HOST if the server is a mirror (containerd, docs/hosts.md).
 registry_hosts() {
     awk -v registry="$1" '
-        function entry(url, verbatim) {
+        function print_once(url, verbatim) {
             sub(/\/+$/, "", url)
             if (!verbatim && url !~ /\/v2$/) url = url "/v2"
             split(url, parts, "/")
-            return url "#" (parts[3] == registry ? "" : registry)
+            if (!seen[url]++) print url "#" (parts[3] == registry ? "" : registry)
         }
         function between_quotes(line) { split(line, words, /["\047]/); return words[2] }
         BEGIN { server = "https://" (registry == "docker.io" ? "registry-1.docker.io" : registry) }
         /^ *\[/ {
-            if (mirror) print entry(mirror, override)
+            if (mirror) print_once(mirror, override)
             mirror = $0 ~ /^ *\[host\.["\047]https?:\/\/[^"\047]*["\047]\]/ ? between_quotes($0) : ""
             override = 0
             below = 1
@@ -38,8 +40,8 @@ registry_hosts() {
         /^ *server *= *["\047]https?:\/\/[^"\047]*["\047]/ && !below { server = between_quotes($0) }
         /^ *override_path *= *true/ { if (below) override = 1; else server_override = 1 }
         END {
-            if (mirror) print entry(mirror, override)
-            print entry(server, server_override)
+            if (mirror) print_once(mirror, override)
+            print_once(server, server_override)
         }
     ' "$hosts"
 }
@@ -63,13 +65,40 @@ registry_curl() {
         --proto =http,https ${own_ca:+--insecure} "$@" 2>&1 </dev/null
 }
 
-# head_manifest SECONDS URL [HEADER]: print the response's headers, then its status; 000 if there is no response.
-head_manifest() {
-    registry_curl "$1" --head --write-out '\n%{http_code}' ${3:+--header "$3"} \
+# request_manifests SECONDS OPTIONS… URL…
+request_manifests() {
+    registry_curl "$@" --head \
         --header 'Accept: application/vnd.oci.image.index.v1+json' \
         --header 'Accept: application/vnd.docker.distribution.manifest.list.v2+json' \
         --header 'Accept: application/vnd.oci.image.manifest.v1+json' \
-        --header 'Accept: application/vnd.docker.distribution.manifest.v2+json' "$2" | tr -d '\r'
+        --header 'Accept: application/vnd.docker.distribution.manifest.v2+json'
+}
+
+# head_manifest SECONDS URL [HEADER]: print the response's headers, then its status; 000 if there is no response.
+head_manifest() {
+    request_manifests "$1" --write-out '\n%{http_code}' ${3:+--header "$3"} "$2" | tr -d '\r'
+}
+
+# manifest_url SERVER REPOSITORY TAG: SERVER is a line of registry_hosts.
+manifest_url() {
+    local namespace="${1##*#}"
+    printf '%s\n' "${1%#*}/${2#*/}/manifests/$3${namespace:+?ns=$namespace}"
+}
+
+# public_images FULL_NAME…: print those images of the first one's registry that its first server offers without a token. This is the
+# usual case, and one curl for all loads the system's CAs and connects only once. It gives up early: use registry_has for the rest.
+public_images() {
+    local registry="${1%%/*}" hosts own_ca host image requested=''
+    find_hosts_file "$registry"
+    host=$(registry_hosts "$registry" | head -n 1)
+    for image; do
+        shift
+        [ "${image%%/*}" = "$registry" ] || continue
+        requested="$requested $image"
+        set -- "$@" --output /dev/null "$(manifest_url "$host" "${image%:*}" "${image##*:}")"
+    done
+    request_manifests 1 --no-show-error --fail-early --write-out '%{http_code}\n' "$@" |
+        awk -v requested="$requested" 'BEGIN { split(requested, images, " ") } $0 == "200" { print images[NR] }'
 }
 
 # challenge_value NAME: print a parameter of the WWW-Authenticate header in `answer`.
@@ -90,15 +119,13 @@ public_token() {
 # registry_has REPOSITORY TAG SECONDS: does any server have the manifest? If not, sets `message` to their responses, and `answer` to
 # absent, guarded (it needs credentials, which the runtime may have) or unknown.
 registry_has() {
-    local hosts own_ca codes host url namespace manifest token code result
+    local hosts own_ca codes host url manifest token code result
     message=
     codes=
     find_hosts_file "${1%%/*}"
-    own_ca=$(grep -E '^ *(ca|skip_verify) *=' "$hosts")
-    for host in $(registry_hosts "${1%%/*}" | awk '!seen[$0]++'); do
+    for host in $(registry_hosts "${1%%/*}"); do
         url=${host%#*}
-        namespace=${host##*#}
-        manifest=$url/${1#*/}/manifests/$2${namespace:+?ns=$namespace}
+        manifest=$(manifest_url "$host" "$1" "$2")
         answer=$(head_manifest "$3" "$manifest")
         if [ "${answer##*[!0-9]}" = 401 ]; then
             token=$(public_token "$3")

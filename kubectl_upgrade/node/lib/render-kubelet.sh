@@ -29,6 +29,7 @@ render_kubelet() {
         mkdir /tmp/configuration
         # kubeadm reads the runtime endpoint from these
         cp /var/lib/kubelet/instance-config.yaml /var/lib/kubelet/kubeadm-flags.env /tmp/configuration/ 2>/dev/null
+        export GOGC=400 GOMAXPROCS=1 # saves CPU time in such a short run
         if ! KUBEADM_UPGRADE_DRYRUN_DIR=/tmp/configuration timeout -k 1 "$((25 * SLOWNESS))" "$kubeadm" upgrade node phase kubelet-config \
             --dry-run "$@" >/tmp/said 2>&1 </dev/null; then
             grep -v "To see the stack trace" /tmp/said | tail -n 3

@@ -18,7 +18,8 @@ cluster_configuration() (
 # Set `address` and `port` of this node's API server from the annotation that kubeadm reads too; or print why not and return 1.
 find_endpoint() {
     local advertised
-    advertised=$(manifest_value kube-apiserver 'annotation kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint')
+    advertised=$(cached advertised-endpoint \
+        manifest_value kube-apiserver 'annotation kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint')
     port=${advertised##*:}
     address=$(printf '%s' "${advertised%:*}" | tr -d '[]')
     printf '%s\n' "$address $port" | grep -Exq '[0-9a-f.:]+ [0-9]+' && return
@@ -28,12 +29,12 @@ find_endpoint() {
 
 # load_configuration: set `configuration` from the API server at `server`, and `address` and `port`; or print why not and return 1.
 load_configuration() {
-    configuration=$(cluster_configuration "$server") && find_endpoint
+    configuration=$(cached cluster-configuration cluster_configuration "$server") && find_endpoint
 }
 
 # configuration_value KEY: print a top-level scalar of `configuration`.
 configuration_value() {
-    printf '%s\n' "$configuration" | sed -n "s/^$1: *[\"']\{0,1\}\([0-9A-Za-z./+-]*\).*/\1/p" | head -n 1
+    printf '%s\n' "$configuration" | sed -n "/^$1:/ { s/^$1: *[\"']\{0,1\}\([0-9A-Za-z./+-]*\).*/\1/p; q; }"
 }
 
 # set_configured_version VERSION: set kubernetesVersion in `configuration`.
@@ -61,7 +62,7 @@ with_proxies() {
     while IFS= read -r variable; do
         [ -z "$variable" ] || set -- "$variable" "$@"
     done <<END
-$(proxy_variables)
+$(cached proxy-variables proxy_variables)
 END
     env -i "PATH=$PATH" HOME=/root LC_ALL=C "SLOWNESS=$SLOWNESS" "$@"
 }
@@ -71,7 +72,7 @@ END
 kubeadm_input() {
     echo "apiVersion: $(configuration_value apiVersion)"
     echo "kind: InitConfiguration"
-    echo "nodeRegistration: {name: '$(manifest_flag etcd name | grep -Ex '[a-z0-9.-]+' || echo kubernetes)'}"
+    echo "nodeRegistration: {name: '$(cached etcd-name manifest_flag etcd name | grep -Ex '[a-z0-9.-]+' || echo kubernetes)'}"
     echo "localAPIEndpoint: {advertiseAddress: '$address', bindPort: $port}"
     [ ! -d "$1" ] || echo "patches: {directory: $1/}"
     printf '%s\n' --- "$configuration"
@@ -88,17 +89,20 @@ kubeadm_dry_run() {
     printf '%s\n' "$input" | with_proxies unshare --mount /bin/sh -c '
         mount -t tmpfs -o mode=700 tmpfs /tmp && mkdir /tmp/node /tmp/rendered && cat >/tmp/configuration &&
             mount -o bind,ro /etc/kubernetes /tmp/node && mount -t tmpfs tmpfs /etc/kubernetes || exit
+        ln -s /tmp/node/* /etc/kubernetes/
         for entry in /tmp/node/*; do
-            if [ -h "$entry" ]; then cp -P "$entry" /etc/kubernetes/; else ln -s "$entry" /etc/kubernetes/; fi
+            [ ! -h "$entry" ] || { rm "/etc/kubernetes/${entry##*/}" && cp -P "$entry" /etc/kubernetes/; }
         done
         [ -e /etc/kubernetes/super-admin.conf ] || ln -sf admin.conf /etc/kubernetes/super-admin.conf
+        export GOGC=400 GOMAXPROCS=1 # saves CPU time in such a short run
         if ! KUBEADM_INIT_DRYRUN_DIR=/tmp/rendered timeout -k 1 "$((20 * SLOWNESS))" "$@" --config /tmp/configuration 2>/tmp/errors </dev/null; then
             grep -v "To see the stack trace" /tmp/errors | tail -n 3 | grep . >&2 || echo "kubeadm did not finish in time" >&2
             exit 1
         fi
         # kubeadm before v1.32 creates a subdirectory
         find /tmp/rendered -name "*.yaml" | sort | while read -r file; do
-            echo "rendered $(basename "$file" .yaml) $(base64 -w 0 "$file")"
+            name=${file##*/}
+            echo "rendered ${name%.yaml} $(base64 -w 0 "$file")"
         done
     ' sh "$binary" init phase "$@"
 }

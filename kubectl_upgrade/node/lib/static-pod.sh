@@ -24,7 +24,7 @@ static_pod() {
 
 # manifest_value COMPONENT KEY [FILE]: print the values of the lines of static_pod that start with KEY.
 manifest_value() {
-    static_pod "${3:-$manifests/$1.yaml}" "$1" | sed -n "s#^$2 ##p"
+    _parse_manifest "${3:-$manifests/$1.yaml}" "$1" '' "$2 " || true
 }
 
 # manifest_image COMPONENT [FILE]
@@ -49,6 +49,10 @@ manifest_environment() {
 
 # Print certificatesDir of kubeadm's ClusterConfiguration, which kubeadm mounts into the API server as k8s-certs.
 certificates_directory() {
+    cached certificates-directory _certificates_directory
+}
+
+_certificates_directory() {
     manifest_value kube-apiserver 'mount k8s-certs r[ow]' | grep -m 1 . || echo /etc/kubernetes/pki
 }
 
@@ -64,7 +68,11 @@ host_path() {
 
 # flag_value NAME: print the value of --NAME, given one argument per line. If the flag is repeated, the last one counts.
 flag_value() {
-    sed -n "/^--$1\$/{n;p;}; s/^--$1=//p" | tail -n 1
+    awk -v flag="^--$1" '
+        $0 ~ (flag "$") && (getline) > 0 { last = $0 "\n" }
+        sub(flag "=", "") { last = $0 "\n" }
+        END { printf "%s", last }
+    '
 }
 
 # set_manifest_image COMPONENT IMAGE FILE: change the image and no other byte. Pass a copy: the write is not atomic.
@@ -80,11 +88,13 @@ set_manifest_tag() {
     set_manifest_image "$1" "$repository:$2" "$3"
 }
 
-# _parse_manifest FILE CONTAINER NEW_IMAGE. Nodes have no YAML parser, so this one fills `found` with every value by its
+# _parse_manifest FILE CONTAINER NEW_IMAGE [PREFIX]: with PREFIX, print only the lines that start with that pattern, without it.
+# Nodes have no YAML parser, so this one fills `found` with every value by its
 # path, such as /spec/containers/1/name. `rest` is the text that is left to read, and `column` where that starts.
 _parse_manifest() {
     [ -r "$1" ] || return 1
-    LC_ALL=C awk -v wanted="$2" -v image="$3" '
+    LC_ALL=C awk -v wanted="$2" -v image="$3" -v prefix="${4-}" '
+        function emit(line) { if (prefix == "" || sub("^" prefix, "", line)) print line }
         function take(count,    taken, i) {
             taken = substr(rest, 1, count); rest = substr(rest, count + 1)
             for (i = count; i > 0 && substr(taken, i, 1) != "\n"; i--) continue
@@ -92,7 +102,7 @@ _parse_manifest() {
             return taken
         }
         function refuse() {
-            if (image == "") print "unreadable line " split(substr(text, 1, length(text) - length(rest) + 1), lines, "\n")
+            if (image == "") emit("unreadable line " split(substr(text, 1, length(text) - length(rest) + 1), lines, "\n"))
             exit 1
         }
         # Skip white space and comments, and return the next character.
@@ -168,7 +178,7 @@ _parse_manifest() {
             if (!(path in found)) found[path] = ""
         }
         function get(path) { return path in found ? found[path] : "" }
-        function show(what, value) { if (value != "") print (index(what value, "\n") ? "unreadable a value of several lines" : what " " value) }
+        function show(what, value) { if (value != "") emit(index(what value, "\n") ? "unreadable a value of several lines" : what " " value) }
         function show_container(container,    i, p, user) {
             show("image", get(container "/image"))
             for (i = 1; (p = container "/command/" i) in found; i++) show("word", found[p])
