@@ -26,7 +26,7 @@ from tests.lab.timings import Timings
 from tests.lab.until import until
 from tests.lab.versions import Version
 
-_VERSION = Version.parse("v1.35.4")  # the lab builds it too, so it is often in the cache
+_VERSION = Version.parse("v1.37.3")  # the lab builds it too, so it is often in the cache
 _CONTROL_PLANES = 3
 # kube-proxy and a log agent run on each node. The others are 4 static pods of each control plane, 2 CoreDNS pods and
 # 3 pods that have a PodDisruptionBudget.

@@ -72,7 +72,7 @@ class ControlPlane:
 
 def build(cache: Cache, version: Version) -> Programs:
     """Build the binaries that are not in the cache. With an empty cache, this takes ten minutes."""
-    release = minors.build(cache, version)
+    release = minors.build(cache, version, source=version.minor_name)  # this skips the etcd of the previous minor
     module = minors.source_version_in(_KWOK / "go.mod", _MODULE)
     return Programs(
         kubernetes=release.kubernetes,

@@ -5,17 +5,18 @@ from __future__ import annotations
 import sys
 from collections.abc import Mapping, Sequence
 from datetime import timedelta
+from pathlib import Path
 
 from kubectl_upgrade.cli.commands.plan import write_plan
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.gather_and_plan import check_upgrade, plan_upgrade
 from kubectl_upgrade.model.versions import RequestedVersion
-from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.simulation.client import Client
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.sample import add_worker, sample
 from kubectl_upgrade.simulation.ssh import SimulatedNodes
 from kubectl_upgrade.world import FactOutput, Machine, RealClock, World
+from kubectl_upgrade.world.hooks import HooksDirectory
 from kubectl_upgrade.world.kubeconfig import KubernetesOptions
 from kubectl_upgrade.world.kubernetes import KubernetesCluster
 from kubectl_upgrade.world.state import DirectoryState, default_root
@@ -36,8 +37,8 @@ class PlayedNodes(SimulatedNodes):
         return await super().probe(machine, facts)
 
 
-def main(kubeconfig: str) -> None:
-    """Do what `kubectl upgrade-cp plan --to` does."""
+def main(kubeconfig: str) -> int:
+    """Do what `kubectl upgrade-cp plan --to` does. Returns 1 if the plan is not safe to apply."""
     clock, model = RealClock(), sample(3, 0, FROM)
     model.epoch = clock.now() - timedelta(seconds=clock.monotonic())  # the simulation adds monotonic time
     world = World(
@@ -45,10 +46,11 @@ def main(kubeconfig: str) -> None:
         cluster=KubernetesCluster(KubernetesOptions(kubeconfig=kubeconfig)),
         clock=clock,
         state=DirectoryState(default_root()),
+        hooks=HooksDirectory(Path(kubeconfig).with_name("no-hooks")),
     )
     checked = wait_for(world, check_upgrade(world, RequestedVersion.parse(TO)))
-    load_checked(write_plan(plan_upgrade(checked)).encode(), "the plan")
+    return write_plan(plan_upgrade(checked))
 
 
 if __name__ == "__main__":
-    main(sys.argv[1])
+    sys.exit(main(sys.argv[1]))
