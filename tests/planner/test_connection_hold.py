@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubectl_upgrade.model.errors import PlanError
+from kubectl_upgrade.model.errors import PlanError, StoppedError
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.default_plan import default_plan
@@ -25,6 +25,9 @@ async def test_requests_to_a_single_control_plane_are_delayed_instead_of_failing
     operator = Operator(sample(1, 1))
     plan = await operator.plan(options=options)
     assert holds(plan) == holds(default_plan(plan).plan) == {True}
+    if options.two_step:
+        with pytest.raises(StoppedError):
+            await operator.apply(plan)
     found = availability_of(await operator.apply(plan))
     assert {(seen.failed, seen.delayed) for seen in found.values()} == {(0, len(plan.steps_of(OneRestart)))}
     golden.check(list(availability_lines(found))[-1], "delayed")
