@@ -7,6 +7,7 @@ kubernetes_packages='kubeadm kubelet kubectl cri-tools kubernetes-cni'
 
 # Set `family` to apt, dnf or zypper. Returns 1 if neither kubeadm nor kubelet is a package.
 find_family() {
+    # shellcheck disable=SC2016 # a format of dpkg-query
     if cached package-states dpkg-query -W -f '${db:Status-Status}\n' kubeadm kubelet 2>/dev/null | grep -qx installed; then
         family=apt
     elif ! rpm -q --qf '%{NAME}\n' kubeadm kubelet 2>/dev/null | grep -Eqx 'kubeadm|kubelet'; then
