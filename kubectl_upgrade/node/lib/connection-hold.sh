@@ -114,7 +114,7 @@ _hold_until_served() {
         fi
     done
     remove_hold_rules
-    info "connections were held for $(($(seconds_since_boot) - began)) s"
+    info "new connections are accepted again"
 }
 
 # A starting API server answers 403 until it has read the RBAC objects, and 404 or 503 until it knows all APIs. /readyz covers that,
