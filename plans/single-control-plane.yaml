@@ -1,7 +1,7 @@
 # Upgrade of sample: v1.36.3 -> v1.36.8
 #   Nodes     1 control plane, 1 worker; at most 1 worker at a time
 #   etcd      3.6.8
-#   API       unavailable while cp1, the only control plane, restarts (in 1 stage)
+#   API       requests wait while cp1, the only control plane, restarts (in 1 stage)
 #   Drains    none
 #   Rollback  possible to v1.36.3, from backups on the control planes
 #   Waivers   none
@@ -50,6 +50,7 @@ hops:
     - {do: try-control-plane, with: {version: v1.36.8}}
   # cp1: install kubeadm; run kubeadm's preflight checks; replace the control plane and its kubelet in one restart; kubeadm upgrade apply.
   # kubeadm first writes the new files to a temporary copy. This node's API server is down for a few seconds while they replace the old ones. `kubeadm upgrade` then finds them up to date and runs its remaining phases.
+  # holdConnections makes clients wait for the API server instead of failing. Firewall rules that expire by themselves delay new connections to its port, and its key in etcd's masterleases is deleted, so that the Service `kubernetes` keeps its endpoint. Set the field to false to restart without that.
   # `preflight: false` does not skip any check: kubeadm-preflight runs them before the node is changed.
   - stage: first-control-plane
     targets: [cp1]
@@ -57,7 +58,7 @@ hops:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.36.8}}
     - {do: kubeadm-preflight, with: {version: v1.36.8}}
-    - {do: replace-control-plane, with: {version: v1.36.8}}
+    - {do: replace-control-plane, with: {holdConnections: true, version: v1.36.8}}
     - {do: wait-node, with: {version: v1.36.8, timeoutSeconds: 300}}
     - {do: wait-control-plane, with: {version: v1.36.8, timeoutSeconds: 600}}
     - {do: wait-etcd, with: {members: 1, timeoutSeconds: 300}}
@@ -114,9 +115,10 @@ pools:
 # targets/kubeadm_preflight=1 targets/replace_control_plane=1 targets/wait_node=2 targets/wait_control_plane=1
 # targets/wait_etcd=1 targets/kubeadm_apply=1 targets/unmark_node=2 targets/wait_kubelet_config_access=1
 # targets/wait_add_ons=1 targets/prepare_kubelet=1 targets/replace_kubelet=1 targets/try_pod=1 targets/install_kubelet=1
-# was/parallel/dHJ1ZQ=1 was/at_once/Mg=1 was/wait_etcd.members/MQ=1 was/kubeadm_apply.preflight/ZmFsc2U=1
-# was/wait_add_ons.timeout_seconds/NjMw=1 was/max_unavailable/IjEwJSI=1 was/try_pod.every_worker/dHJ1ZQ=1 all=af251fc7
+# was/parallel/dHJ1ZQ=1 was/at_once/Mg=1 was/replace_control_plane.hold_connections/dHJ1ZQ=1 was/wait_etcd.members/MQ=1
+# was/kubeadm_apply.preflight/ZmFsc2U=1 was/wait_add_ons.timeout_seconds/NjMw=1 was/max_unavailable/IjEwJSI=1
+# was/try_pod.every_worker/dHJ1ZQ=1 all=d828e861
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=7a54376f clusterConfiguration=9cf5ef50 controlPlanes=0037d15a madeBy=5a4747fc
 # pools=2c56401e preflight=c3c77f9c v1.36.8/prepare=8a971954 v1.36.8/backup=7308a5c1 v1.36.8/trial=060fc8e8
-# v1.36.8/first-control-plane=706bb055 v1.36.8/add-ons=300eb161 v1.36.8/workers=c9a9a003
+# v1.36.8/first-control-plane=7ffe5b2a v1.36.8/add-ons=300eb161 v1.36.8/workers=c9a9a003
