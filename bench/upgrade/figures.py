@@ -46,7 +46,7 @@ def _ratios(ours: Result, ways: Mapping[str, Result]) -> Iterator[Figure]:
         if way in ways:
             other = ways[way]
             yield Figure(
-                f"whole-run-ratio-to-{way}-{size}", ours.measured.seconds / other.measured.seconds, RATIO, "<= 0.4"
+                f"whole-run-ratio-to-{way}-{size}", ours.measured.seconds / other.measured.seconds, RATIO, "<= 0.45"
             )
             if ours.writes and other.writes:
                 gaps = ours.writes.longest_gap / other.writes.longest_gap

@@ -56,8 +56,8 @@ def values(results: Sequence[Result]) -> dict[str, tuple[float, str]]:
 
 def test_ratios_compare_this_tool_with_the_others() -> None:
     found = values(ALL)
-    assert found["whole-run-ratio-to-documented-3+6"] == (0.5, "<= 0.4")
-    assert found["whole-run-ratio-to-ansible-3+6"] == (0.625, "<= 0.4")
+    assert found["whole-run-ratio-to-documented-3+6"] == (0.5, "<= 0.45")
+    assert found["whole-run-ratio-to-ansible-3+6"] == (0.625, "<= 0.45")
     assert found["failed-requests-ratio-to-documented-3+6"] == (0.5, "<= 0.333")
     assert "failed-requests-ratio-to-ansible-3+6" not in found  # none of its requests failed
     assert found["longest-write-gap-ratio-to-documented-3+6"][1] == "<= 1"

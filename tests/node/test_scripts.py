@@ -22,7 +22,7 @@ def test_dash_can_parse_the_script(script: Path) -> None:
 
 def test_no_script_flushes_every_file_system() -> None:
     """The sync of uutils ignores its files unless it has -d."""
-    bare = re.compile(r"^[^#]*\bsync\b(?! -d)")
+    bare = re.compile(r"^[^#]*(?<!-)\bsync\b(?! -d)")
     assert [line for script in SCRIPTS for line in script.read_text().splitlines() if bare.search(line)] == []
 
 

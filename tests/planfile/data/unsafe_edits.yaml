@@ -1152,3 +1152,10 @@ storage_settings_are_kept:
   line: "do: kubeadm-apply"
   old: "  etcdMember:"
   new: "  storageSettings: [kube-apiserver/--etcd-prefix]\n  etcdMember:"
+
+only_a_single_apiserver_holds_connections:
+- message: holdConnections requires a single control plane
+  rollback: true
+  line: "holdConnections: true"
+  old: "do: restore-control-plane, with: {"
+  new: "do: restore-control-plane, with: {holdConnections: true, "
