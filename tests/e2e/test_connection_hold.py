@@ -12,7 +12,6 @@ from contextlib import contextmanager
 from http.server import ThreadingHTTPServer
 
 import pytest
-from tests.lab.in_cluster_probe import CONFIG_MAPS, probing_in_cluster
 
 from tests.e2e.actions import config_map
 from tests.e2e.operator import Operator
@@ -20,6 +19,7 @@ from tests.lab import authority, guard
 from tests.lab.api import Api
 from tests.lab.hardened import WEBHOOK
 from tests.lab.host import run
+from tests.lab.in_cluster_probe import CONFIG_MAPS, probing_in_cluster
 from tests.lab.lab import Lab
 from tests.lab.spec import GATEWAY, Spec
 from tests.lab.until import until

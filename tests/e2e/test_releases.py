@@ -6,7 +6,6 @@ import sys
 from itertools import pairwise
 
 import pytest
-from tests.lab.in_cluster_probe import probing_in_cluster
 
 from bench.upgrade import workload
 from tests.e2e.cluster_state import assert_restored, state
@@ -14,6 +13,7 @@ from tests.e2e.disturbed_upgrade import assert_clean
 from tests.e2e.operator import TO, WAIVER, Operator
 from tests.e2e.tutorial_user import TutorialUser
 from tests.lab import conda_forge, disasters, minors, tutorial
+from tests.lab.in_cluster_probe import probing_in_cluster
 from tests.lab.lab import Lab
 from tests.lab.maintenance import booting_again
 from tests.lab.spec import Spec

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import json
 
-import pytest
-
 from kubectl_upgrade.report.as_json import json_of
 from kubectl_upgrade.report.figures import has_not_ended, interruptions
 from kubectl_upgrade.report.figures import needing_attention as failed_targets
@@ -61,13 +59,18 @@ def test_a_report_counts_etcd_members_over_time(interrupted_run: SimulatedRun) -
     assert counts.count(2) == 3
 
 
-@pytest.mark.parametrize(("one_restart", "least", "most"), [(True, 5, 20), (False, 30, 120)])
-def test_outages_have_their_time(least: int, most: int, *, one_restart: bool) -> None:
-    """The only control plane is away: for one restart, or while kubeadm replaces one static pod after the other."""
-    report = simulate_run(1, 1, one_restart=one_restart).report()
+def test_held_requests_are_no_outage() -> None:
+    report = simulate_run(1, 1, one_restart=True).report()
+    (measured,) = report.measured
+    assert (report.outages, measured.failed, measured.delayed) == ([], 0, 2)
+
+
+def test_outages_have_their_time() -> None:
+    """The only control plane is unavailable while kubeadm replaces its static pods."""
+    report = simulate_run(1, 1, one_restart=False).report()
     (measured,) = report.measured
     longest = max(report.outages, key=lambda outage: outage.seconds)
-    assert least < longest.seconds < most
+    assert 30 < longest.seconds < 120
     assert longest.failed >= 10
     assert measured.since < longest.since < measured.until
     assert sum(outage.failed for outage in report.outages) == measured.failed

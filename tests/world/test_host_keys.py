@@ -86,4 +86,5 @@ def test_a_key_that_the_configuration_would_discard_is_kept_and_verified(sshd, v
 def test_an_answer_from_a_pipe_does_not_count(sshd: Sshd, command: list[str]) -> None:
     done = subprocess.run(command, input="yes\n", capture_output=True, text=True, check=False)
     assert (done.returncode, sshd.known_hosts.read_text()) == (6, "")
-    golden.check(done.stderr, "cp1", "known_hosts")
+    # a slow machine first reports its progress
+    golden.check(done.stderr[done.stderr.index("error:") :], "cp1", "known_hosts")
