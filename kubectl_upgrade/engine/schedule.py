@@ -32,7 +32,6 @@ from kubectl_upgrade.planfile.ids import TargetId
 from kubectl_upgrade.planfile.plan import PARALLEL, Hop, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, nodes_at_once, stage_targets, targets_of
 from kubectl_upgrade.steps.base import Managed, Target, WholeCluster, Worker
-from kubectl_upgrade.steps.maintenance import RebootNode
 
 
 async def run_stages(run: Run, absent: frozenset[str], limits: Limits) -> None:
@@ -138,7 +137,7 @@ async def _run_stage(run: Run, hop: Hop, stage: Stage, targets: Sequence[Target]
     await require_control_plane_window(run, hop, stage)
     alone = len(run.plan.control_planes) == 1 and isinstance(left[0].target, ControlPlane)
     if alone and stage.restarts_components:
-        held = stage.holds_connections and not stage.steps_of(RebootNode)
+        held = stage.holds_connections and not stage.may_reboot
         effect = "API requests wait" if held else "the API is unavailable"
         run.note(f"there is only one control plane: {effect} while it restarts")
     run.watch(StageBegins(str(hop.to), stage.stage, tuple(stage_target.target.name for stage_target in left)))

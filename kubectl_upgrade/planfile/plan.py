@@ -282,6 +282,11 @@ class Stage:
         return all(planned.step.NON_DISRUPTIVE for planned in self.steps)
 
     @property
+    def may_reboot(self) -> bool:
+        """Whether this stage reboots its nodes, or those that need it."""
+        return bool(self.steps_of(RebootNode))
+
+    @property
     def holds_connections(self) -> bool:
         """Whether clients wait while a step of this stage restarts the API server."""
         return any(step.hold_connections for step in self.steps_of(OneRestart))
