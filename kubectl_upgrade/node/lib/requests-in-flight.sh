@@ -21,6 +21,7 @@ stop_when_answered() {
 }
 
 # All other clients are waiting, so the limit is the default timeout of a webhook.
+# shellcheck disable=SC2016 # an awk program
 _await_answers() {
     local limit="$((10 + SLOWNESS))"
     { retry_for_exactly "$limit" 0.1 _port_is_closed && kubeconfig_pem /etc/kubernetes/admin.conf certificate-authority; } | {
