@@ -150,6 +150,8 @@ def measure_rollback(run: Run) -> Rollback:
 def _log_result(result: Result) -> None:
     name = _name(result.key)
     log(f"{name}: {result.measured.seconds:.0f} s, kubeadm {result.kubeadm:.0f} s of it on control planes")
+    if result.load:
+        log(f"{name}: CPUs {result.load.busy:.0%} busy, {result.load.stolen:.0%} stolen by the hypervisor")
     if result.in_cluster:
         log(f"{name}: operator restarts: {result.in_cluster.operator_restarts}")
         for client, seen in result.in_cluster.clients.items():

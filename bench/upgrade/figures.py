@@ -75,6 +75,7 @@ def _seconds(result: Result) -> Iterator[Figure]:
     yield Figure(f"kubeadm-on-control-planes-{where}", result.kubeadm, "s", REPORTED)
     if result.load:
         yield Figure(f"processors-busy-{where}", 100 * result.load.busy, "%", REPORTED)
+        yield Figure(f"processors-stolen-{where}", 100 * result.load.stolen, "%", REPORTED)
         yield Figure(f"disk-longest-sync-{where}", result.load.longest_sync, "s", REPORTED)
         yield Figure(f"disk-longest-sync-began-after-{where}", result.load.sync_after, "s", REPORTED)
     if result.measured.nodes:

@@ -21,6 +21,8 @@ class Load:
 
     busy: float = 0.0
     """CPU utilization, as a fraction"""
+    stolen: float = 0.0
+    """the fraction of the CPUs' time that the hypervisor gave to other machines; `busy` includes it"""
     longest_sync: float = 0.0
     """seconds of the slowest small write to the nodes' disk; etcd waits for such a write before each response"""
     sync_after: float = 0.0
@@ -31,7 +33,7 @@ class Load:
 def measuring(disk: Path) -> Iterator[Load]:
     """Measure within this context. The figures are complete after it."""
     load, ended = Load(), threading.Event()
-    idle_before, all_before = _ticks()
+    idle_before, stolen_before, all_before = _ticks()
     with ThreadPoolExecutor(1) as pool:
         syncs = pool.submit(lambda: max(_syncs(disk, ended)))
         try:
@@ -39,8 +41,9 @@ def measuring(disk: Path) -> Iterator[Load]:
         finally:
             ended.set()
     load.longest_sync, load.sync_after = syncs.result()
-    idle, all_ticks = _ticks()
+    idle, stolen, all_ticks = _ticks()
     load.busy = 1 - (idle - idle_before) / max(1, all_ticks - all_before)
+    load.stolen = (stolen - stolen_before) / max(1, all_ticks - all_before)
 
 
 def _syncs(disk: Path, ended: threading.Event) -> Iterator[tuple[float, float]]:
@@ -56,7 +59,7 @@ def _syncs(disk: Path, ended: threading.Event) -> Iterator[tuple[float, float]]:
                 return
 
 
-def _ticks() -> tuple[int, int]:
-    """Ticks since boot that the CPUs spent idle or waiting for I/O, and total ticks."""
+def _ticks() -> tuple[int, int, int]:
+    """Ticks since boot that the CPUs spent idle or waiting for I/O, stolen ticks, and total ticks."""
     ticks = [int(word) for word in Path("/proc/stat").read_text().split()[1:9]]
-    return ticks[3] + ticks[4], sum(ticks)
+    return ticks[3] + ticks[4], ticks[7], sum(ticks)
