@@ -77,12 +77,14 @@ class Probe:
 
     async def _send(self, request: Callable[[], Awaitable[None]]) -> None:
         """Wait for a connection as long as other clients do, although the probe's requests have a short timeout."""
-        deadline = self._clock.monotonic() + _CONNECT_SECONDS
+        deadline, held = self._clock.monotonic() + _CONNECT_SECONDS, False
         while True:
             try:
                 return await request()
-            except ConnectTimeoutError:
-                if self._clock.monotonic() >= deadline:
+            except ApiError as error:
+                # the attempt that finally connects may have no time left for the response
+                held = isinstance(error, ConnectTimeoutError) or (held and error.timed_out)
+                if not held or self._clock.monotonic() >= deadline:
                     raise
 
     async def _repeat(

@@ -6,9 +6,10 @@ from dataclasses import replace
 
 import pytest
 
+from kubectl_upgrade.engine.availability import Probe
 from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.engine.run_state.history import History, JournalState
-from kubectl_upgrade.model.errors import NotFoundError, StepError
+from kubectl_upgrade.model.errors import ApiError, ConnectTimeoutError, NotFoundError, StepError
 from kubectl_upgrade.model.names import LOCK_COLLECTION, PROBE_NAME, PROBE_PATH
 from kubectl_upgrade.planfile.plan import Availability
 from kubectl_upgrade.planfile.read import load_checked
@@ -159,3 +160,31 @@ def test_availability_figures_add_up() -> None:
         True,
     )
     assert found["writes"].twice is False
+
+
+class Scripted:
+    """A cluster whose reads raise these errors, or succeed for None. Then the Lease is gone, which ends the probe."""
+
+    def __init__(self, *errors):
+        self.errors = iter(errors)
+
+    async def get(self, _):
+        if error := next(self.errors, NotFoundError("gone", status=404)):
+            raise error
+
+    async def patch(self, *_):
+        raise NotFoundError("gone", status=404)
+
+
+HELD, LATE = ConnectTimeoutError("no connection", timed_out=True), ApiError("no response", timed_out=True)
+
+
+@pytest.mark.parametrize(
+    ("errors", "failed"),
+    [((HELD, LATE), 0), ((LATE,), 1), ((HELD, ApiError("refused")), 1), ((HELD, None, LATE), 1)],
+    ids=["connected late", "never held", "refused after the hold", "the next request"],
+)
+async def test_only_a_held_request_may_exceed_the_timeout(operator, errors, failed):
+    probe = Probe(Scripted(*errors, None), simulated_world(operator.model).clock, 1)
+    await probe.run("uid")
+    assert probe.reads.failed == failed
