@@ -81,4 +81,5 @@ def connection_hold(facts: Facts, _: CheckContext) -> Iterator[Finding]:
         obstacle = (found.reason if found.needed else "") if isinstance(found, Unknown) else found.obstacle
         if obstacle:
             message = f"requests fail while the API server restarts, because connections cannot be held: {obstacle}"
-            yield Finding(Level.INFO, message, node=node.name)
+            fix = "install it on this node, then make a new plan" if obstacle.endswith("is not installed") else ""
+            yield Finding(Level.INFO, message, node=node.name, fix=fix)
