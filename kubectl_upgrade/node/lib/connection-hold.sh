@@ -14,9 +14,10 @@ include hold-obstacle exchange component-processes local-apiserver requests-in-f
 hold='' _hold_job=''
 _longest_hold_seconds=120
 
-# Call this immediately before the API server is stopped. A failure is only a warning.
+# hold_connections COMPONENT…: call this immediately before these components are stopped. A failure is only a warning. Clients wait
+# from the moment that the rules exist, so everything else is done first.
 hold_connections() {
-    local pid started port hold_from obstacle why
+    local pid started='' key='' port required hold_from=-1 obstacle why
     [ -n "$hold" ] || return 0
     pid=$(pids_of kube-apiserver | head -n 1)
     # A revert continues the hold, although the new components may be unable to answer.
@@ -24,23 +25,28 @@ hold_connections() {
         _cannot_hold "$obstacle"
         return 0
     fi
+    port=$(secure_port kube-apiserver)
+    required=$(iptables_for "$(manifest_flag kube-apiserver advertise-address)")
+    # shellcheck disable=SC2046 # a list of words
+    stop_all_except_etcd $(printf '%s\n' "$@" | grep -vx kube-apiserver)
     _stop_renewing
-    port=$(secure_port kube-apiserver) started='' hold_from=-1
     if [ -n "$pid" ]; then
         started=$(process_start "$pid")
-        ! find_member || retry_for 6 0.5 _lease_is_fresh "$pid"
-        stop_when_answered "$pid"
         # It still accepts connections during its shutdown delay.
         hold_from=$(($(shutdown_delay "$pid") - 1))
+        ! find_member || { key=$(lease_key "$pid") && retry_for 6 0.5 _lease_is_fresh; }
+        stop_when_answered "$pid"
+    fi
+    if [ -n "$key" ] && ! obstacle=$(etcdctl 2 del "$key"); then
+        warn "pods may be refused while the API server restarts, because its lease was not deleted: $(last_line "$obstacle")"
     fi
     hold_from=$(($(date +%s) + hold_from))
-    if ! obstacle=$(touch "$exchange/held" "$exchange/renewing" 2>&1 && _renew_rules); then
+    if ! obstacle=$(touch "$exchange/held" "$exchange/renewing" 2>&1 && _add_rules "$(_next_expiry)"); then
         remove_hold_rules
         _cannot_hold "$(printf '%s' "$obstacle" | one_line 300)"
+        # With an endpoint but no rules, pods would get 403 from the starting server. So let the old one write its lease again.
+        [ -z "$key" ] || retry_for 12 0.5 _lease_id >/dev/null
         return 0
-    fi
-    if [ -n "$pid" ] && [ -n "$member" ] && ! obstacle=$(etcdctl 2 del "$(lease_key "$pid")"); then
-        warn "pods may be refused while the API server restarts, because its lease was not deleted: $(last_line "$obstacle")"
     fi
     info "holding new connections to port $port"
     _hold_until_served "$pid" "$started" &
@@ -64,44 +70,50 @@ _stop_renewing() {
     _hold_job=
 }
 
-# _lease_is_fresh PID: the API server writes its lease every 10 s, with a time to live of 15 s. That must not happen between the
-# deletion and SIGTERM. A lease that cannot be read is not worth waiting for.
+# Print the ID of the etcd lease of `key`.
+_lease_id() {
+    json_number lease "$(etcdctl 2 get "$key" -w json)" | grep .
+}
+
+# The API server writes its lease every 10 s, with a time to live of 15 s. That must not happen between the deletion and SIGTERM.
+# A lease that cannot be read is not worth waiting for.
 _lease_is_fresh() {
     local lease left
-    lease=$(json_number lease "$(etcdctl 2 get "$(lease_key "$1")" -w json)")
-    [ -n "$lease" ] || return 0
+    lease=$(_lease_id) || return 0
     left=$(json_number ttl "$(etcdctl 2 lease timetolive "$(printf '%x' "$lease")" -w json)")
     [ "${left:-15}" -ge 8 ]
 }
 
-# Replace the rules for `port` with ones that expire later, or print the error. They apply from `hold_from`, so that setting the
-# clock back does not prolong them. The mangle table comes before the rules of firewalls and CNIs, which may accept the packet.
-_renew_rules() {
-    local now expires rule required iptables error
+_next_expiry() {
+    local now
     now=$(date +%s)
-    expires=$(date -u -d "@$(((now > hold_from ? now : hold_from) + 10 + 5 * SLOWNESS))" +%FT%T)
-    rule="-p tcp --dport $port --syn -m time --datestart $(date -u -d "@$hold_from" +%FT%T) --datestop $expires"
+    date -u -d "@$(((now > hold_from ? now : hold_from) + 10 + 5 * SLOWNESS))" +%FT%T
+}
+
+# _add_rules EXPIRY: add the rules for `port`, or print the error of the `required` command. They apply from `hold_from`, so that
+# setting the clock back does not prolong them. The mangle table comes before firewalls and CNIs, which may accept the packet.
+_add_rules() {
+    local rule iptables error
+    rule="-p tcp --dport $port --syn -m time --datestart $(date -u -d "@$hold_from" +%FT%T) --datestop $1"
     rule="$rule -m comment --comment $hold_comment -j DROP"
-    required=$(iptables_for "$(manifest_flag kube-apiserver advertise-address)")
-    for iptables in iptables ip6tables; do
+    for iptables in ip6tables iptables; do
         # The kubelet and the components connect over loopback, and must not wait. Pods in the host's network that use the Service do.
         # shellcheck disable=SC2086 # a list of words
         if error=$("$iptables" -w 2 -t mangle -I INPUT ! -i lo $rule 2>&1); then
-            "$iptables" -w 2 -t mangle -I INPUT -i lo -m conntrack --ctstate DNAT --ctorigdstport 443 $rule 2>/dev/null
+            "$iptables" -w 2 -t mangle -I INPUT -i lo -m conntrack --ctstate DNAT --ctorigdstport 443 $rule 2>/dev/null || true
         elif [ "$iptables" = "$required" ]; then
             printf '%s\n' "$error"
             return 1
         fi
     done
-    remove_hold_rules "$expires"
 }
 
 # _hold_until_served OLD_PID OLD_START: the background job.
 _hold_until_served() {
-    local began renewed now
+    local began renewed now expiry server='' loopback
     renewed=$(seconds_since_boot)
     began=$((renewed + hold_from + 1 - $(date +%s)))
-    while sleep 0.1; do
+    while sleep 0.2; do
         [ -e "$exchange/renewing" ] || return 0
         now=$(seconds_since_boot)
         if [ "$((now - began))" -ge "$_longest_hold_seconds" ] ||
@@ -109,7 +121,9 @@ _hold_until_served() {
             break
         elif [ "$((now - renewed))" -ge 5 ]; then
             measure_slowness
-            { owner_is_running "$exchange" && _renew_rules; } || break
+            expiry=$(_next_expiry)
+            { owner_is_running "$exchange" && _add_rules "$expiry"; } || break
+            remove_hold_rules "$expiry"
             renewed=$now
         fi
     done
@@ -123,6 +137,7 @@ _hold_until_served() {
 _can_serve_clients() {
     local code answer pending
     [ -n "$(pids_named kube-apiserver)" ] || return 1
+    [ -n "${server-}" ] || { server=$(local_apiserver 2>/dev/null); loopback=$(over_loopback); }
     _call_over_loopback kubelet.conf /readyz && return
     pending=$(printf '%s\n' "$answer" | sed -n 's/^\[-\]\([^ ]*\) .*/\1/p')
     ! printf '%s\n' "$pending" | grep -Fxqv -e informer-sync -e poststarthook/rbac/bootstrap-roles \
@@ -133,5 +148,5 @@ _can_serve_clients() {
 
 # _call_over_loopback KUBECONFIG PATH: like call_api.
 _call_over_loopback() {
-    call_api "$1" --connect-to "$(over_loopback)" --max-time "$((2 * SLOWNESS))" "$(local_apiserver 2>/dev/null)$2"
+    call_api "$1" --connect-to "$loopback" --max-time "$((2 * SLOWNESS))" "$server$2"
 }

@@ -11,7 +11,11 @@ hold_comment=upgrade-cp-hold
 
 # Print when a process started, in ticks since the boot. Pids are reused; pid and start together are not.
 process_start() {
-    sed 's/.*) //' "/proc/$1/stat" 2>/dev/null | cut -d ' ' -f 20
+    local line
+    read -r line 2>/dev/null <"/proc/$1/stat" || return 0
+    # shellcheck disable=SC2086 # the fields after the name
+    set -- ${line##*) }
+    echo "${20-}"
 }
 
 # await_exit PID START SECONDS: wait for the process to exit; return 1 after SECONDS.

@@ -49,12 +49,13 @@ curl_as() {
 # call_api KUBECONFIG CURL_ARGUMENT…: send a request with kubelet.conf or admin.conf. Sets `code` to the HTTP status, which is 000
 # without a response, and `answer` to the body or to curl's error. Returns 1 unless the request has succeeded.
 call_api() {
-    local kubeconfig="/etc/kubernetes/$1"
+    local kubeconfig="/etc/kubernetes/$1" newline='
+'
     shift
     # The user agent becomes the field manager of a write. For curl's own, the API server would also indent its JSON.
     answer=$(curl_as "$kubeconfig" --user-agent upgrade-cp \
         --connect-timeout "$((3 * SLOWNESS))" --max-time "$((8 * SLOWNESS))" --write-out '\n%{http_code}' "$@")
-    code=$(printf '%s\n' "$answer" | tail -n 1)
-    answer=$(printf '%s\n' "$answer" | sed '$d')
+    code=${answer##*"$newline"}
+    answer=$(printf '%s' "${answer%"$code"}")
     [ "$code" = 200 ] || [ "$code" = 201 ]
 }

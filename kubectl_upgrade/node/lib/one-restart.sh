@@ -146,7 +146,8 @@ _storage_version_is() {
 _stop_kubelet_and_components() {
     stopped_at=$(seconds_since_boot)
     systemctl stop kubelet
-    case $restarting in *kube-apiserver*) hold_connections ;; esac
+    # shellcheck disable=SC2086 # a list of words
+    case $restarting in *kube-apiserver*) hold_connections $restarting ;; esac
     # shellcheck disable=SC2086 # a list of words
     stop_all_except_etcd $restarting
 }
