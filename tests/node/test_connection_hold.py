@@ -103,11 +103,12 @@ def failing(*checks):
         ('{"reason":"Forbidden"}\n403', "", False),
         (failing("poststarthook/rbac/bootstrap-roles"), "", True),
         (failing("informer-sync"), "*v1.Secret", True),
+        (failing("informer-sync", "poststarthook/storage-readiness"), "*v1.Secret", True),
         (failing("informer-sync"), "*v1.RoleBinding *v1.Secret", False),
         (failing("informer-sync", "poststarthook/crd-informer-synced"), "*v1.Secret", False),
         (failing("poststarthook/of-a-later-release"), "", False),
     ],
-    ids=range(8),
+    ids=range(9),
 )
 def test_clients_are_released_only_to_a_server_that_answers_correctly(bare, readyz, informers, released):
     unsynced = f"internal server error: {len(informers.split())} informers not started yet: [{informers}]\n\n500"

@@ -132,8 +132,8 @@ _hold_until_served() {
 }
 
 # A starting API server answers 403 until it has read the RBAC objects, and 404 or 503 until it knows all APIs. /readyz covers that,
-# but also waits for two things that clients do not need: default objects, which an existing cluster has already, and the cache of
-# all Secrets, without which the server reads them from etcd.
+# but also waits for default objects, which an existing cluster has already, and for the watch caches and the cache of all Secrets.
+# Until those are filled, the server reads from etcd, and answers watches and expensive lists with 429 and Retry-After.
 _can_serve_clients() {
     local code answer pending
     [ -n "$(pids_named kube-apiserver)" ] || return 1
@@ -141,7 +141,7 @@ _can_serve_clients() {
     _call_over_loopback kubelet.conf /readyz && return
     pending=$(printf '%s\n' "$answer" | sed -n 's/^\[-\]\([^ ]*\) .*/\1/p')
     ! printf '%s\n' "$pending" | grep -Fxqv -e informer-sync -e poststarthook/rbac/bootstrap-roles \
-        -e poststarthook/scheduling/bootstrap-system-priority-classes || return 1
+        -e poststarthook/scheduling/bootstrap-system-priority-classes -e poststarthook/storage-readiness || return 1
     case $pending in *informer-sync*) ;; *) return 0 ;; esac
     _call_over_loopback admin.conf /readyz/informer-sync || case $answer in *': [*v1.Secret]'*) ;; *) return 1 ;; esac
 }
