@@ -74,8 +74,8 @@ def test_there_are_no_false_findings(hardened_cluster: Lab, tmp_path: Path) -> N
     until("kubelets have run for a minute", 90, lambda: young_kubelets(hardened_cluster))
     before = len(_webhook_requests(hardened_cluster))
     found, texts = findings(hardened_cluster, tmp_path, code=0)
-    # kubeadm 1.36 has installed an etcd that has to be updated first
-    assert {check for check, result, _ in found if result != "info"} == {"etcd-minimum"}, texts
+    # kubeadm 1.36 has installed an etcd that has to be updated first, and Debian's containerd is 1.6
+    assert {check for check, result, _ in found if result != "info"} == {"etcd-minimum", "container-runtime"}, texts
     assert {check for check, _, _ in found} == TRUE_OF_THE_LAB | {"etcd-minimum"}, texts
     rehearsed = {
         (request["operation"], request["resource"])

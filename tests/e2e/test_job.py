@@ -154,8 +154,8 @@ def test_the_next_pod_finishes_what_a_deleted_one_started(lab: Lab, runner: Runn
         phases = [pod["status"]["phase"] for pod in runner.pods("upgrade")]
         assert "Failed" not in phases, runner.finish("upgrade")
         try:
-            socket.create_connection((lab.spec.node("cp1").address, API_PORT), timeout=5).close()
-        except ConnectionRefusedError:
+            socket.create_connection((lab.spec.node("cp1").address, API_PORT), timeout=2).close()
+        except (ConnectionRefusedError, TimeoutError):  # a held connection times out
             return ""
         return f"the old API server still listens; pods: {phases}"
 

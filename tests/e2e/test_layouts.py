@@ -55,7 +55,8 @@ EVERYWHERE = {("container-runtime", "warn")}
 STACKED_ETCD_AND_APT = {("quorum", "warn"), ("package-holds", "info")}
 EXPECTED = {
     "kubespray": Expected(
-        {("kubelet-config-file", "info"), ("settings-kept", "info")},
+        # connections cannot be held with an external etcd
+        {("connection-hold", "info"), ("kubelet-config-file", "info"), ("settings-kept", "info")},
         # kube-proxy is restarted after its address of the API server has been restored
         (r"daemonsets/kube-proxy \.spec\.template\.metadata\.annotations\.kubectl\.kubernetes\.io/restartedAt",),
     ),

@@ -85,7 +85,7 @@ def test_one_drain_takes_everything_along(cluster: Lab, tmp_path: Path) -> None:
 
         reboots.stay_off.add("w2")
         stopped, calls = client.run_until_storage_is_whole(code=5)
-        assert not [call for call in calls if call.startswith("w3")]
+        assert not [call for call in calls if call.startswith(("w2", "w3"))], "the first worker finishes alone"
         assert lines_with(stopped, "1 of 3", "failed", "2 are done"), stopped
         assert lines_with(stopped, "w2", "unreachable", f"{BOOT_LIMIT} s"), stopped
         assert lines_with(stopped, "without it", "kubectl"), stopped

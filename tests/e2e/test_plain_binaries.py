@@ -51,8 +51,8 @@ def test_a_kubelet_that_does_not_start_is_rolled_back_and_upgraded_later(plain: 
     assert plan.read_text().count("packages: binary") == len(plain.nodes)
 
     output = operator.run("apply", str(plan), "--yes", code=5).stderr
-    assert lines_with(output, f"kubelet {TO}", "stay up"), output
-    assert lines_with(output, FROM.removeprefix("v"), "reinstalled", "healthy"), output
+    assert lines_with(output, "replace-kubelet", "w1", "exited"), output
+    assert lines_with(output, "kubelet", f"runs {FROM} again"), output
     assert _kubelets(plain) == {"cp1": TO, "w1": FROM}
 
     plain.run("w1", f"rm {DROP_IN} && systemctl daemon-reload")

@@ -178,10 +178,13 @@ def test_a_client_killed_while_the_api_is_away_can_go_on(single: Lab, tmp_path: 
 
 
 def test_an_api_server_broken_by_a_wrong_flag_can_be_repaired(single: Lab, tmp_path: Path) -> None:
-    """The new manifest has an unknown feature gate, and kubeadm is killed before it can restore the old one."""
+    """The new manifest has an unknown feature gate, and kubeadm is killed before it can restore the old one.
+
+    The trial would reject the feature gate before anything changes, so the plan has none.
+    """
     single.restore(FRESH)
     operator = Operator(single, tmp_path / "state", traces=tmp_path / "traces.jsonl")
-    plan = operator.plan(tmp_path / "p.yaml", "--no-restart-once", *WAIVER)
+    plan = operator.plan(tmp_path / "p.yaml", "--no-restart-once", "--no-trial", *WAIVER)
     good = single.api.get(CONFIGURATION)["data"]["ClusterConfiguration"]
     extra = f"apiServer:\n  extraArgs:\n  - name: feature-gates\n    value: {BAD_GATE}=true\n"
     bad = re.sub(r"^apiServer:.*\n(?: .*\n)*", extra, good, flags=re.MULTILINE)

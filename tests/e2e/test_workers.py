@@ -59,7 +59,7 @@ def test_a_flag_that_the_new_kubelet_does_not_know_stops_its_installation(lab: L
     assert _node(lab, "w1") == (TO, "True")
     assert FLAG in stopped
     assert DEFAULT in stopped
-    assert "run `kubectl upgrade-cp apply" in stopped
+    assert f"kubectl upgrade-cp apply {record.plan}" in stopped
     assert _kubelet(lab, "w2")[0] == FROM
     assert _node(lab, "w2") == (FROM, "True")
 
