@@ -14,10 +14,9 @@ from kubectl_upgrade.world.bundle import Bundle
 from kubectl_upgrade.world.nodes import SshNodes
 from kubectl_upgrade.world.ssh import Ssh
 from kubectl_upgrade.world.ssh_options import SshOptions
-from tests.e2e.operator import FROM, TO
+from tests.e2e.clusters import new_cluster
+from tests.e2e.operator import TO
 from tests.lab.api import MERGE
-from tests.lab.lab import Lab
-from tests.lab.spec import Spec
 from tests.lab.versions import Version
 
 CONFIG_MAPS = "/api/v1/namespaces/kube-system/configmaps"
@@ -28,14 +27,10 @@ NUMBERS = count(1)
 @contextmanager
 def one_control_plane(who):
     """A cluster of one control plane at FROM, with the packages and images of TO on it."""
-    versions = {"version": Version.parse(FROM), "also": (Version.parse(TO),)}
-    cluster = Lab(Spec(control_planes=1, workers=0, load_balancer=False, **versions))
-    with cluster.hold(who):
-        cluster.up()
+    with new_cluster(who, 1, 0) as cluster:
         act(cluster, "apt-fetch-packages", Version.parse(TO).number, Version.parse(TO).minor_name)
         act(cluster, "pull-images", TO, "registry.k8s.io", "none", "control-plane")
         yield cluster
-        cluster.down()
 
 
 def act(lab, action, *arguments):

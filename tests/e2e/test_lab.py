@@ -20,6 +20,7 @@ from tests.lab.registry import ADDRESS
 from tests.lab.spec import DEFAULT_VERSION, Spec
 from tests.lab.until import until
 from tests.lab.versions import Version
+from tests.support.lab_clusters import SOURCE
 
 pytestmark = pytest.mark.full
 
@@ -37,7 +38,7 @@ def record_time(lab: Lab, part: str, goal: float) -> None:
 
 @pytest.fixture(scope="module")
 def lab() -> Iterator[Lab]:
-    made = Lab(Spec(3, 3, also=(Version(1, 37, 3),)))
+    made = Lab(Spec(3, 3, also=(Version(1, 37, 3),), source=SOURCE))
     with made.hold("the lab's own tests"):
         made.build()
         made.up()
@@ -174,7 +175,8 @@ def test_a_later_patch_can_be_built_from_the_same_source(lab: Lab) -> None:
 
 
 def test_down_removes_what_a_killed_up_has_left(lab: Lab) -> None:
-    starting = subprocess.Popen([sys.executable, "-m", "tests.lab", "up", "--workers", "1"])
+    source = ("--source", SOURCE) if SOURCE else ()
+    starting = subprocess.Popen([sys.executable, "-m", "tests.lab", "up", "--workers", "1", *source])
     with starting:
         until("the nodes of a new lab", 120, lambda: "" if "ucp-w1" in network.links() and gone("w2") else "none yet")
         starting.send_signal(signal.SIGKILL)
@@ -188,7 +190,7 @@ def gone(node: str) -> bool:
 
 
 def test_a_second_cluster_needs_no_builds(lab: Lab) -> None:
-    single = Lab(Spec(1, 1, also=lab.spec.also, load_balancer=False))
+    single = Lab(Spec(1, 1, also=lab.spec.also, load_balancer=False, source=SOURCE))
     single.up()
     record_time(single, "up", UP_GOAL)
     assert single.cache.made == []

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from tests.e2e.clusters import kubelet_versions, new_cluster
 from tests.e2e.operator import FROM, TO, WAIVER, Operator
 from tests.lab.lab import Lab
-from tests.lab.spec import Spec
 from tests.lab.versions import Version
 from tests.support.output import lines_with
 from tests.traces.trace import keep
@@ -28,18 +27,9 @@ command -v dpkg-query >/dev/null && dpkg-query -W kubeadm kubelet kubectl 2>&1 |
 
 
 @pytest.fixture(scope="module")
-def plain() -> Iterator[Lab]:
-    spec = Spec(1, 1, Version.parse(FROM), (Version.parse(TO),), load_balancer=False, packages="binary")
-    lab = Lab(spec)
-    with lab.hold("nodes with plain binaries"):
-        lab.up()
+def plain():
+    with new_cluster("nodes with plain binaries", 1, 1, packages="binary") as lab:
         yield lab
-        lab.down()
-
-
-def _kubelets(lab: Lab) -> dict[str, str]:
-    nodes = lab.api.get("/api/v1/nodes")["items"]
-    return {node["metadata"]["name"]: node["status"]["nodeInfo"]["kubeletVersion"] for node in nodes}
 
 
 def test_a_kubelet_that_does_not_start_is_rolled_back_and_upgraded_later(plain: Lab, tmp_path: Path) -> None:
@@ -53,11 +43,11 @@ def test_a_kubelet_that_does_not_start_is_rolled_back_and_upgraded_later(plain: 
     output = operator.run("apply", str(plan), "--yes", code=5).stderr
     assert lines_with(output, "replace-kubelet", "w1", "exited"), output
     assert lines_with(output, "kubelet", f"runs {FROM} again"), output
-    assert _kubelets(plain) == {"cp1": TO, "w1": FROM}
+    assert kubelet_versions(plain) == {"cp1": TO, "w1": FROM}
 
     plain.run("w1", f"rm {DROP_IN} && systemctl daemon-reload")
     assert f"is at {TO}" in operator.run("apply", str(plan), "--yes").stderr
-    assert _kubelets(plain) == {"cp1": TO, "w1": TO}
+    assert kubelet_versions(plain) == {"cp1": TO, "w1": TO}
     for node in plain.nodes:
         found = plain.run(node.name, PROGRAMS).out.split()
         assert found == ["kubeadm", "kubectl", "kubelet", TO, "Kubernetes", TO, "Client", "Version:", TO, "3"]

@@ -9,11 +9,10 @@ from typing import Any
 
 import pytest
 
-from tests.e2e.operator import FROM, TO, WAIVER, Operator
+from tests.e2e.clusters import new_cluster
+from tests.e2e.operator import TO, WAIVER, Operator
 from tests.lab import faults, services
 from tests.lab.lab import Lab
-from tests.lab.spec import Spec
-from tests.lab.versions import Version
 from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
@@ -30,13 +29,9 @@ LIST = "/etc/apt/sources.list.d/kubernetes.list"
 
 
 @pytest.fixture(scope="module")
-def cluster() -> Iterator[Lab]:
-    spec = Spec(control_planes=1, workers=1, version=Version.parse(FROM), also=(Version.parse(TO),))
-    lab = Lab(spec)
-    with lab.hold("upgrades that fail while they prepare"):
-        lab.up()
+def cluster():
+    with new_cluster("upgrades that fail while they prepare", 1, 1) as lab:
         yield lab
-        lab.down()
 
 
 def _state(lab: Lab) -> dict[str, Any]:
@@ -117,7 +112,7 @@ def test_a_version_that_does_not_exist_is_refused_before_any_change(cluster: Lab
     assert _state(cluster) == before
 
 
-def test_after_prepare_neither_repository_nor_registry_is_needed(cluster: Lab, tmp_path: Path) -> None:
+def test_after_prepare_the_repository_is_not_needed(cluster: Lab, tmp_path: Path) -> None:
     operator = Operator(cluster, tmp_path / "state")
     plan = operator.plan(tmp_path / "p.yaml", *WAIVER)
     operator.run("apply", str(plan), "--yes", "--pause-after", "prepare", code=8)

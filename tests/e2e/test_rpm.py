@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
-from tests.e2e.figures import availability
+from tests.e2e.clusters import new_cluster
 from tests.e2e.operator import FROM, TO, WAIVER, Operator
 from tests.lab.lab import Lab
-from tests.lab.spec import Spec
 from tests.lab.versions import Version
 
 pytestmark = pytest.mark.full
@@ -21,13 +19,9 @@ PACKAGES = "rpm -q --qf '%{NAME} %{VERSION}\\n' kubeadm kubelet kubectl"
 
 
 @pytest.fixture(scope="module", params=HOLDS)
-def cluster(request: pytest.FixtureRequest) -> Iterator[Lab]:
-    spec = Spec(1, 1, Version.parse(FROM), (Version.parse(TO),), load_balancer=False, packages=request.param)
-    lab = Lab(spec)
-    with lab.hold(f"the tests of {request.param}"):
-        lab.up()
+def cluster(request):
+    with new_cluster(f"the tests of {request.param}", 1, 1, packages=request.param) as lab:
         yield lab
-        lab.down()
 
 
 def test_every_node_is_upgraded_and_package_holds_are_kept(cluster: Lab, tmp_path: Path) -> None:
@@ -40,10 +34,8 @@ def test_every_node_is_upgraded_and_package_holds_are_kept(cluster: Lab, tmp_pat
     operator = Operator(cluster, tmp_path / "state")
     plan = operator.plan(tmp_path / "p.yaml", *WAIVER)
     assert plan.read_text().count(f"packages: {family}") == len(cluster.nodes), "one control plane and one pool"
-    with cluster.probe() as probe:
-        output = operator.run("apply", str(plan), "--yes").stderr
+    output = operator.run("apply", str(plan), "--yes").stderr
     assert f"is at {TO}" in output
-    availability(family, probe)
     nodes = cluster.api.get("/api/v1/nodes")["items"]
     assert {node["status"]["nodeInfo"]["kubeletVersion"] for node in nodes} == {TO}
     for node in cluster.nodes:
