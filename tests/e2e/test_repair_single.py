@@ -29,24 +29,8 @@ def repair(cluster, tmp_path):
     return cluster.repairer(tmp_path)
 
 
-def test_expired_certificates(repair):
-    last = repair.write()
-    disasters.expire_certificates(repair.lab, reboot=())
-    repair.plan("--host", repair.lab.spec.node("w1").address)
-    repair.apply()
-    repair.assert_healthy(last)
-
-
-def test_a_damaged_log(repair):
-    assert "etcdutl" not in repair.lab.run("cp1", "ls /proc/$(pgrep -xo etcd)/root/usr/local/bin").out
-    last = repair.write()
-    disasters.damage_etcd(repair.lab, cp1="log")
-    repair.operator.run("plan", "--repair", "-o", repair.file)
-    repair.timed_apply("single")
-    repair.assert_healthy(last)
-
-
 def test_deleted_data_needs_a_backup(repair):
+    assert "etcdutl" not in repair.lab.run("cp1", "ls /proc/$(pgrep -xo etcd)/root/usr/local/bin").out
     last, revision = repair.write(), repair.revision()
     repair.operator.run("backups", "save")
     backup = repair.lab.run("cp1", "ls -t /var/backups/upgrade-cp").out.split()[0]

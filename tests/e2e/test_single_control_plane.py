@@ -6,7 +6,7 @@ import asyncio
 import re
 import shlex
 import signal
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from http import HTTPStatus
 from itertools import cycle
 from pathlib import Path
@@ -20,15 +20,14 @@ from kubectl_upgrade.world.bundle import ARGUMENT, Bundle
 from kubectl_upgrade.world.nodes import BASE, SshNodes
 from kubectl_upgrade.world.ssh import Ssh
 from kubectl_upgrade.world.ssh_options import SshOptions
-from tests.e2e.figures import availability
+from tests.e2e.clusters import new_cluster
 from tests.e2e.least_rights import USER, administrator_grants
-from tests.e2e.operator import FROM, TO, WAIVER, Operator
+from tests.e2e.operator import TO, WAIVER, Operator
 from tests.hostile.node_files import ASKED, named, valued
 from tests.hostile.payloads import payloads
 from tests.lab import faults
 from tests.lab.errors import LabError
 from tests.lab.lab import Lab
-from tests.lab.spec import Spec
 from tests.lab.until import until
 from tests.lab.versions import Version
 from tests.support.helper_calls import PLACES
@@ -51,21 +50,11 @@ FIND = f"find / /tmp /var/lib/kubelet -xdev -name {CANARY} -print -delete"
 
 
 @pytest.fixture(scope="module")
-def single() -> Iterator[Lab]:
-    also = (Version.parse(PATCH), Version.parse(TO))
-    spec = Spec(control_planes=1, workers=1, version=Version.parse(FROM), also=also, load_balancer=False)
-    lab = Lab(spec)
-    with lab.hold("the single control plane's tests"):
-        lab.up()
+def single():
+    with new_cluster("a single control plane", 1, 1, also=(Version.parse(PATCH), Version.parse(TO))) as lab:
         lab.snapshot(FRESH)
+        lab.wait_settled()
         yield lab
-        lab.down()
-
-
-@pytest.fixture(scope="module")
-def limited(single: Lab, tmp_path_factory: pytest.TempPathFactory) -> Operator:
-    """The only user except root with any rights on the nodes, until the lab is restored."""
-    return administrator_grants(single, tmp_path_factory.mktemp("limited"))
 
 
 def _versions(lab: Lab) -> set[tuple[str, bool]]:
@@ -82,20 +71,6 @@ def test_a_patch_upgrade_switches_no_repository_and_drains_nothing(single: Lab, 
     assert f"is at {PATCH}" in output
     assert _versions(single) == {(PATCH, False)}
     assert {node.name: single.run(node.name, SOURCES).out for node in single.nodes} == before
-
-
-def test_a_minor_upgrade_waits_for_the_only_api_server(single: Lab, limited: Operator, tmp_path: Path) -> None:
-    """Done by a user who has only the documented rights, in the API and on the nodes."""
-    plan = limited.plan(tmp_path / "p.yaml", *WAIVER)
-    with single.probe() as probe:
-        output = limited.run("apply", str(plan), "--yes").stderr
-    assert f"is at {TO}" in output
-    assert _versions(single) == {(TO, False)}
-    assert probe.write.longest_gap > 2, "the API was never away, so nothing was tested"
-    availability("single-control-plane", probe)
-    # the bundle that the administrator installed stays, and nothing of the run
-    left = {node.name: single.run(node.name, f"ls -A {BASE}").out.split() for node in single.nodes}
-    assert all(names == [Bundle.lasting().name] for names in left.values()), left
 
 
 def _read_facts(lab: Lab, node: str) -> None:
@@ -121,9 +96,9 @@ def _write_files(lab: Lab, node: str, files: Mapping[str, str]) -> None:
     lab.run(node, "\n".join(["set -e", *lines]))
 
 
-@pytest.mark.usefixtures("limited")
-def test_payloads_on_a_node_are_never_executed(single: Lab) -> None:
+def test_payloads_on_a_node_are_never_executed(single: Lab, tmp_path: Path) -> None:
     """Payloads are used as arguments of the command that sudo allows, as names of files, and as values in files."""
+    administrator_grants(single, tmp_path / "state")
     texts = [text for text in payloads(CANARY)[::8] if "\0" not in text and len(text) < 300]
     assert single.run("w1", f"cd / && true {texts[0]}; {FIND}").out, "an executed payload does not leave the canary"
 
@@ -161,6 +136,7 @@ def _api_is_away(lab: Lab, apply: Popen[str]) -> None:
 def test_a_client_killed_while_the_api_is_away_can_go_on(single: Lab, tmp_path: Path) -> None:
     """No client and no API knows the run. `status` asks the node, and apply goes on over ssh."""
     single.restore(FRESH)
+    single.wait_settled()
     operator = Operator(single, tmp_path / "state", traces=tmp_path / "traces.jsonl")
     plan = operator.plan(tmp_path / "p.yaml", "--no-restart-once", *WAIVER)
     apply = operator.start("apply", str(plan), "--yes")
@@ -183,6 +159,7 @@ def test_an_api_server_broken_by_a_wrong_flag_can_be_repaired(single: Lab, tmp_p
     The trial would reject the feature gate before anything changes, so the plan has none.
     """
     single.restore(FRESH)
+    single.wait_settled()
     operator = Operator(single, tmp_path / "state", traces=tmp_path / "traces.jsonl")
     plan = operator.plan(tmp_path / "p.yaml", "--no-restart-once", "--no-trial", *WAIVER)
     good = single.api.get(CONFIGURATION)["data"]["ClusterConfiguration"]

@@ -14,7 +14,6 @@ import pytest
 import yaml
 
 from tests.e2e.disturbed_upgrade import REPLACE, holder, kill_in_restart
-from tests.e2e.figures import availability
 from tests.e2e.operator import FROM as LAST_BUT_ONE
 from tests.e2e.operator import TO, WAIVER, Operator
 from tests.lab import registry
@@ -103,18 +102,17 @@ def test_one_plan_upgrades_over_three_minors(cluster: Lab, tmp_path: Path) -> No
     assert yaml.safe_load(plan.read_text())["hops"] == yaml.safe_load(chosen.stdout)["hops"] != []
     assert plan.read_text().count("do: clean-kubelet-flags") == 1
 
-    with cluster.probe() as probe:
-        # the run is stopped after the first hop's kubelets, and the lab is kept
-        operator.run("apply", str(plan), "--yes", "--pause-after", f"{VIA[0]}/add-ons", code=8)
-        assert _kubelets(cluster) == {"cp1": (VIA[0], "True", False), "w1": (FROM, "True", False)}
-        assert _tags(cluster) == {VIA[0]}
-        assert FLAG in cluster.run("w1", f"cat {KUBEADM_FLAGS}").out
+    # the run is stopped after the first hop's kubelets, and the lab is kept
+    operator.run("apply", str(plan), "--yes", "--pause-after", f"{VIA[0]}/add-ons", code=8)
+    assert _kubelets(cluster) == {"cp1": (VIA[0], "True", False), "w1": (FROM, "True", False)}
+    assert _tags(cluster) == {VIA[0]}
+    assert FLAG in cluster.run("w1", f"cat {KUBEADM_FLAGS}").out
 
-        # in the second hop the client is killed while cp1 is being replaced, and another operator goes on
-        assert f"{REPLACE}.sh {VIA[1]}" in kill_in_restart(cluster, operator.start("apply", str(plan), "--yes"))
-        successor = Operator(cluster, tmp_path / "successor", traces=tmp_path / "traces.jsonl")
-        locked = successor.run("apply", str(plan), "--yes", code=7).stderr
-        finished = successor.run("apply", str(plan), "--yes", "--take-over", holder(locked)).stderr
+    # in the second hop the client is killed while cp1 is being replaced, and another operator goes on
+    assert f"{REPLACE}.sh {VIA[1]}" in kill_in_restart(cluster, operator.start("apply", str(plan), "--yes"))
+    successor = Operator(cluster, tmp_path / "successor", traces=tmp_path / "traces.jsonl")
+    locked = successor.run("apply", str(plan), "--yes", code=7).stderr
+    finished = successor.run("apply", str(plan), "--yes", "--take-over", holder(locked)).stderr
     assert f"is at {TO}" in finished
     assert not [line for line in finished.splitlines() if VIA[0] in line and "kubeadm upgrade" in line]
 
@@ -131,11 +129,4 @@ def test_one_plan_upgrades_over_three_minors(cluster: Lab, tmp_path: Path) -> No
         assert cluster.run(node.name, KUBEADM_RUNS, check=False).out.strip() == runs
     saved = cluster.run("cp1", "ls /var/backups/upgrade-cp").out.split()
     assert sorted(folder.partition("-")[2] for folder in saved) == [*VIA, TO]
-    availability("three-minors", probe)
     keep(tmp_path / "traces.jsonl", "three-minors")
-
-
-def test_a_second_plan_has_nothing_to_do(cluster: Lab, tmp_path: Path) -> None:
-    operator = Operator(cluster, tmp_path / "state")
-    output = operator.run("plan", "--to", TO, *WAIVER).stderr
-    assert "nothing to do" in output

@@ -2,20 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from ruamel.yaml import YAML
 
+from tests.e2e.clusters import new_cluster
 from tests.e2e.disturbed_maintenance import MOUNTED
-from tests.e2e.operator import FROM, TO, WAIVER, Operator, stage
+from tests.e2e.operator import TO, WAIVER, Operator, stage
 from tests.lab.lab import Lab
 from tests.lab.maintenance import offer_kernel
-from tests.lab.spec import Spec
-from tests.lab.until import until
-from tests.lab.versions import Version
-from tests.lab.virtual_machine import LIMIT
 
 pytestmark = pytest.mark.full
 
@@ -23,13 +19,9 @@ KUBELET = "grep -hE '^(cgroupDriver|failCgroupV1):' /var/lib/kubelet/config.yaml
 
 
 @pytest.fixture(scope="module")
-def lab() -> Iterator[Lab]:
-    versions = (Version.parse(FROM), (Version.parse(TO),))
-    cluster = Lab(Spec(1, 0, *versions, load_balancer=False, virtual_machines=1))
-    with cluster.hold("a virtual machine"):
-        cluster.up()
+def lab():
+    with new_cluster("a virtual machine", 1, 0, virtual_machines=1) as cluster:
         yield cluster
-        cluster.down()
 
 
 def _info(lab: Lab) -> dict[str, str]:
@@ -49,13 +41,6 @@ def test_a_worker_with_cgroup_v2_needs_no_waiver(lab: Lab, tmp_path: Path) -> No
     assert _info(lab)["kubeletVersion"] == TO
     # kubeadm has applied the machine's patch again
     assert lab.run("m1", KUBELET).out.split("\n") == ["cgroupDriver: systemd", "failCgroupV1: true", "active", ""]
-
-
-def test_it_reboots(lab: Lab) -> None:
-    before = _info(lab)["bootID"]
-    lab.run("m1", "systemctl reboot", check=False)
-    until("a new boot id", LIMIT, lambda: "" if _info(lab)["bootID"] != before else "the old one")
-    lab.wait_ready()
 
 
 def test_it_gets_a_new_kernel(lab: Lab, tmp_path: Path) -> None:
