@@ -122,11 +122,11 @@ def holder(message: str) -> str:
     return match[1]
 
 
-def upgrade(lab: Lab, folder: Path, snapshot: str = "") -> UpgradeRecord:
+def upgrade(lab: Lab, folder: Path) -> UpgradeRecord:
     """Plan an upgrade and apply it with disturbances.
 
     The client is killed while the control plane of cp1 is being replaced, and ssh is lost while that of cp2 is. The run
-    pauses after the control planes, where `snapshot` saves the lab under that name. Then another operator finishes it.
+    pauses after the control planes. Then another operator finishes it.
     """
     operator, successor = Operator(lab, folder / "state"), Operator(lab, folder / "successor")
     plan = operator.plan(folder / "p.yaml", *WAIVER)
@@ -146,8 +146,6 @@ def upgrade(lab: Lab, folder: Path, snapshot: str = "") -> UpgradeRecord:
         assert apply.returncode == 8, record.paused
         record.reports = [probe.read, probe.write]
     record.past = past(operator)
-    if snapshot:
-        lab.snapshot(snapshot, [operator.state])
     record.refused = successor.run("apply", str(plan), "--yes", code=7).stderr
     record.finished = successor.run("apply", str(plan), "--yes", "--take-over", holder(record.refused)).stderr
     return record

@@ -1,98 +1,237 @@
-"""Problems on workers, after all control planes have been upgraded."""
+"""Batches, canaries, windows and failures of workers, after the control plane has been upgraded."""
 
 from __future__ import annotations
 
+import re
+import signal
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from typing import Any
+from subprocess import Popen
 
 import pytest
 
-from tests.e2e.disturbed_upgrade import UpgradeRecord, upgrade
+from tests.e2e.clusters import new_cluster
 from tests.e2e.operator import FROM, TO, WAIVER, Operator, edit, stage
+from tests.lab import faults
+from tests.lab.api import MERGE
 from tests.lab.lab import Lab
-from tests.lab.spec import Spec
-from tests.lab.versions import Version
+from tests.lab.until import until
+from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
-CONTROL_PLANES_DONE = "control-planes-done"
-
-# 1.37 has removed it
-FLAG = "--boot-id-file"
-VALUE = "/proc/sys/kernel/random/boot_id"
-DEFAULT = "/etc/default/kubelet"
+WORKERS = ("w1", "w2", "w3")
+BUDGETS = ("--waive", "disruption-budgets=a test blocks a drain on purpose@until=2999-12-31")
+CANARY = ("--canary", "1", "--pause-after-canary")
+NODES = "/api/v1/nodes"
+ONLY_WORKERS_LEFT = "only-workers-left"
+# the control plane is not changed, so it needs no trial
+PLAN_FLAGS = ("--no-trial", *WAIVER)
+# v1.37 has removed it
+REMOVED_FLAG = "--boot-id-file"
+KUBELET_DEFAULTS = "/etc/default/kubelet"
+KUBELET_STATE = "kubelet --version; systemctl show --property=ActiveEnterTimestamp kubelet"
 
 
 @pytest.fixture(scope="module")
-def lab():
-    cluster = Lab(Spec(control_planes=3, workers=3, version=Version.parse(FROM), also=(Version.parse(TO),)))
-    with cluster.hold("what goes wrong on workers"):
-        cluster.up()
+def lab(tmp_path_factory):
+    with new_cluster("upgrades of workers", 1, 3) as cluster:
+        # Tests cut the power of w3. If CoreDNS ran there, the health gate would stop the run.
+        taint = {"key": "example.com/unreliable", "effect": "NoSchedule"}
+        cluster.api.must("PATCH", f"{NODES}/w3", {"spec": {"taints": [taint]}}, MERGE)
+        directory = tmp_path_factory.mktemp("control-plane")
+        operator = Operator(cluster, directory / "state")
+        plan = operator.plan(directory / "p.yaml", *PLAN_FLAGS)
+        operator.run("apply", str(plan), "--yes", "--pause-after", "add-ons", code=8)
+        operator.run("abort")
+        cluster.snapshot(ONLY_WORKERS_LEFT)
+        cluster.wait_settled()
         yield cluster
-        cluster.down()
 
 
-@pytest.fixture(scope="module")
-def record(lab, tmp_path_factory):
-    return upgrade(lab, tmp_path_factory.mktemp("upgrade"), snapshot=CONTROL_PLANES_DONE)
+@pytest.fixture
+def operator(lab: Lab, tmp_path: Path) -> Operator:
+    """The operator of a cluster in which only workers are left to upgrade, and no run is active."""
+    lab.restore(ONLY_WORKERS_LEFT)
+    lab.wait_settled()
+    return Operator(lab, tmp_path / "state")
 
 
-def _kubelet(lab: Lab, node: str) -> tuple[str, str]:
-    """The version of the installed kubelet, and the start time of the running one."""
-    version = lab.run(node, "kubelet --version").out.split()[-1]
-    return version, lab.run(node, "systemctl show --value --property=ActiveEnterTimestamp kubelet").out.strip()
+def kubelets(lab: Lab) -> dict[str, str]:
+    """Kubelet versions of all workers that are Ready."""
+    found = {}
+    for node in lab.api.get(NODES)["items"]:
+        ready = any(c["type"] == "Ready" and c["status"] == "True" for c in node["status"].get("conditions") or [])
+        if node["metadata"]["name"] in WORKERS and ready:
+            found[node["metadata"]["name"]] = node["status"]["nodeInfo"]["kubeletVersion"]
+    return found
 
 
-def _node(lab: Lab, name: str) -> tuple[str, str]:
-    node = lab.api.get(f"/api/v1/nodes/{name}")
-    ready = next(c["status"] for c in node["status"]["conditions"] if c["type"] == "Ready")
-    return node["status"]["nodeInfo"]["kubeletVersion"], ready
+def untouched(lab: Lab, name: str, package: str = "kubeadm") -> bool:
+    """Whether the node is neither cordoned nor labelled, and has the old version of this package."""
+    node = lab.api.get(f"{NODES}/{name}")
+    marks = str(node["metadata"].get("labels")) + str(node["metadata"].get("annotations"))
+    installed = lab.run(name, f"dpkg-query -W -f '${{Version}}' {package}").out
+    return (
+        not node["spec"].get("unschedulable")
+        and "upgrade-cp" not in marks
+        and installed.startswith(FROM.removeprefix("v"))
+    )
 
 
-def test_a_flag_that_the_new_kubelet_does_not_know_stops_its_installation(lab: Lab, record: UpgradeRecord) -> None:
-    assert record.finished
-    lab.restore(CONTROL_PLANES_DONE)
-    add = f"sed -i 's#^KUBELET_EXTRA_ARGS=#&{FLAG}={VALUE} #' {DEFAULT} && grep -e {FLAG} {DEFAULT}"
-    lab.run("w2", f"{add} && systemctl restart kubelet")
-    stopped = record.operator.run("apply", str(record.plan), "--yes", code=5).stderr
+def read_until(apply: Popen[str], line: str) -> str:
+    """Read the program's output up to this line. The program goes on."""
+    assert apply.stderr is not None
+    output = ""
+    for printed in apply.stderr:
+        sys.stdout.write(printed)
+        output += printed
+        if line in printed:
+            return output
+    pytest.fail(f"it ended without {line!r}:\n{output}")
 
-    assert _node(lab, "w1") == (TO, "True")
-    assert FLAG in stopped
-    assert DEFAULT in stopped
-    assert f"kubectl upgrade-cp apply {record.plan}" in stopped
-    assert _kubelet(lab, "w2")[0] == FROM
-    assert _node(lab, "w2") == (FROM, "True")
 
-    lab.run("w2", f"sed -i 's#{FLAG}=[^ ]* ##' {DEFAULT}")
-    finished = record.operator.run("apply", str(record.plan), "--yes").stderr
-    assert "w1         mark-node" not in finished
-    assert {_node(lab, name) for name in ("w1", "w2", "w3")} == {(TO, "True")}
+def read_to_end(apply: Popen[str], code: int) -> str:
+    """Read the program's remaining output, and check its exit code."""
+    assert apply.stderr is not None
+    output = apply.stderr.read()
+    sys.stdout.write(output)
+    assert apply.wait(60) == code, output
+    return output
+
+
+def window(opens_in_hours: int, closes_in_hours: int) -> str:
+    now = datetime.now(UTC)
+    return f"{now + timedelta(hours=opens_in_hours):%H:%M}-{now + timedelta(hours=closes_in_hours):%H:%M} UTC"
+
+
+def test_no_worker_starts_outside_the_maintenance_window(lab: Lab, tmp_path: Path) -> None:
+    """This test runs first, and needs no restore."""
+    operator, later = Operator(lab, tmp_path / "state"), window(6, 8)
+    plan = operator.plan(tmp_path / "p.yaml", *PLAN_FLAGS, "--window", later)
+    closed = operator.run("apply", str(plan), "--yes", code=8).stderr
+    assert lines_with(closed, later, "opens"), closed
+    assert kubelets(lab) == dict.fromkeys(WORKERS, FROM)
+    assert all(untouched(lab, name) for name in WORKERS)
+    operator.run("abort")
+
+
+def test_a_blocking_budget_is_reported_and_its_node_stays_unchanged(
+    lab: Lab, operator: Operator, tmp_path: Path
+) -> None:
+    with faults.immovable_workload(lab, "w2"):
+        foretold = operator.run("check", "--to", TO, *WAIVER, code=4).stdout
+        budget = f"PDB default/{faults.STUCK} (maxUnavailable: 0)"
+        assert lines_with(foretold, budget, "never", "w2", f"default/{faults.STUCK}-"), foretold
+        plan = operator.plan(
+            tmp_path / "p.yaml", *PLAN_FLAGS, *BUDGETS, "--drain-timeout", "45", "--on-drain-timeout", "skip-node"
+        )
+        stopped = operator.run("apply", str(plan), "--yes", code=5).stderr
+        assert lines_with(stopped, "w2:", "delay", budget), stopped
+        assert re.search(
+            rf"timed out after 45 s waiting for w2 drained.*default/{faults.STUCK}-\S+: .*allows 0 evictions now",
+            stopped,
+        )
+        assert "it needs 1 healthy pods and has 1 of 1" in stopped
+        assert lines_with(stopped, "skipped", "not upgraded", TO), stopped
+        assert kubelets(lab) == {"w1": TO, "w2": FROM, "w3": TO}
+        assert untouched(lab, "w2", "kubelet"), "kubeadm is installed before the drain"
+    operator.run("apply", str(plan), "--yes")
+    assert kubelets(lab) == dict.fromkeys(WORKERS, TO)
+
+
+def test_a_canary_run_goes_on_while_workers_join_and_leave(lab: Lab, operator: Operator, tmp_path: Path) -> None:
+    plan = operator.plan(tmp_path / "p.yaml", *PLAN_FLAGS, *CANARY, "--soak", "30")
+    with ExitStack() as meanwhile:
+        with operator.start("apply", str(plan), "--yes") as apply:
+            read_until(apply, "canary is done; soaking for 30 s")
+            began = time.monotonic()
+            meanwhile.enter_context(faults.powered_off(lab, "w3"))
+            meanwhile.enter_context(joined(lab, "w9", like="w2"))
+            lab.api.must("DELETE", f"{NODES}/w3")
+            assert lines_with(read_to_end(apply, 8), "pauses", f"{TO}/canary")
+        assert time.monotonic() - began > 25
+        assert kubelets(lab) == {"w1": TO, "w2": FROM}
+        finished = operator.run("apply", str(plan), "--yes").stderr
+        assert kubelets(lab) == {"w1": TO, "w2": TO}
+    assert lines_with(finished, "w3", "left", "skipped"), finished
+    assert lines_with(finished, "w9", "not in the plan"), finished
+    assert lines_with(finished, "not upgraded", f"w9 ({FROM})"), finished
+
+
+@contextmanager
+def joined(lab: Lab, name: str, like: str) -> Iterator[None]:
+    """Add another worker, which only exists in the API."""
+    info = lab.api.get(f"{NODES}/{like}")["status"]["nodeInfo"]
+    addresses = [{"type": "InternalIP", "address": "10.99.0.99"}, {"type": "Hostname", "address": name}]
+    lab.api.must("POST", NODES, {"metadata": {"name": name}, "status": {"addresses": addresses, "nodeInfo": info}})
+    try:
+        yield
+    finally:
+        lab.api.must("DELETE", f"{NODES}/{name}")
+
+
+def test_a_worker_that_fails_during_the_run_counts_as_unavailable(lab: Lab, operator: Operator, tmp_path: Path) -> None:
+    plan = operator.plan(tmp_path / "p.yaml", *PLAN_FLAGS, *CANARY, "--window", window(-1, 8))
+    operator.run("apply", str(plan), "--yes", code=8)
+    with faults.powered_off(lab, "w3"):
+        until("w3 not to be Ready", 180, lambda: "w3 is Ready still" if "w3" in kubelets(lab) else "")
+        with operator.start("apply", str(plan), "--yes") as apply:
+            output = read_until(apply, "not starting more workers of pool workers")
+            assert lines_with(output, "(w3)", "maxUnavailable"), output
+            apply.send_signal(signal.SIGINT)
+            read_to_end(apply, 8)
+        assert untouched(lab, "w2")
+    lab.wait_ready()
+    operator.run("apply", str(plan), "--yes", "--only", "w2", code=8)
+    assert kubelets(lab) == {"w1": TO, "w2": TO, "w3": FROM}
+    operator.run("apply", str(plan), "--yes")
+    assert kubelets(lab) == dict.fromkeys(WORKERS, TO)
+
+
+def test_a_removed_flag_stops_the_new_kubelet_from_being_installed(
+    lab: Lab, operator: Operator, tmp_path: Path
+) -> None:
+    plan = operator.plan(tmp_path / "p.yaml", *PLAN_FLAGS)
+    operator.run("apply", str(plan), "--yes", "--pause-after", "add-ons", code=8)
+    # The running kubelet may be built from the source of TO, so it is not restarted with this flag.
+    add = f"s#^KUBELET_EXTRA_ARGS=#&{REMOVED_FLAG}=/proc/sys/kernel/random/boot_id #"
+    lab.run("w2", f"sed -i '{add}' {KUBELET_DEFAULTS} && grep -e {REMOVED_FLAG} {KUBELET_DEFAULTS}")
+    before = lab.run("w2", KUBELET_STATE).out
+    stopped = operator.run("apply", str(plan), "--yes", code=5).stderr
+    assert lines_with(stopped.partition("error: ")[2], REMOVED_FLAG, KUBELET_DEFAULTS), stopped
+    assert f"kubectl upgrade-cp apply {plan}" in stopped
+    assert lab.run("w2", KUBELET_STATE).out == before
+    assert kubelets(lab) == {"w1": TO, "w2": FROM, "w3": FROM}
+
+    lab.run("w2", f"sed -i 's#{REMOVED_FLAG}=[^ ]* ##' {KUBELET_DEFAULTS}")
+    finished = operator.run("apply", str(plan), "--yes").stderr
+    assert not lines_with(finished, "w1", "mark-node")
+    assert kubelets(lab) == dict.fromkeys(WORKERS, TO)
 
 
 def test_a_preflight_error_that_is_not_ignored_installs_no_kubelet(
-    lab: Lab, record: UpgradeRecord, tmp_path: Path
+    lab: Lab, operator: Operator, tmp_path: Path
 ) -> None:
     """The preflight of kubeadm fails. A script without error checks would install a kubelet that cannot start."""
-    lab.restore(CONTROL_PLANES_DONE)
-    record.operator.run("abort")
-    operator = Operator(lab, tmp_path / "state")
-    plan = operator.plan(tmp_path / "p.yaml", *WAIVER)
 
-    def take_out(document: Any) -> None:
-        (step,) = [s for s in stage(document, "workers")["steps"] if s["do"] == "prepare-kubelet"]
+    def ignore_nothing(document) -> None:
+        (step,) = [step for step in stage(document, "workers")["steps"] if step["do"] == "prepare-kubelet"]
         del step["with"]["ignorePreflightErrors"]
 
-    edit(plan, take_out)
-    before = _kubelet(lab, "w1")
+    plan = edit(operator.plan(tmp_path / "p.yaml", *PLAN_FLAGS, "--select", "w2"), ignore_nothing)
+    before = lab.run("w2", KUBELET_STATE).out
     stopped = operator.run("apply", str(plan), "--yes", code=5).stderr
     assert "SystemVerification" in stopped
-    assert f"{TO}/workers/w1/prepare-kubelet" in stopped
+    assert f"{TO}/workers/w2/prepare-kubelet" in stopped
     assert "apply" in stopped.rpartition("->")[2]
-    assert _kubelet(lab, "w1") == before
-    assert _node(lab, "w1") == (FROM, "True")
-    assert _node(lab, "w2") == (FROM, "True")
+    assert lab.run("w2", KUBELET_STATE).out == before
+    assert kubelets(lab) == dict.fromkeys(WORKERS, FROM)
+    assert untouched(lab, "w1")
 
     operator.run("abort")
-    unmarked = lab.api.get("/api/v1/nodes/w1")
-    assert not unmarked["spec"].get("unschedulable")
-    assert "upgrade-cp" not in str(unmarked["metadata"]["labels"]) + str(unmarked["metadata"]["annotations"])
+    assert untouched(lab, "w2", "kubelet")
