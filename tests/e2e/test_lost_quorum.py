@@ -1,4 +1,4 @@
-"""etcd loses its quorum before a control plane is replaced, or while it restarts. One upgrade meets all of that."""
+"""etcd members fail before a control plane is rebooted or replaced, or while it restarts. The tests run in order."""
 
 from __future__ import annotations
 
@@ -10,16 +10,19 @@ from typing import NamedTuple
 import pytest
 
 from kubectl_upgrade.planfile.read import load_checked
-from tests.e2e.disturbed_upgrade import in_restart
+from tests.e2e.clusters import new_cluster
+from tests.e2e.disturbed_maintenance import MOUNTED
+from tests.e2e.disturbed_upgrade import assert_clean, in_restart
 from tests.e2e.operator import FROM, TO, WAIVER, Operator
 from tests.lab import faults
 from tests.lab.lab import Lab
-from tests.lab.spec import Spec
-from tests.lab.versions import Version
+from tests.lab.maintenance import booting_again
+from tests.lab.until import until
 from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
+BOOT_ID = "cat /proc/sys/kernel/random/boot_id"
 MANIFESTS = "sha256sum /etc/kubernetes/manifests/*"
 STARTED = "ls /var/lib/upgrade-cp/keep-*/exchange/started"
 
@@ -48,18 +51,21 @@ class Upgrade(NamedTuple):
 
 
 @pytest.fixture(scope="module")
-def upgrade(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Upgrade]:
-    folder, new = tmp_path_factory.mktemp("quorum"), Version.parse(TO)
-    lab = Lab(Spec(control_planes=3, workers=0, version=Version.parse(FROM), also=(new,), source=new.minor_name))
-    with lab.hold("members of etcd that fail"):
-        lab.up()
-        operator = Operator(lab, folder / "state")
-        plan = operator.plan(folder / "p.yaml", *WAIVER)
-        order = tuple(node.name for node in load_checked(plan.read_bytes(), str(plan)).control_planes)
-        started = Upgrade(lab, operator, plan, order)
-        started.go_on("--pause-after", "trial", code=8)
-        yield started
-        lab.down()
+def cluster():
+    with new_cluster("members of etcd that fail", 3, 0) as lab:
+        yield lab
+
+
+@pytest.fixture(scope="module")
+def upgrade(cluster: Lab, tmp_path_factory: pytest.TempPathFactory) -> Upgrade:
+    directory = tmp_path_factory.mktemp("quorum")
+    operator = Operator(cluster, directory / "state")
+    cluster.wait_settled()
+    plan = operator.plan(directory / "p.yaml", *WAIVER)
+    order = tuple(node.name for node in load_checked(plan.read_bytes(), str(plan)).control_planes)
+    started = Upgrade(cluster, operator, plan, order)
+    started.go_on("--pause-after", "trial", code=8)
+    return started
 
 
 @contextmanager
@@ -69,6 +75,35 @@ def _off(lab: Lab, names: Sequence[str]) -> Iterator[None]:
         for name in names:
             stack.enter_context(faults.powered_off(lab, name))
         yield
+
+
+def test_a_control_plane_is_not_rebooted_while_another_is_down(cluster: Lab, tmp_path: Path) -> None:
+    operator, hooks, plan = Operator(cluster, tmp_path / "state"), tmp_path / "hooks", tmp_path / "p.yaml"
+    drained, proceed = tmp_path / "drained", tmp_path / "proceed"
+    hooks.mkdir()
+    (hooks / "after-drain").write_text(f"#!/bin/sh\ntouch {drained}\nuntil [ -e {proceed} ]; do sleep 0.2; done\n")
+    (hooks / "after-drain").chmod(0o755)
+    plan.write_text(operator.run("plan", "--reboot", "always", "--hooks", str(hooks), *WAIVER, *MOUNTED).stdout)
+    command = ("apply", str(plan), "--yes", "--hooks", str(hooks))
+    boot = cluster.run("cp1", BOOT_ID).out
+
+    apply = operator.start(*command)
+    until("the drain of cp1", 600, lambda: "" if drained.exists() else "its hook has not started")
+    with faults.powered_off(cluster, "cp3"):
+        proceed.touch()
+        output = operator.end(apply, 5).stderr
+        assert lines_with(output, "not reboot", "quorum"), output
+        assert f"not healthy: https://{cluster.spec.node('cp3').address}:2379" in output
+        assert cluster.run("cp1", BOOT_ID).out == boot
+        written = cluster.api.ask("POST", "/api/v1/namespaces/default/configmaps", {"metadata": {"name": "written"}})
+        assert written[0] == 201
+
+    cluster.wait_ready()
+    cluster.wait_settled()
+    with booting_again(cluster) as reboots:
+        operator.run(*command)
+    assert reboots.count == {"cp1": 1, "cp2": 1, "cp3": 1}
+    assert_clean(cluster)
 
 
 def test_without_quorum_no_control_plane_is_touched(upgrade: Upgrade) -> None:

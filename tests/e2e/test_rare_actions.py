@@ -54,6 +54,7 @@ def test_updates_and_one_reboot_from_a_directory_of_plans(operator, tmp_path):
     lab = operator.lab
     context = yaml.safe_load(lab.kubeconfig.read_text())["current-context"]
     offer_updates(lab)
+    before = packages(lab, "cp1")
     (tmp_path / f"{context}.yaml").write_text(operator.run("plan", "--os-updates", *WAIVER, *MOUNTED).stdout)
     operator.run("prepare", str(tmp_path))
     with booting_again(lab) as reboots:
@@ -61,7 +62,7 @@ def test_updates_and_one_reboot_from_a_directory_of_plans(operator, tmp_path):
             operator.run("apply", str(tmp_path), "--campaign", "night", "--yes")
     assert json.loads(operator.run("status", str(tmp_path), "-o", "json").stdout)["states"] == {"done": 1}
     assert reboots.count == {"cp1": 1}
-    assert packages(lab, "cp1")[FIRMWARE] == NEW
+    assert packages(lab, "cp1") == before | {FIRMWARE: NEW}
     lab.wait_settled()
 
 
