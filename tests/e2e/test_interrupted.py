@@ -3,17 +3,15 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from tests.e2e.clusters import new_cluster
 from tests.e2e.disturbed_upgrade import PACKAGE, REPLACE, assert_upgraded, in_restart
 from tests.e2e.operator import FROM, TO, WAIVER, Operator
 from tests.lab import faults
 from tests.lab.lab import Lab
-from tests.lab.spec import Spec
-from tests.lab.versions import Version
 from tests.traces.trace import keep, load
 
 pytestmark = pytest.mark.full
@@ -31,14 +29,11 @@ FIRST, OTHERS = "first-control-plane", "other-control-planes"
 
 
 @pytest.fixture(scope="module")
-def cluster() -> Iterator[Lab]:
-    spec = Spec(control_planes=3, workers=1, version=Version.parse(FROM), also=(Version.parse(TO),))
-    lab = Lab(spec)
-    with lab.hold("broken-off upgrades"):
-        lab.up()
+def cluster():
+    with new_cluster("interrupted upgrades", 3, 1) as lab:
         lab.snapshot(FRESH)
+        lab.wait_settled()
         yield lab
-        lab.down()
 
 
 def test_apply_repairs_a_power_failure_during_kubeadm_and_a_killed_dpkg(cluster: Lab, tmp_path: Path) -> None:
@@ -71,27 +66,14 @@ def test_apply_repairs_a_power_failure_during_kubeadm_and_a_killed_dpkg(cluster:
     keep(traces, "reboot-and-killed-dpkg")
 
 
-def test_an_upgrade_that_is_aborted_repeatedly_can_be_finished(cluster: Lab, tmp_path: Path) -> None:
-    """Abort, plan and apply again after the first control plane, and after all of them."""
-    cluster.restore(FRESH)
-    operator = Operator(cluster, tmp_path / "state")
-    for number, stage in enumerate((FIRST, OTHERS)):
-        plan = operator.plan(tmp_path / f"{number}.yaml", *WAIVER)
-        output = operator.run("apply", str(plan), "--yes", "--pause-after", stage, code=8).stderr
-        assert f"stopped after {TO}/{stage}" in output
-        operator.run("abort")
-    last = operator.plan(tmp_path / "workers.yaml", *WAIVER)
-    operator.run("apply", str(last), "--yes")
-    assert_upgraded(cluster)
-
-
 def test_a_new_plan_finishes_an_upgrade_that_was_continued_by_hand(cluster: Lab, tmp_path: Path) -> None:
     """After cp1 the run is stopped, and somebody upgrades cp2 with the documented commands. The plan names the drift
-    and is refused, and a new plan finishes the upgrade.
+    and is refused, and a new plan is aborted after the control planes. A third one finishes the upgrade.
 
     Meanwhile KubeOne's label marks the upgrade of somebody else.
     """
     cluster.restore(FRESH)
+    cluster.wait_settled()
     operator = Operator(cluster, tmp_path / "state")
     plan = operator.plan(tmp_path / "p.yaml", *WAIVER)
     operator.run("apply", str(plan), "--yes", "--pause-after", FIRST, code=8)
@@ -108,6 +90,10 @@ def test_a_new_plan_finishes_an_upgrade_that_was_continued_by_hand(cluster: Lab,
     assert "cp3" in blocked
     assert "KubeOne" in blocked
     cluster.api.must("PATCH", "/api/v1/nodes/cp3", {"metadata": {"labels": {KUBEONE: None}}}, MERGE)
+    second = operator.plan(tmp_path / "second.yaml", *WAIVER)
+    output = operator.run("apply", str(second), "--yes", "--pause-after", OTHERS, code=8).stderr
+    assert f"stopped after {TO}/{OTHERS}" in output
+    operator.run("abort")
     last = operator.plan(tmp_path / "last.yaml", *WAIVER)
     operator.run("apply", str(last), "--yes")
     assert_upgraded(cluster)
