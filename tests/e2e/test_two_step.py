@@ -7,12 +7,9 @@ import json
 import pytest
 import yaml
 
-from tests.e2e.figures import availability
-from tests.e2e.operator import FROM, TO, WAIVER, Operator
+from tests.e2e.clusters import OWN_SOURCES, new_cluster
+from tests.e2e.operator import WAIVER, Operator
 from tests.lab.api import MERGE
-from tests.lab.lab import Lab
-from tests.lab.spec import Spec
-from tests.lab.versions import Version
 from tests.support.output import lines_with
 from tests.traces.trace import keep
 
@@ -21,18 +18,15 @@ pytestmark = pytest.mark.full
 CONTROL_PLANES = ("cp1", "cp2", "cp3")
 KUBE_SYSTEM = "/api/v1/namespaces/kube-system"
 CONFIGURATION = f"{KUBE_SYSTEM}/configmaps/kubeadm-config"
-ETCD_PODS = f"{KUBE_SYSTEM}/pods?labelSelector=component%3Detcd"
+PAUSED = "paused"
 # a user's own argument, which has to stay throughout
 OWN = {"name": "audit-log-maxage", "value": "7"}
 
 
 @pytest.fixture(scope="module")
 def cluster():
-    lab = Lab(Spec(control_planes=3, workers=1, version=Version.parse(FROM), also=(Version.parse(TO),)))
-    with lab.hold("an upgrade in two steps"):
-        lab.up()
+    with new_cluster("an upgrade in two steps", 3, 0, source=OWN_SOURCES) as lab:
         yield lab
-        lab.down()
 
 
 def versions(lab):
@@ -67,11 +61,8 @@ def emulating(lab):
     return {int(lab.run(name, command).out) for name in CONTROL_PLANES}
 
 
-def etcd_started(lab):
-    pods = lab.api.get(ETCD_PODS)["items"]
-    return {
-        pod["spec"]["nodeName"]: pod["status"]["containerStatuses"][0]["state"]["running"]["startedAt"] for pod in pods
-    }
+def etcd_processes(lab):
+    return {name: lab.run(name, "pgrep -x etcd").out for name in CONTROL_PLANES}
 
 
 def add_own_argument(lab):
@@ -84,23 +75,49 @@ def add_own_argument(lab):
     lab.wait_settled()
 
 
-def first_step(lab, tmp_path):
-    """Plan the upgrade, and apply it until it pauses."""
-    add_own_argument(lab)
-    operator = Operator(lab, tmp_path / "state", traces=tmp_path / "traces.jsonl")
-    plan = operator.plan(tmp_path / "p.yaml", "--two-step", *WAIVER)
+@pytest.fixture(scope="module")
+def first_step(cluster, tmp_path_factory):
+    """Plan the upgrade, and apply it until it pauses. A snapshot includes the journal."""
+    directory = tmp_path_factory.mktemp("first-step")
+    add_own_argument(cluster)
+    operator = Operator(cluster, directory / "state", traces=directory / "traces.jsonl")
+    plan = operator.plan(directory / "p.yaml", "--two-step", *WAIVER)
     stopped = operator.run("apply", str(plan), "--yes", code=8).stderr
-    old, new = lab.spec.versions
+    old, new = cluster.spec.versions
     assert lines_with(stopped, "behave as", new, old.minor_name), stopped
-    assert versions(lab) == dict.fromkeys(CONTROL_PLANES, (str(new), str(old.minor)))
-    assert (others(lab), emulating(lab)) == ({str(old)}, {3})
-    assert arguments(lab) == ([f"kube=1.{old.minor}"] * 3, True)
+    assert versions(cluster) == dict.fromkeys(CONTROL_PLANES, (str(new), str(old.minor)))
+    assert (others(cluster), emulating(cluster)) == ({str(old)}, {3})
+    assert arguments(cluster) == ([f"kube=1.{old.minor}"] * 3, True)
+    cluster.snapshot(PAUSED, [operator.state])
+    cluster.wait_settled()
     return operator, plan
 
 
-# leaves the cluster as it was
-def test_the_first_step_can_be_rolled_back(cluster, tmp_path):
-    operator, _ = first_step(cluster, tmp_path)
+def test_the_second_step_completes_the_upgrade(cluster, first_step):
+    old, new = cluster.spec.versions
+    operator, plan = first_step
+    first = json.loads(operator.run("status", "-o", "json").stdout)["first_step"]
+    assert (first["runs"], first["behaves_as"]) == (str(new), old.minor_name)
+    assert first["since"] < first["until"]
+
+    started = etcd_processes(cluster)
+    operator.run("apply", str(plan), "--yes", "--pause-after", "final-control-planes", code=8)
+    assert versions(cluster) == dict.fromkeys(CONTROL_PLANES, (str(new), str(new.minor)))
+    assert (others(cluster), emulating(cluster)) == ({str(old)}, {0})
+    assert etcd_processes(cluster) == started, "etcd was restarted"
+
+    assert f"is at {new}" in operator.run("apply", str(plan), "--yes").stderr
+    assert others(cluster) == {str(new)}
+    assert arguments(cluster) == ([], True)
+    assert "upgrade-cp" not in str(cluster.api.get(CONFIGURATION)["metadata"])
+    assert json.loads(operator.run("status", "-o", "json").stdout)["first_step"] is None
+    keep(operator.traces, "two-step")
+
+
+def test_the_first_step_can_be_rolled_back(cluster, first_step, tmp_path):
+    cluster.restore(PAUSED)
+    cluster.wait_settled()
+    operator, _ = first_step
     old, _ = cluster.spec.versions
     cluster.api.must("POST", f"{KUBE_SYSTEM}/configmaps", {"metadata": {"name": "written-in-the-pause"}})
     assert f"keep emulating {old.minor_name}" in operator.run("abort").stderr
@@ -112,26 +129,3 @@ def test_the_first_step_can_be_rolled_back(cluster, tmp_path):
     assert (others(cluster), emulating(cluster)) == ({str(old)}, {0})
     assert arguments(cluster) == ([], True)
     assert cluster.api.get(f"{KUBE_SYSTEM}/configmaps/written-in-the-pause")
-
-
-def test_the_second_step_completes_the_upgrade(cluster, tmp_path):
-    old, new = cluster.spec.versions
-    with cluster.probe() as probe:
-        operator, plan = first_step(cluster, tmp_path)
-        first = json.loads(operator.run("status", "-o", "json").stdout)["first_step"]
-        assert (first["runs"], first["behaves_as"]) == (str(new), old.minor_name)
-        assert first["since"] < first["until"]
-
-        started = etcd_started(cluster)
-        operator.run("apply", str(plan), "--yes", "--pause-after", "final-control-planes", code=8)
-        assert versions(cluster) == dict.fromkeys(CONTROL_PLANES, (str(new), str(new.minor)))
-        assert (others(cluster), emulating(cluster)) == ({str(old)}, {0})
-        assert etcd_started(cluster) == started, "etcd was restarted"
-
-        assert f"is at {new}" in operator.run("apply", str(plan), "--yes").stderr
-    assert others(cluster) == {str(new)}
-    assert arguments(cluster) == ([], True)
-    assert "upgrade-cp" not in str(cluster.api.get(CONFIGURATION)["metadata"])
-    assert json.loads(operator.run("status", "-o", "json").stdout)["first_step"] is None
-    availability("two-step", probe)
-    keep(tmp_path / "traces.jsonl", "two-step")

@@ -1,10 +1,9 @@
-"""Runs a plan as earlier releases wrote it: kubeadm moves etcd members to a later patch before the upgrade."""
+"""Upgrades and rolls back a cluster with plans as earlier releases wrote them."""
 
 from __future__ import annotations
 
 import shlex
 import subprocess
-from collections.abc import Iterator
 from datetime import datetime
 from pathlib import Path
 
@@ -14,11 +13,12 @@ import yaml
 from kubectl_upgrade import node as node_files
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
-from tests.e2e.figures import availability
-from tests.e2e.operator import FROM, TO, WAIVER, Operator
+from tests.e2e.cluster_state import assert_restored, state
+from tests.e2e.clusters import OWN_SOURCES, new_cluster
+from tests.e2e.least_rights import RBAC
+from tests.e2e.operator import FROM, TO, WAIVER, Operator, edit
+from tests.e2e.rollbacks import lasting
 from tests.lab.lab import Lab
-from tests.lab.spec import Spec
-from tests.lab.versions import Version
 from tests.support.etcd_stages import with_move_etcd
 from tests.traces.trace import keep
 from tests.traces.trace import load as load_traces
@@ -32,16 +32,13 @@ NODES = ("cp1", "cp2", "cp3")
 CONFIGURATION = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config"
 ETCD_PODS = "/api/v1/namespaces/kube-system/pods?labelSelector=component%3Detcd"
 RUNNING = "/proc/$(pgrep -xo etcd)/root/usr/local/bin/etcd --version | sed -n 's/^etcd Version: //p'"
-RBAC = Path(__file__).parents[2] / "docs/rbac.yaml"
+RELEASED_ROLLBACK = Path(__file__).parents[1] / "data/released/56b25c7/plans/way-back.yaml"
 
 
 @pytest.fixture(scope="module")
-def cluster() -> Iterator[Lab]:
-    lab = Lab(Spec(control_planes=3, workers=1, version=Version.parse(FROM), also=(Version.parse(TO),)))
-    with lab.hold("the way out of an etcd minimum"):
-        lab.up()
+def cluster():
+    with new_cluster("plans of earlier releases", 3, 1, source=OWN_SOURCES) as lab:
         yield lab
-        lab.down()
 
 
 def _running(lab: Lab) -> dict[str, str]:
@@ -92,8 +89,18 @@ def _images(lab: Lab, node: str, *tags: str) -> dict[str, str]:
     return {line.split()[1].rpartition(":")[2]: line.split()[0] for line in lines}
 
 
-def test_members_move_first_and_the_upgrade_goes_on(cluster: Lab, tmp_path: Path) -> None:
-    """Done by a user who has only the documented rights."""
+def _as_released(plan):
+    """Put the steps of a released plan into the plan, with what the release added where cgroup v1 is waived."""
+    plan["hops"] = yaml.safe_load(RELEASED_ROLLBACK.read_text())["hops"]
+    del plan["replacedObjects"]  # it knew of none
+    for stage in plan["hops"][0]["stages"]:
+        for step in stage["steps"]:
+            if step["do"] == "kubeadm-node":
+                step["with"]["ignorePreflightErrors"] = ["SystemVerification"]
+
+
+def _upgrade(cluster: Lab, tmp_path: Path) -> None:
+    """Let kubeadm move the etcd members to a later patch first, as a user with only the documented permissions."""
     subprocess.run([cluster.place.kubectl, "--kubeconfig", cluster.kubeconfig, "apply", "-f", RBAC], check=True)
     traces = tmp_path / "traces.jsonl"
     operator = Operator(cluster, tmp_path / "state", user="upgrade-cp", traces=traces)
@@ -107,29 +114,28 @@ def test_members_move_first_and_the_upgrade_goes_on(cluster: Lab, tmp_path: Path
     for name in NODES:
         assert _images(cluster, name, TAG, "3.6.999-0") == {TAG: "offered", "3.6.999-0": "absent"}
 
-    with cluster.probe() as probe:
-        operator.run("apply", str(plan), "--yes", "--pause-after", "pin-etcd", code=8)
-        pinned, noted = _configuration(cluster)
-        assert _local(pinned) == {**_local(text), "imageTag": TAG}
-        assert pinned.replace(f"    imageTag: {TAG}\n", "") == text, "only the tag was added"
-        assert len(noted) == len(beside) + 1
-        assert _running(cluster) == dict.fromkeys(NODES, OLD)
-        assert {_images(cluster, name, TAG)[TAG] for name in NODES} == {"here"}
+    operator.run("apply", str(plan), "--yes", "--pause-after", "pin-etcd", code=8)
+    pinned, noted = _configuration(cluster)
+    assert _local(pinned) == {**_local(text), "imageTag": TAG}
+    assert pinned.replace(f"    imageTag: {TAG}\n", "") == text, "only the tag was added"
+    assert len(noted) == len(beside) + 1
+    assert _running(cluster) == dict.fromkeys(NODES, OLD)
+    assert {_images(cluster, name, TAG)[TAG] for name in NODES} == {"here"}
 
-        operator.run("apply", str(plan), "--yes", "--pause-after", "etcd-members", code=8)
-        assert _running(cluster) == dict.fromkeys(NODES, FIRST)
-        assert _kubernetes(cluster) == {FROM}, "only etcd was upgraded"
-        assert _manifests(cluster) == manifests, "only etcd's manifest was written"
-        moved = [trace for trace in load_traces(traces) if trace.action == "move-etcd"]
-        assert [(trace.node, trace.exit_code) for trace in moved] == [(name, 0) for name in order]
-        started = _started(cluster)
-        assert sorted(started, key=started.__getitem__) == order, "members were restarted one after another"
+    operator.run("apply", str(plan), "--yes", "--pause-after", "etcd-members", code=8)
+    assert _running(cluster) == dict.fromkeys(NODES, FIRST)
+    assert _kubernetes(cluster) == {FROM}, "only etcd was upgraded"
+    assert _manifests(cluster) == manifests, "only etcd's manifest was written"
+    moved = [trace for trace in load_traces(traces) if trace.action == "move-etcd"]
+    assert [(trace.node, trace.exit_code) for trace in moved] == [(name, 0) for name in order]
+    started = _started(cluster)
+    assert sorted(started, key=started.__getitem__) == order, "members were restarted one after another"
 
-        operator.run("apply", str(plan), "--yes", "--pause-after", "unpin-etcd", code=8)
-        assert _configuration(cluster) == (text, beside)
-        assert _running(cluster) == dict.fromkeys(NODES, FIRST)
+    operator.run("apply", str(plan), "--yes", "--pause-after", "unpin-etcd", code=8)
+    assert _configuration(cluster) == (text, beside)
+    assert _running(cluster) == dict.fromkeys(NODES, FIRST)
 
-        finished = operator.run("apply", str(plan), "--yes").stderr
+    finished = operator.run("apply", str(plan), "--yes").stderr
     assert f"is at {TO}" in finished
     assert _running(cluster) == dict.fromkeys(NODES, NEW)
     assert _kubernetes(cluster) == {TO}
@@ -137,5 +143,19 @@ def test_members_move_first_and_the_upgrade_goes_on(cluster: Lab, tmp_path: Path
     nodes = cluster.api.get("/api/v1/nodes")["items"]
     assert {node["status"]["nodeInfo"]["kubeletVersion"] for node in nodes} == {TO}
     assert not any("upgrade-cp" in str(node["metadata"]) for node in nodes)
-    availability("etcd-moved-first", probe)
     keep(traces, "etcd-way-out")
+
+
+def test_released_plans_upgrade_and_roll_back(cluster: Lab, tmp_path: Path) -> None:
+    """The rollback replaces all kubelets before the static pods."""
+    operator = Operator(cluster, tmp_path / "administrator")
+    plan, before = operator.plan(tmp_path / "before.yaml", *WAIVER), state(cluster)
+    _upgrade(cluster, tmp_path)
+
+    rollback = tmp_path / "rollback.yaml"
+    rollback.write_text(operator.run("rollback", *WAIVER).stdout)
+    edit(rollback, _as_released)
+    assert "do: restore-manifests" in rollback.read_text()
+    operator.run("apply", str(rollback), "--yes")
+    assert_restored(cluster, before)
+    assert lasting(operator.plan(tmp_path / "again.yaml", *WAIVER)) == lasting(plan)

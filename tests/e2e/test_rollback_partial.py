@@ -1,0 +1,20 @@
+"""Rolls back three control planes, of which only two were upgraded."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.e2e.clusters import OWN_SOURCES, new_cluster
+from tests.e2e.rollbacks import roll_back_a_failed_upgrade
+
+pytestmark = pytest.mark.full
+
+
+@pytest.fixture(scope="module")
+def lab():
+    with new_cluster("the rollback of a failed upgrade", 3, 0, source=OWN_SOURCES) as cluster:
+        yield cluster
+
+
+def test_an_upgrade_that_failed_can_be_rolled_back(lab, tmp_path):
+    roll_back_a_failed_upgrade(lab, tmp_path)

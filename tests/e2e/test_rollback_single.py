@@ -1,0 +1,24 @@
+"""Rolls back a single control plane and a worker on Debian 13. Each test leaves the old version behind."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.e2e.clusters import OWN_SOURCES, new_cluster
+from tests.e2e.rollbacks import roll_back_a_failed_upgrade, roll_back_with_interruptions
+
+pytestmark = pytest.mark.full
+
+
+@pytest.fixture(scope="module")
+def lab():
+    with new_cluster("rollbacks of a single control plane", 1, 1, source=OWN_SOURCES, debian=13) as cluster:
+        yield cluster
+
+
+def test_a_rollback_that_is_interrupted_in_each_stage_can_be_finished(lab, tmp_path):
+    roll_back_with_interruptions(lab, tmp_path)
+
+
+def test_an_upgrade_that_failed_can_be_rolled_back(lab, tmp_path):
+    roll_back_a_failed_upgrade(lab, tmp_path)
