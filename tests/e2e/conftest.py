@@ -14,6 +14,9 @@ from tests.lab.layouts import typical
 from tests.support.async_tests import run_async_test
 from tests.support.lab_clusters import typical_lab
 
+# so that their failed assertions show the values
+pytest.register_assert_rewrite(*(f"tests.e2e.{name}" for name in ("hops", "rollbacks")))
+
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> bool | None:

@@ -1,0 +1,71 @@
+"""Upgrades a cluster from one real release to the next and back, and checks the results."""
+
+from __future__ import annotations
+
+from itertools import pairwise
+
+import pytest
+
+from bench.upgrade import workload
+from tests.e2e.cluster_state import assert_restored, state
+from tests.e2e.clusters import OWN_SOURCES, new_cluster
+from tests.e2e.disturbed_upgrade import assert_clean
+from tests.e2e.operator import WAIVER, Operator
+from tests.lab import conda_forge, minors
+from tests.support.output import lines_with
+
+RELEASES = (*conda_forge.RELEASES, *(minors.newest(minor) for minor in minors.buildable()[1:]))
+MARKER = "/api/v1/namespaces/default/configmaps"
+
+
+def hops_to(first, last=None):
+    """Parametrize a test with the hops to these minor versions. Without `last`, all later ones are included."""
+    hops = [(old, new) for old, new in pairwise(RELEASES) if first <= new.minor <= (last or new.minor)]
+    return pytest.mark.parametrize(("old", "new"), hops, ids=str)
+
+
+def versions(lab):
+    """The versions that the API server and the kubelets report, and those of the control plane's images."""
+    nodes = lab.api.get("/api/v1/nodes")["items"]
+    pods = lab.api.get("/api/v1/namespaces/kube-system/pods?labelSelector=tier%3Dcontrol-plane")["items"]
+    images = {pod["spec"]["containers"][0]["image"] for pod in pods if pod["metadata"]["labels"]["component"] != "etcd"}
+    return {
+        lab.api.get("/version")["gitVersion"],
+        *(node["status"]["nodeInfo"]["kubeletVersion"] for node in nodes),
+        *(image.rpartition(":")[2] for image in images),
+    }
+
+
+def etcd_version(lab):
+    return lab.run("cp1", "/proc/$(pgrep -xo etcd)/exe --version").out.split()[2]
+
+
+def assert_upgraded(cluster, new, upgraded):
+    assert lines_with(upgraded, "All workloads", "healthy"), upgraded
+    assert versions(cluster) == {str(new)}
+    wanted = cluster.run("cp1", f"kubeadm config images list --kubernetes-version {new}").out
+    assert f"/etcd:{etcd_version(cluster)}-" in wanted
+    cluster.api.must("POST", MARKER, {"metadata": {"name": "since"}, "data": {"written": "after the upgrade"}})
+
+
+def assert_rolled_back(cluster, old, output, before, etcd_before):
+    assert lines_with(output, "All workloads", "healthy")
+    assert versions(cluster) == {str(old)}
+    assert etcd_version(cluster) == etcd_before
+    assert_restored(cluster, before)
+    assert cluster.api.get(f"{MARKER}/since")["data"] == {"written": "after the upgrade"}
+    assert_clean(cluster)
+
+
+def upgrade_and_roll_back(old, new, directory):
+    with new_cluster(f"the hop from {old} to {new}", 1, 1, version=old, also=(new,), source=OWN_SOURCES) as cluster:
+        workload.deploy(cluster, budget=False)
+        operator = Operator(cluster, directory / "state")
+        before, etcd_before = state(cluster), etcd_version(cluster)
+
+        upgraded = operator.run("apply", str(operator.plan(directory / "upgrade.yaml", *WAIVER)), "--yes").stderr
+        assert_upgraded(cluster, new, upgraded)
+
+        rollback = directory / "rollback.yaml"
+        rollback.write_text(operator.run("rollback", *WAIVER).stdout)
+        assert_rolled_back(cluster, old, operator.run("apply", str(rollback), "--yes").stderr, before, etcd_before)

@@ -1,0 +1,32 @@
+"""One plan upgrades a cluster through all releases that the lab downloads."""
+
+from __future__ import annotations
+
+import pytest
+
+from bench.upgrade import workload
+from tests.e2e.clusters import OWN_SOURCES, new_cluster
+from tests.e2e.disturbed_upgrade import assert_clean
+from tests.e2e.hops import (
+    versions,
+)
+from tests.e2e.operator import WAIVER, Operator
+from tests.lab import conda_forge
+
+pytestmark = pytest.mark.full
+
+
+def test_one_plan_covers_all_downloaded_releases(tmp_path):
+    """Five hops. Until the last one, no image of etcd that kubeadm asks for has etcdutl."""
+    first, *later = conda_forge.RELEASES
+    with new_cluster("five hops", 1, 1, version=first, also=tuple(later), source=OWN_SOURCES) as lab:
+        workload.deploy(lab, budget=False)
+        assert "etcdutl" not in lab.run("cp1", "ls /proc/$(pgrep -xo etcd)/root/usr/local/bin").out
+        operator = Operator(lab, tmp_path / "state")
+        operator.run("apply", str(operator.plan(tmp_path / "upgrade.yaml", *WAIVER)), "--yes")
+        assert versions(lab) == {str(later[-1])}
+        # the trial needs a target of v1.32 or later
+        assert {one["version"] for one in operator.skipped()} == {"v1.30.3", "v1.31.4"}
+        backups = lab.run("cp1", "ls /var/backups/upgrade-cp").out.split()
+        assert sorted(name.partition("-")[2] for name in backups) == [str(version) for version in later]
+        assert_clean(lab)

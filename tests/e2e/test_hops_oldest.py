@@ -1,0 +1,17 @@
+"""The hops to v1.30 and v1.31, which have no trial, and their rollbacks."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.e2e.hops import (
+    hops_to,
+    upgrade_and_roll_back,
+)
+
+pytestmark = pytest.mark.full
+
+
+@hops_to(30, 31)
+def test_a_release_is_upgraded_and_rolled_back(old, new, tmp_path):
+    upgrade_and_roll_back(old, new, tmp_path)
