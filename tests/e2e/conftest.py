@@ -15,7 +15,7 @@ from tests.support.async_tests import run_async_test
 from tests.support.lab_clusters import typical_lab
 
 # so that their failed assertions show the values
-pytest.register_assert_rewrite(*(f"tests.e2e.{name}" for name in ("hops", "rollbacks")))
+pytest.register_assert_rewrite(*(f"tests.e2e.{name}" for name in ("containerd", "hops", "keepalived", "rollbacks")))
 
 
 @pytest.hookimpl(tryfirst=True)
