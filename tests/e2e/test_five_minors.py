@@ -7,9 +7,7 @@ import pytest
 from bench.upgrade import workload
 from tests.e2e.clusters import OWN_SOURCES, new_cluster
 from tests.e2e.disturbed_upgrade import assert_clean
-from tests.e2e.hops import (
-    versions,
-)
+from tests.e2e.hops import versions
 from tests.e2e.operator import WAIVER, Operator
 from tests.lab import conda_forge
 

@@ -9,13 +9,7 @@ import pytest
 
 from bench.upgrade import workload
 from tests.e2e.cluster_state import state
-from tests.e2e.hops import (
-    MARKER,
-    RELEASES,
-    assert_rolled_back,
-    assert_upgraded,
-    etcd_version,
-)
+from tests.e2e.hops import MARKER, RELEASES, assert_rolled_back, assert_upgraded, etcd_version
 from tests.e2e.tutorial_user import TutorialUser
 from tests.lab import disasters, tutorial
 from tests.lab.in_cluster_probe import probing_in_cluster

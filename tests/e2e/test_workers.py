@@ -110,7 +110,7 @@ def window(opens_in_hours: int, closes_in_hours: int) -> str:
 
 
 def test_no_worker_starts_outside_the_maintenance_window(lab: Lab, tmp_path: Path) -> None:
-    """This test runs first, and needs no restore."""
+    """As the first test, it needs no restore."""
     operator, later = Operator(lab, tmp_path / "state"), window(6, 8)
     plan = operator.plan(tmp_path / "p.yaml", *PLAN_FLAGS, "--window", later)
     closed = operator.run("apply", str(plan), "--yes", code=8).stderr
