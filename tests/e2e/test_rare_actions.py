@@ -12,6 +12,7 @@ from kubectl_upgrade.planfile.plan import Stage, planned
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.steps.released import KeepDnsResources
+from tests.e2e.clusters import kubelet_versions
 from tests.e2e.disturbed_maintenance import MOUNTED
 from tests.e2e.disturbed_upgrade import assert_clean, packages
 from tests.e2e.operator import FROM, TO, WAIVER, Operator
@@ -74,6 +75,10 @@ def test_two_steps_by_kubeadm_with_released_steps(operator, tmp_path):
 
     operator.run("apply", str(plan), "--yes", code=8)
     assert version(lab) == (TO, old.minor)
+    etcd = lab.run("cp1", "pgrep -x etcd").out
+    operator.run("apply", str(plan), "--yes", "--pause-after", "final-control-planes", code=8)
+    assert (version(lab), kubelet_versions(lab)) == ((TO, new.minor), {"cp1": FROM})
+    assert lab.run("cp1", "pgrep -x etcd").out == etcd, "etcd was restarted"
     operator.run("apply", str(plan), "--yes")
     assert version(lab) == (TO, new.minor)
     (coredns,) = lab.api.get(COREDNS)["spec"]["template"]["spec"]["containers"]

@@ -7,7 +7,7 @@ import json
 import pytest
 import yaml
 
-from tests.e2e.clusters import OWN_SOURCES, new_cluster
+from tests.e2e.clusters import OWN_SOURCES, kubelet_versions, new_cluster
 from tests.e2e.operator import WAIVER, Operator
 from tests.lab.api import MERGE
 from tests.support.output import lines_with
@@ -61,10 +61,6 @@ def emulating(lab):
     return {int(lab.run(name, command).out) for name in CONTROL_PLANES}
 
 
-def etcd_processes(lab):
-    return {name: lab.run(name, "pgrep -x etcd").out for name in CONTROL_PLANES}
-
-
 def add_own_argument(lab):
     """Add the user's argument to kubeadm-config and to the manifests."""
     found = yaml.safe_load(lab.api.get(CONFIGURATION)["data"]["ClusterConfiguration"])
@@ -100,11 +96,11 @@ def test_the_second_step_completes_the_upgrade(cluster, first_step):
     assert (first["runs"], first["behaves_as"]) == (str(new), old.minor_name)
     assert first["since"] < first["until"]
 
-    started = etcd_processes(cluster)
     operator.run("apply", str(plan), "--yes", "--pause-after", "final-control-planes", code=8)
     assert versions(cluster) == dict.fromkeys(CONTROL_PLANES, (str(new), str(new.minor)))
-    assert (others(cluster), emulating(cluster)) == ({str(old)}, {0})
-    assert etcd_processes(cluster) == started, "etcd was restarted"
+    # the restart that ends the emulation also replaces the kubelet; kube-proxy follows later
+    assert kubelet_versions(cluster) == dict.fromkeys(CONTROL_PLANES, str(new))
+    assert (others(cluster), emulating(cluster)) == ({str(old), str(new)}, {0})
 
     assert f"is at {new}" in operator.run("apply", str(plan), "--yes").stderr
     assert others(cluster) == {str(new)}
