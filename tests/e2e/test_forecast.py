@@ -16,6 +16,7 @@ import yaml
 from bench.upgrade import workload
 from kubectl_upgrade.facts.pods import is_ready
 from tests.e2e.actions import CONFIG_MAPS
+from tests.e2e.clusters import new_cluster
 from tests.e2e.figures import PRINTED
 from tests.e2e.least_rights import administrator_grants
 from tests.e2e.operator import WAIVER
@@ -24,7 +25,6 @@ from tests.lab.api import MERGE
 from tests.lab.errors import LabError
 from tests.lab.lab import Lab
 from tests.lab.until import until
-from tests.support.lab_clusters import cluster
 from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
@@ -185,7 +185,7 @@ def watched(lab: Lab) -> Iterator[Watcher]:
 
 
 def test_the_upgrade_does_what_was_forecast(tmp_path: Path) -> None:
-    with cluster(workers=3) as lab:
+    with new_cluster("the drain forecast", 1, 3) as lab:
         add_scheduler_profile(lab)
         deploy(lab, "web", 4, pdb=True, schedulerName="second-profile")
         deploy(lab, "api", 2)

@@ -9,13 +9,13 @@ import pytest
 
 from bench.upgrade import workload
 from kubectl_upgrade.model.names import BASELINE_PATH, LOCK_PATH
+from tests.e2e.clusters import new_cluster
 from tests.e2e.disturbed_upgrade import assert_upgraded
 from tests.e2e.least_rights import administrator_grants
 from tests.e2e.operator import WAIVER, Operator, edit
 from tests.lab.api import MERGE
 from tests.lab.lab import Lab
 from tests.lab.until import until
-from tests.support.lab_clusters import cluster
 from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
@@ -53,7 +53,7 @@ def without_test_pods(document) -> None:
 
 
 def test_a_broken_cni_stops_the_run_while_the_workload_still_serves(tmp_path: Path) -> None:
-    with cluster(workers=2) as lab:
+    with new_cluster("the health gate", 1, 2) as lab:
         deploy(lab, "shop", 4)
         deploy(lab, "canary", 1, strategy={"type": "Recreate"})
         operator = administrator_grants(lab, tmp_path / "state")
@@ -90,7 +90,7 @@ def test_a_broken_cni_stops_the_run_while_the_workload_still_serves(tmp_path: Pa
 
 
 def test_a_single_node_is_not_stopped_by_pods_that_wait_for_it(tmp_path: Path) -> None:
-    with cluster(workers=0) as lab:
+    with new_cluster("the health gate", 1, 0) as lab:
         lab.api.must("PATCH", "/api/v1/nodes/cp1", {"spec": {"taints": None}}, MERGE)
         deploy(lab, "shop", 3)
         operator = Operator(lab, tmp_path / "state")

@@ -15,7 +15,7 @@ from tests.lab.errors import LabError
 from tests.lab.lab import Lab
 from tests.lab.layouts import LAYOUTS
 from tests.lab.packages import FAMILIES
-from tests.lab.spec import DEFAULT_VERSION, LAYOUT_PACKAGES, Spec
+from tests.lab.spec import DEFAULT_VERSION, LAYOUT_PACKAGES, UBUNTU_LAYOUTS, Spec
 from tests.lab.versions import Version
 
 Command = Callable[[argparse.Namespace], int]
@@ -122,7 +122,7 @@ def _spec(args: argparse.Namespace) -> Spec:
     balanced = args.load_balancer and not args.virtual_ip
     packages = args.packages or LAYOUT_PACKAGES.get(args.layout, "apt")
     more = (args.hardened, packages, args.source, args.virtual_machines)
-    nodes = {"debian": args.debian, "like_ubuntu": args.like_ubuntu or args.layout == "typical"}
+    nodes = {"debian": args.debian, "like_ubuntu": args.like_ubuntu or args.layout in UBUNTU_LAYOUTS}
     return Spec(*sizes, balanced, *more, virtual_ip=args.virtual_ip, layout=args.layout, **nodes)
 
 

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.lab import authority, hardened, kubeadm, machine, minors
+from tests.lab import authority, hardened, kubeadm, minors, virtual_machine
 from tests.lab.layouts.base import Layout
 from tests.lab.spec import Node, Role, Spec
 from tests.lab.ssh import Ssh
@@ -34,7 +34,7 @@ def make(layout: Layout, timings: Timings) -> None:
         with timings.part(f"kubeadm init {first.name}"):
             output = _kubeadm(ssh, first, init, kubeadm.init_config(spec, known, layout.overrides(first)))
         ca_hash = kubeadm.ca_hash(output)
-        admin = (machine.root(place, first) / "etc/kubernetes/admin.conf").read_text()
+        admin = ssh.run(first.name, "cat /etc/kubernetes/admin.conf").out
         place.kubeconfig.touch(0o600)
         place.kubeconfig.write_text(admin.replace(spec.endpoint, spec.reachable_endpoint))
         if spec.hardened:
@@ -66,7 +66,8 @@ def _pull(ssh: Ssh, spec: Spec, node: Node) -> None:
 def _kubeadm(ssh: Ssh, node: Node, verb: str, config: str) -> str:
     _write(ssh, node, CONFIG, config)
     command = f"kubeadm {verb} --config {CONFIG} -v1"
-    return ssh.run(node.name, f"{command} 2>&1 | tee {LOG}; exit $PIPESTATUS", limit=LIMIT).out
+    limit = LIMIT + virtual_machine.LIMIT if node.virtual else LIMIT
+    return ssh.run(node.name, f"{command} 2>&1 | tee {LOG}; exit $PIPESTATUS", limit=limit).out
 
 
 def _write(ssh: Ssh, node: Node, path: str, text: str) -> None:

@@ -1,6 +1,7 @@
 """conda-forge's builds of Kubernetes releases, which the lab downloads instead of compiling them."""
 
 import shutil
+from collections.abc import Sequence
 from pathlib import Path
 
 from tests.lab.cache import Cache
@@ -21,15 +22,20 @@ LIMIT = 900
 def download(cache: Cache, version: Version) -> Path:
     """A directory with the binaries of a release, and the loader."""
     packages = [f"kubernetes-{part}={version.number}" for part in ("server", "node", "client")]
+    return binaries(cache, str(version), packages, BINARIES)
+
+
+def binaries(cache: Cache, what: str, packages: Sequence[str], names: Sequence[str]) -> Path:
+    """A directory with these binaries of the packages, and the loader."""
 
     def make(directory: Path) -> None:
         if not shutil.which("micromamba"):
-            raise LabError(f"the lab downloads {version} with micromamba: install it ({INSTALL}) and put it on PATH")
+            raise LabError(f"the lab downloads {what} with micromamba: install it ({INSTALL}) and put it on PATH")
         prefix = directory / "environment"
         channel = ("--override-channels", "--channel", "conda-forge")
         run(["micromamba", "create", "--yes", "--quiet", "--prefix", prefix, *channel, *packages], limit=LIMIT)
-        for binary in (*(prefix / "bin" / name for name in BINARIES), LOADER):
+        for binary in (*(prefix / "bin" / name for name in names), LOADER):
             shutil.copy(binary, directory)
         shutil.rmtree(prefix)
 
-    return cache.folder(f"conda-forge-{version}", {"packages": " ".join(packages)}, make)
+    return cache.folder(f"conda-forge-{what}", {"packages": " ".join(packages)}, make)

@@ -32,11 +32,12 @@ class Secrets:
 
 @dataclass(frozen=True)
 class Overrides:
-    """Additional fields of the ClusterConfiguration, the KubeletConfiguration and a node's nodeRegistration."""
+    """Additional fields of the ClusterConfiguration, KubeletConfiguration, nodeRegistration and InitConfiguration."""
 
     cluster: Mapping[str, object] = field(default_factory=dict)
     kubelet: Mapping[str, object] = field(default_factory=dict)
     registration: Mapping[str, object] = field(default_factory=dict)
+    init: Mapping[str, object] = field(default_factory=dict)
 
 
 NO_OVERRIDES = Overrides()
@@ -52,6 +53,7 @@ def init_config(spec: Spec, known: Secrets, overrides: Overrides = NO_OVERRIDES)
         "certificateKey": known.certificate_key,
         "bootstrapTokens": [{"token": known.token}],
         **_patches(spec),
+        **overrides.init,
     }
     cluster = {
         "apiVersion": _api(spec),
@@ -64,6 +66,8 @@ def init_config(spec: Spec, known: Secrets, overrides: Overrides = NO_OVERRIDES)
         **(hardened.CLUSTER if spec.hardened else {}),
         **overrides.cluster,
     }
+    if not spec.has_containers:
+        return _documents(init, cluster)
     proxy = {
         "apiVersion": "kubeproxy.config.k8s.io/v1alpha1",
         "kind": "KubeProxyConfiguration",

@@ -186,8 +186,8 @@ class Lab:
                 )
 
     def wait_settled(self) -> None:
-        """Wait until every pod in kube-system, or of the layout typical, is Ready. That takes longer than the nodes."""
-        pods = LASTING_PODS if self.spec.layout == "typical" else SYSTEM_PODS
+        """Wait until every pod in kube-system, or of a layout with add-ons, is Ready. Nodes are Ready sooner."""
+        pods = LASTING_PODS if self.spec.has_own_cni else SYSTEM_PODS
         with self.timings.part("all system pods Ready"):
             until("every system pod Ready", self._limit, lambda: readiness.pods(self.api.get(pods)), every=1)
 
@@ -216,7 +216,7 @@ class Lab:
 
     @property
     def _limit(self) -> float:
-        return virtual_machine.LIMIT if self.spec.virtual_machines else READY_LIMIT
+        return virtual_machine.LIMIT if self.spec.has_virtual_machines else READY_LIMIT
 
     def _missing(self) -> str:
         boot_ids = {node.name: machine.boot_id(self.place, node) for node in self.nodes}
@@ -228,7 +228,7 @@ class Lab:
 
     def _parts(self) -> Parts:
         parts = everything(self.cache, self.spec.versions, self.spec)
-        if self.spec.virtual_machines:
+        if self.spec.has_virtual_machines:
             virtual_machine.rootfs(self.cache, parts.rootfs)
         return parts
 

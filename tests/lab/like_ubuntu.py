@@ -1,5 +1,6 @@
 """Nodes like those of Ubuntu 24.04, with containerd 2, systemd-resolved and the systemd cgroup driver."""
 
+import json
 import shutil
 from pathlib import Path
 
@@ -29,7 +30,7 @@ version = 3
   [plugins.'io.containerd.cri.v1.images'.registry]
     config_path = '/etc/containerd/certs.d'
 [plugins.'io.containerd.cri.v1.runtime']
-  restrict_oom_score_adj = true
+  restrict_oom_score_adj = {container}
   [plugins.'io.containerd.cri.v1.runtime'.cni]
     bin_dirs = ['/opt/cni/bin']
     conf_dir = '/etc/cni/net.d'
@@ -59,9 +60,11 @@ def root_file_system(cache: Cache, debian: Path) -> Path:
     return cache.folder("rootfs-like-ubuntu", {"root": cache.name(extended), "containerd": cache.name(binaries)}, make)
 
 
-def files(socket: str, pause: str) -> dict[str, str]:
+def files(socket: str, pause: str, *, container: bool = True) -> dict[str, str]:
     """The configuration of a node's name resolution and container runtime."""
     return {
         "etc/systemd/resolved.conf.d/lab.conf": RESOLVED,
-        "etc/containerd/config.toml": CONTAINERD_CONFIG.format(socket=socket, pause=pause),
+        "etc/containerd/config.toml": CONTAINERD_CONFIG.format(
+            socket=socket, pause=pause, container=json.dumps(container)
+        ),
     }

@@ -182,18 +182,21 @@ def _etcd(cache: Cache, module: Path, version: str) -> Path:
     return cache.folder(f"etcd-v{version}", {"parts": " ".join(cache.name(part) for part in parts)}, make)
 
 
-def tools(cache: Cache, name: str, module: Path, linker: str, program: Path | str | None = None) -> Path:
+def tools(  # noqa: PLR0913 - the options of `go build`
+    cache: Cache, name: str, module: Path, linker: str, program: Path | str | None = None, *, tags: str = ""
+) -> Path:
     """Build the tools listed in a go.mod file. With `program`, build that Go file or package instead."""
+    flags = (*FLAGS, f"-tags={tags}") if tags else FLAGS
     inputs = {
         "go.mod": (module / "go.mod").read_text(),
         "go.sum": (module / "go.sum").read_text(),
-        "flags": " ".join((*FLAGS, linker)),
+        "flags": " ".join((*flags, linker)),
         "go": run(["go", "env", "GOVERSION"], env=environment(module)).out,
         **({"program": program.read_text() if isinstance(program, Path) else program} if program else {}),
     }
 
     def make(folder: Path) -> None:
-        argv = ["go", "build", *FLAGS, "-ldflags", linker, "-o", f"{folder}/", program or "tool"]
+        argv = ["go", "build", *flags, "-ldflags", linker, "-o", f"{folder}/", program or "tool"]
         run(argv, cwd=module, env=environment(module), limit=LIMIT)
         server = folder / "server"
         if server.exists():  # Go names a binary after its directory, so etcd's would be called server

@@ -85,7 +85,7 @@ def _texts(spec: Spec, node: Node, pause: str) -> dict[str, str]:
     if not spec.has_own_cni:
         texts["etc/cni/net.d/10-lab.conflist"] = json.dumps(_pod_network(node), indent=1)
     if spec.like_ubuntu:
-        return texts | like_ubuntu.files(spec.socket, pause)
+        return texts | like_ubuntu.files(spec.socket, pause, container=not node.virtual)
     return texts | {
         # no name server runs there, so nodes never ask those of this machine
         "etc/resolv.conf": f"nameserver {GATEWAY}\n",

@@ -5,9 +5,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tests.lab import like_ubuntu, minors, rootfs, virtual_ip
-from tests.lab.add_ons import images as add_on_images
 from tests.lab.cache import Cache
 from tests.lab.images import Image
+from tests.lab.layouts import LAYOUTS
 from tests.lab.minors import Release
 from tests.lab.packages import FAMILIES
 from tests.lab.recipes import images
@@ -38,7 +38,7 @@ def everything(cache: Cache, versions: Iterable[Version], spec: Spec) -> Parts:
         nodes = like_ubuntu.root_file_system(cache, nodes)
     return Parts(
         rootfs=nodes,
-        add_ons=add_on_images.build(cache, root, nodes) if spec.layout == "typical" else [],
+        add_ons=LAYOUTS[spec.layout].images(cache, root, nodes),
         releases=releases,
         images={version: images.build(cache, release, root) for version, release in releases.items()},
         packages={version: packages.build(cache, release, root) for version, release in releases.items()},

@@ -5,6 +5,7 @@ from pathlib import Path
 
 from tests.lab.cache import Cache
 from tests.lab.host import run
+from tests.lab.images import resolved
 
 FILES = Path(__file__).parent / "files"
 SUITES = {12: "bookworm", 13: "trixie"}
@@ -52,8 +53,15 @@ def extend(cache: Cache, root: Path, packages: tuple[str, ...], finish: str) -> 
 
     def make(folder: Path) -> None:
         run(["cp", "--archive", f"{root}/.", folder])
-        shutil.copy("/etc/resolv.conf", folder / "etc/resolv.conf")
+        resolv_conf = resolved(folder, "etc/resolv.conf")  # a link into /run, with systemd-resolved
+        resolv_conf.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy("/etc/resolv.conf", resolv_conf)
+        # packages must not start their services on this machine
+        policy = folder / "usr/sbin/policy-rc.d"
+        policy.write_text("#!/bin/sh\nexit 101\n")
+        policy.chmod(0o755)
         quiet = {"DEBIAN_FRONTEND": "noninteractive", "RUNLEVEL": "1"}
         run(["chroot", folder, "/bin/sh", "-s"], stdin=script, env=quiet, limit=LIMIT)
+        policy.unlink()
 
     return cache.folder("rootfs-with-more", {"root": cache.name(root), "script": script}, make)

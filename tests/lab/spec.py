@@ -22,7 +22,8 @@ FIRST_VIRTUAL_MACHINE = 221
 MOST_CONTROL_PLANES = FIRST_WORKER - FIRST_CONTROL_PLANE
 MOST_WORKERS = FIRST_VIRTUAL_MACHINE - FIRST_WORKER
 MOST_VIRTUAL_MACHINES = 30
-FEWEST_TYPICAL_WORKERS = 2
+# layouts with nodes like Ubuntu's → the fewest workers that they need
+UBUNTU_LAYOUTS = {"typical": 2, "cilium": 3, "stock": 0}
 # layouts that exist with one package family only
 LAYOUT_PACKAGES = {"kubespray": "binary", "kubeone": "apt"}
 
@@ -101,8 +102,14 @@ class Spec:
             raise ValueError("the endpoint is either the load balancer or a virtual IP")
         if self.hardened and not self.load_balancer:
             raise ValueError("a hardened cluster needs the load balancer: its endpoint is a name of it")
-        if self.layout == "typical" and not (self.like_ubuntu and self.workers >= FEWEST_TYPICAL_WORKERS):
-            raise ValueError(f"the layout typical needs nodes like Ubuntu's, and {FEWEST_TYPICAL_WORKERS} workers")
+        self._check_layout()
+
+    def _check_layout(self) -> None:
+        if self.layout == "stock" and len(self.nodes) > 1:
+            raise ValueError("the layout stock has one control plane and no workers")
+        fewest = UBUNTU_LAYOUTS.get(self.layout)
+        if fewest is not None and not (self.like_ubuntu and self.workers >= fewest):
+            raise ValueError(f"the layout {self.layout} needs nodes like Ubuntu's, and {fewest} workers")
         if self.layout != "kubeadm" and (self.hardened or self.virtual_machines):
             raise ValueError(f"the layout {self.layout} can neither be hardened nor have virtual machines")
         if self.packages != LAYOUT_PACKAGES.get(self.layout, self.packages):
@@ -111,7 +118,8 @@ class Spec:
     @property
     def control_plane_nodes(self) -> tuple[Node, ...]:
         return tuple(
-            Node(f"cp{i + 1}", FIRST_CONTROL_PLANE + i, Role.CONTROL_PLANE) for i in range(self.control_planes)
+            Node(f"cp{i + 1}", FIRST_CONTROL_PLANE + i, Role.CONTROL_PLANE, virtual=self.layout == "stock")
+            for i in range(self.control_planes)
         )
 
     @property
@@ -130,7 +138,15 @@ class Spec:
     @property
     def has_own_cni(self) -> bool:
         """Whether the layout installs a CNI plugin. Otherwise nodes get the bridge plugin and static routes."""
-        return self.layout == "typical"
+        return self.layout in {"typical", "cilium"}
+
+    @property
+    def has_containers(self) -> bool:
+        return not all(node.virtual for node in self.nodes)
+
+    @property
+    def has_virtual_machines(self) -> bool:
+        return any(node.virtual for node in self.nodes)
 
     @property
     def socket(self) -> str:

@@ -1,4 +1,4 @@
-"""Workers that are virtual machines, with their own kernel, cgroup v2 and real reboots. qemu emulates the CPU, so they
+"""Nodes that are virtual machines, with their own kernel, cgroup v2 and real reboots. qemu emulates the CPU, so they
 need no hardware virtualization, but they are slow.
 """
 
@@ -11,13 +11,13 @@ from tests.lab import rootfs as debian
 from tests.lab.cache import Cache
 from tests.lab.errors import LabError
 from tests.lab.host import run
-from tests.lab.spec import GATEWAY, Node, Spec
+from tests.lab.spec import GATEWAY, Node, Role, Spec
 
 # to boot, and to be Ready afterwards
 LIMIT = 600
 # a package that depends on the newest kernel
 NEWEST = "linux-image-cloud-amd64"
-PACKAGES = ("udev", "initramfs-tools", NEWEST)
+PACKAGES = ("udev", "apparmor", "initramfs-tools", NEWEST)
 FINISH = (debian.FILES / "virtual-machine-root.sh").read_text()
 LOADER = debian.FILES / "virtual-machine.sh"
 BOOT_ID = re.compile(r"boot id ([0-9a-f-]{36})")
@@ -52,9 +52,10 @@ def newer_kernel(cache: Cache) -> Path:
 def files(spec: Spec, node: Node) -> dict[str, str]:
     """Files that only a virtual machine has, by path."""
     routes = [ROUTE.format(node=other) for other in spec.nodes if other != node]
+    patch = {f"{hardened.PATCHES.lstrip('/')}/kubeletconfiguration+merge.json": json.dumps(KUBELET, indent=1)}
     return {
         "etc/systemd/network/10-lab.network": NETWORK.format(node=node, gateway=GATEWAY) + "".join(routes),
-        f"{hardened.PATCHES.lstrip('/')}/kubeletconfiguration+merge.json": json.dumps(KUBELET, indent=1),
+        **(patch if spec.has_containers else {}),
     }
 
 
@@ -92,8 +93,9 @@ def boot_id(boot: Path) -> str:
 
 
 def _qemu(folder: Path, boot: Path, node: Node) -> list[str | Path]:
+    size = ("-smp", "2", "-m", "6G") if node.role is Role.CONTROL_PLANE else ("-smp", "1", "-m", "2G")
     return [
-        *("qemu-system-x86_64", "-accel", "tcg", "-cpu", "max", "-smp", "1", "-m", "2G", "-no-reboot"),
+        *("qemu-system-x86_64", "-accel", "tcg", "-cpu", "Westmere", *size, "-no-reboot"),
         *("-nodefaults", "-display", "none", "-serial", f"file:{boot / CONSOLE}"),
         *("-kernel", boot / "vmlinuz", "-initrd", boot / "initrd.img", "-append", KERNEL),
         *("-drive", f"file={folder / DISK},format=raw,if=virtio,cache=unsafe"),

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
 from contextlib import contextmanager
 
 from tests.e2e.operator import FROM, TO
@@ -14,18 +13,6 @@ from tests.lab.versions import Version
 # By default both versions are built from this minor's source, so Kubernetes is compiled only once. With `LAB_SOURCE=`
 # each is built from its own minor's source, as in `make e2e-full`.
 SOURCE = os.environ.get("LAB_SOURCE", Version.parse(TO).minor_name)
-
-
-@contextmanager
-def cluster(workers: int) -> Iterator[Lab]:
-    versions = {"version": Version.parse(FROM), "also": (Version.parse(TO),)}
-    lab = Lab(Spec(control_planes=1, workers=workers, load_balancer=False, source=SOURCE, **versions))
-    with lab.hold("the health gate's tests"):
-        lab.up()
-        try:
-            yield lab
-        finally:
-            lab.down()
 
 
 @contextmanager

@@ -1,1 +1,1 @@
-"""Real add-ons for the layout `typical`, built from pinned Go modules and installed from their projects' manifests."""
+"""Real add-ons for the layouts, built from pinned Go modules and installed from their projects' manifests."""

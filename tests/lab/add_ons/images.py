@@ -16,7 +16,7 @@ FLANNEL = "github.com/flannel-io/flannel"
 METRICS_SERVER = "sigs.k8s.io/metrics-server"
 KUSTOMIZE_CONTROLLER = "github.com/fluxcd/kustomize-controller"
 # Nodes pull from the lab's registry in place of these.
-REGISTRIES = ("docker.io", "ghcr.io")
+REGISTRIES = ("docker.io", "ghcr.io", "quay.io")
 TAG = "lab"
 
 

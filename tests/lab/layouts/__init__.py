@@ -3,9 +3,11 @@
 from collections.abc import Mapping
 
 from tests.lab.layouts.base import Layout
+from tests.lab.layouts.cilium import Cilium
 from tests.lab.layouts.kubeone import KubeOne
 from tests.lab.layouts.kubespray import Kubespray
 from tests.lab.layouts.no_kube_proxy import NoKubeProxy
+from tests.lab.layouts.stock import Stock
 from tests.lab.layouts.typical import Typical
 
 LAYOUTS: Mapping[str, type[Layout]] = {
@@ -14,4 +16,6 @@ LAYOUTS: Mapping[str, type[Layout]] = {
     "kubeone": KubeOne,
     "no-kube-proxy": NoKubeProxy,
     "typical": Typical,
+    "cilium": Cilium,
+    "stock": Stock,
 }

@@ -9,12 +9,15 @@ from typing import Any
 from tests.lab import machine
 from tests.lab.api import Api
 from tests.lab.cache import Cache
+from tests.lab.host import run
+from tests.lab.images import Image
 from tests.lab.kubeadm import Overrides
 from tests.lab.minors import Release
 from tests.lab.packages import FAMILIES
 from tests.lab.place import Place
 from tests.lab.spec import Node, Spec
 from tests.lab.ssh import Ssh
+from tests.lab.until import until
 
 KUBERNETES = "/etc/kubernetes"
 SYSTEM = "/api/v1/namespaces/kube-system"
@@ -32,6 +35,11 @@ class Layout:
     spec: Spec
     cache: Cache
     release: Release
+
+    @staticmethod
+    def images(_cache: Cache, _debian: Path, _nodes: Path, /) -> list[Image]:
+        """Build the images of add-ons, given the root file systems of plain Debian and of the nodes."""
+        return []
 
     def files(self) -> dict[str, bytes]:
         """The files that a new node needs to install Kubernetes, by path."""
@@ -57,6 +65,19 @@ class Layout:
     @property
     def _api(self) -> Api:
         return Api(self.place.kubeconfig)
+
+    def _apply(self, manifest: str) -> None:
+        self._kubectl("apply", "--server-side", "--filename=-", stdin=manifest)
+
+    def _kubectl(self, *words: str, stdin: str = "", limit: float = LIMIT) -> None:
+        """Retry until it succeeds, because etcd times out now and then while the cluster starts."""
+        argv = [self.place.kubectl, "--kubeconfig", self.place.kubeconfig, *words]
+
+        def failure() -> str:
+            done = run(argv, stdin=stdin, limit=limit, check=False)
+            return f"exit {done.code}: {done.err}" if done.code else ""
+
+        until(f"kubectl {words[0]}", limit, failure, every=2)
 
     def _run(self, node: Node, script: str) -> str:
         return Ssh(self.place).run(node.name, f"set -eu\n{script}", limit=LIMIT).out

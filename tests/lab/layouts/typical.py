@@ -8,9 +8,8 @@
 
 import yaml
 
-from tests.lab.add_ons import flux_source, manifests
+from tests.lab.add_ons import flux_source, images, manifests
 from tests.lab.api import MERGE, Api
-from tests.lab.host import run
 from tests.lab.layouts.base import LIMIT, SYSTEM, Layout
 from tests.lab.place import Place
 from tests.lab.until import until
@@ -19,6 +18,8 @@ AUTOSCALER = "/apis/autoscaling/v2/namespaces/default/horizontalpodautoscalers/q
 
 
 class Typical(Layout):
+    images = staticmethod(images.build)
+
     def install_pod_network(self) -> None:
         self._apply(manifests.flannel(self.place.kubectl))
 
@@ -36,19 +37,6 @@ class Typical(Layout):
         config = yaml.safe_load(self._api.get(path)["data"]["kubelet"])
         config.pop("resolvConf", None)
         self._api.must("PATCH", path, {"data": {"kubelet": yaml.safe_dump(config)}}, MERGE)
-
-    def _apply(self, manifest: str) -> None:
-        self._kubectl("apply", "--server-side", "--filename=-", stdin=manifest)
-
-    def _kubectl(self, *words: str, stdin: str = "") -> None:
-        """Retry until it succeeds, because etcd times out now and then while the cluster starts."""
-        argv = [self.place.kubectl, "--kubeconfig", self.place.kubeconfig, *words]
-
-        def failure() -> str:
-            done = run(argv, stdin=stdin, limit=LIMIT, check=False)
-            return f"exit {done.code}: {done.err}" if done.code else ""
-
-        until(f"kubectl {words[0]}", LIMIT, failure, every=2)
 
 
 def deploy_workloads(place: Place, api: Api) -> None:

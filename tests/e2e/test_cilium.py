@@ -1,0 +1,54 @@
+"""A cluster with Cilium and CloudNativePG is upgraded and rebooted on the first try, and loses no row."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.e2e.applications import every_second
+from tests.e2e.clusters import new_cluster
+from tests.e2e.database_writer import Writer
+from tests.e2e.disturbed_maintenance import MOUNTED
+from tests.e2e.disturbed_upgrade import assert_upgraded
+from tests.e2e.figures import figure
+from tests.e2e.operator import WAIVER, Operator
+from tests.lab.layouts.cilium import unready_instances
+from tests.lab.maintenance import booting_again
+from tests.lab.until import until
+
+pytestmark = pytest.mark.full
+
+INSTANCES = "/api/v1/namespaces/default/pods?labelSelector=cnpg.io/podRole%3Dinstance"
+
+
+@pytest.fixture(scope="module")
+def lab():
+    with new_cluster("Cilium and CloudNativePG", 1, 3, layout="cilium", like_ubuntu=True) as created:
+        yield created
+
+
+def nodes_with_an_instance(lab):
+    return {pod["spec"].get("nodeName") for pod in lab.api.get(INSTANCES)["items"]} - {None}
+
+
+def test_an_upgrade_with_reboots_loses_no_row(lab, tmp_path):
+    operator, writer = Operator(lab, tmp_path / "state"), Writer(lab)
+    plan = str(operator.plan(tmp_path / "upgrade.yaml", "--reboot", "always", *WAIVER, *MOUNTED))
+    writer.write()
+    with (
+        booting_again(lab) as reboots,
+        every_second(writer.write),
+        every_second(lambda: len(nodes_with_an_instance(lab))) as instances,
+    ):
+        operator.run("apply", plan, "--yes")
+    writer.write()
+    for rank, seconds in enumerate(writer.pauses()[:3], 1):
+        figure(f"cilium-writer-pause-{rank}", seconds, "s", "reported")
+    figure("cilium-writes-failed", writer.attempts - len(writer.acknowledged), f"of {writer.attempts}", "reported")
+    figure("cilium-rows-lost", len(writer.lost()), f"of {len(writer.acknowledged)}", "0")
+    assert len(writer.acknowledged) > 100
+    assert not writer.lost()
+    assert min(instances) >= 2
+    assert operator.skipped() == []
+    assert reboots.count == {node.name: 1 for node in lab.nodes}
+    assert_upgraded(lab)
+    until("the database", 60, lambda: unready_instances(lab.api), every=2)
