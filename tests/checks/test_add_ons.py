@@ -113,6 +113,7 @@ def test_a_cri_o_that_falls_behind_is_a_warning(runtime, target, behind):
     [
         ("calico/node:v3.22.1", "v1.35.4", "warn"),
         ("cilium/cilium:v1.16.5", "v1.35.4", "warn"),
+        ("cilium/cilium:v1.20.5", "v1.37.3", "warn"),
         ("cert-manager-controller:v1.17.2", "v1.35.4", "warn"),
         ("calico/node:v3.22.1", "v1.33.9", "info"),
         ("calico/node:v20260101.123456", "v1.35.4", "info"),

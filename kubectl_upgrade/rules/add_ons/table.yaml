@@ -22,6 +22,9 @@ addOns:
   - line: "1.18"
     upTo: "1.33"
     source: https://github.com/cilium/cilium/blob/v1.18.14/Documentation/network/kubernetes/compatibility.rst
+  - line: "1.20"
+    upTo: "1.36"
+    source: https://github.com/cilium/cilium/blob/v1.20.5/Documentation/network/kubernetes/compatibility.rst
 - name: Rook
   images: [rook/ceph]
   releases:
