@@ -135,6 +135,7 @@ class Workloads:
                 continue
             chosen.append(move)
             if not move.surge:
+                self._record_operators(move)
                 self._count_as_gone(move)
         await self._delete(move.pod for move in chosen if move.gone)
         await self._replace(chosen, ())
@@ -232,12 +233,18 @@ class Workloads:
                 and self._serving(move.workload) <= needed
             )
             return not exhausted and not is_needed
-        if not all(pdb.owner for pdb in exhausted):
-            return False
-        for pdb in exhausted:
-            reason = f"the drain of {move.node} finishes only if {pdb.owner} relaxes its PodDisruptionBudget {pdb}"
-            self.effects[move.workload][Effect("not-judged", move.node, reason=reason)] += 1
-        return True
+        return all(pdb.owner for pdb in exhausted)
+
+    def _record_operators(self, move: Move) -> None:
+        """Record the operators that have to act before this pod can be evicted. None of them runs on the copy."""
+        exhausted = self._exhausted(move)
+        for pdb in move.pdbs:
+            if pdb.owner and (pdb in exhausted or (move.ready and pdb.needs_all)):
+                reason = (
+                    f"the drain of {move.node} waits until {pdb.owner} releases a pod from PodDisruptionBudget {pdb}; "
+                    "if that takes a switchover, clients are interrupted"
+                )
+                self.effects[move.workload][Effect("not-judged", move.node, reason=reason)] += 1
 
     def _count_as_gone(self, move: Move) -> None:
         move.gone = True

@@ -14,6 +14,7 @@ from tests.e2e.operator import WAIVER, Operator
 from tests.lab.layouts.cilium import unready_instances
 from tests.lab.maintenance import booting_again
 from tests.lab.until import until
+from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
@@ -39,7 +40,7 @@ def test_an_upgrade_with_reboots_loses_no_row(lab, tmp_path):
         every_second(writer.write),
         every_second(lambda: len(nodes_with_an_instance(lab))) as instances,
     ):
-        operator.run("apply", plan, "--yes")
+        output = operator.run("apply", plan, "--yes").stderr
     writer.write()
     for rank, seconds in enumerate(writer.pauses()[:3], 1):
         figure(f"cilium-writer-pause-{rank}", seconds, "s", "reported")
@@ -47,6 +48,7 @@ def test_an_upgrade_with_reboots_loses_no_row(lab, tmp_path):
     figure("cilium-rows-lost", len(writer.lost()), f"of {len(writer.acknowledged)}", "0")
     assert len(writer.acknowledged) > 100
     assert not writer.lost()
+    assert lines_with(output, "drain forecast", "1 pending", "1 not-judged")
     assert min(instances) >= 2
     assert operator.skipped() == []
     assert reboots.count == {node.name: 1 for node in lab.nodes}

@@ -80,10 +80,10 @@ class Objects:
             self.send("POST", f"{PODS}/{name}/binding", {"metadata": {"name": name}, "target": {"name": node_name}})
         self.send("PATCH", f"{PODS}/{name}/status", _RUNNING)
 
-    def pdb(self, deployment: str, replicas: int, **metadata: Any) -> None:
-        """A PodDisruptionBudget with maxUnavailable 1, and the status that the disruption controller would write."""
-        spec = {"maxUnavailable": 1, "selector": {"matchLabels": {"app": deployment}}}
+    def pdb(self, deployment: str, replicas: int, max_unavailable: int = 1, **metadata: Any) -> None:
+        """A PodDisruptionBudget with the status that the disruption controller would write."""
+        spec = {"maxUnavailable": max_unavailable, "selector": {"matchLabels": {"app": deployment}}}
         self.send("POST", PDBS, {"metadata": {"name": deployment, **metadata}, "spec": spec})
-        counts = {"expectedPods": replicas, "currentHealthy": replicas, "desiredHealthy": replicas - 1}
-        status = {**counts, "disruptionsAllowed": 1, "observedGeneration": 1}
+        counts = {"expectedPods": replicas, "currentHealthy": replicas, "desiredHealthy": replicas - max_unavailable}
+        status = {**counts, "disruptionsAllowed": max_unavailable, "observedGeneration": 1}
         self.send("PATCH", f"{PDBS}/{deployment}/status", {"status": status})

@@ -93,14 +93,27 @@ def test_each_workload_gets_its_own_forecast(copy, objects):
     assert "scheduler volcano" in text
 
 
+OPERATOR = {"apiVersion": "example.org/v1", "kind": "Database", "name": "db", "uid": "1", "controller": True}
+
+
+def test_a_pod_that_its_operator_has_to_release_is_not_reported_as_unaffected(copy, objects):
+    """CloudNativePG protects its primary like this, and switches over when that node is cordoned."""
+    for name, max_unavailable in {"primary": 0, "standby": 1}.items():
+        for number, place in enumerate(("w1", "w2")):
+            objects.run(pod(name, number, cpu="1m"), place)
+        objects.pdb(name, 2, max_unavailable, ownerReferences=[OPERATOR])
+    effects, text = forecast(copy, nodes=("w1",))
+    assert effects == {"primary": ["not-judged w1"], "standby": []}
+    assert lines_with(text, "Database db", "default/primary"), text
+
+
 def test_a_full_pool_deadlocks_only_where_a_node_has_two_pods_of_one_pdb(copy, objects):
     for name, places in {"stuck": ("w1", "w1", "w2"), "passes": ("w2", "w3"), "managed": ("w3", "w3")}.items():
         for number, place in enumerate(places):
             objects.run(pod(name, number, cpu="1300m" if place == "w3" else "1900m"), place)
     objects.pdb("stuck", 3)
     objects.pdb("passes", 2)
-    operator = {"apiVersion": "example.org/v1", "kind": "Database", "name": "db", "uid": "1", "controller": True}
-    objects.pdb("managed", 2, ownerReferences=[operator])
+    objects.pdb("managed", 2, ownerReferences=[OPERATOR])
     objects.run(pod("surges", cpu="1m", nodeSelector={HOSTNAME: "w2"}), "w2")
     for number in range(2):
         objects.run(pod("scaled", number, cpu="1m", nodeSelector={HOSTNAME: "w2"}), "w2")
