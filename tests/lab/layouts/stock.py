@@ -3,6 +3,7 @@
 Only timeouts differ from a plain `kubeadm init`, because the CPU is emulated.
 """
 
+from tests.lab import virtual_machine
 from tests.lab.kubeadm import Overrides
 from tests.lab.layouts.base import Layout, name_value_list
 from tests.lab.spec import Node
@@ -23,3 +24,7 @@ class Stock(Layout):
             registration={"taints": []},
             init={"timeouts": TIMEOUTS},
         )
+
+    def finish(self) -> None:
+        """The node can be Ready minutes before the controller manager creates the first pod."""
+        self._kubectl("rollout", "status", "--namespace=kube-system", "deployment/coredns", limit=virtual_machine.LIMIT)
