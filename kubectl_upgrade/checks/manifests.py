@@ -165,7 +165,7 @@ def _manifest_findings(facts: Facts, host: HostFacts, target: Version) -> Iterat
             yield Finding(
                 Level.INFO,
                 f"{component}.yaml differs from what kubeadm would write; the plan keeps these settings as they are",
-                fix=f"to apply them to new control planes too, add them to {SECTIONS[component]}: {_EDIT}",
+                fix=f"to apply them to new control planes too, {_where_to_add(component, kept)}",
                 diff=diff_of(kept),
             )
         if overwritten:
@@ -176,6 +176,16 @@ def _manifest_findings(facts: Facts, host: HostFacts, target: Version) -> Iterat
                 + _new_combination(kept, overwritten),
                 diff=diff_of(overwritten),
             )
+
+
+def _where_to_add(component: str, differences: Sequence[Difference]) -> str:
+    """kubeadm-config can set flags and variables, and volumes except etcd's. Anything else needs a patch."""
+    configurable = ("--", "env ", *(() if component == "etcd" else ("volume ", "mount ")))
+    patched = [one.what for one in differences if one.now is None or not one.what.startswith(configurable)]
+    ways = [f"pass a patch for {', '.join(patched)} to `kubeadm join --patches`"] if patched else []
+    if len(patched) < len(differences):
+        ways.append(f"add {'the others' if patched else 'them'} to {SECTIONS[component]}: {_EDIT}")
+    return ", and ".join(ways)
 
 
 def _new_combination(kept: Sequence[Difference], overwritten: Sequence[Difference]) -> str:

@@ -82,6 +82,20 @@ def test_what_is_not_kept_is_a_warning(difference):
     assert [one.level.value for one in findings_of(facts, CHECK, TARGET)] == ["info", "warn"]
 
 
+@pytest.mark.parametrize(
+    ("component", "differences", "places"),
+    [
+        ("kube-apiserver", (added("--v"), added("volume extra")), ["kubeadm-config"]),
+        ("kube-apiserver", (changed("startupProbe"),), ["--patches"]),
+        ("kube-apiserver", (removed("--allow-privileged"),), ["--patches"]),
+        ("etcd", (added("env TZ"), added("volume extra")), ["--patches", "kubeadm-config"]),
+    ],
+)
+def test_kubeadm_config_is_only_advised_for_settings_that_it_has(component, differences, places):
+    (finding,) = findings_of(facts_with(*differences, component=component), CHECK, TARGET)
+    assert [place for place in ("--patches", "kubeadm-config") if place in finding.fix] == places
+
+
 def test_a_mount_is_shown_with_its_whole_path():
     (finding,) = findings_of(facts_with(added("mount /etc/ssl/certs")), CHECK, TARGET)
     assert finding.diff == ("- mount /etc/ssl/certs: 1",)
