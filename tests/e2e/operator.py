@@ -62,7 +62,7 @@ class Operator:
 
     def end(self, process: subprocess.Popen[str], code: int = 0) -> subprocess.CompletedProcess[str]:
         """Wait until the program ends, and check its exit code."""
-        out, err = process.communicate(timeout=3000)
+        out, err = process.communicate(timeout=7200 if self.lab.spec.has_virtual_machines else 3000)
         sys.stdout.write(f"{err}\n")
         found = out if "check" in cast("list[str]", process.args) else ""
         assert process.returncode == code, f"exit {process.returncode}, not {code}:\n{err}{found}"

@@ -7,7 +7,7 @@ from ruamel.yaml import YAML
 
 from tests.e2e.clusters import new_cluster
 from tests.e2e.disturbed_upgrade import assert_upgraded
-from tests.e2e.operator import Operator, stage
+from tests.e2e.operator import Operator, edit, stage
 from tests.lab import machine
 
 pytestmark = pytest.mark.full
@@ -30,6 +30,7 @@ def test_an_upgrade_with_a_reboot_needs_no_exception(lab, tmp_path):
     assert "ignorePreflightErrors" not in str(document["hops"])
     assert stage(document, "trial")["targets"] == ["cp1"]
 
+    edit(plan, lambda edited: edited["availability"].update(everySeconds=30))  # saves CPU time
     operator.run("apply", str(plan), "--yes")
     assert operator.skipped() == []
     assert machine.boot_id(lab.place, lab.nodes[0]) != boot_id

@@ -27,6 +27,9 @@ CONSOLE = "console.log"
 # Reading an emulated clock takes long, so the kernel shall trust the processor. On a busy machine timers are late, for
 # which it would panic at its start, and complain later.
 KERNEL = "tsc=reliable clocksource=tsc no_timer_check nowatchdog mitigations=off root=/dev/vda rw console=ttyS0 quiet"
+# Context switches, translating code and clearing memory are expensive too. With precise timers, every Go process
+# would wake up thousands of times a second.
+CHEAPER = "highres=off nohz=off norandmaps init_on_alloc=0 transparent_hugepage=never"
 NETWORK = "[Match]\nMACAddress={node.hardware_address}\n[Network]\nAddress={node.address}/24\nGateway={gateway}\n"
 ROUTE = "[Route]\nDestination={node.pods}\nGateway={node.address}\n"
 # The cluster's kubelet-config makes exceptions for containers. kubeadm has to apply this patch at every upgrade.
@@ -97,7 +100,7 @@ def _qemu(folder: Path, boot: Path, node: Node) -> list[str | Path]:
     return [
         *("qemu-system-x86_64", "-accel", "tcg", "-cpu", "Westmere", *size, "-no-reboot"),
         *("-nodefaults", "-display", "none", "-serial", f"file:{boot / CONSOLE}"),
-        *("-kernel", boot / "vmlinuz", "-initrd", boot / "initrd.img", "-append", KERNEL),
+        *("-kernel", boot / "vmlinuz", "-initrd", boot / "initrd.img", "-append", f"{KERNEL} {CHEAPER}"),
         *("-drive", f"file={folder / DISK},format=raw,if=virtio,cache=unsafe"),
         *("-netdev", f"tap,id=lab,ifname={network.outer_end(node.name)},script=no,downscript=no"),
         *("-device", f"virtio-net-pci,netdev=lab,mac={node.hardware_address}"),
