@@ -239,7 +239,8 @@ class Workloads:
         """Record the operators that have to act before this pod can be evicted. None of them runs on the copy."""
         exhausted = self._exhausted(move)
         for pdb in move.pdbs:
-            if pdb.owner and (pdb in exhausted or (move.ready and pdb.needs_all)):
+            # PDBs whose operator is only inferred, such as Longhorn's, would add an entry for every node.
+            if pdb.owner and (pdb in exhausted or (move.ready and pdb.needs_all and not pdb.pod_kind)):
                 reason = (
                     f"the drain of {move.node} waits until {pdb.owner} releases a pod from PodDisruptionBudget {pdb}; "
                     "if that takes a switchover, clients are interrupted"
