@@ -2,15 +2,22 @@
 
 from __future__ import annotations
 
+import os
+import re
+import shutil
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 
 from tests.e2e.operator import FROM, TO
 from tests.lab.lab import NODES, Lab
+from tests.lab.place import Place
 from tests.lab.spec import Spec
 from tests.lab.versions import Version
-from tests.support.lab_clusters import SOURCE
 
+# By default both versions are built from this minor's source, so Kubernetes is compiled only once. With `LAB_SOURCE=`
+# each is built from its own minor's source, as in `make e2e-full`.
+SOURCE = os.environ.get("LAB_SOURCE", Version.parse(TO).minor_name)
 # The `source` of a scenario that needs the real differences between minor versions, such as those of etcd.
 OWN_SOURCES = ""
 
@@ -26,11 +33,25 @@ def new_cluster(purpose: str, control_planes: int, workers: int, **spec) -> Iter
     }
     lab = Lab(Spec(control_planes, workers, **(defaults | spec)))
     with lab.hold(purpose):
-        lab.up()
         try:
+            lab.up()
             yield lab
+        except Exception:
+            save_logs(purpose)
+            raise
         finally:
             lab.down()
+
+
+def save_logs(name: str) -> None:
+    """Save the logs of the running cluster, if there is one. They replace earlier logs with that name."""
+    place = Place.default()
+    if not place.kubectl.exists():
+        return
+    directory = place.failures / re.sub(r"\W+", "-", name)[:120]
+    shutil.rmtree(directory, ignore_errors=True)
+    Lab.current().logs(directory)
+    sys.stdout.write(f"\nThe cluster's logs are in {directory}\n")
 
 
 def kubelet_versions(lab: Lab) -> dict[str, str]:

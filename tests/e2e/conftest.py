@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import asyncio
+import os
 from collections.abc import Iterator
 
 import pytest
 
+from tests.e2e.clusters import new_cluster, save_logs
 from tests.e2e.disturbed_upgrade import UpgradeRecord, upgrade
 from tests.e2e.figures import PRINTED
+from tests.lab import hold
 from tests.lab.lab import Lab
 from tests.lab.layouts import typical
 from tests.support.async_tests import run_async_test
-from tests.support.lab_clusters import typical_lab
 
 # so that their failed assertions show the values
 pytest.register_assert_rewrite(*(f"tests.e2e.{name}" for name in ("containerd", "hops", "keepalived", "rollbacks")))
@@ -22,6 +24,12 @@ pytest.register_assert_rewrite(*(f"tests.e2e.{name}" for name in ("containerd", 
 def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> bool | None:
     """Run `async def test_...` in real time, as the cluster is real."""
     return run_async_test(pyfuncitem, asyncio.run)
+
+
+def pytest_exception_interact(node, report):
+    """Save the logs of a failed test's cluster, before its fixture deletes it."""
+    if report.when != "collect" and hold.VARIABLE in os.environ:
+        save_logs(node.nodeid.rpartition("/")[2])
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
@@ -35,7 +43,7 @@ def lab() -> Iterator[Lab]:
     """A new typical cluster of 3 control planes and 3 workers. It gets its workloads just before the upgrade,
     because their findings change from minute to minute, and the tests of `check` compare all findings.
     """
-    with typical_lab(workers=3, workloads=False) as cluster:
+    with new_cluster("a typical cluster", 3, 3, layout="typical", like_ubuntu=True, workloads=False) as cluster:
         yield cluster
 
 

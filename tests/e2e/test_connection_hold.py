@@ -14,14 +14,14 @@ from http.server import ThreadingHTTPServer
 import pytest
 
 from tests.e2e.actions import config_map
+from tests.e2e.clusters import OWN_SOURCES, new_cluster
 from tests.e2e.operator import Operator
 from tests.lab import authority, guard
 from tests.lab.api import Api
 from tests.lab.hardened import WEBHOOK
 from tests.lab.host import run
 from tests.lab.in_cluster_probe import CONFIG_MAPS, probing_in_cluster
-from tests.lab.lab import Lab
-from tests.lab.spec import GATEWAY, Spec
+from tests.lab.spec import GATEWAY
 from tests.lab.until import until
 from tests.lab.versions import Version
 from tests.support.output import lines_with
@@ -35,11 +35,8 @@ WEBHOOK_SECONDS = 1.5
 @pytest.fixture(scope="module")
 def lab():
     versions = {"version": Version.parse("v1.33.4"), "also": (Version.parse("v1.34.3"),)}
-    cluster = Lab(Spec(control_planes=1, workers=1, load_balancer=False, **versions))
-    with cluster.hold("the tests of held connections"):
-        cluster.up()
+    with new_cluster("the tests of held connections", 1, 1, source=OWN_SOURCES, **versions) as cluster:
         yield cluster
-        cluster.down()
 
 
 @pytest.fixture

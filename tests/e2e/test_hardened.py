@@ -9,13 +9,13 @@ from typing import Any, NamedTuple
 
 import pytest
 
+from tests.e2e.clusters import OWN_SOURCES, new_cluster
 from tests.e2e.findings import TRUE_OF_THE_LAB, findings, young_kubelets
-from tests.e2e.operator import FROM, TO, WAIVER, Operator
+from tests.e2e.operator import TO, WAIVER, Operator
 from tests.lab import hardened, services
 from tests.lab.lab import Lab
-from tests.lab.spec import API_PORT, Node, Role, Spec
+from tests.lab.spec import API_PORT, Node, Role
 from tests.lab.until import until
-from tests.lab.versions import Version
 
 pytestmark = pytest.mark.full
 
@@ -34,12 +34,8 @@ class Upgraded(NamedTuple):
 
 @pytest.fixture(scope="module")
 def hardened_cluster() -> Iterator[Lab]:
-    also = (Version.parse(TO),)
-    lab = Lab(Spec(control_planes=3, workers=2, version=Version.parse(FROM), also=also, hardened=True))
-    with lab.hold("the hardened cluster's tests"):
-        lab.up()
+    with new_cluster("the hardened cluster's tests", 3, 2, source=OWN_SOURCES, hardened=True) as lab:
         yield lab
-        lab.down()
 
 
 @pytest.fixture(scope="module")

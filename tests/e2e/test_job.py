@@ -15,15 +15,14 @@ import pytest
 import yaml
 
 from release.archive import name as archive_name
+from tests.e2e.clusters import new_cluster
 from tests.e2e.least_rights import RBAC, USER
-from tests.e2e.operator import FROM, TO, WAIVER, Operator
+from tests.e2e.operator import TO, WAIVER, Operator
 from tests.lab import client_image, keys, registry
 from tests.lab.lab import Lab
 from tests.lab.second_cluster import Cluster, split_off
-from tests.lab.spec import API_PORT, Spec
+from tests.lab.spec import API_PORT
 from tests.lab.until import until
-from tests.lab.versions import Version
-from tests.support.lab_clusters import SOURCE
 from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
@@ -87,13 +86,9 @@ def archive() -> Path:
 
 @pytest.fixture(scope="module")
 def lab(archive: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
-    also = (Version.parse(TO),)
-    lab = Lab(Spec(1, 1, Version.parse(FROM), also, load_balancer=False, source=SOURCE))
-    with lab.hold("the Job's tests"):
-        lab.up()
+    with new_cluster("the Job's tests", 1, 1) as lab:
         registry.push(client_image.assemble(tmp_path_factory.mktemp("image"), archive, lab.place.kubectl))
         yield lab
-        lab.down()
 
 
 @pytest.fixture(scope="module")

@@ -6,9 +6,8 @@ import json
 
 import pytest
 
+from tests.e2e.clusters import OWN_SOURCES, new_cluster
 from tests.e2e.operator import WAIVER, Operator
-from tests.lab.lab import Lab
-from tests.lab.spec import Spec
 from tests.lab.versions import Version
 
 pytestmark = pytest.mark.full
@@ -28,11 +27,8 @@ MANAGER = "/proc/$(pgrep -f '^kube-controller-manager')"
 @pytest.fixture
 def cluster(old, new):
     versions = {"version": Version.parse(old), "also": (Version.parse(new),)}
-    lab = Lab(Spec(control_planes=1, workers=0, load_balancer=False, **versions))
-    with lab.hold(f"kept settings from {old} to {new}"):
-        lab.up()
+    with new_cluster(f"kept settings from {old} to {new}", 1, 0, source=OWN_SOURCES, **versions) as lab:
         yield lab
-        lab.down()
 
 
 @pytest.mark.parametrize(("old", "new"), [("v1.31.4", "v1.32.3")])

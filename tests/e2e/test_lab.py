@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.e2e.clusters import SOURCE
 from tests.e2e.figures import figure
 from tests.lab import faults, leftovers, network, services
 from tests.lab.debs import repository
@@ -20,7 +21,6 @@ from tests.lab.registry import ADDRESS
 from tests.lab.spec import DEFAULT_VERSION, Spec
 from tests.lab.until import until
 from tests.lab.versions import Version
-from tests.support.lab_clusters import SOURCE
 
 pytestmark = pytest.mark.full
 

@@ -7,15 +7,13 @@ from dataclasses import dataclass
 
 import pytest
 
+from tests.e2e.clusters import SOURCE, new_cluster
 from tests.e2e.findings import findings, young_kubelets
 from tests.e2e.inventory import differences, inventory
 from tests.e2e.operator import FROM, TO, WAIVER, Operator
-from tests.lab.lab import Lab
 from tests.lab.layouts.kubeone import EXPERIMENTAL_ETCD_FLAGS
-from tests.lab.spec import LAYOUT_PACKAGES, Spec
+from tests.lab.spec import LAYOUT_PACKAGES
 from tests.lab.until import until
-from tests.lab.versions import Version
-from tests.support.lab_clusters import SOURCE
 from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
@@ -84,11 +82,8 @@ EXPECTED = {
 def cluster(request):
     layout = request.param
     options = {"packages": LAYOUT_PACKAGES.get(layout, "apt"), "source": EXPECTED[layout].source, "layout": layout}
-    lab = Lab(Spec(1, 1, Version.parse(FROM), (Version.parse(TO),), load_balancer=False, **options))
-    with lab.hold(f"the layout {layout}"):
-        lab.up()
+    with new_cluster(f"the layout {layout}", 1, 1, **options) as lab:
         yield lab
-        lab.down()
 
 
 def unexpected(changes, *patterns):

@@ -12,9 +12,9 @@ from pathlib import Path
 import pytest
 import yaml
 
+from tests.e2e.clusters import OWN_SOURCES, new_cluster
 from tests.e2e.operator import WAIVER, Operator
 from tests.lab.lab import Lab
-from tests.lab.spec import Spec
 from tests.lab.versions import Version
 
 pytestmark = pytest.mark.full
@@ -32,11 +32,16 @@ CHANGED = ("--waive", "changed-since-upgrade=the feature gate")
 
 @pytest.fixture
 def cluster() -> Iterator[Lab]:
-    lab = Lab(Spec(1, 1, Version.parse(FROM), (Version.parse(TO),), load_balancer=False, crio=True))
-    with lab.hold("a rollback with a moved socket"):
-        lab.up()
+    with new_cluster(
+        "a rollback with a moved socket",
+        1,
+        1,
+        version=Version.parse(FROM),
+        also=(Version.parse(TO),),
+        source=OWN_SOURCES,
+        crio=True,
+    ) as lab:
         yield lab
-        lab.down()
 
 
 def _told(lab: Lab, node: str) -> tuple[bool, bool, bool]:

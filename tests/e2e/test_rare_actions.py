@@ -12,14 +12,11 @@ from kubectl_upgrade.planfile.plan import Stage, planned
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.steps.released import KeepDnsResources
-from tests.e2e.clusters import kubelet_versions
+from tests.e2e.clusters import OWN_SOURCES, kubelet_versions, new_cluster
 from tests.e2e.disturbed_maintenance import MOUNTED
 from tests.e2e.disturbed_upgrade import assert_clean, packages
 from tests.e2e.operator import FROM, TO, WAIVER, Operator
-from tests.lab.lab import Lab
 from tests.lab.maintenance import FIRMWARE, NEW, booting_again, offer_updates
-from tests.lab.spec import Spec
-from tests.lab.versions import Version
 from tests.support.etcd_stages import with_move_etcd
 
 pytestmark = pytest.mark.full
@@ -30,12 +27,8 @@ BACKUPS = "ls /var/backups/upgrade-cp"
 
 @pytest.fixture(scope="module")
 def operator(tmp_path_factory):
-    versions = {"version": Version.parse(FROM), "also": (Version.parse(TO),)}
-    lab = Lab(Spec(control_planes=1, workers=0, load_balancer=False, **versions))
-    with lab.hold("actions that no default plan has"):
-        lab.up()
+    with new_cluster("actions that no default plan has", 1, 0, source=OWN_SOURCES) as lab:
         yield Operator(lab, tmp_path_factory.mktemp("state"))
-        lab.down()
 
 
 def version(lab):

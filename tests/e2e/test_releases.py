@@ -9,13 +9,12 @@ import pytest
 
 from bench.upgrade import workload
 from tests.e2e.cluster_state import state
+from tests.e2e.clusters import OWN_SOURCES, new_cluster
 from tests.e2e.hops import MARKER, RELEASES, assert_rolled_back, assert_upgraded, etcd_version
 from tests.e2e.tutorial_user import TutorialUser
 from tests.lab import disasters, tutorial
 from tests.lab.in_cluster_probe import probing_in_cluster
-from tests.lab.lab import Lab
 from tests.lab.maintenance import booting_again
-from tests.lab.spec import Spec
 from tests.lab.tutorial_packages import use_tutorial_packages
 from tests.lab.until import until
 from tests.support.output import lines_with
@@ -26,12 +25,11 @@ IN_CI = next((old, new) for old, new in pairwise(RELEASES) if new.minor_name == 
 
 @pytest.fixture
 def cluster(old, new):
-    lab = Lab(Spec(control_planes=1, workers=1, version=old, also=(new,), load_balancer=False, has_endpoint=False))
-    with lab.hold(f"the hop from {old} to {new}"):
-        lab.up()
+    with new_cluster(
+        f"the hop from {old} to {new}", 1, 1, version=old, also=(new,), source=OWN_SOURCES, has_endpoint=False
+    ) as lab:
         workload.deploy(lab, budget=False)
         yield lab
-        lab.down()
 
 
 @pytest.mark.lab

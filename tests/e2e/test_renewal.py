@@ -12,9 +12,9 @@ from typing import Any
 import pytest
 import yaml
 
+from tests.e2e.clusters import new_cluster
 from tests.e2e.operator import TO, WAIVER, Operator
 from tests.lab.lab import Lab
-from tests.lab.spec import Spec
 from tests.lab.versions import Version
 from tests.support.output import lines_with
 
@@ -39,11 +39,8 @@ done
 
 @pytest.fixture(scope="module")
 def cluster() -> Iterator[Lab]:
-    lab = Lab(Spec(control_planes=3, workers=1, version=Version.parse(TO)))
-    with lab.hold("new settings and certificates"):
-        lab.up()
+    with new_cluster("new settings and certificates", 3, 1, version=Version.parse(TO), also=()) as lab:
         yield lab
-        lab.down()
 
 
 def edit(lab: Lab, name: str, key: str, change: Callable[[Any], None]) -> None:

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.e2e.clusters import SOURCE
 from tests.e2e.disturbed_upgrade import assert_clean
 from tests.e2e.operator import FROM, TO, WAIVER
 from tests.e2e.repairs import SECRETS, DisasterLab
@@ -13,7 +14,6 @@ from tests.lab import disasters, faults
 from tests.lab.spec import Spec
 from tests.lab.until import until
 from tests.lab.versions import Version
-from tests.support.lab_clusters import SOURCE
 from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full

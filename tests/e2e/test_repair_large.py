@@ -7,11 +7,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from tests.e2e.clusters import OWN_SOURCES, new_cluster
 from tests.e2e.figures import figure
 from tests.e2e.repairs import Repairer
 from tests.lab import disasters, virtual_ip
-from tests.lab.lab import Lab
-from tests.lab.spec import Spec
 from tests.lab.until import until
 from tests.lab.versions import Version
 from tests.node.real_etcd import PKI, built
@@ -25,11 +24,17 @@ PATIENT = ("--dial-timeout=60s", "--command-timeout=60s")
 
 @pytest.fixture
 def lab():
-    lab = Lab(Spec(3, 0, Version.parse("v1.32.3"), load_balancer=False, virtual_ip=True))
-    with lab.hold("the repair of a large etcd"):
-        lab.up()
+    with new_cluster(
+        "the repair of a large etcd",
+        3,
+        0,
+        version=Version.parse("v1.32.3"),
+        also=(),
+        source=OWN_SOURCES,
+        load_balancer=False,
+        virtual_ip=True,
+    ) as lab:
         yield lab
-        lab.down()
 
 
 def _fill(lab, directory):

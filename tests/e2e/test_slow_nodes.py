@@ -8,12 +8,11 @@ import pytest
 
 from bench.upgrade import workload
 from kubectl_upgrade import node
+from tests.e2e.clusters import OWN_SOURCES, new_cluster
 from tests.e2e.disturbed_upgrade import assert_clean
 from tests.e2e.figures import figure
 from tests.e2e.operator import WAIVER, Operator
 from tests.lab import cgroups, conda_forge, minors
-from tests.lab.lab import Lab
-from tests.lab.spec import Spec
 from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
@@ -36,14 +35,11 @@ echo "$SLOWNESS"
 
 @pytest.fixture
 def cluster(old, new):
-    lab = Lab(Spec(control_planes=1, workers=1, version=old, also=(new,), load_balancer=False))
-    with lab.hold("slow nodes"):
-        lab.up()
+    with new_cluster("slow nodes", 1, 1, version=old, also=(new,), source=OWN_SOURCES) as lab:
         workload.deploy(lab, budget=False)
         for machine in lab.spec.nodes:
             cgroups.limit_cpu(cgroups.node(machine.name), cores=0.5)
         yield lab
-        lab.down()
 
 
 @pytest.mark.parametrize(("old", "new", "waivers"), HOPS)

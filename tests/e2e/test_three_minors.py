@@ -13,13 +13,13 @@ from pathlib import Path
 import pytest
 import yaml
 
+from tests.e2e.clusters import new_cluster
 from tests.e2e.disturbed_upgrade import REPLACE, holder, kill_in_restart
 from tests.e2e.operator import FROM as LAST_BUT_ONE
 from tests.e2e.operator import TO, WAIVER, Operator
 from tests.lab import registry
 from tests.lab.lab import Lab
 from tests.lab.parts import everything
-from tests.lab.spec import Spec
 from tests.lab.versions import Version
 from tests.support.output import lines_with
 from tests.traces.trace import keep
@@ -45,13 +45,11 @@ SOURCE = "cat /etc/apt/sources.list.d/*"
 def cluster() -> Iterator[Lab]:
     also = tuple(Version.parse(version) for version in (*VIA, TO))
     source = Version.parse(LAST_BUT_ONE).minor_name
-    spec = Spec(1, 1, Version.parse(FROM), also, load_balancer=False, source=source)
-    lab = Lab(spec)
-    with lab.hold("an upgrade over three minors"):
-        lab.up()
+    with new_cluster(
+        "an upgrade over three minors", 1, 1, version=Version.parse(FROM), also=also, source=source
+    ) as lab:
         _use_older_dns(lab)
         yield lab
-        lab.down()
 
 
 def _use_older_dns(lab: Lab) -> None:

@@ -15,13 +15,11 @@ from kubectl_upgrade import node
 from kubectl_upgrade.engine.pod_test.manifest import pod_manifest
 from kubectl_upgrade.model.names import TEST_POD_LABEL
 from tests.e2e.actions import config_map
+from tests.e2e.clusters import new_cluster
 from tests.e2e.figures import figure
 from tests.e2e.operator import FROM, TO, WAIVER, Operator, edit, stage
 from tests.lab.lab import Lab
-from tests.lab.spec import Spec
 from tests.lab.until import until
-from tests.lab.versions import Version
-from tests.support.lab_clusters import SOURCE
 from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
@@ -39,12 +37,8 @@ ACT = f"env UPGRADE_CP_KEEP={SCRIPTS}/keep /bin/sh {SCRIPTS}/actions"
 
 @pytest.fixture(scope="module")
 def cluster() -> Iterator[Lab]:
-    versions = {"version": Version.parse(FROM), "also": (Version.parse(TO),)}
-    lab = Lab(Spec(control_planes=1, workers=2, source=SOURCE, **versions))
-    with lab.hold("the test pod"):
-        lab.up()
+    with new_cluster("the test pod", 1, 2, load_balancer=True) as lab:
         yield lab
-        lab.down()
 
 
 def pause_image(lab: Lab) -> str:

@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 
 from tests.e2e import applications
+from tests.e2e.clusters import new_cluster
 from tests.e2e.disturbed_upgrade import assert_clean, assert_upgraded
 from tests.e2e.figures import figure
 from tests.e2e.operator import FROM, WAIVER, Operator
 from tests.lab.add_ons import flux_source
 from tests.lab.until import until
-from tests.support.lab_clusters import typical_lab
 
 pytestmark = pytest.mark.full
 
@@ -19,7 +19,7 @@ RESOLV_CONF = "/run/systemd/resolve/resolv.conf"
 
 @pytest.fixture(scope="module")
 def lab():
-    with typical_lab(workers=2) as cluster:
+    with new_cluster("a typical cluster", 3, 2, layout="typical", like_ubuntu=True) as cluster:
         yield cluster
 
 

@@ -11,14 +11,11 @@ from contextlib import contextmanager
 import pytest
 
 from bench.upgrade import workload
+from tests.e2e.clusters import new_cluster
 from tests.e2e.figures import figure
 from tests.e2e.least_rights import RBAC, USER
-from tests.e2e.operator import FROM, TO, WAIVER, Operator, edit
-from tests.lab.lab import Lab
-from tests.lab.spec import Spec
+from tests.e2e.operator import TO, WAIVER, Operator, edit
 from tests.lab.until import until
-from tests.lab.versions import Version
-from tests.support.lab_clusters import SOURCE
 from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
@@ -34,13 +31,9 @@ APPS = {"surged": {}, "evicted": {}, "recreated": {"strategy": {"type": "Recreat
 
 @pytest.fixture(scope="module")
 def lab():
-    versions = {"version": Version.parse(FROM), "also": (Version.parse(TO),)}
-    cluster = Lab(Spec(control_planes=1, workers=2, source=SOURCE, **versions))
-    with cluster.hold("single replicas and removed APIs"):
-        cluster.up()
+    with new_cluster("single replicas and removed APIs", 1, 2, load_balancer=True) as cluster:
         kubectl(cluster, "apply", "-f", RBAC)
         yield cluster
-        cluster.down()
 
 
 def kubectl(lab, *words):

@@ -29,6 +29,11 @@ class Place:
         return self.root / "registry"
 
     @property
+    def failures(self) -> Path:
+        """The logs of the clusters on which tests have failed. `down` keeps them."""
+        return self.root / "failures"
+
+    @property
     def lock(self) -> Path:
         """Locked by the one command that is changing the lab."""
         return self.root / "lock"

@@ -8,12 +8,12 @@ from pathlib import Path
 
 import pytest
 
+from tests.e2e.clusters import SOURCE
 from tests.lab.cache import Cache
 from tests.lab.minors import build, newest
 from tests.lab.place import Place
 from tests.lab.timings import Timings
 from tests.machines import builds
-from tests.support.lab_clusters import SOURCE
 from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
