@@ -129,6 +129,7 @@ class Lab:
                 layout.finish()
             if self.spec.hardened:
                 hardening.finish(self.place, self.spec, self.api)
+            until("the pods of CoreDNS", self._limit, lambda: readiness.dns_pods(self.api.get(SYSTEM_PODS)), every=1)
             self.wait_settled()
 
     def down(self, *, all_of_it: bool = False) -> None:

@@ -31,5 +31,10 @@ def pods(answer: Mapping[str, Any]) -> str:
     return "; ".join(f"{pod['metadata']['name']}: not Ready" for pod in answer["items"] if not _ready(pod["status"]))
 
 
+def dns_pods(answer: Mapping[str, Any]) -> str:
+    """Whether CoreDNS has no pods yet. A single node can be Ready before the controller manager has started."""
+    return "" if any(pod["metadata"]["name"].startswith("coredns-") for pod in answer["items"]) else "none exists yet"
+
+
 def _ready(status: Mapping[str, Any]) -> bool:
     return any(part["type"] == "Ready" and part["status"] == "True" for part in status.get("conditions", []))
