@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import gc
+
 import pytest
 from hypothesis import HealthCheck, settings
 
@@ -23,6 +25,17 @@ settings.load_profile("seeded")
 
 # These fixtures use a private copy of this machine, an ssh server, or programs that the lab has built.
 _FIXTURES_THAT_NEED_ROOT = {"overlays", "rpm_overlays", "local_node", "sshd", "ask", "kubectl", "offered"}
+
+
+def pytest_configure():
+    # With the default threshold, the garbage collector takes almost a tenth of the CPU time.
+    gc.set_threshold(50_000)
+
+
+def pytest_collection_finish():
+    # Modules and collected tests stay until the end, so the garbage collector need not scan them again.
+    gc.collect()
+    gc.freeze()
 
 
 @pytest.hookimpl(tryfirst=True)
