@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
+from functools import lru_cache
 from typing import Any
 
 from kubectl_upgrade.facts.hosts import FACTS
@@ -54,7 +55,13 @@ def host_facts(outputs: Mapping[str, FactOutput], facts: Sequence[str]) -> HostF
     """Parses what the scripts printed; a fact without output is Unknown."""
     names = [fact.partition(" ")[0] for fact in facts]
     fields: dict[str, Any] = {
-        name.replace("-", "_"): FACTS[name](outputs[name]) if name in outputs else Unknown("no answer")
+        name.replace("-", "_"): _parse(name, outputs[name]) if name in outputs else Unknown("no answer")
         for name in names
     }
     return HostFacts(**fields)
+
+
+@lru_cache(maxsize=512)
+def _parse(name: str, output: FactOutput) -> object:
+    """Facts are immutable, and most of them are the same on many nodes and from one probe to the next."""
+    return FACTS[name](output)

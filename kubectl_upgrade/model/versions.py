@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from functools import total_ordering
+from functools import lru_cache, total_ordering
 
 _TEXT = re.compile(
     r"v?(0|[1-9]\d{0,3})\.(0|[1-9]\d{0,3})\.(0|[1-9]\d{0,3})(?:-([0-9A-Za-z.-]{1,64}))?(?:\+[0-9A-Za-z.-]{1,64})?"
@@ -22,6 +22,7 @@ class Version:
     pre: str = ""
 
     @classmethod
+    @lru_cache(maxsize=256)  # all nodes and images have the same few versions
     def parse(cls, text: str) -> Version:
         """Read `v1.35.4`, `1.35.4` or `v1.36.0-rc.1`; ValueError for anything else."""
         match = _TEXT.fullmatch(text)
