@@ -188,6 +188,8 @@ def encode(value: Any, *, for_review: bool = False) -> Any:
 
     `for_review`: include defaults that a reviewer should see.
     """
+    if isinstance(value, (str, int)):
+        return value
     if isinstance(value, Version):
         return str(value)
     if hasattr(value, "to_plain"):

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import ast
 import inspect
+import sys
 from dataclasses import dataclass, field, is_dataclass
+from functools import cache
 from itertools import pairwise
 from typing import Annotated, Any, Literal, TypeAlias, get_args, get_origin
 
@@ -102,13 +104,19 @@ def descriptions_of(cls: type) -> dict[str, str]:
     return {name: text for base in classes for name, text in _own_descriptions(base).items()}
 
 
-def _own_descriptions(cls: type) -> dict[str, str]:
+@cache
+def _classes_in(module: str) -> dict[str, ast.ClassDef]:
+    """The top-level classes by name. inspect.getsource would parse the whole module again for each class."""
     try:
-        source = inspect.getsource(cls)
+        source = inspect.getsource(sys.modules[module])
     except OSError:
         return {}
-    (definition,) = ast.parse(inspect.cleandoc(source)).body
-    if not isinstance(definition, ast.ClassDef):
+    return {node.name: node for node in ast.parse(source).body if isinstance(node, ast.ClassDef)}
+
+
+def _own_descriptions(cls: type) -> dict[str, str]:
+    definition = _classes_in(cls.__module__).get(cls.__qualname__)
+    if definition is None:
         return {}
     return {
         before.target.id: inspect.cleandoc(after.value.value)

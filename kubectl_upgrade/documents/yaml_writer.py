@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator
+from functools import lru_cache
 from math import inf
 from typing import Any
 
@@ -70,8 +71,13 @@ def _inline(value: Any) -> str:
     if isinstance(value, list):
         return f"[{', '.join(map(_inline, value))}]"
     if isinstance(value, str):
-        return value if stays_text(value) else _quoted(value)
+        return _text(value)
     return json.dumps(value)
+
+
+@lru_cache(maxsize=1024)  # keys and the names of steps repeat
+def _text(text: str) -> str:
+    return text if stays_text(text) else _quoted(text)
 
 
 def _quoted(text: str) -> str:
