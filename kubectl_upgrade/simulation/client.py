@@ -70,10 +70,9 @@ class Client:
         self.cluster.landed.append(Landed(self.cluster.clients.index(self), self.cluster.now, what))
 
     async def _wait_while_frozen(self) -> None:
-        left = self.frozen_until - self.cluster.now
-        if left > 0:
+        # a loop, because it may be frozen again meanwhile
+        while self.frozen_until and (left := self.frozen_until - self.cluster.now) > 0:  # noqa: ASYNC110 - no polling
             await asyncio.sleep(left)
-            await self._wait_while_frozen()  # it may have been frozen again meanwhile
 
     def check(self) -> None:
         """Refuse calls of a killed client, and raise errors of background tasks."""

@@ -122,14 +122,16 @@ class Faults:
         self.points += 1
         if not self._planned and not self.acts and self.crossed is None:
             return []  # most runs have no faults
-        here = replace(point, moment=moment)
+        here = point if point.moment == moment else replace(point, moment=moment)
         if self.crossed is not None:
             self.crossed.append(here)
         act = self.acts.get(self.points)
         if act is not None:
             act()
         due = [planned.fault for planned in self._planned if planned.strikes(here, self._draw)]
-        self.struck.extend((fault, here) for fault in due)
+        if due:
+            self.struck.extend((fault, here) for fault in due)
+            self._planned = [planned for planned in self._planned if planned.struck < planned.fault.times]
         return due
 
 

@@ -5,7 +5,10 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Any, cast
+
+import msgspec
 
 from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError
 from kubectl_upgrade.simulation import identity
@@ -115,6 +118,7 @@ class Location:
         return f'{resource}{group and "." + group} "{self.name}"'
 
 
+@lru_cache(maxsize=1024)
 def locate(path: str) -> Location:
     """Parse `/api/v1/nodes/cp1`, `/apis/apps/v1/namespaces/kube-system/daemonsets`, …; UnplannedError for others."""
     words = path.removeprefix("/").split("/")
@@ -152,7 +156,6 @@ def not_served(path: str) -> NotFoundError:
     return NotFoundError(f"{path}: the server could not find the requested resource", status=404, reason="NotFound")
 
 
-_NESTED = (dict, list)
 _PRECONDITIONS = ("uid", "resourceVersion")
 _CREATED = "2026-01-01T00:00:00Z"
 
@@ -164,11 +167,7 @@ def received(body: Json) -> Json:
 
 def copied(value: Any) -> Any:
     """A deep copy of JSON data. json and copy.deepcopy are too slow for lists of 50,000 pods."""
-    if isinstance(value, dict):
-        return {key: copied(inner) if isinstance(inner, _NESTED) else inner for key, inner in value.items()}
-    if isinstance(value, list):
-        return [copied(inner) if isinstance(inner, _NESTED) else inner for inner in value]
-    return value
+    return msgspec.to_builtins(value)
 
 
 class Store:
