@@ -51,7 +51,6 @@ def main(words: Sequence[str] = ()) -> None:
     workers: int = parser.parse_args(words).workers
     observed = Observed()
     model = sample(3, workers, pods_per_worker=1)
-    model.traces_facts = False  # as in `rehearse`: only tests read them
     cpu = time.process_time()
     plan, history, ended = loop.run(_apply(model, observed))
     cpu = time.process_time() - cpu

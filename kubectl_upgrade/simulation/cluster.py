@@ -51,8 +51,8 @@ class ModelCluster:
         self.folder = Folder(seed)
         """the operator's state directory"""
         self.trace: list[ActionRecord] = []
-        self.traces_facts = True
-        """does the trace have the facts of the node before and after each action? They take time"""
+        self.traces_facts = False
+        """whether the trace has the node's facts before and after each action, which costs time and memory"""
         self.hook_calls: list[HookCall] = []
         self.clients: list[Client] = []
         self.landed: list[Landed] = []

@@ -259,6 +259,7 @@ async def _go_on(operator: Operator, plan: Plan, state: str, last: str) -> None:
 
 async def test_a_node_that_reboots_while_its_member_is_replaced_first_starts_the_former_one() -> None:
     model = _model()
+    model.traces_facts = True
     operator = Operator(model, limits=Limits(pause_after="etcd-members"))
     model.faults.add(Fault(kind="node-reboot", node="cp2", action=ONE_RESTART, phase="restart"))
     with pytest.raises(StoppedError):

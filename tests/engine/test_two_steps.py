@@ -186,6 +186,7 @@ async def test_a_node_that_reboots_while_it_is_replaced_starts_what_it_ran_befor
     reboot = Fault(kind="node-reboot", node="cp2", action="replace-control-plane", phase="restart")
     operator = Operator(sample(3, 1, version=FROM, pods_per_worker=1), Folder(0))
     model = operator.model
+    model.traces_facts = True
     plan = await planned(operator)
     if step == "first":
         model.faults.add(reboot)

@@ -74,7 +74,6 @@ class BusyCluster:
         self.random = random.Random(seed)  # noqa: S311 - reproducible, no secret
         self.model = sample(1, len(self.workers), seed=seed, pods_per_worker=1)
         self.operator, self.requests = Operator(self.model), 0
-        self.model.traces_facts = False
         sizes = [self.random.choice((1, 1, 2, 3, 4)) for _ in range(8)]
         self.apps = [
             harm.deploy(self.model, f"app{n}", *[""] * size, space=f"team{n % 4}") for n, size in enumerate(sizes)

@@ -103,7 +103,6 @@ def live(life: Life, choose: Choose | None = None) -> Lived:
 
 async def _live(life: Life, choose: Choose | None) -> Lived:
     model = sample(life.control_planes, life.workers, version=life.version, pods_per_worker=1)
-    model.traces_facts = False
     now = Situation(model, Operator(model, Folder(0)), version=Version.parse(life.version))
     now.states[Version.parse(life.version)] = await state_of(model)
     lived, left = Lived(replace(life, decisions=())), iter(life.decisions)

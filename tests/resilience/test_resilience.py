@@ -73,6 +73,7 @@ def test_every_kind_of_crash_is_in_the_matrix() -> None:
 @pytest.mark.parametrize("phase", ["exchange", "restart"])
 def test_a_reboot_puts_a_half_replaced_control_plane_back_which_is_then_replaced(phase: str) -> None:
     model = cluster()
+    model.traces_facts = True
     operator = Operator(model, model.folder)
 
     async def scenario() -> None:

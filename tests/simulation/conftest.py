@@ -16,6 +16,7 @@ def operate() -> Operate:
 
     def make(model: ModelCluster | None = None) -> NodeOperator:
         chosen = model or sample()
+        chosen.traces_facts = True
         return NodeOperator(chosen, simulated_world(chosen))
 
     return make

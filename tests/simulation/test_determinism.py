@@ -37,6 +37,7 @@ async def main(model):
     return seen
 
 model = sample(seed=7)
+model.traces_facts = True
 print(hashlib.sha256(repr((run(main(model), seed=7), model.trace)).encode()).hexdigest())
 """
 

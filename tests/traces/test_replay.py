@@ -70,6 +70,7 @@ def test_every_modelled_action_has_a_recording() -> None:
 async def test_the_actions_of_a_rollback_can_be_replayed() -> None:
     """A replay has to recreate what earlier actions left on the node, such as a backup."""
     operator = Operator(sample(1, 1, "v1.36.3"))
+    operator.model.traces_facts = True
     await operator.apply(await operator.plan("v1.37.3"))
     await operator.apply(await rollback_plan(operator))
     for record in operator.model.trace:

@@ -110,7 +110,6 @@ class Fleet:
         workers, to, defaults = KINDS[kind]
         seed = len(self.sites)
         model = sample(1, workers, seed=seed, pods_per_worker=1)
-        model.traces_facts = False
         for budget in list(model.store.within(BUDGETS, "payments")):
             model.store.delete(Location(BUDGETS, "payments", budget["metadata"]["name"]), budget["metadata"]["uid"])
         site = self.add_cluster(context, model, kind)
