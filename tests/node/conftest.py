@@ -12,6 +12,7 @@ from tests.support.node.machine import Deb, Machine, Overlays, system_overlays
 
 PREPARE = """
 rm -rf /etc/apt/sources.list.d/* /var/lib/apt/lists/*
+rm -f /etc/apt/apt.conf.d/*appstream /etc/apt/apt.conf.d/*packagekit # hooks of a desktop, which slow down apt
 : >/etc/apt/sources.list
 dpkg --purge --force-all kubeadm kubelet kubectl >/dev/null 2>&1
 echo 'deb [trusted=yes] file:/repo/core:/stable:/v1.34/deb/ ./' >/etc/apt/sources.list.d/kubernetes.list

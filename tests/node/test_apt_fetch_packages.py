@@ -229,7 +229,7 @@ def broken(node: Machine) -> Machine:
     node.program("systemctl", UNIT)
     for name in ("journalctl", *CLOCK):
         node.program(name, STUBS[name])
-    node.must("umount /repo; touch /broken; echo 10 >/pace")
+    node.must("umount /repo; touch /broken; echo 50 >/pace")
     return node
 
 

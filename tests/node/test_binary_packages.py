@@ -275,7 +275,7 @@ def broken(node: Machine) -> Machine:
     for name, program in CLOCK.items():
         node.program(name, program)
     node.program("journalctl", "#!/bin/sh\necho 'what it died of'\n")
-    node.must("mkdir -p /var/lib/kubelet && touch /broken && echo 10 >/pace")
+    node.must("mkdir -p /var/lib/kubelet && touch /broken && echo 50 >/pace")
     return node
 
 

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 import pytest
 
 from kubectl_upgrade import node
 from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.unknown import Unknown
 from tests.support.node.machine import CLOCK, Machine, Result
+from tests.support.node.restart_kubelet import healthz
 
 CONF = "/etc/kubernetes/kubelet.conf"
 OWN, ENDPOINT = "https://10.99.0.11:6443", "https://192.0.2.1:6443"
@@ -71,7 +74,7 @@ STUBS = {
 
 
 @pytest.fixture
-def control_plane(bare: Machine) -> Machine:
+def control_plane(bare: Machine) -> Iterator[Machine]:
     for name, text in STUBS.items():
         bare.program(name, text)
     bare.must(
@@ -80,7 +83,8 @@ def control_plane(bare: Machine) -> Machine:
     )
     _write(bare, CONF, f"server: {OWN}")
     _write(bare, "/etc/kubernetes/admin.conf", f"server: {ENDPOINT}")
-    return bare
+    with healthz(bare, "ok"):  # without an initialized kubelet, every restart would be watched for 30 s
+        yield bare
 
 
 def _write(machine: Machine, path: str, line: str) -> None:
@@ -251,7 +255,7 @@ def test_a_server_written_by_kubeadm_stays(control_plane: Machine) -> None:
 
 
 def test_a_kubelet_that_does_not_become_healthy_gets_its_old_server_back(control_plane: Machine) -> None:
-    control_plane.must("echo 192.0.2.1 >/unit/hates; echo 10 >/pace")
+    control_plane.must("echo 192.0.2.1 >/unit/hates; echo 50 >/pace")
     done = _to_endpoint(control_plane)
     assert done.code == 1
     assert (
@@ -265,7 +269,7 @@ def test_a_kubelet_that_does_not_become_healthy_gets_its_old_server_back(control
 
 def test_switching_back_can_be_tried_again(control_plane: Machine) -> None:
     assert _to_endpoint(control_plane).code == 0
-    control_plane.must("echo 10.99.0.11 >/unit/hates; echo 10 >/pace")
+    control_plane.must("echo 10.99.0.11 >/unit/hates; echo 50 >/pace")
     done = _to_own(control_plane)
     assert done.code == 1
     assert "Failed: the kubelet did not become healthy: activating" in done.text

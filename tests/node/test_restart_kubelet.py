@@ -49,7 +49,7 @@ def test_restarts_a_kubelet_that_becomes_healthy(kubelet: Machine) -> None:
 def test_a_kubelet_that_does_not_stay_up_is_a_failure(
     kubelet: Machine, preparation: str, answer: str, message: str
 ) -> None:
-    kubelet.must(f"{preparation}; echo 10 >/pace")
+    kubelet.must(f"{preparation}; echo 50 >/pace")
     with healthz(kubelet, answer):
         done = kubelet.act("restart-kubelet", "v1.35.4", "apt")
     assert done.code == 1

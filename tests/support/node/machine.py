@@ -91,7 +91,10 @@ def run(*command: str) -> str:
 CLOCK = {
     "sleep": """#!/bin/sh
 case $1 in *.*) tenths=$((${1%.*} * 10 + ${1#*.})) ;; *) tenths=$(($1 * 10)) ;; esac
-tenths=$(($(cat /slept-tenths 2>/dev/null || echo 0) + tenths * $(cat /pace 2>/dev/null || echo 1)))
+slept=0 pace=1
+[ ! -e /slept-tenths ] || read -r slept </slept-tenths
+[ ! -e /pace ] || read -r pace </pace
+tenths=$((slept + tenths * pace))
 echo $tenths >/slept-tenths
 echo $((tenths / 10)) >/slept
 exec /bin/sleep 0.01
@@ -99,8 +102,10 @@ exec /bin/sleep 0.01
     "cut": """\
 #!/bin/sh
 for last; do :; done
-[ "$last" != /proc/uptime ] || { cat /slept 2>/dev/null || echo 0; exit; }
-exec /usr/bin/cut "$@"
+[ "$last" = /proc/uptime ] || exec /usr/bin/cut "$@"
+slept=0
+[ ! -e /slept ] || read -r slept </slept
+echo "$slept"
 """,
 }
 
