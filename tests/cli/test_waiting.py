@@ -9,6 +9,7 @@ import signal
 import subprocess
 import time
 from collections.abc import Awaitable, Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from datetime import datetime
 from functools import partial
@@ -155,13 +156,18 @@ def test_a_long_request_is_not_reported_as_late(tmp_path, capsys, stub) -> None:
     assert line == ""
 
 
-@pytest.mark.parametrize("words", [("abort",), ("status",), ("diff", str(PLAN))], ids=lambda words: words[0])
-def test_without_a_known_run_a_closed_port_fails_within_seconds(words, tmp_path) -> None:
-    argv = [PROGRAM, *words, "--kubeconfig", kubeconfig(tmp_path, closed_url(), {"token": "t"})]
-    environment = os.environ | {"XDG_STATE_HOME": str(tmp_path)}
-    done = subprocess.run(argv, env=environment, capture_output=True, text=True, check=False, timeout=120)
-    assert done.returncode == 6
-    assert seconds_until_timeout(done.stderr) <= STATUS_SECONDS + 1
+def test_without_a_known_run_a_closed_port_fails_within_seconds(tmp_path) -> None:
+    config = kubeconfig(tmp_path, closed_url(), {"token": "t"})
+
+    def run(words):
+        argv = [PROGRAM, *words, "--kubeconfig", config]
+        environment = os.environ | {"XDG_STATE_HOME": str(tmp_path / words[0])}
+        return subprocess.run(argv, env=environment, capture_output=True, text=True, check=False, timeout=120)
+
+    with ThreadPoolExecutor() as pool:  # each command waits in real time
+        for done in pool.map(run, [("abort",), ("status",), ("diff", PLAN)]):
+            assert done.returncode == 6, done
+            assert seconds_until_timeout(done.stderr) <= STATUS_SECONDS + 1, done
 
 
 def test_ctrl_c_ends_a_waiting_command_at_once(tmp_path) -> None:

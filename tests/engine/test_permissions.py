@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -29,11 +29,11 @@ def plan(name: str) -> Plan:
     return load_checked(PLANS[name].read_bytes(), name)
 
 
-def documented() -> Iterator[tuple[str, Any]]:
+@cache
+def documented() -> list[tuple[str, Any]]:
     """Every rule of docs/rbac.yaml with its namespace, empty for all."""
-    for document in yaml.safe_load_all((ROOT / "docs/rbac.yaml").read_text()):
-        for rule in document.get("rules", ()):
-            yield document["metadata"].get("namespace", ""), rule
+    documents = yaml.safe_load_all((ROOT / "docs/rbac.yaml").read_text())
+    return [(one["metadata"].get("namespace", ""), rule) for one in documents for rule in one.get("rules", ())]
 
 
 def allows(namespace: str, rule: Any, right: Permission) -> bool:

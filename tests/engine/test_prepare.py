@@ -8,7 +8,8 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.engine.run_state.events import Event, StepBegins, StepEnds
-from kubectl_upgrade.model.errors import PreflightError, StepError
+from kubectl_upgrade.engine.run_state.run import Limits
+from kubectl_upgrade.model.errors import PreflightError, StepError, StoppedError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import PARALLEL, planned
 from kubectl_upgrade.simulation.cluster import ModelCluster
@@ -106,6 +107,7 @@ async def test_a_limited_number_of_workers_prepares_at_a_time(
 ) -> None:
     """The plan names the number; `plan` sets it to a tenth of the nodes."""
     operator.model = sample(workers=40)
+    operator.limits = Limits(pause_after="prepare")
     running: set[str] = set()
     seen: list[set[str]] = []
 
@@ -119,7 +121,8 @@ async def test_a_limited_number_of_workers_prepares_at_a_time(
     first, *others = plan.hops[0].stages
     assert first.at_once == 4
     stages = (replace(first, at_once=at_once), *others)
-    await operator.apply(replace(plan, hops=(replace(plan.hops[0], stages=stages),)))
+    with pytest.raises(StoppedError):
+        await operator.apply(replace(plan, hops=(replace(plan.hops[0], stages=stages),)))
     assert max(map(len, seen)) == most
 
 
