@@ -192,7 +192,7 @@ MOMENTS = {
 }
 
 
-@pytest.mark.parametrize("moment", MOMENTS)
+@pytest.mark.parametrize("moment", ["before its turn", pytest.param("after it", marks=pytest.mark.slow)])
 @pytest.mark.parametrize("pin", CHANGES)
 async def test_a_changed_value_is_named(pin: str, moment: str) -> None:
     if pin in UNKNOWN_AFTER and moment == "after it":

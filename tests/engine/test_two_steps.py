@@ -153,7 +153,10 @@ MOMENTS = [*((TWO_STEPS, moment) for moment in REPLACED), *((BY_KUBEADM, moment)
 
 @pytest.mark.parametrize("state", [pytest.param("kept", marks=pytest.mark.slow), "elsewhere"])
 @pytest.mark.parametrize("event", [pytest.param("step-begins", marks=pytest.mark.slow), "step-done"])
-@pytest.mark.parametrize(("options", "moment"), MOMENTS)
+@pytest.mark.parametrize(
+    ("options", "moment"),
+    [pytest.param(*case, marks=pytest.mark.slow if i % 4 else ()) for i, case in enumerate(MOMENTS)],
+)
 async def test_a_client_killed_at_any_of_these_steps_can_go_on(options, moment, event, state):
     model = sample(3, 1, version=FROM, pods_per_worker=1)
     operator = Operator(model, Folder(0))

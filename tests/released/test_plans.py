@@ -27,7 +27,13 @@ def test_a_released_plan_is_valid_and_keeps_its_digest(file, expected):
     assert digest(validate(file.read_bytes(), str(file))) == expected
 
 
-@pytest.mark.parametrize("file", [file for file, _ in PLANS.values()], ids=PLANS)
+@pytest.mark.parametrize(
+    "file",
+    [
+        pytest.param(file, id=name, marks=() if file.stem == "three-control-planes" else pytest.mark.slow)
+        for name, (file, _) in PLANS.items()
+    ],
+)
 def test_a_released_plan_can_be_applied(file):
     done = CliRunner().invoke(app, ["rehearse", str(file), "--pace", "0", "--progress", "plain"])
     assert done.exit_code == 0, done.output

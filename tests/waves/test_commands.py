@@ -21,6 +21,7 @@ def _actions(fleet):
     return sum(len(site.model.trace) for site in fleet.sites.values())
 
 
+@pytest.mark.slow
 def test_a_campaign_survives_random_kills(fleet):
     campaign = campaign_with_kills(fleet, clusters=5, parallel=2, kills=4, seed=1, say=print)
     assert campaign.interrupted

@@ -123,6 +123,7 @@ def test_the_workflow_reviews_changed_plans_and_fails_for_a_warning(tmp_path):
     assert (repository.comment(), repository.step("Validate")) == ("", 0)
 
 
+@pytest.mark.slow
 def test_the_comment_for_100_different_plans_fits_on_github(tmp_path):
     """Every plan is a group of its own, and the changes to three of them alone are longer than their share."""
     repository, plans = Repository(tmp_path), {}
