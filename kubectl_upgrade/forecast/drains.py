@@ -10,9 +10,10 @@ from typing import NamedTuple
 from kubectl_upgrade.facts.pods import by_namespace, read_pdbs
 from kubectl_upgrade.forecast.census import read_census
 from kubectl_upgrade.forecast.cluster_copy import ClusterCopy, CopyError, Relay, TimeLimitError
+from kubectl_upgrade.forecast.drain_rules import DrainRules, Move, allowed_evictions
 from kubectl_upgrade.forecast.result import Forecast
 from kubectl_upgrade.forecast.scheduler import Scheduler
-from kubectl_upgrade.forecast.workloads import Move, Workloads, allowed_evictions
+from kubectl_upgrade.forecast.workloads import Workloads
 from kubectl_upgrade.model.errors import AccessError
 from kubectl_upgrade.model.nodes import Pdb
 from kubectl_upgrade.model.unknown import Unknown
@@ -69,10 +70,7 @@ async def rehearse(  # noqa: PLR0913 - the two clusters, and what to do with the
     workloads = Workloads(
         scheduler=Scheduler(ClusterCopy(relay, clock, began + drains.limit_seconds)),
         scheduler_names=scheduler_names,
-        census=census,
-        matchers=by_namespace(matchers),
-        surge=drains.surge,
-        ignored=drains.ignored,
+        rules=DrainRules(census=census, matchers=by_namespace(matchers), surge=drains.surge, ignored=drains.ignored),
     )
     rehearsal = _Rehearsal(drains=drains, workloads=workloads, began=began, progress=progress)
     incomplete = [await rehearsal.run()]
@@ -139,7 +137,7 @@ class _Rehearsal:
         return sampled if self.rehearsed < self.drains.count else ""
 
     async def _stage(self, stage: DrainStage) -> None:
-        self.workloads.step = stage.step
+        self.workloads.rules.step = stage.step
         queue, batch = deque(stage.nodes), list[_Node]()
         while queue or batch:
             # a stage's first batch is never skipped, so that every pool is in the sample
@@ -165,10 +163,11 @@ class _Rehearsal:
         added = [_Node(queue.popleft(), drained=i < free) for i in range(min(at_once - len(batch), len(queue)))]
         self._taken += len(added)
         batch += added
-        if len(batch) > 1 and self.workloads.matchers:
+        if len(batch) > 1 and self.workloads.rules.matchers:
             drained = [node for node in added if node.drained]
             for node, pods in zip(drained, await self._copy.pods_on([node.name for node in drained]), strict=True):
-                node.needs.update(pdb for move in self.workloads.moves(pods) for pdb in move.pdbs if not pdb.never)
+                moves = self.workloads.rules.moves(pods)
+                node.needs.update(pdb for move in moves for pdb in move.pdbs if not pdb.never)
 
     async def _drain(self, batch: Sequence[_Node]) -> list[_Node]:
         """Evict pods until no more can be evicted. Returns the nodes that are uncordoned next."""
@@ -202,7 +201,8 @@ class _Rehearsal:
         await self._copy.cordon([node.name for node in starting])
         drained = [node for node in starting if node.drained]
         for node, pods in zip(drained, await self._copy.pods_on([node.name for node in drained]), strict=True):
-            node.moves = self.workloads.judged(await self.workloads.wait_for_work(self.workloads.moves(pods)))
+            moves = await self.workloads.wait_for_work(self.workloads.rules.moves(pods))
+            node.moves = self.workloads.judged(moves)
         return bool(starting)
 
 

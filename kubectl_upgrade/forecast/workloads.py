@@ -6,54 +6,19 @@ The copy has no kubelets, so a replacement counts as Ready as soon as it has a n
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import dataclass, field
 
-from kubectl_upgrade.facts.pods import PdbMatcher, controller, is_ready, moving_pod, must_move
-from kubectl_upgrade.forecast.census import Census
+from kubectl_upgrade.facts.pods import controller, must_move
 from kubectl_upgrade.forecast.cluster_copy import deletion
+from kubectl_upgrade.forecast.drain_rules import DrainRules, Move
 from kubectl_upgrade.forecast.replacement import replacement, why_not_judged
 from kubectl_upgrade.forecast.result import Effect
 from kubectl_upgrade.forecast.scheduler import Placement, Scheduler
-from kubectl_upgrade.model.nodes import MovingPod, Pdb
-from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.model.workloads import JOB, STATEFUL_SET, StatefulSet
-from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.model.workloads import JOB
 from kubectl_upgrade.workloads import holds
-from kubectl_upgrade.workloads.health import DEPLOYMENT, Workload, is_ignored
-from kubectl_upgrade.workloads.replicas import replica
+from kubectl_upgrade.workloads.health import Workload, is_ignored
 from kubectl_upgrade.world import Json
-
-
-@dataclass(slots=True, eq=False)
-class Move:
-    """A pod that has to leave its node, from the cordon until its replacement has a node."""
-
-    pod: Json
-    facts: MovingPod
-    workload: Workload
-    serves: bool
-    """it is a Ready replica; a Job's pod is none"""
-    ready: bool
-    pdbs: tuple[Pdb, ...]
-    surge: bool
-    """its replacement starts first, and it is not evicted"""
-    gone: bool = False
-    unschedulable: str = ""
-    """the scheduler's first message, if the replacement was Pending"""
-    down: bool = False
-    """its workload had no Ready replica while the replacement was missing"""
-
-    @property
-    def node(self) -> str:
-        return str(self.pod["spec"]["nodeName"])
-
-
-def allowed_evictions(pdb: Pdb) -> int:
-    """A PodDisruptionBudget that allows none today is the subject of the check disruption-budgets. The forecast assumes
-    that it allows one by the time of the drain.
-    """
-    return max(pdb.allowed, 1)
 
 
 @dataclass(slots=True, kw_only=True)
@@ -62,42 +27,25 @@ class Workloads:
 
     scheduler: Scheduler
     scheduler_names: Collection[str]
-    census: Census
-    matchers: Mapping[str, Sequence[PdbMatcher]]
-    """by namespace"""
-    surge: Collection[str]
-    """`namespace/name` of Deployments whose replacement starts before the old pod is deleted"""
-    ignored: Collection[str] = ()
-    step: DrainNode = field(default_factory=DrainNode)
-    """the drain of the current stage"""
+    rules: DrainRules
     effects: defaultdict[Workload, Counter[Effect]] = field(default_factory=lambda: defaultdict(Counter))
     pending: list[Move] = field(default_factory=list)
     """moves whose replacement has no node"""
-    _missing: Counter[Workload | Pdb] = field(default_factory=Counter)
-    """Ready pods that are gone and not replaced yet"""
-    _replacements: dict[str, bool] = field(default_factory=dict)
-    """uid of a pod that the forecast has created → whether it counts as Ready"""
     _is_over: bool = False
     """all nodes are uncordoned"""
-    _interrupted: Counter[str] = field(default_factory=Counter)
-    """how many pods of each Job were evicted"""
 
     async def remove_queued(self) -> None:
         """Remove the Pending pods of batch queues. No Job finishes in the copy, so they would fill each uncordoned node
         for good.
         """
-        await self._delete(self.census.queued)
-
-    def moves(self, pods: Iterable[Json]) -> list[Move]:
-        """What a drain has to do for the pods of a node."""
-        return [self._move(pod) for pod in pods if must_move(pod) and not pod["metadata"].get("deletionTimestamp")]
+        await self._delete(self.rules.census.queued)
 
     async def wait_for_work(self, moves: Sequence[Move]) -> list[Move]:
         """Record which pods the drain waits for, and assume that they finish. Returns the pods that it then evicts."""
         finished = []
-        for move, hold in [(move, self._unfinished_work(move)) for move in moves]:
-            waits = self.step.unfinished_work != "evict"
-            if hold and hold.waits and waits and not is_ignored(move.workload.name, self.ignored):
+        for move, hold in [(move, self.rules.unfinished_work(move)) for move in moves]:
+            waits = self.rules.step.unfinished_work != "evict"
+            if hold and hold.waits and waits and not is_ignored(move.workload.name, self.rules.ignored):
                 self.effects[move.workload][Effect("waits", move.node, reason=hold.reason)] += 1
                 finished.append(move)
             # the pod of a custom resource may be a virtual machine, which a PodDisruptionBudget lets migrate first
@@ -106,7 +54,7 @@ class Workloads:
                 self.effects[move.workload][
                     Effect("interrupted", move.node, reason=hold.reason if hold else repeats)
                 ] += 1
-                self._interrupted[move.workload.name] += 1
+                self.rules.interrupted[move.workload.name] += 1
         await self._delete(move.pod for move in finished)
         return [move for move in moves if move not in finished]
 
@@ -128,10 +76,10 @@ class Workloads:
         """
         chosen = []
         for move in moves:
-            if force and move.surge and move in self.pending and self._falls_back(move):
+            if force and move.surge and move in self.pending and self.rules.falls_back(move):
                 self.pending.remove(move)
                 move.surge, move.unschedulable = False, ""
-            if move.gone or move in self.pending or not (move.surge or self._may_evict(move, force=force)):
+            if move.gone or move in self.pending or not (move.surge or self.rules.may_evict(move, force=force)):
                 continue
             chosen.append(move)
             if not move.surge:
@@ -153,7 +101,7 @@ class Workloads:
             if move.surge:
                 self.pending.remove(move)
                 self.effects[move.workload][Effect("deadlock", move.node, reason=move.unschedulable)] += 1
-            for pdb in self._exhausted(move):
+            for pdb in self.rules.exhausted(move):
                 reason = next((one.unschedulable for one in self.pending if pdb in one.pdbs), "")
                 self.effects[move.workload][Effect("deadlock", move.node, reason=reason, pdb=str(pdb))] += 1
 
@@ -164,80 +112,17 @@ class Workloads:
         """
         self._is_over = True
         if any(move.down for move in self.pending):
-            await self._delete(self.census.finishing)
+            await self._delete(self.rules.census.finishing)
             await self.retry_pending(())
         for move in self.pending:
-            if move.down and not is_ignored(move.workload.name, self.ignored):
+            if move.down and not is_ignored(move.workload.name, self.rules.ignored):
                 self.effects[move.workload][Effect("outage", move.node, reason=move.unschedulable)] += 1
             else:
                 self._record_pending(move, "")
 
-    def _move(self, pod: Json) -> Move:
-        metadata, instance, owner = pod["metadata"], replica(pod), controller(pod)
-        namespace = metadata["namespace"]
-        named = owner or {"kind": "Pod", "name": metadata["name"]}
-        workload = instance.workload if instance else Workload(named["kind"], f"{namespace}/{named['name']}")
-        ready = is_ready(pod) or self._replacements.get(metadata["uid"], False)
-        # as in steps/draining/surge.py, other pods of a listed Deployment are evicted
-        is_only_replica = ready and workload.kind == DEPLOYMENT and self._healthy(workload) == 1
-        facts = moving_pod(pod, matchers := self.matchers.get(namespace, ()))
-        return Move(
-            pod=pod,
-            facts=facts,
-            workload=workload,
-            serves=ready and instance is not None,
-            ready=ready,
-            pdbs=tuple(matcher.budget.over(facts) for matcher in matchers if matcher.budget.name in facts.budgets),
-            surge=is_only_replica and workload.name in self.surge,
-        )
-
-    def _exhausted(self, move: Move) -> list[Pdb]:
-        """The PodDisruptionBudgets that refuse the pod's eviction now."""
-        if not move.ready or move.surge:
-            return []
-        return [pdb for pdb in move.pdbs if self._missing[pdb] >= allowed_evictions(pdb)]
-
-    def _falls_back(self, move: Move) -> bool:
-        """Whether the drain can evict a pod whose surge pod has no node."""
-        return self.step.failed_surge == "evict" and not any(pdb.never for pdb in move.pdbs)
-
-    def _unfinished_work(self, move: Move) -> holds.Hold | None:
-        jobs, name = self.census.controllers.jobs, move.workload.name
-        if not isinstance(jobs, Unknown) and name in jobs:
-            jobs = {name: replace(jobs[name], retries=jobs[name].retries - self._interrupted[name])}
-        return holds.unfinished_work(move.facts, replace(self.census.controllers, jobs=jobs))
-
-    def _stateful_set(self, move: Move) -> StatefulSet:
-        """For other kinds, and without the permission to read it, a StatefulSet with only the Ready replicas."""
-        found = self.census.controllers.stateful_sets
-        known = None if isinstance(found, Unknown) or move.facts.kind != STATEFUL_SET else found.get(move.workload.name)
-        return known or StatefulSet(replicas=self._healthy(move.workload))
-
-    def _healthy(self, workload: Workload) -> int:
-        return self.census.ready.get(workload, 1)
-
-    def _serving(self, workload: Workload) -> int:
-        return self._healthy(workload) - self._missing[workload]
-
-    def _may_evict(self, move: Move, *, force: bool) -> bool:
-        exhausted = self._exhausted(move)
-        if not force:
-            needed = holds.minimum_ready(
-                desired=self._stateful_set(move).replicas,
-                healthy=self._healthy(move.workload),
-                keep_majority=self.step.keep_majority and holds.may_need_majority(move.facts),
-            )
-            is_needed = (
-                move.serves
-                and not is_ignored(move.workload.name, self.ignored)
-                and self._serving(move.workload) <= needed
-            )
-            return not exhausted and not is_needed
-        return all(pdb.owner for pdb in exhausted)
-
     def _record_operators(self, move: Move) -> None:
         """Record the operators that have to act before this pod can be evicted. None of them runs on the copy."""
-        exhausted = self._exhausted(move)
+        exhausted = self.rules.exhausted(move)
         for pdb in move.pdbs:
             # PDBs whose operator is only inferred, such as Longhorn's, would add an entry for every node.
             if pdb.owner and (pdb in exhausted or (move.ready and pdb.needs_all and not pdb.pod_kind)):
@@ -249,18 +134,13 @@ class Workloads:
 
     def _count_as_gone(self, move: Move) -> None:
         move.gone = True
-        self._count_missing(move, 1)
-        serving, stateful_set = self._serving(move.workload), self._stateful_set(move)
+        self.rules.count_missing(move, 1)
+        serving, stateful_set = self.rules.serving(move.workload), self.rules.stateful_set(move)
         move.down = move.serves and serving <= 0
         if move.serves and holds.may_need_majority(move.facts) and serving + 1 == holds.majority(stateful_set.replicas):
             self.effects[move.workload][Effect("no-majority", move.node)] += 1
-        if move.pod["metadata"]["uid"] not in self._replacements and holds.is_outdated(move.facts, stateful_set):
+        if move.pod["metadata"]["uid"] not in self.rules.replacements and holds.is_outdated(move.facts, stateful_set):
             self.effects[move.workload][Effect("outdated", move.node)] += 1
-
-    def _count_missing(self, move: Move, change: int) -> None:
-        self._missing[move.workload] += change * move.serves
-        for pdb in move.pdbs:
-            self._missing[pdb] += change * move.ready
 
     async def _delete(self, pods: Iterable[Json]) -> None:
         await self.scheduler.copy.change([request for pod in pods for request in deletion(pod)])
@@ -271,7 +151,7 @@ class Workloads:
             for move in moves:
                 if controller(move.pod) is None:
                     self.effects[move.workload][Effect("deleted", move.node)] += 1
-                    self._count_missing(move, -1)
+                    self.rules.count_missing(move, -1)
             moves = [move for move in moves if controller(move.pod) is not None]
             placements = await self.scheduler.place([replacement(move.pod) for move in moves])
             for move, placement in zip(moves, placements, strict=True):
@@ -279,7 +159,7 @@ class Workloads:
             await self._delete(move.pod for move in moves if move.surge and move.gone)
             moves = self._preempted()
         for move in self.pending:
-            move.down = move.gone and move.serves and self._serving(move.workload) <= 0
+            move.down = move.gone and move.serves and self.rules.serving(move.workload) <= 0
 
     def _take(self, move: Move, placement: Placement, uncordoned: Sequence[str]) -> None:
         if placement.unschedulable:
@@ -295,10 +175,10 @@ class Workloads:
         elif move.down:
             self.effects[move.workload][Effect("restart", move.node)] += 1
         if placement.node:
-            self._replacements[placement.pod["metadata"]["uid"]] = move.ready
-            self.census.finishing += [placement.pod] if move.facts.kind == JOB else []
+            self.rules.replacements[placement.pod["metadata"]["uid"]] = move.ready
+            self.rules.census.finishing += [placement.pod] if move.facts.kind == JOB else []
         if move.gone:
-            self._count_missing(move, -1)
+            self.rules.count_missing(move, -1)
         move.gone = True
 
     def _record_pending(self, move: Move, until: str) -> None:
@@ -307,7 +187,7 @@ class Workloads:
 
     def _preempted(self) -> list[Move]:
         victims, self.scheduler.preempted = self.scheduler.preempted, []
-        moves = [self._move(pod) for pod in victims if must_move(pod)]
+        moves = [self.rules.move(pod) for pod in victims if must_move(pod)]
         for move in moves:
             self.effects[move.workload][Effect("preempted", move.node)] += 1
         moves = self.judged(moves)
