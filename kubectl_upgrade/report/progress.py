@@ -88,9 +88,13 @@ class Api:
 
     requests: Counter[str] = field(default_factory=Counter)
     failed: int = 0
-    silent: float = 0.0
+    silent_by_kind: dict[str, float] = field(default_factory=dict)
     """seconds since the last answer; 0 if the last request was answered"""
     longest: float = 0.0
+
+    @property
+    def silent(self) -> float:
+        return max(self.silent_by_kind.values(), default=0.0)
 
 
 @dataclass(slots=True)
@@ -186,7 +190,7 @@ class ProgressTracker:
     def _asked(self, event: ApiAsked) -> None:
         self.api.requests[event.kind] += 1
         self.api.failed += not event.answered
-        self.api.silent = 0.0 if event.answered else event.silent
+        self.api.silent_by_kind[event.kind] = 0.0 if event.answered else event.silent
         self.api.longest = max(self.api.longest, event.silent)
 
     def _step(self, event: StepBegins | StepSays | StepWaits | StepEnds, now: float) -> None:

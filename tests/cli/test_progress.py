@@ -20,7 +20,7 @@ from rich.console import Console
 
 from kubectl_upgrade.cli.terminal.live_progress import LiveProgress
 from kubectl_upgrade.cli.terminal.output import ProgressForm
-from kubectl_upgrade.cli.terminal.progress import JsonProgress, PlainProgress, watching
+from kubectl_upgrade.cli.terminal.progress import JsonProgress, PlainProgress, Throttle, watching
 from kubectl_upgrade.engine.run_state.events import (
     ApiAsked,
     Event,
@@ -152,6 +152,18 @@ def test_a_closed_terminal_does_not_end_the_run(capsys: pytest.CaptureFixture[st
     output = capsys.readouterr().err
     assert output.count("switching to plain output") == 1
     assert "w2         cordon and drain ..." in output
+
+
+@pytest.mark.parametrize(
+    ("results", "reported"),
+    [("r w R w R w W", "r W"), ("r R w W", "r R"), ("w R w R W", "w W"), ("r R W w W", "r R w W")],
+    ids=["writes-recover-later", "write-in-flight", "only-writes-fail", "two-outages"],
+)
+def test_an_outage_is_reported_once(results: str, reported: str) -> None:
+    """Each letter is a read or a write, in upper case if it has succeeded."""
+    events = {one: ApiAsked("reads" if one in "rR" else "writes", one.isupper(), 100) for one in "rRwW"}
+    throttle = Throttle()
+    assert [one for one in results.split() if throttle.api(events[one])] == reported.split()
 
 
 def test_a_log_reports_long_waits_and_a_silent_api(capsys: pytest.CaptureFixture[str]) -> None:

@@ -65,7 +65,10 @@ class Throttle:
 
     waits: dict[str, float] = field(default_factory=dict)
     """target → when its wait began or was last printed"""
-    unavailable: bool = False
+    unavailable: set[str] = field(default_factory=set)
+    """the kinds of requests that keep failing"""
+    recovered_by: str = ""
+    """the kind whose response ended the last outage, until the other kind has had a result too"""
 
     def wait(self, target: str, now: float) -> bool:
         """Whether to print this wait now."""
@@ -76,9 +79,16 @@ class Throttle:
 
     def api(self, event: ApiAsked) -> bool:
         """Whether the API has just become unavailable, or available again."""
-        changed = self.unavailable if event.answered else not self.unavailable and event.silent >= _SILENT_SECONDS
-        self.unavailable ^= changed
-        return changed
+        was_unavailable = bool(self.unavailable)
+        if self.recovered_by not in {"", event.kind}:
+            self.recovered_by = ""  # this request may have been sent during the outage
+        elif event.answered:
+            self.unavailable.discard(event.kind)
+        elif event.silent >= _SILENT_SECONDS:
+            self.unavailable.add(event.kind)
+        if was_unavailable and not self.unavailable:
+            self.recovered_by = event.kind
+        return was_unavailable != bool(self.unavailable)
 
 
 @dataclass(frozen=True, slots=True)
