@@ -72,15 +72,16 @@ def wait_limits(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
     A pod may use its whole grace period
     (https://kubernetes.io/docs/concepts/workloads/pods/pod-lifecycle/#pod-termination), as GitLab's runner does while
-    its jobs finish, and all the time that its probes allow. If the plan's limit is shorter, a healthy run stops.
+    its jobs finish. If the plan's limit is shorter, a healthy run stops. Probes often allow far more time than a pod
+    needs, so they count only if the pod's start did take longer than the limit, or if it is not Ready yet.
     """
     pods = [pod for pod in _evicted(facts, context) if pod.node not in context.replaced]
     # a PodDisruptionBudget makes the drain wait for the start of another replica
-    in_drains = ((pod, max(pod.grace_seconds, pod.probe_seconds if pod.budgets else 0)) for pod in pods)
+    in_drains = ((pod, max(pod.grace_seconds, pod.start_seconds if pod.budgets else 0)) for pod in pods)
     if slow := _longer_than(context.drain_cap_seconds, in_drains):
         message = f"drains time out after {context.drain_cap_seconds} s, but grace periods or probes allow more: {slow}"
         yield Finding(Level.WARN, message, fix="if they need that time, plan with a longer --drain-timeout")
-    if slow := _longer_than(context.recovery_cap_seconds, ((pod, pod.probe_seconds) for pod in pods)):
+    if slow := _longer_than(context.recovery_cap_seconds, ((pod, pod.start_seconds) for pod in pods)):
         message = f"the health gate times out after {context.recovery_cap_seconds} s, but probes allow more: {slow}"
         yield Finding(Level.WARN, message, fix="if they need that time, set a longer recoveryLimitSeconds in the plan")
 

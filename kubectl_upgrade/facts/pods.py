@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from datetime import datetime
 from functools import lru_cache
 from sys import intern
 from typing import TypeAlias
@@ -86,7 +87,7 @@ def _moving_pod(pod: Json, budgets: tuple[str, ...]) -> MovingPod:
         index_failures=int(failures) if failures.isdecimal() else 0,
         do_not_evict=next((f"{k}={v}" for k, v in _DO_NOT_EVICT.items() if annotations.get(k) == v), ""),
         grace_seconds=pod["spec"].get("terminationGracePeriodSeconds", 0),
-        probe_seconds=probe_seconds(pod),
+        start_seconds=_expected_start_seconds(pod),
         empty_dir=keeps_empty_dir(pod),
         pending=status.get("phase") == "Pending",
         ready=is_ready(pod),
@@ -97,6 +98,19 @@ def _moving_pod(pod: Json, budgets: tuple[str, ...]) -> MovingPod:
             for toleration in pod["spec"].get("tolerations") or ()
         ),
     )
+
+
+def _expected_start_seconds(pod: Json) -> int:
+    """How long the pod took to become Ready, up to what its probes allow. All of that if it is not Ready yet."""
+    allowed, status = probe_seconds(pod), pod.get("status", {})
+    if not (allowed and is_ready(pod)):
+        return allowed
+    ready_at = next(one.get("lastTransitionTime") for one in status["conditions"] if one["type"] == "Ready")
+    if not (ready_at and status.get("startTime")):
+        return allowed
+    took = int((datetime.fromisoformat(ready_at) - datetime.fromisoformat(status["startTime"])).total_seconds())
+    # A much later transition is a recovery, as after a reboot of the node, and no sign of a slow start.
+    return min(took, allowed) if took <= 2 * allowed else 0
 
 
 def qualified_kind(owner: Json) -> str:

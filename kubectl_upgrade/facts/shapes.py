@@ -96,9 +96,14 @@ class _PodSpec(TypedDict, total=False):
     volumes: list[_Volume] | None
 
 
+class _PodCondition(_Condition, total=False):
+    lastTransitionTime: str | None
+
+
 class _PodStatus(TypedDict, total=False):
     phase: str
-    conditions: list[_Condition] | None
+    startTime: str | None
+    conditions: list[_PodCondition] | None
 
 
 class PodShape(TypedDict, total=False):

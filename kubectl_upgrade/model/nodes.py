@@ -93,8 +93,8 @@ class MovingPod:
     do_not_evict: str = ""
     """the annotation that tells autoscalers not to evict it"""
     grace_seconds: int = 0
-    probe_seconds: int = 0
-    """the time that its probes allow for its start"""
+    start_seconds: int = 0
+    """how much of the time that its probes allow it is expected to need"""
     empty_dir: bool
     """it has an emptyDir volume, whose data is lost"""
     pending: bool = False

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+from kubectl_upgrade.facts.pods import moving_pod
 from kubectl_upgrade.model.nodes import MovingPod
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.workloads import Controllers, Job, StatefulSet
@@ -50,9 +51,27 @@ def test_runners_that_cannot_be_read_and_pods_of_other_operators_are_named():
 
 
 def test_pods_that_declare_more_than_the_plan_waits_are_named():
-    facts = facts_with(pod("gitlab-0", grace_seconds=3600), pod("model-0", probe_seconds=2400))
+    facts = facts_with(pod("gitlab-0", grace_seconds=3600), pod("model-0", start_seconds=2400))
     golden.check(results_of(facts, "wait-limits", drain_cap_seconds=900), "shop/gitlab", "shop/model")
     assert results_of(facts, "wait-limits", recovery_cap_seconds=2400) == []
+
+
+@pytest.mark.parametrize(
+    ("ready", "since", "warnings"),
+    [("True", "00:00:20", 0), ("True", "00:40:00", 1), ("True", "23:00:00", 0), ("False", "00:00:00", 1)],
+    ids=["quick", "slow", "recovered-later", "starting"],
+)
+def test_the_defaults_of_cloudnative_pg_are_named_only_if_the_start_may_be_slow(ready, since, warnings):
+    containers = [{"startupProbe": {"failureThreshold": 360, "periodSeconds": 10}}]
+    instance = {
+        "metadata": {"namespace": "shop", "name": "db-1"},
+        "spec": {"nodeName": "w1", "terminationGracePeriodSeconds": 1800, "containers": containers},
+        "status": {
+            "startTime": "2026-01-01T00:00:00Z",
+            "conditions": [{"type": "Ready", "status": ready, "lastTransitionTime": f"2026-01-01T{since}Z"}],
+        },
+    }
+    assert len(results_of(facts_with(moving_pod(instance, ())), "wait-limits")) == warnings
 
 
 def test_work_on_nodes_that_are_not_drained_is_not_named():
