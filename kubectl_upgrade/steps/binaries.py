@@ -184,4 +184,4 @@ class TryKubelet(Trial):
     """
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
-        return Action(self.NAME, (str(self.version), target.patches), 300)
+        return Action(self.NAME, (str(self.version), target.patches), 600)

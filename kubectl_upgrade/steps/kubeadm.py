@@ -94,7 +94,7 @@ class KeepSettings(Step):
     """settings of API objects that the upgrade is allowed to overwrite; the trial fails if it finds others"""
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
-        return Action(self.NAME, (*self.settings, *(f"lost={name}" for name in self.lost)), 120)
+        return Action(self.NAME, (*self.settings, *(f"lost={name}" for name in self.lost)), 600)
 
 
 def ignored(errors: tuple[str, ...]) -> str:

@@ -76,6 +76,32 @@ def test_a_prepared_worker_is_as_before_until_its_kubelet_is_replaced(worker: Ma
     assert worker.must("grep -c 'start kubelet' /calls") == "1\n"
 
 
+@pytest.mark.parametrize(
+    "action", [("try-kubelet", "none"), ("kubeadm-preflight", "none"), ("prepare-kubelet", "none", "apt", "none")]
+)
+@pytest.mark.parametrize(
+    ("outage_seconds", "failures", "expected"),
+    [(100, 0, (0, 2)), (0, 1, (0, 2)), (9999, 0, (1, 1)), (0, 9, (1, 2))],
+    ids=["restart", "just-ended", "stays-down", "other-error"],
+)
+def test_a_preparation_waits_for_the_api_server(worker, action, outage_seconds, failures, expected):
+    is_up = f"[ $(cat /slept) -ge {outage_seconds} ]"
+    kubeadm = f"""#!/bin/sh
+[ "$1" != version ] || exec echo v{NEW}
+echo >>/attempts
+{is_up} && [ $(wc -l </attempts) -gt {failures} ] || {{ echo no-kubeadm-config; exit 1; }}
+"""
+    worker.program("kubeadm", kubeadm)
+    worker.write(f"{KEEP}/kubeadm", kubeadm)
+    worker.program("curl", f"#!/bin/sh\n{is_up} && printf 'ok\\n200' || printf 'refused\\n000'\n")
+    worker.write("/etc/kubernetes/kubelet.conf", "server: https://127.0.0.1:6443\n")
+    worker.must(f"echo 0 >/slept; echo 20 >/pace; touch /etc/kubernetes/admin.conf; sed -i 's/ {REMOVED}//' {FLAGS}")
+    worker.must(f"sed -i '1a case $* in *nobody.sock*) echo Error: nobody.sock; exit 1 ;; esac' {KEEP}/kubelet-*")
+    done = worker.act(action[0], f"v{NEW}", *action[1:])
+    assert (done.code, int(worker.must("wc -l </attempts"))) == expected, done.text
+    assert done.code == 0 or "no-kubeadm-config" in done.text
+
+
 def test_a_kubelet_that_was_installed_and_never_started_is_started(worker: Machine) -> None:
     assert _prepare(worker).code == 0
     assert _replace(worker).code == 0
@@ -112,6 +138,7 @@ CURL = """\
 #!/bin/sh
 for url; do :; done
 case $url in
+    https://lb:6443/readyz) printf 'ok\\n200' ;;
     */readyz | */healthz) /usr/bin/curl "$@" ;;
     https://lb:6443/apis/authentication.k8s.io/v1/selfsubjectreviews) printf '{"username":"system:node:w1"}\\n201' ;;
     https://lb:6443/api/v1/nodes/w1)

@@ -31,7 +31,8 @@ named kubelet | cut -d / -f 2- | kubelet_fields >"$kept_fields" || fail_to_write
 record_manifests "$(named "$static_pods")"
 found=
 if named "$objects" >"$kept_objects.names"; then
-    found=$({ server=$(local_apiserver) && load_configuration && compare_objects; } 2>"$kept_objects.errors") ||
+    await_apiserver
+    found=$({ load_configuration && compare_objects; } 2>"$kept_objects.errors") ||
         fail "cannot compare the objects of CoreDNS and kube-proxy: $(tail -n 3 "$kept_objects.errors" | tr '\n' ' ')" \
             "fix that, then apply again; nothing was changed"
 fi

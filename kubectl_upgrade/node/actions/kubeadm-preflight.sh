@@ -3,7 +3,15 @@
 # errors. Nothing on the node changes.
 
 . "${0%/*}/../lib/action.sh"
-include kubeadm
+include api-outage kubeadm
+
+run_preflight() {
+    local code
+    until run_kubeadm env -u KUBECONFIG kubeadm "$@"; do
+        code=$?
+        should_repeat_kubeadm || return "$code"
+    done
+}
 
 check_argument VERSION "$1" "v$version_pattern"
 check_ignored_errors "$2"
@@ -13,8 +21,4 @@ ignored=$2
 set -- upgrade apply phase preflight "$1" --yes
 [ "$ignored" = none ] || set -- "$@" "--ignore-preflight-errors=$ignored"
 info "kubeadm $*"
-while :; do
-    run_kubeadm env -u KUBECONFIG kubeadm "$@" && break
-    code=$?
-    should_repeat_kubeadm || fail "kubeadm exited with code $code" "$fix_error_above; nothing was changed"
-done
+retry_after_api_outage run_preflight "$@" || fail "kubeadm exited with code $?" "$fix_error_above; nothing was changed"

@@ -4,7 +4,7 @@
 # (apt), and IGNORED is none or the names of preflight errors.
 
 . "${0%/*}/../lib/action.sh"
-include kubeadm one-restart node-copy new-kubelet kubelet-flags kubelet-sources runtime-annotation
+include api-outage kubeadm one-restart node-copy new-kubelet kubelet-flags kubelet-sources runtime-annotation
 
 check_argument VERSION "$1" "v$version_pattern"
 check_argument PATCHES "$2" 'none|standard'
@@ -12,19 +12,24 @@ check_argument FAMILY "$3" '[a-z]+'
 check_ignored_errors "$4"
 version=$1 with_patches=$2 family=$3 ignored=$4
 
+# upgrade_node_copy ARGUMENT…: run kubeadm on a new copy, and set `sources` to its inputs.
+upgrade_node_copy() {
+    restore_runtime_annotation "$version"
+    sources=$(kubelet_sources)
+    begin_node_copy
+    run_in_node_copy env -u KUBECONFIG "$kubeadm" "$@"
+}
+
 [ -z "$(local_components)" ] || fail "this node is a control plane" "use replace-control-plane to upgrade its kubelet"
 echo "$*" | save_state prepare-kubelet || exit 1
 recover_exchange
 find_kubeadm "$version"
-restore_runtime_annotation "$version"
 set -- upgrade node
 find_patches "$with_patches"
 [ -z "$all_patches" ] || set -- "$@" --patches "$all_patches"
 [ "$ignored" = none ] || set -- "$@" "--ignore-preflight-errors=$ignored"
 info "kubeadm $*, on a copy of this node's files"
-sources=$(kubelet_sources)
-begin_node_copy
-run_in_node_copy env -u KUBECONFIG "$kubeadm" "$@" ||
+retry_after_api_outage upgrade_node_copy "$@" ||
     fail "kubeadm exited with code $?" "$fix_error_above; nothing was changed"
 pause=
 if is_older "$version" v1.35 && ! is_older "$(node_version)" v1.35; then

@@ -4,7 +4,7 @@
 # A trial that cannot run here is reported in a line `Not tried: …`, and is not a failure.
 
 . "${0%/*}/../lib/action.sh"
-include error-logs find-kubeadm kubelet-config render-kubelet kept-settings
+include api-outage error-logs find-kubeadm kubelet-config render-kubelet kept-settings
 
 check_argument VERSION "$1" "v$version_pattern"
 check_argument PATCHES "$2" 'none|standard'
@@ -62,6 +62,11 @@ source_of_error() {
     echo "${key:+$key in }${file:-the ConfigMap kubelet-config (kubectl -n kube-system edit cm kubelet-config)}"
 }
 
+# shellcheck disable=SC2329 # retry_after_api_outage calls it
+render_configuration() {
+    render_kubelet "$kubeadm" ${all_patches:+--patches "$all_patches"} >"$rendered"
+}
+
 find_kubeadm "$version"
 kubelet=$(new_kubelet) || { report_not_tried "the kubelet of $version was not fetched" && exit 0; }
 args=$(trial_args)
@@ -72,7 +77,7 @@ done <<EOF
 $args
 EOF
 # kubeadm writes its file in an upgrade even if the kubelet does not read it, so this has to work in either case
-render_kubelet "$kubeadm" ${all_patches:+--patches "$all_patches"} >"$rendered"
+retry_after_api_outage render_configuration
 case $? in
     0) ;;
     90) report_not_tried "this node cannot mount an overlay of /var/lib/kubelet for a second kubelet" && exit 0 ;;
