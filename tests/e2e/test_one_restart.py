@@ -120,6 +120,8 @@ def test_a_disk_that_fills_up_during_the_restart_stops_no_component(single: Lab,
         _, output = apply.communicate(timeout=1800)
         assert (apply.returncode, not_serving(single, TO)) == (5, ""), output
         assert "No space left on device" in output
+    # The nodes share their disk, and a running kubelet would report DiskPressure for another five minutes.
+    single.run("w1", "systemctl restart kubelet")
 
 
 def test_a_workers_kubelet_that_refuses_to_start_is_reverted(single: Lab, paused) -> None:

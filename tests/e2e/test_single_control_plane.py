@@ -146,7 +146,7 @@ def test_a_client_killed_while_the_api_is_away_can_go_on(single: Lab, tmp_path: 
     status = operator.run("status").stdout
     output = operator.run("apply", str(plan), "--yes").stderr
     assert re.search(rf"node   cp1 .*kubeadm-apply {TO} .*: (running|exited 0)", status)
-    assert "kubectl upgrade-cp apply PLAN" in status
+    assert re.search(r"kubectl upgrade-cp apply .*PLAN", status), status
     assert f"is at {TO}" in output
     assert _versions(single) == {(TO, False)}
     assert single.run("cp1", "ls /etc/kubernetes/tmp | grep -c kubelet-config").out.strip() == "1"

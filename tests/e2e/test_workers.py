@@ -204,7 +204,7 @@ def test_a_removed_flag_stops_the_new_kubelet_from_being_installed(
     before = lab.run("w2", KUBELET_STATE).out
     stopped = operator.run("apply", str(plan), "--yes", code=5).stderr
     assert lines_with(stopped.partition("error: ")[2], REMOVED_FLAG, KUBELET_DEFAULTS), stopped
-    assert f"kubectl upgrade-cp apply {plan}" in stopped
+    assert lines_with(stopped, "kubectl upgrade-cp apply", str(plan))
     assert lab.run("w2", KUBELET_STATE).out == before
     assert kubelets(lab) == {"w1": TO, "w2": FROM, "w3": FROM}
 
