@@ -56,13 +56,14 @@ def settings_kept(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         )
     unknown = defaultdict[str, list[str]](list)
     kubelets = defaultdict[tuple[tuple[Difference, ...], bool], list[str]](list)
-    for node, found, newer in changed_kubelets(facts):
+    for node, found, edits in changed_kubelets(facts):
         if isinstance(found, Unknown):
             unknown[f"the kubelet: {found.reason}"].append(node)
-        elif newer or not context.reconfigures:  # the check reconfiguration reports the others
-            # if the file is older than kubelet-config, a setting that it lacks is simply not rolled out yet
-            overwritten = tuple(one for one in found if newer or one.now is not None)
-            kubelets[overwritten, newer].append(node)
+            continue
+        kubelets[edits, True].append(node)
+        if not context.reconfigures:  # otherwise the check reconfiguration reports them
+            # a setting that the file lacks is simply not rolled out yet
+            kubelets[tuple(one for one in found if one not in edits and one.now is not None), False].append(node)
     for (differences, newer), nodes in kubelets.items():
         yield from _findings(_KUBELET, differences, nodes, kept=newer, how=_how_for_kubelets(newer=newer))
     for what, nodes in unknown.items():
@@ -99,7 +100,7 @@ def _how_for_kubelets(*, newer: bool) -> str:
     return (
         f"to keep it, add it to {where}"
         if newer
-        else f"kubelet-config is newer and takes precedence; add the missing settings to {where}"
+        else f"kubelet-config or a patch is newer and takes precedence; add the missing settings to {where}"
     )
 
 

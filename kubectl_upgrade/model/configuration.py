@@ -90,6 +90,8 @@ class KubeletSettings:
     """the differing fields whose change may reduce the node's capacity for pods: `maxPods`"""
     changed: float = 0
     """when config.yaml was last written, in seconds since 1970"""
+    patched: tuple[str, ...] = ()
+    """the fields in kubeadm's patches that were written after that: `kubelet/maxPods`"""
     runtime: str
     """address of the container runtime's socket; empty when the kubelet's configuration has none"""
 

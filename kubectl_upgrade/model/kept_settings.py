@@ -91,15 +91,19 @@ def _is_upgraded(facts: Facts, difference: Difference, names: set[str]) -> bool:
     return not disabled and (_WORKLOADS[add_on] not in names or difference.what == _WORKLOADS[add_on])
 
 
-def changed_kubelets(facts: Facts) -> Iterator[tuple[str, Maybe[tuple[Difference, ...]], bool]]:
-    """Yield each node, the differences in its config.yaml, and whether that file is newer than kubelet-config. In an
-    older file, the differences are changes to kubelet-config that have not been rolled out yet.
+def changed_kubelets(facts: Facts) -> Iterator[tuple[str, Maybe[tuple[Difference, ...]], tuple[Difference, ...]]]:
+    """Yield each node, the differences in its config.yaml, and the manual edits among them. The other differences come
+    from a later change to kubelet-config or to a patch, which has not been rolled out yet.
     """
     for node in facts.linux:
         host = facts.hosts.get(node.name)
         settings = host.kubelet_settings if isinstance(host, HostFacts) else None
         if isinstance(settings, KubeletSettings):
-            yield node.name, settings.differences, settings.changed >= facts.kubelet_config_changed
+            found = settings.differences
+            if isinstance(found, Unknown) or settings.changed < facts.kubelet_config_changed:
+                yield node.name, found, ()
+            else:
+                yield node.name, found, tuple(one for one in found if one.what not in settings.patched)
 
 
 def can_be_kept(difference: Difference) -> bool:
@@ -119,9 +123,8 @@ def settings_to_keep(
     kept = tuple(one.what for one in objects if is_somebodys(one) and can_be_kept(one))
     lost = tuple(one.what for one in objects if one.what not in kept and is_in_api(one.what))
     found = {node.name: Names((*kept, *(manifests or {}).get(node.name, ())), lost) for node in facts.control_planes}
-    for node, differences, newer in changed_kubelets(facts):
-        if newer and not isinstance(differences, Unknown):
-            own = tuple(one.what for one in differences if can_be_kept(one))
+    for node, _, edits in changed_kubelets(facts):
+        if own := tuple(one.what for one in edits if can_be_kept(one)):
             before = found.get(node, Names(()))
             found[node] = before._replace(kept=(*before.kept, *own))
     return {node: names for node, names in found.items() if any(names)}

@@ -29,14 +29,12 @@ def compared(facts: Facts) -> Iterator[tuple[str, Rendered]]:
 
 
 def new_settings(facts: Facts) -> Iterator[tuple[str, Maybe[tuple[Difference, ...]]]]:
-    """Yield each node with the changes to its kubelet's settings. Manual edits that are newer than the last change of
-    kubelet-config are kept.
-    """
-    for node, differences, newer in changed_kubelets(facts):
+    """Yield each node with the changes to its kubelet's settings. Manual edits are kept."""
+    for node, differences, edits in changed_kubelets(facts):
         if isinstance(differences, Unknown):
             yield node, differences
         else:
-            changes = tuple(one for one in differences if not (newer and can_be_kept(one)))
+            changes = tuple(one for one in differences if not (one in edits and can_be_kept(one)))
             if changes:
                 yield node, changes
 

@@ -12,6 +12,7 @@ from kubectl_upgrade.gather_and_plan import check_upgrade
 from kubectl_upgrade.model.configuration import Difference, KubeletSettings
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.kept_settings import Names, settings_to_keep
+from kubectl_upgrade.model.reconfiguration import new_settings
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.planfile.invariants import check
@@ -102,6 +103,21 @@ def test_kubelets_keep_what_is_newer_than_kubelet_config() -> None:
         ("- maxPods: 200  # kubectl-edit, 2026-12-21", "+ maxPods: 110"),
     )
     assert settings_to_keep(older) == {}
+
+
+def test_a_new_patch_is_rolled_out_and_other_edits_are_kept() -> None:
+    added, changed = own("kubelet/evictionHard", None, ""), own("kubelet/maxPods", "200", "250")
+    settings = KubeletSettings(
+        differences=(added, changed, own("kubelet/resolvConf")),
+        changed=2,
+        patched=(added.what, changed.what),
+        runtime="",
+    )
+    facts = with_host(replace(sample_facts(), kubelet_config_changed=1), "w1", kubelet_settings=settings)
+    assert settings_to_keep(facts) == {"w1": Names(("kubelet/resolvConf",))}
+    assert dict(new_settings(facts)) == {"w1": (added, changed)}
+    (warning,) = (one for one in findings_of(facts, "settings-kept") if one.level.value == "warn")
+    assert warning.diff[1:] == ("+ maxPods: 250",)
 
 
 def test_what_is_not_known_is_said_once() -> None:

@@ -49,9 +49,12 @@ def test_settings_of_a_kubelet_are_read(bare):
             Difference(what="kubelet/serializeImagePulls", now="false", later=None, by=by),
         ),
         changed=1_790_000_000,
+        patched=("kubelet/evictionHard", "kubelet/maxPods"),
         shrinking=("maxPods",),
         runtime="unix:///run/crio/crio.sock",
     )
+    bare.must("touch -d @1780000000 /etc/kubernetes/patches/*")
+    assert bare.fact("kubelet-settings").patched == ()
     bare.program("kubeadm", "#!/bin/sh\necho error: no cluster\nexit 1\n")
     found = bare.fact("kubelet-settings")
     assert isinstance(found.differences, Unknown)

@@ -9,7 +9,8 @@ from datetime import UTC, datetime
 
 import yaml
 
-from kubectl_upgrade.facts.hosts.lines import Lines, parser
+from kubectl_upgrade.facts.hosts.files import kubelet_patches
+from kubectl_upgrade.facts.hosts.lines import Lines, UnreadableError, parser
 from kubectl_upgrade.facts.kubelet_capacity import shrinking_fields
 from kubectl_upgrade.facts.kubelet_config import fields
 from kubectl_upgrade.model.configuration import Difference, KubeletSettings
@@ -49,8 +50,16 @@ def kubelet_settings(lines: Lines) -> KubeletSettings:
         differences=tuple(_differences(here, rendered, f"file modified {_date(changed)}")),
         shrinking=shrinking_fields(here, rendered),
         changed=changed,
+        patched=_patched(lines),
         runtime=lines.one("runtime"),
     )
+
+
+def _patched(lines: Lines) -> tuple[str, ...]:
+    try:
+        return tuple(sorted({f"kubelet/{name}" for _, patch in kubelet_patches(lines) for name in patch}))
+    except UnreadableError:  # the fact kubelet-config reports it, and manual edits must still be kept
+        return ()
 
 
 def _unread(written: Mapping[str, str], read: Mapping[str, str], encoded: str) -> tuple[Difference, ...]:

@@ -1,7 +1,7 @@
 # kubeadm's config.yaml on this node, and what the installed kubeadm would write there now. `instead` is the file that the kubelet
-# reads, if that is another one.
+# reads, if that is another one. `patch` lists the patches that are newer than config.yaml.
 
-include container-runtime kubelet-config node-binaries render-kubelet
+include container-runtime kubelet-config kubelet-files node-binaries render-kubelet
 
 load_kubelet_flags
 config=$(kubelet_flag config)
@@ -16,4 +16,5 @@ fi
 echo "config $(base64 -w 0 "$kubeadm_kubelet_config" 2>/dev/null)"
 kubelet_reads_kubeadm_config || echo "instead $(base64 -w 0 "$config")"
 echo "changed $(stat -L -c %Y "$config")"
+[ -z "$patches" ] || find -L "$patches" -name 'kubeletconfiguration*' -newer "$config" 2>/dev/null | print_files patch
 echo "runtime $(runtime_endpoint)"
