@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from tests.e2e.actions import act, config_map, one_control_plane, try_control_plane
+from tests.e2e.actions import FENCE, act, config_map, one_control_plane, try_control_plane
 from tests.e2e.operator import TO
 from tests.lab import host, machine
 
@@ -20,7 +20,8 @@ STATE = (
     "cd / && find etc/kubernetes var/lib/kubelet/config.yaml var/lib/kubelet/kubeadm-flags.env -type f "
     "-exec sha256sum {} + | sort; ls etc/kubernetes; ctr --namespace k8s.io snapshots ls | grep -c ^upgrade-cp-; "
     "mount | grep -v ' /run/containerd\\|kubelet/pods' | sort; "
-    "losetup --list --noheadings | grep -c private-disk; ip netns; pgrep -c kube-apiserver; pgrep -c etcd"
+    # loop devices belong to the machine, on which another lab may run a trial too
+    f"losetup --list | grep -c {FENCE.run}/private-disk; ip netns; pgrep -c kube-apiserver; pgrep -c etcd"
 )
 
 
