@@ -75,7 +75,7 @@ def run_pytest(name: str, seconds: float) -> Outcome:
     # Inherited options could select only some of the tests.
     environment = os.environ | {"PYTEST_ADDOPTS": ""}
     with tempfile.NamedTemporaryFile(suffix=".xml") as report:
-        command = [sys.executable, "-m", "pytest", "-v", "-s", f"--junit-xml={report.name}", str(DIRECTORY / name)]
+        command = [sys.executable, "-m", "pytest", "-vv", "-s", f"--junit-xml={report.name}", str(DIRECTORY / name)]
         process = subprocess.Popen(command, env=environment, stdin=subprocess.DEVNULL, start_new_session=True)
         try:
             if process.wait(seconds) != 0:
