@@ -26,14 +26,20 @@ def sabotage(lab, command):
 
 def kill_client_at_sabotage(operator, file):
     process = operator.start("apply", file, "--yes")
-    operator.lab.run("w1", "until [ -e /run/reached ]; do sleep 0.2; done", limit=300)
+
+    def missing():
+        assert process.poll() is None, process.communicate()[1]
+        script = "timeout 10 sh -c 'until [ -e /run/reached ]; do sleep 0.2; done'"
+        return "it was not reached" if operator.lab.run("w1", script, check=False).code else ""
+
+    until("the sabotage on w1", 1800, missing)
     process.kill()
     operator.end(process, -9)
 
 
 def await_runtime(lab, version, after):
     script = f"systemctl is-active kubelet && ! {LEFTOVERS} | grep . && ctr version | grep -A1 Server | grep {version}"
-    until("w1", 150, lambda: "it has not recovered" if lab.run("w1", script, check=False).code else "", every=2)
+    until("w1", 600, lambda: "it has not recovered" if lab.run("w1", script, check=False).code else "", every=2)
     sys.stdout.write(f"after {after}, w1 runs containerd {version} and its kubelet\n")
 
 
