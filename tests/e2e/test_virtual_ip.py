@@ -53,12 +53,14 @@ def test_an_address_that_no_other_node_takes_does_not_stop_the_run(lab: Lab, tmp
     plan = plan_with_holder_last(operator, tmp_path / "p.yaml", "--renew-certificates")
     for name in ("cp2", "cp3"):
         lab.run(name, "systemctl stop keepalived")
-    output = operator.run("apply", str(plan), "--yes", "--verbose").stderr
-    assert lines_with(output, VIRTUAL_IP, "not moved"), output
-    await_holder(lab)
-    assert lab.run(HOLDER, LEFT).out == ""
-    for name in ("cp2", "cp3"):
-        lab.run(name, "systemctl start keepalived")
+    try:
+        output = operator.run("apply", str(plan), "--yes", "--verbose").stderr
+        assert lines_with(output, VIRTUAL_IP, "not moved"), output
+        await_holder(lab)
+        assert lab.run(HOLDER, LEFT).out == ""
+    finally:
+        for name in ("cp2", "cp3"):
+            lab.run(name, "systemctl start keepalived")
 
 
 def test_the_address_stays_away_during_a_reboot(lab: Lab, tmp_path: Path) -> None:
