@@ -102,10 +102,10 @@ def test_a_wrong_argument_stops_in_the_trial(cluster: Lab, tmp_path: Path) -> No
     planned(operator, plan, "--reconfigure")
     before = {name: cluster.run(name, STARTED).out for name in CONTROL_PLANES}
     failed = operator.run("apply", str(plan), "--yes", code=5).stderr
-    assert "unknown flag: --nonsense" in failed
     operator.run("abort")
-    assert {name: cluster.run(name, STARTED).out for name in CONTROL_PLANES} == before
     set_argument(cluster, "nonsense", None)
+    assert "unknown flag: --nonsense" in failed
+    assert {name: cluster.run(name, STARTED).out for name in CONTROL_PLANES} == before
 
 
 def test_ranges_of_addresses_are_refused(cluster: Lab, tmp_path: Path) -> None:
@@ -122,8 +122,8 @@ def test_ranges_of_addresses_are_refused(cluster: Lab, tmp_path: Path) -> None:
 
     former = change("10.112.0.0/12")
     told = planned(Operator(cluster, tmp_path / "state"), tmp_path / "p.yaml", "--reconfigure", code=4)
-    assert lines_with(told, "--service-cluster-ip-range", "cannot", former, "10.112.0.0/12"), told
     change(former)
+    assert lines_with(told, "--service-cluster-ip-range", "cannot", former, "10.112.0.0/12"), told
 
 
 def ends(lab: Lab, name: str) -> dict[str, datetime]:
