@@ -91,7 +91,7 @@ def test_a_package_there_and_back_without_a_failed_request(tmp_path):
 def test_together_with_an_upgrade_and_os_updates(tmp_path):
     with cluster(1, 1) as (lab, reboots):
         operator = Operator(lab, tmp_path / "state")
-        assert "--containerd VERSION" in plan(operator, "--os-updates", code=4)[1]
+        assert "add --containerd VERSION" in plan(operator, "--os-updates", code=4)[1]
         operator.run("apply", plan(operator, "--to", TO, "--os-updates", "--containerd", "2.3")[0], "--yes")
         assert_all_run(lab, NEW)
         assert {node["status"]["nodeInfo"]["kubeletVersion"] for node in lab.api.get(NODES)["items"]} == {TO}
