@@ -12,7 +12,7 @@ from pathlib import Path
 from subprocess import Popen
 from typing import Any
 
-from kubectl_upgrade.steps.hooks import MOMENTS
+from kubectl_upgrade.steps.hooks import MOMENTS, AfterHop, BeforeHop
 from tests.e2e.operator import Operator, edit
 from tests.lab.maintenance import Reboots
 from tests.lab.until import until
@@ -39,7 +39,7 @@ class Hooks:
         }
         for moment in MOMENTS:
             file = self.folder / moment.NAME
-            note = f'echo "$UPGRADE_CP_NODE $UPGRADE_CP_MOMENT" >>{self._calls}'
+            note = f'echo "${{UPGRADE_CP_NODE:-cluster}} $UPGRADE_CP_MOMENT" >>{self._calls}'
             file.write_text(f"#!/bin/sh\n{note}\n{own.get(moment.NAME, '')}\n")
             file.chmod(0o755)
 
@@ -52,9 +52,11 @@ class Hooks:
         self._storage.touch()
 
     def assert_called(self, nodes: Iterable[str]) -> None:
-        """Check that each hook ran once for each node, and the first one again, as its client was killed in it."""
-        calls = self.calls
-        assert Counter(calls) == Counter([*(f"{node} {moment.NAME}" for node in nodes for moment in MOMENTS), calls[0]])
+        """Check that each hook ran once for the hop or for each node, and the interrupted one twice."""
+        first, *calls, last = self.calls
+        assert (first, last) == ("cluster before-hop", "cluster after-hop"), self.calls
+        expected = [f"{node} {hook.NAME}" for node in nodes for hook in MOMENTS if hook not in {BeforeHop, AfterHop}]
+        assert Counter(calls) == Counter([*expected, "cp1 before-drain"]), calls
 
 
 @dataclass(frozen=True)
@@ -96,9 +98,12 @@ class Client:
         self._kill_when(f"install-updates on {node}", missing)
 
     def kill_in_reboot(self, node: str, reboots: Reboots) -> None:
-        """Kill the client while the node is down."""
+        """Kill the client while the node is down. It stays down until `status` has reported that."""
+        reboots.stay_off.add(node)
         self._kill_when(f"the reboot of {node}", lambda: "" if node in reboots.down else f"{node} is up")
-        assert re.search(rf"node   {node} .*is rebooting", self.operator.run("status").stdout)
+        status = self.operator.run("status").stdout
+        reboots.stay_off.remove(node)
+        assert re.search(rf"node   {node} .*is rebooting", status), status
 
     def _kill_when(self, what: str, missing: Callable[[], str]) -> None:
         """Start the client, and kill it as soon as nothing is missing."""

@@ -73,6 +73,7 @@ def test_one_drain_takes_everything_along(cluster: Lab, tmp_path: Path) -> None:
         assert lines_with(stopped, "without it", "kubectl"), stopped
         reboots.stay_off.clear()
 
+        cluster.wait_ready()
         client.run()
     assert_upgraded(cluster)
     assert reboots.count == dict.fromkeys(NODES, 1)
