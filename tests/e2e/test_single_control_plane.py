@@ -21,6 +21,7 @@ from kubectl_upgrade.world.nodes import BASE, SshNodes
 from kubectl_upgrade.world.ssh import Ssh
 from kubectl_upgrade.world.ssh_options import SshOptions
 from tests.e2e.clusters import new_cluster
+from tests.e2e.disturbed_upgrade import LIMIT
 from tests.e2e.least_rights import USER, administrator_grants
 from tests.e2e.operator import TO, WAIVER, Operator
 from tests.hostile.node_files import ASKED, named, valued
@@ -121,7 +122,20 @@ def test_payloads_on_a_node_are_never_executed(single: Lab, tmp_path: Path) -> N
     assert not [folder for folder in (Path.cwd(), Path("/")) if (folder / CANARY).exists()]
 
 
+def _await_on_cp1(lab: Lab, apply: Popen[str], command: str) -> None:
+    """Wait until the command succeeds. Fails if apply exits before that."""
+
+    def missing() -> str:
+        assert apply.poll() is None, apply.communicate()[1]
+        return lab.run("cp1", f"for _ in $(seq 20); do {command} && exit; sleep 0.5; done; echo not yet").out
+
+    until(command, LIMIT, missing)
+
+
 def _api_is_away(lab: Lab, apply: Popen[str]) -> None:
+    # on a busy machine, /readyz can also fail during the trial
+    _await_on_cp1(lab, apply, f"grep -qs '^action kubeadm-apply' {BASE}/units/*/start")
+
     def missing() -> str:
         assert apply.poll() is None, apply.communicate()[1]
         try:
@@ -168,12 +182,10 @@ def test_an_api_server_broken_by_a_wrong_flag_can_be_repaired(single: Lab, tmp_p
     assert BAD_GATE in bad
     single.api.must("PATCH", CONFIGURATION, {"data": {"ClusterConfiguration": bad}}, MERGE)
     apply = operator.start("apply", str(plan), "--yes")
-    single.run("cp1", f"until grep -q {BAD_GATE} {MANIFEST}; do sleep 0.5; done", limit=600)
     # the API server has failed at least once, so its log says why
-    single.run("cp1", f"until grep -qs {BAD_GATE} {LOGS}; do sleep 0.5; done", limit=300)
+    _await_on_cp1(single, apply, f"grep -qs {BAD_GATE} {LOGS}")
     faults.kill(single, "cp1", "kubeadm")
-    _, output = apply.communicate(timeout=900)
-    assert apply.returncode == 5, output
+    output = operator.end(apply, 5).stderr
     assert "kubeadm-apply on cp1 exited" in output
     evidence = re.search(r"diagnostics from cp1 \(logs, containers, disk usage\): (\S+)", output)
     assert evidence
