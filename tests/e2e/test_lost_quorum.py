@@ -25,6 +25,7 @@ pytestmark = pytest.mark.full
 BOOT_ID = "cat /proc/sys/kernel/random/boot_id"
 MANIFESTS = "sha256sum /etc/kubernetes/manifests/*"
 STARTED = "ls /var/lib/upgrade-cp/keep-*/exchange/started"
+LONGEST_BACK_OFF = 300
 
 
 class Upgrade(NamedTuple):
@@ -41,8 +42,14 @@ class Upgrade(NamedTuple):
 
     def recovered(self) -> None:
         """Wait until all nodes and their system pods are ready."""
-        self.lab.wait_ready()
-        self.lab.wait_settled()
+
+        def missing() -> str:
+            self.lab.wait_ready()
+            self.lab.wait_settled()
+            return ""
+
+        # An API server crash-loops without quorum, and its back-off can exceed the lab's own timeout.
+        until("the cluster's recovery", LONGEST_BACK_OFF + 120, missing)
 
     def versions(self) -> list[str]:
         """The kubelet's version on each control plane, in the run's order."""
@@ -95,8 +102,7 @@ def test_a_control_plane_is_not_rebooted_while_another_is_down(cluster: Lab, tmp
         assert lines_with(output, "not reboot", "quorum"), output
         assert f"not healthy: https://{cluster.spec.node('cp3').address}:2379" in output
         assert cluster.run("cp1", BOOT_ID).out == boot
-        written = cluster.api.ask("POST", "/api/v1/namespaces/default/configmaps", {"metadata": {"name": "written"}})
-        assert written[0] == 201
+        cluster.api.must("POST", "/api/v1/namespaces/default/configmaps", {"metadata": {"name": "written"}})
 
     cluster.wait_ready()
     cluster.wait_settled()
@@ -135,7 +141,7 @@ def test_a_member_that_fails_before_the_restart_prevents_it(upgrade: Upgrade) ->
 def test_a_control_plane_that_has_lost_its_quorum_is_replaced_when_that_is_back(upgrade: Upgrade) -> None:
     first, *others = upgrade.order
     apply = upgrade.operator.start("apply", str(upgrade.plan), "--yes")
-    upgrade.lab.run(first, f"until {STARTED}; do sleep 0.02; done >/dev/null 2>&1", limit=900)
+    upgrade.lab.run(first, f"until {STARTED}; do sleep 0.1; done >/dev/null 2>&1", limit=900)
     with _off(upgrade.lab, others):
         _, output = apply.communicate(timeout=1800)
         assert apply.returncode == 5, output
