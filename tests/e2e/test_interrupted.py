@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import fcntl
 import re
 from pathlib import Path
 
@@ -19,11 +20,15 @@ pytestmark = pytest.mark.full
 FRESH = "fresh"
 MERGE = "application/merge-patch+json"
 KUBEONE = "kubeone.io/upgrade-in-progress"
-# kills dpkg as soon as it unpacks or configures the kubelet
+# Kills dpkg as soon as it unpacks or configures the kubelet. The second loop takes most of a core, so it starts late.
 KILL_DPKG = """
+cat >/run/kill-dpkg <<'END'
+until grep -qs '^action replace-kubelet' /var/lib/upgrade-cp/units/*/start; do sleep 0.5; done
 until pgrep -f 'apt-get .*kubelet=' >/dev/null && pkill -KILL -f '^/usr/bin/dpkg .*--(unpack|configure)'; do
     sleep 0.02
 done
+END
+systemd-run --quiet --collect /bin/sh /run/kill-dpkg
 """
 FIRST, OTHERS = "first-control-plane", "other-control-planes"
 
@@ -44,13 +49,15 @@ def test_apply_repairs_a_power_failure_during_kubeadm_and_a_killed_dpkg(cluster:
     traces = tmp_path / "traces.jsonl"
     operator = Operator(cluster, tmp_path / "state", traces=traces)
     plan = operator.plan(tmp_path / "p.yaml", *WAIVER)
+    cluster.run("w1", KILL_DPKG)
     apply = operator.start("apply", str(plan), "--yes", "--verbose")
+    # nothing reads the verbose output until after the reboot, and a full pipe would block apply
+    assert apply.stderr
+    fcntl.fcntl(apply.stderr, fcntl.F_SETPIPE_SZ, 1 << 20)
     in_restart(cluster, apply, "cp2")
     faults.reboot(cluster, "cp2")
 
-    cluster.run("w1", KILL_DPKG, limit=1800)
-    _, output = apply.communicate(timeout=900)
-    assert apply.returncode == 5, output
+    output = operator.end(apply, 5).stderr
     assert re.search(r"cp2 .*interrupted by a reboot of the node", output)
     assert f"{TO}/workers/w1/install-kubelet" in output
     evidence = re.search(r"diagnostics from w1 \(logs, containers, disk usage\): (\S+)", output)
