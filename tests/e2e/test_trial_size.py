@@ -6,12 +6,13 @@ import re
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
 
-from tests.e2e.actions import config_map, one_control_plane, try_control_plane
+from tests.e2e.actions import FENCE, config_map, one_control_plane, try_control_plane
 from tests.e2e.figures import figure
 from tests.lab.until import until
 
@@ -60,8 +61,10 @@ class Disk(threading.Thread):
     def run(self):
         while not self.ended.wait(0.2):
             for file in Path("/sys/block").glob("loop*/loop/backing_file"):
-                if "private-disk" in file.read_text():
-                    self.mib = max(self.mib, int((file.parents[1] / "size").read_text()) * 512 // MIB)
+                # loop devices belong to the machine, and may be detached at any moment
+                with suppress(OSError):
+                    if f"{FENCE.run}/private-disk" in file.read_text():
+                        self.mib = max(self.mib, int((file.parents[1] / "size").read_text()) * 512 // MIB)
 
 
 def measure(lab):
@@ -109,9 +112,10 @@ def test_a_large_database_is_tried_beside_a_healthy_cluster(lab):
     with config_map(lab, "kubeadm-config", "ClusterConfiguration", allow_more_data):
         flag = f"--{QUOTA['name']}={QUOTA['value']}"
         lab.run("cp1", f"sed -i 's/^    - etcd$/&\\n    - {flag}/' /etc/kubernetes/manifests/etcd.yaml")
-        until("etcd with more room", 120, lambda: "" if lab.run("cp1", f"pgrep -f -- {flag}").out else "the old one")
+        until("etcd's new quota", 600, lambda: "" if lab.run("cp1", f"pgrep -f -- {flag}").out else "the old one")
         lab.wait_ready()
         fill(lab)
+        lab.wait_ready()
         large = measure(lab)
     for size, cost in (("a new cluster's data", small), ("2 GiB", large)):
         figure(f"trial with {size}: time", cost.seconds, "s", "")
