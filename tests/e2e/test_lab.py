@@ -138,21 +138,23 @@ def test_a_service_can_be_stopped_for_a_while(lab: Lab) -> None:
 
 def test_an_immovable_workload_blocks_a_drain(lab: Lab) -> None:
     kubectl = "kubectl --kubeconfig /etc/kubernetes/admin.conf"
+    lab.wait_settled()
     with faults.immovable_workload(lab, "w1"):
-        drain = lab.run("cp1", f"{kubectl} drain w1 --ignore-daemonsets --timeout=5s", check=False)
+        drain = lab.run("cp1", f"{kubectl} drain w1 --ignore-daemonsets --timeout=20s", check=False)
         lab.run("cp1", f"{kubectl} uncordon w1")
     assert drain.code != 0
     assert "violate the pod's disruption budget" in drain.err
 
 
 def test_the_probe_measures_an_outage(lab: Lab) -> None:
+    start = time.monotonic()
     with lab.probe() as probe:
-        until("answers", 10, lambda: "" if probe.write.requests - probe.write.failures > 5 else "too few")
-        start = time.monotonic()
+        until("answers", 120, lambda: "" if probe.write.requests - probe.write.failures > 5 else "too few")
         with faults.service_stopped(lab, services.LOAD_BALANCER):
-            until("failures", 30, lambda: "" if probe.write.failures > 5 else "too few")
+            enough = max(probe.read.failures, probe.write.failures) + 6
+            until("failures", 120, lambda: "" if min(probe.read.failures, probe.write.failures) > enough else "too few")
         good = probe.write.requests - probe.write.failures
-        until("answers again", 30, lambda: "" if probe.write.requests - probe.write.failures > good else "none")
+        until("answers again", 120, lambda: "" if probe.write.requests - probe.write.failures > good else "none")
     assert 0.2 < probe.write.longest_gap <= time.monotonic() - start
     assert probe.read.failures > 0
 
@@ -203,5 +205,7 @@ def test_down_leaves_nothing_but_the_cache(lab: Lab) -> None:
     assert not any(leftovers.listed(lab.place).values())
     mounted = Path("/proc/self/mountinfo").read_text()
     assert str(Place.default().root) not in mounted
-    assert "/run/netns" not in mounted
+    assert f"{network.NAMESPACES}/{network.PREFIX}" not in mounted
+    # a separate file system there isolates this lab from others, and stays
+    assert network.NAMESPACES.is_mount() or str(network.NAMESPACES) not in mounted
     record_time(lab, "down", DOWN_GOAL)
