@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import sys
+
 import yaml
 
 from tests.e2e.cluster_state import assert_restored, state
@@ -72,8 +74,18 @@ def lasting(plan):
     return document
 
 
-def kill_kubeadm(lab, node):
+def await_line(client, *names):
+    """Print the client's output up to the first line with these names. Fails if the client exits before that."""
+    for line in client.stderr:
+        sys.stdout.write(line)
+        if lines_with(line, *names):
+            return
+    raise AssertionError(f"the client exited with code {client.wait()} before it printed {names}")
+
+
+def kill_kubeadm(lab, client, node):
     """Wait until kubeadm upgrades the node, and kill it. Single phases run before that, and change nothing."""
+    await_line(client, f" {node} ", "drain-node: done")
     kill = "pkill -KILL -f '^kubeadm upgrade (node|apply v[0-9.]+)( --|$)'"
     lab.run(node, f"until {kill}; do sleep 0.1; done", limit=1800)
 
@@ -81,7 +93,7 @@ def kill_kubeadm(lab, node):
 def interrupt(lab, client, stage):
     """Kill the client in this stage, while an action is at work on the stage's first node."""
     name, targets = stage["stage"], stage["targets"]
-    assert any(f"/{name}: " in line for line in client.stderr), f"{name} did not begin"
+    await_line(client, f"/{name}: ")
     node = targets[0] if isinstance(targets, list) else "w1"
     if AT_WORK[name]:
         at_work = f"pgrep -f '^/bin/sh /var/lib/upgrade-cp/[^ ]*/actions/{AT_WORK[name]}.sh'"
@@ -132,8 +144,8 @@ def roll_back_a_failed_upgrade(lab, directory):
     plan = operator.plan(directory / "p.yaml", *WAIVER)
     client = operator.start("apply", str(plan), "--yes")
     # the second of three, or the only one
-    kill_kubeadm(lab, f"cp{lab.spec.control_planes // 2 + 1}")
-    assert lines_with(client.communicate()[1], "kubeadm upgrade", "137")
+    kill_kubeadm(lab, client, f"cp{lab.spec.control_planes // 2 + 1}")
+    assert lines_with(operator.end(client, code=5).stderr, "kubeadm upgrade", "137")
     operator.run("abort")
     rollback = directory / "rollback.yaml"
     rollback.write_text(operator.run("rollback", *WAIVER).stdout)
