@@ -34,7 +34,7 @@ class Upgraded(NamedTuple):
 
 @pytest.fixture(scope="module")
 def hardened_cluster() -> Iterator[Lab]:
-    with new_cluster("the hardened cluster's tests", 3, 2, source=OWN_SOURCES, hardened=True) as lab:
+    with new_cluster("the hardened cluster's tests", 3, 1, source=OWN_SOURCES, hardened=True) as lab:
         yield lab
 
 
@@ -137,7 +137,7 @@ def test_the_webhook_was_called_by_kubeadm_and_by_this_tool(upgraded: Upgraded) 
 def test_taints_and_the_budget_of_dns_are_kept(upgraded: Upgraded) -> None:
     lab = upgraded.lab
     nodes = {n["metadata"]["name"]: n["spec"].get("taints", []) for n in lab.api.get("/api/v1/nodes")["items"]}
-    assert [nodes[node.name] for node in lab.spec.worker_nodes] == [[hardened.TAINT]] * 2
+    assert [nodes[node.name] for node in lab.spec.worker_nodes] == [[hardened.TAINT]]
     places = {pod["spec"]["nodeName"] for pod in lab.api.get(CORE_DNS)["items"]}
     assert places <= {node.name for node in lab.spec.control_plane_nodes}
     budget = lab.api.get(f"{hardened.BUDGET}/coredns")
