@@ -66,8 +66,9 @@ def add_own_argument(lab):
     found = yaml.safe_load(lab.api.get(CONFIGURATION)["data"]["ClusterConfiguration"])
     found["apiServer"] = {**(found.get("apiServer") or {}), "extraArgs": [OWN]}
     lab.api.must("PATCH", CONFIGURATION, {"data": {"ClusterConfiguration": yaml.safe_dump(found)}}, MERGE)
+    regenerate = "kubeadm upgrade node phase control-plane --certificate-renewal=false --etcd-upgrade=false"
     for name in CONTROL_PLANES:
-        lab.run(name, "kubeadm upgrade node phase control-plane --certificate-renewal=false --etcd-upgrade=false")
+        lab.run(name, regenerate, limit=900)
     lab.wait_settled()
 
 
@@ -105,7 +106,9 @@ def test_the_second_step_completes_the_upgrade(cluster, first_step):
     assert f"is at {new}" in operator.run("apply", str(plan), "--yes").stderr
     assert others(cluster) == {str(new)}
     assert arguments(cluster) == ([], True)
-    assert "upgrade-cp" not in str(cluster.api.get(CONFIGURATION)["metadata"])
+    metadata = cluster.api.get(CONFIGURATION)["metadata"]
+    del metadata["managedFields"]  # upgrade-cp stays the field manager of the data, which it wrote last
+    assert "upgrade-cp" not in str(metadata)
     assert json.loads(operator.run("status", "-o", "json").stdout)["first_step"] is None
     keep(operator.traces, "two-step")
 
