@@ -85,7 +85,8 @@ def _images(lab: Lab, node: str, *tags: str) -> dict[str, str]:
     """The state of each image tag according to the fact `images`."""
     script = shlex.quote(node_files.fact("images"))
     images = [f"registry.k8s.io/etcd:{tag}" for tag in tags]
-    lines = lab.run(node, f"sh -c {script} images {' '.join(images)}").out.splitlines()
+    # without probe.sh, nothing extends the time limits on a busy machine
+    lines = lab.run(node, f"SLOWNESS=10 sh -c {script} images {' '.join(images)}").out.splitlines()
     return {line.split()[1].rpartition(":")[2]: line.split()[0] for line in lines}
 
 
