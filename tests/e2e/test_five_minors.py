@@ -9,6 +9,7 @@ from tests.e2e.clusters import OWN_SOURCES, new_cluster
 from tests.e2e.disturbed_upgrade import assert_clean
 from tests.e2e.hops import versions
 from tests.e2e.operator import WAIVER, Operator
+from tests.e2e.rollbacks import await_line
 from tests.lab import conda_forge
 
 pytestmark = pytest.mark.full
@@ -21,7 +22,10 @@ def test_one_plan_covers_all_downloaded_releases(tmp_path):
         workload.deploy(lab, budget=False)
         assert "etcdutl" not in lab.run("cp1", "ls /proc/$(pgrep -xo etcd)/root/usr/local/bin").out
         operator = Operator(lab, tmp_path / "state")
-        operator.run("apply", str(operator.plan(tmp_path / "upgrade.yaml", *WAIVER)), "--yes")
+        client = operator.start("apply", str(operator.plan(tmp_path / "upgrade.yaml", *WAIVER)), "--yes")
+        # the operator's time limit is too short for five hops, so it only applies to the last one
+        await_line(client, f"{later[-1]}/prepare: ")
+        operator.end(client)
         assert versions(lab) == {str(later[-1])}
         # the trial needs a target of v1.32 or later
         assert {one["version"] for one in operator.skipped()} == {"v1.30.3", "v1.31.4"}
