@@ -47,7 +47,7 @@ EXPECTED = {
 }
 # what a forecast could leave behind on its node
 LEFTOVERS = (
-    "pgrep -c kube-apiserver; losetup --list --noheadings | grep -c private-disk; "
+    "pgrep -c kube-apiserver; "
     "ctr --namespace k8s.io snapshots ls | grep -c ^upgrade-cp-; find /var/lib/upgrade-cp -type p 2>/dev/null | wc -l"
 )
 
@@ -119,6 +119,8 @@ def deploy_constrained_workloads(lab: Lab) -> None:
 
 def cluster_state(lab: Lab) -> object:
     """What a forecast would change if it reached the real cluster."""
+    # Loop devices belong to the machine. Those of another lab go away, and one that was left behind does not.
+    until("the release of loop devices", 600, lambda: lab.run("cp1", "losetup --list | sed -n /private-disk/p").out)
     pods = {pod["metadata"]["uid"]: pod["spec"].get("nodeName") for pod in lab.api.get(PODS)["items"]}
     return pods, [node["spec"] for node in lab.api.get("/api/v1/nodes")["items"]], lab.run("cp1", LEFTOVERS).out
 
