@@ -410,6 +410,15 @@ def test_evidence_is_collected_on_a_broken_node(bare: Machine) -> None:
     assert "MemTotal" in found
 
 
+def test_evidence_has_the_cause_of_a_crash_after_the_container_has_restarted(bare: Machine) -> None:
+    logs = "/var/log/pods/kube-system_kube-apiserver-cp1_0123/kube-apiserver"
+    for restart, text in enumerate(("long ago\n", "unknown flag: --typo\n", "")):
+        bare.write(f"{logs}/{restart}.log", text)
+        bare.must(f"touch -d @{restart} {logs}/{restart}.log")
+    found = bare.fact("evidence")
+    assert ("--typo" in found, "long ago" in found) == (True, False)
+
+
 def test_external_etcd_that_does_not_answer(bare: Machine) -> None:
     assert isinstance(bare.fact("external-etcd"), Unknown)
     servers = "--etcd-servers=https://127.0.0.1:1,https://127.0.0.1:2"

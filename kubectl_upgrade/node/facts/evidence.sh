@@ -28,12 +28,12 @@ else
     echo "(crictl is not installed)"
 fi
 for component in $all_components; do
-    # The newest log is that of the running container, or of the last one that exited.
-    log=$(find /var/log/pods -path "*/kube-system_$component-*/$component/*.log" -printf '%T@ %p\n' 2>/dev/null |
-        sort -n | tail -n 1 | cut -d ' ' -f 2-)
-    [ -n "$log" ] || continue
-    section "last lines of $component: $log"
-    try tail -n 15 "$log"
+    # After a restart or a revert, the cause of the failure is in the log before the newest one.
+    find /var/log/pods -path "*/kube-system_$component-*/$component/*.log" -printf '%T@ %p\n' 2>/dev/null |
+        sort -n | tail -n 2 | while read -r _ log; do
+        section "last lines of $component: $log"
+        try tail -n 15 "$log"
+    done
 done
 section "manifests"
 try ls -l /etc/kubernetes/manifests
