@@ -111,3 +111,18 @@ def test_a_component_gets_more_time_on_a_slow_node_unless_it_crashes(node, slown
     component = f"is_ready() {{ [ $clock -ge 150 ]; }}; _restart_count() {{ echo $(({restarts})); }}"
     wait = f"await_components {timeout} && echo ready after $clock || echo reverted after $clock"
     assert node.must(f"{LIBRARIES}; {slow_clock(slowness)}; {component}; {wait}") == f"{outcome}\n"
+
+
+@pytest.mark.parametrize(
+    ("failure", "answering", "reverts"),
+    [
+        ("kube-apiserver is not ready in time", "none", False),
+        ("kube-apiserver does not stay up", "none", False),
+        ("kube-apiserver does not stay up", "cp2", True),
+        ("etcd does not stay up", "none", True),
+    ],
+)
+def test_a_node_is_not_reverted_if_a_lost_quorum_explains_its_failure(node, failure, answering, reverts):
+    members = f"other_member_urls='cp2 cp3'; query_member() {{ [ $1 = {answering}/version ]; }}"
+    done = node.run(f"{LIBRARIES}; {members}; _fail_if_quorum_lost '{failure}'; echo revert")
+    assert ("revert" in done.text, "cp2 cp3" in done.text) == (reverts, not reverts)

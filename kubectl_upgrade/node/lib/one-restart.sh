@@ -182,7 +182,8 @@ _cancel_for_quorum() {
 # members are back. The exchange stays open for recover_exchange, or is undone if the kubelet restarts before that.
 _fail_if_quorum_lost() {
     local missing
-    case $1 in "etcd is not ready"* | "kube-apiserver is not ready"*) ;; *) return ;; esac
+    # Without a quorum, etcd keeps running, but a starting API server exits.
+    case $1 in "etcd is not ready"* | "kube-apiserver "*) ;; *) return ;; esac
     # shellcheck disable=SC2086 # a list of words
     missing=$(missing_for_quorum version 1 $other_member_urls)
     [ -z "$missing" ] || fail "etcd has no quorum: no answer from $missing" "bring these members back, then apply again"
