@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import sys
 from collections.abc import Iterator
 
 import pytest
@@ -27,8 +28,12 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> bool | None:
 
 
 def pytest_exception_interact(node, report):
-    """Save the logs of a failed test's cluster, before its fixture deletes it."""
+    """Save the logs of a failed test's cluster, before its fixture deletes it.
+
+    Also print the failure, because pytest does that only at the end, which can be half an hour later.
+    """
     if report.when != "collect" and hold.VARIABLE in os.environ:
+        sys.stdout.write(f"\n{report.longreprtext}\n")
         save_logs(node.nodeid.rpartition("/")[2])
 
 
