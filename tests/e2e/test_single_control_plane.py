@@ -20,7 +20,7 @@ from kubectl_upgrade.world.bundle import ARGUMENT, Bundle
 from kubectl_upgrade.world.nodes import BASE, SshNodes
 from kubectl_upgrade.world.ssh import Ssh
 from kubectl_upgrade.world.ssh_options import SshOptions
-from tests.e2e.clusters import new_cluster
+from tests.e2e.clusters import OWN_SOURCES, new_cluster
 from tests.e2e.disturbed_upgrade import LIMIT
 from tests.e2e.least_rights import USER, administrator_grants
 from tests.e2e.operator import TO, WAIVER, Operator
@@ -52,7 +52,9 @@ FIND = f"find / /tmp /var/lib/kubelet -xdev -name {CANARY} -print -delete"
 
 @pytest.fixture(scope="module")
 def single():
-    with new_cluster("a single control plane", 1, 1, also=(Version.parse(PATCH), Version.parse(TO))) as lab:
+    # Built from the source of TO, the cluster would have a CoreDNS that is too new for the patch upgrade.
+    also = (Version.parse(PATCH), Version.parse(TO))
+    with new_cluster("a single control plane", 1, 1, also=also, source=OWN_SOURCES) as lab:
         lab.snapshot(FRESH)
         lab.wait_settled()
         yield lab
