@@ -58,6 +58,10 @@ def reason_to_replace(survey: Survey, node: NodeState, member: Etcd) -> str:
 def down_with_its_data(survey: Survey, node: NodeState, member: Etcd) -> PreflightEntry:
     """The blocker for a member that has no quorum, although nothing shows that its data is damaged."""
     cause = why_etcd_is_down(node)
+    # The kubelet syncs etcd's mirror pod before it starts etcd, and an API server can take minutes to reconnect.
+    unblock = ". Then run `pkill -KILL -x kube-apiserver`: it hangs without etcd, and the kubelet waits for it"
+    if member.running or node.serves:
+        unblock = ""
     data = "etcd's data is intact, so it is not replaced"
     if member.answers:
         data = "etcd has opened its data, so that is not replaced"
@@ -72,12 +76,15 @@ def down_with_its_data(survey: Survey, node: NodeState, member: Etcd) -> Preflig
             fix += f"; then {cause.fix}"
         elif not member.running:
             fix += "; then run `systemctl restart kubelet` on the node to skip etcd's back-off"
-        cause = replace(cause, message=message, fix=fix)
+        cause = replace(cause, message=message, fix=fix + unblock)
     elif not member.running and "tocommit" in cause.message:
         # The leader remembers entries that this member has lost, for example because its disk was rolled back.
         cause = replace(cause, fix=f"to replace its outdated data, {by_hand}")
     elif not member.running and member.unverified:
-        cause = replace(cause, fix=f"{cause.fix}. Only if the error shows that the data is damaged, {by_hand}")
+        fix = f"{cause.fix}{unblock}. Only if the error shows that the data is damaged, {by_hand}"
+        cause = replace(cause, fix=fix)
+    elif node.cause and node.cause.link == "etcd":
+        cause = replace(cause, fix=f"{cause.fix}{unblock}")
     entry = finding("blocker", "etcd-member", node.name, f"{cause.message.rstrip('.')}. {data}", cause.fix)
     return replace(entry, check=cause.check)
 

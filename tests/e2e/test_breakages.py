@@ -21,6 +21,8 @@ VERSIONS = {"version": Version.parse("v1.33.4"), "also": (Version.parse("v1.34.3
 # shorter than the kubelet's longest back-off, so advice that leaves the operator waiting for that fails
 LIMIT = 180
 NEW_ADDRESS = "10.99.0.77"
+# pkill returns 1 if the process has exited by itself
+STOP_ON_ERROR = 'set -e; pkill() { command pkill "$@" || [ $? = 1 ]; }'
 
 
 @pytest.fixture(scope="module")
@@ -111,7 +113,7 @@ def test_following_the_advice(lab, tmp_path, name):
         if breakage.not_ready:
             await_not_ready(lab, breakage.node)
             assert lines_with(case.repair.operator.run("check", code=4).stdout, "nodes-ready", breakage.says[0])
-        lab.run(breakage.node, f"set -e\n{breakage.by_hand}\n{commands}")
+        lab.run(breakage.node, f"{STOP_ON_ERROR}\n{breakage.by_hand}\n{commands}")
 
 
 def test_a_deleted_node(lab, tmp_path):
