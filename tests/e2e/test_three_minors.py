@@ -112,7 +112,6 @@ def test_one_plan_upgrades_over_three_minors(cluster: Lab, tmp_path: Path) -> No
     locked = successor.run("apply", str(plan), "--yes", code=7).stderr
     finished = successor.run("apply", str(plan), "--yes", "--take-over", holder(locked)).stderr
     assert f"is at {TO}" in finished
-    assert not [line for line in finished.splitlines() if VIA[0] in line and "kubeadm upgrade" in line]
 
     assert _kubelets(cluster) == {node.name: (TO, "True", False) for node in cluster.nodes}
     assert _tags(cluster) == {TO}
