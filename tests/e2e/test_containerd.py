@@ -64,13 +64,14 @@ def apply_and_probe(operator, file, address):
             from_worker.close()
             operator.end(process)
     failures = first["web"].failures + second["web"].failures
+    sys.stdout.writelines(f"failed request: {failure}\n" for failure in failures)
     figure("containerd-service-requests", first["web"].sent + second["web"].sent, "requests", "reported")
     figure("containerd-service-failures", len(failures), "requests", "== 0")
     return failures
 
 
 def test_a_package_there_and_back_without_a_failed_request(tmp_path):
-    with cluster(3, 2) as (lab, reboots):
+    with cluster(3, 2, patient_balancer=True) as (lab, reboots):
         operator, address = Operator(lab, tmp_path / "state"), deploy_web(lab)
         lab.run("w1", "apt-mark hold containerd")
         limit, config = open_file_limit(lab, "before"), lab.run("w1", f"cat {CONFIG}").out

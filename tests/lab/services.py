@@ -41,7 +41,7 @@ backend control-planes
 # The best case for every method of upgrading, which the benchmarks use: while its etcd is replaced, an API server takes
 # 2 s to fail `/readyz`, and requests to it hang until then.
 QUICK_CHECKS = "inter 500ms fall 2 rise 2 on-marked-down shutdown-sessions"
-# The interval and timeout of kubeadm's guide, for the layout typical. It fills two cores, so quick checks would often
+# The interval and timeout of kubeadm's guide, for clusters that fill two cores. There, quick checks would often
 # close all connections to a healthy API server.
 PATIENT_CHECKS = "inter 2s fastinter 500ms fall 2 rise 2\n  timeout check 10s"
 # If all servers are down, haproxy tries them anyway, as cloud load balancers do. All nodes share this machine's CPUs,
@@ -121,7 +121,7 @@ def balancer_config(spec: Spec, pair: Path | None = None) -> str:
         BALANCER_SERVER.format(name=node.name, address=node.address, port=API_PORT) for node in spec.control_plane_nodes
     ]
     shown = f" crt {pair}" if pair else ""
-    checks = PATIENT_CHECKS if spec.layout == "typical" else QUICK_CHECKS
+    checks = PATIENT_CHECKS if spec.patient_balancer or spec.layout == "typical" else QUICK_CHECKS
     return BALANCER_TOP.format(gateway=GATEWAY, port=API_PORT, shown=shown, checks=checks) + "".join(servers)
 
 
