@@ -17,6 +17,7 @@ from kubectl_upgrade.model.health import STATIC_PODS, Failure, Health, Link
 from kubectl_upgrade.model.names import MANIFESTS_FOLDER, PLAN_REPAIR
 from kubectl_upgrade.model.text import some_of
 
+KILL_API_SERVER = "`pkill -KILL -x kube-apiserver`"
 _RESTART_KUBELET = "run `systemctl restart kubelet`"
 _CONTAINERD_CONFIG = "/etc/containerd/config.toml"
 _UNKNOWN_FLAG = re.compile(r"(?:unknown flag|flag provided but not defined): --?([\w-]+)")
@@ -129,7 +130,7 @@ def _changed_address(evidence: Evidence) -> Explanation | None:
         f"the node no longer has the address {lost} (it has {some_of([*map(str, present)], 2)})",
         f"certificates and other nodes depend on {lost}, so restore it as a static address or a DHCP reservation. "
         f"Until then, if no other machine has it, run `ip address add {lost} dev {device}` and "
-        "`pkill -KILL -x kube-apiserver` and `systemctl restart kubelet`",
+        f"{KILL_API_SERVER} and `systemctl restart kubelet`",
     )
 
 

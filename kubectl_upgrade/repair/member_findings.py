@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from urllib.parse import urlsplit
 
+from kubectl_upgrade.causes.known import KILL_API_SERVER
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.plan import PreflightEntry
 from kubectl_upgrade.repair.etcd_state import Etcd
@@ -59,8 +60,8 @@ def down_with_its_data(survey: Survey, node: NodeState, member: Etcd) -> Preflig
     """The blocker for a member that has no quorum, although nothing shows that its data is damaged."""
     cause = why_etcd_is_down(node)
     # The kubelet syncs etcd's mirror pod before it starts etcd, and an API server can take minutes to reconnect.
-    unblock = ". Then run `pkill -KILL -x kube-apiserver`: it hangs without etcd, and the kubelet waits for it"
-    if member.running or node.serves:
+    unblock = f". Then run {KILL_API_SERVER}: it hangs without etcd, and the kubelet waits for it"
+    if member.running or node.serves or KILL_API_SERVER in cause.fix:
         unblock = ""
     data = "etcd's data is intact, so it is not replaced"
     if member.answers:
