@@ -1,25 +1,35 @@
 # Written by `make scenarios`: the last passing run of each scenario, and its latest run if that did not pass.
 # A scenario that is not listed has no recorded run.
 test_breakages.py:
-  failed: {commit: 1acd9978aa52, finished: '2026-12-29T14:52:16Z', seconds: 1847}
+  passed: {commit: 8350ea8f26c8, finished: '2026-12-29T18:30:03Z', seconds: 1189}
 test_connection_hold.py:
   passed: {commit: 0aaa04cad08d, finished: '2026-12-29T01:52:47Z', seconds: 979}
 test_containerd.py:
-  failed: {commit: 1acd9978aa52, finished: '2026-12-29T13:45:47Z', seconds: 2618}
+  passed: {commit: 8350ea8f26c8, finished: '2026-12-29T19:10:01Z', seconds: 2236}
 test_containerd_recovery.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T11:45:40Z', seconds: 503}
 test_containerd_tarball.py:
   passed: {commit: 1c267b7326a2, finished: '2026-12-29T11:25:57Z', seconds: 588}
+test_five_minors.py:
+  passed: {commit: c26d710547a2, finished: '2026-12-29T17:07:38Z', seconds: 1430}
 test_forecast.py:
-  failed: {commit: 34cbbb40a760, finished: '2026-12-29T11:05:08Z', seconds: 568}
+  failed: {commit: 8350ea8f26c8, finished: '2026-12-29T18:40:04Z', seconds: 777}
 test_hardened.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T12:24:59Z', seconds: 1069}
 test_health_gate.py:
   passed: {commit: c91a66ae9a6e, finished: '2026-12-28T12:58:54Z', seconds: 1327}
+test_hops_compiled.py:
+  failed: {commit: 934edf8b39c5, finished: '2026-12-29T18:02:13Z', seconds: 2526}
 test_hops_downloaded.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T15:12:45Z', seconds: 1228}
+test_hops_newest.py:
+  passed: {commit: c26d710547a2, finished: '2026-12-29T17:20:08Z', seconds: 2180}
+test_hops_oldest.py:
+  passed: {commit: c26d710547a2, finished: '2026-12-29T17:09:13Z', seconds: 1525}
 test_interrupted.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T13:02:09Z', seconds: 2758}
+test_job.py:
+  passed: {commit: 8350ea8f26c8, finished: '2026-12-29T18:10:14Z', seconds: 481}
 test_kept_settings.py:
   passed: {commit: db8e528e1ce5, finished: '2026-12-29T09:46:01Z', seconds: 1288}
 test_lab.py:
@@ -28,6 +38,8 @@ test_layouts.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T15:28:38Z', seconds: 1614}
 test_lost_quorum.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T12:16:11Z', seconds: 1906}
+test_moved_socket.py:
+  passed: {commit: 8350ea8f26c8, finished: '2026-12-29T18:07:02Z', seconds: 372}
 test_one_drain.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T14:21:28Z', seconds: 3379}
 test_one_restart.py:
@@ -45,19 +57,25 @@ test_released_plans.py:
 test_renewal.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T12:02:08Z', seconds: 964}
 test_repair.py:
-  timed-out: {commit: 1acd9978aa52, finished: '2026-12-29T13:25:09Z', seconds: 3609}
+  passed: {commit: 8350ea8f26c8, finished: '2026-12-29T19:17:52Z', seconds: 2266}
 test_repair_large.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T14:49:44Z', seconds: 581}
 test_repair_single.py:
   passed: {commit: 34cbbb40a760, finished: '2026-12-29T11:08:57Z', seconds: 797}
 test_rollback.py:
-  timed-out: {commit: 1acd9978aa52, finished: '2026-12-29T14:12:08Z', seconds: 3611}
+  failed: {commit: 8350ea8f26c8, finished: '2026-12-29T18:45:10Z', seconds: 397}
 test_rollback_partial.py:
   passed: {commit: c7869abeb772, finished: '2026-12-29T11:54:37Z', seconds: 1351}
 test_rollback_single.py:
   passed: {commit: 34cbbb40a760, finished: '2026-12-29T11:32:06Z', seconds: 2185}
+test_rpm.py:
+  passed: {commit: 934edf8b39c5, finished: '2026-12-29T17:30:15Z', seconds: 632}
 test_single_control_plane.py:
-  failed: {commit: c7869abeb772, finished: '2026-12-29T11:44:25Z', seconds: 1107}
+  passed: {commit: 8350ea8f26c8, finished: '2026-12-29T18:32:45Z', seconds: 1246}
+test_slow_nodes.py:
+  passed: {commit: 8350ea8f26c8, finished: '2026-12-29T18:27:07Z', seconds: 1205}
+test_three_minors.py:
+  passed: {commit: 934edf8b39c5, finished: '2026-12-29T17:19:43Z', seconds: 725}
 test_trial.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T15:25:31Z', seconds: 766}
 test_trial_external_etcd.py:
@@ -68,10 +86,14 @@ test_try_pod.py:
   passed: {commit: f33bc9ea8eaf, finished: '2026-12-29T11:16:09Z', seconds: 660}
 test_two_step.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T13:11:57Z', seconds: 2818}
+test_typical.py:
+  failed: {commit: 934edf8b39c5, finished: '2026-12-29T18:00:49Z', seconds: 1682}
 test_virtual_ip.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T12:24:59Z', seconds: 1371}
 test_virtual_ip_static_pod.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T14:30:14Z', seconds: 2667}
+test_virtual_machine.py:
+  passed: {commit: 934edf8b39c5, finished: '2026-12-29T18:11:58Z', seconds: 2502}
 test_workers.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T15:28:51Z', seconds: 1757}
 test_workloads.py:
