@@ -29,6 +29,20 @@ async def test_a_starting_api_server_that_refuses_is_asked_again_for_a_minute(se
         assert clock.monotonic() < end
 
 
+async def test_an_outage_does_not_use_up_the_minute_of_a_starting_api_server():
+    clock = simulated_world(sample(1, 0)).clock
+    began = clock.monotonic()
+
+    async def ask():
+        if clock.monotonic() < began + 100:
+            raise ApiError("no response", status=0)
+        if clock.monotonic() < began + 110:
+            raise ApiError("403 Forbidden", status=403, starting=True)
+        return "ready"
+
+    assert await retry_api(clock, ask) == "ready"
+
+
 async def test_a_refusal_is_not_asked_again() -> None:
     clock = simulated_world(sample(1, 0)).clock
 

@@ -87,9 +87,10 @@ async def retry_api(clock: Clock, call: Callable[[], Awaitable[T]], limit_second
     """Retry an idempotent API call while the API server is unreachable, fails (5xx) or is overloaded (429).
 
     On timeout, raises the last error. Other 4xx errors are raised immediately, except those from an API server that is
-    still starting, which are retried for a minute.
+    still starting, which are retried for a minute after the first of them.
     """
     began = clock.monotonic()
+    starting_since: float | None = None
     with trying(limit_seconds) as tries:
         while True:
             try:
@@ -97,8 +98,11 @@ async def retry_api(clock: Clock, call: Callable[[], Awaitable[T]], limit_second
             except (NotFoundError, ConflictError):
                 raise
             except ApiError as error:
-                limit = _STARTING_SECONDS if error.starting else limit_seconds if unanswered(error) else 0
-                if clock.monotonic() - began >= limit:
+                deadline = began + (limit_seconds if unanswered(error) else 0)
+                if error.starting:
+                    starting_since = clock.monotonic() if starting_since is None else starting_since
+                    deadline = starting_since + _STARTING_SECONDS
+                if clock.monotonic() >= deadline:
                     raise
                 tries.what = error.message
             await clock.sleep(1.0)
