@@ -29,12 +29,13 @@ async def test_a_starting_api_server_that_refuses_is_asked_again_for_a_minute(se
         assert clock.monotonic() < end
 
 
-async def test_an_outage_does_not_use_up_the_minute_of_a_starting_api_server():
+@pytest.mark.parametrize("outage_begins", [0, 5], ids=["starts once", "exits and starts again"])
+async def test_an_outage_does_not_use_up_the_minute_of_a_starting_api_server(outage_begins):
     clock = simulated_world(sample(1, 0)).clock
     began = clock.monotonic()
 
     async def ask():
-        if clock.monotonic() < began + 100:
+        if began + outage_begins <= clock.monotonic() < began + 100:
             raise ApiError("no response", status=0)
         if clock.monotonic() < began + 110:
             raise ApiError("403 Forbidden", status=403, starting=True)

@@ -87,10 +87,9 @@ async def retry_api(clock: Clock, call: Callable[[], Awaitable[T]], limit_second
     """Retry an idempotent API call while the API server is unreachable, fails (5xx) or is overloaded (429).
 
     On timeout, raises the last error. Other 4xx errors are raised immediately, except those from an API server that is
-    still starting, which are retried for a minute after the first of them.
+    still starting, which are retried for a minute after each outage.
     """
-    began = clock.monotonic()
-    starting_since: float | None = None
+    began = last_outage = clock.monotonic()
     with trying(limit_seconds) as tries:
         while True:
             try:
@@ -98,10 +97,12 @@ async def retry_api(clock: Clock, call: Callable[[], Awaitable[T]], limit_second
             except (NotFoundError, ConflictError):
                 raise
             except ApiError as error:
-                deadline = began + (limit_seconds if unanswered(error) else 0)
                 if error.starting:
-                    starting_since = clock.monotonic() if starting_since is None else starting_since
-                    deadline = starting_since + _STARTING_SECONDS
+                    deadline = last_outage + _STARTING_SECONDS
+                elif unanswered(error):
+                    deadline, last_outage = began + limit_seconds, clock.monotonic()
+                else:
+                    raise
                 if clock.monotonic() >= deadline:
                     raise
                 tries.what = error.message
