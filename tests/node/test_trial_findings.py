@@ -58,6 +58,13 @@ def test_the_place_of_a_refused_setting(node, words):
     assert f"What to do: {WORDS[words]}" in done.text
 
 
+@pytest.mark.parametrize(("log", "reason"), [("cannot listen\n\n", "cannot listen"), ("", "it exited with code 1")])
+def test_an_exit_is_never_reported_without_a_reason(node, log, reason):
+    node.write("/trial/kube-apiserver/log", log)
+    done = node.run(f"component=kube-apiserver; {END}")
+    assert (done.code, f"settings: {reason}" in done.text) == (1, True), done.text
+
+
 def test_etcd_is_called_by_its_own_version(node):
     node.write("/etc/kubernetes/manifests/etcd.yaml", "")
     node.write("/trial/etcd/pod", "word etcd\nword --experimental-x=true\n")

@@ -13,7 +13,7 @@ omit_records() {
 fatal_line() {
     awk '
         /^(Error|error|panic|F[0-9][0-9][0-9][0-9])|"command failed"|"level":"(fatal|panic)"|flag provided|unknown flag|invalid/ && !/^I[0-9][0-9][0-9][0-9] / { fatal = $0 }
-        !/^ / { last = $0 }
+        /^[^ ]/ { last = $0 }
         END { print fatal ? fatal : last }
     ' | strip_klog_header | omit_records | cut -c 1-600
 }

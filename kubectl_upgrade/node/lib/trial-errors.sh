@@ -32,11 +32,13 @@ fail_if_alpha() {
 
 # fail_exited COMPONENT: quote its error, and name the setting that the error is about.
 fail_exited() {
-    local words
+    local words exit_code
     wait "$(cat "$trial_dir/$1/pid")"
-    [ "$?" != 137 ] || not_tried "$(component_title "$1") was killed, probably for lack of memory"
+    exit_code=$?
+    [ "$exit_code" != 137 ] || not_tried "$(component_title "$1") was killed, probably for lack of memory"
     ! grep -aqi 'no space left on device' "$trial_dir/$1/log" || not_tried "the copy has too little disk space for $(component_title "$1")"
     words=$(fatal_line <"$trial_dir/$1/log")
+    [ -n "$words" ] || words="it exited with code $exit_code, and logged no error"
     case $words in *\$\(*) not_tried "$(component_title "$1") needs a variable that only the kubelet fills in: $words" ;; esac
     case $1 in *-today) not_tried "$(component_title "$1") does not start on the copy: $words" ;; esac
     [ "$1" != etcd ] || ! etcd_is_external || not_tried "the copy of the external etcd cannot be served: $words"
