@@ -23,7 +23,7 @@ def ask_about_host_key(options: SshOptions, machine: Machine) -> None:
             for host in _discarding_keys(options.arguments(Path(directory)), options.destination_of(machine)):
                 keep_key_of(options.host_keys, host)
         subprocess.run(  # noqa: S603 - no shell, and the destination is allow-listed
-            ["ssh", *options.arguments(Path(directory), ask=True), "--", options.destination_of(machine), ":"],  # noqa: S607
+            ["ssh", *options.arguments(Path(directory), ask=True), "--", options.destination_of(machine), ":"],  # noqa: S607 - the user's ssh, from PATH
             # the answer must come from the terminal, not from an askpass helper
             env={**os.environ, "SSH_ASKPASS_REQUIRE": "never"},
             stdin=subprocess.DEVNULL,
