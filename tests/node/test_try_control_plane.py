@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from tests.support import golden
+from tests.support.node.machine import KEEP
 
 
 def test_only_a_rollback_needs_its_trial(bare):
@@ -14,6 +15,16 @@ def test_only_a_rollback_needs_its_trial(bare):
     assert rollback.code == 1
     assert "v1.31.14 cannot be tried on today's data: neither containerd nor CRI-O" in rollback.text
     assert "rollback --no-trial -o FILE" in rollback.text
+
+
+def test_the_private_disk_keeps_its_space_reserved(bare):
+    """Otherwise the copy would lose writes when something else fills the node's disk."""
+    bare.write(
+        "/mount.sh",
+        f"""UPGRADE_CP_KEEP={KEEP}; . /srv/lib/private-disk.sh
+        mkdir -p {KEEP} && mount -t tmpfs tmpfs {KEEP} && mount_private_disk 64 /trial && df -m --output=used {KEEP}""",
+    )
+    assert int(bare.must("unshare --mount sh /mount.sh").split()[-1]) >= 56
 
 
 def test_a_forecast_whose_copy_fails_does_not_stop_the_upgrade(bare):
