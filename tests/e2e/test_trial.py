@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from typing import Any
 
@@ -225,6 +226,44 @@ def test_a_scheduler_that_schedules_nothing_stops_the_upgrade(lab):
     with config_map(lab, "kubeadm-config", "ClusterConfiguration", change):
         code, told = try_control_plane(lab, "emulated=1.36")
     assert (code, f"kube-scheduler {TO} runs, but was not ready within" in told) == (1, True), told
+
+
+def test_a_damaged_image_is_named_and_the_advice_repairs_it(lab):
+    """After a lost write, the binary has zeros in place of its code."""
+    binaries = "/var/lib/containerd/*overlayfs/snapshots/*/fs/usr/local/bin/kube-scheduler"
+    (binary,) = (file for file in lab.run("cp1", f"ls {binaries}").out.split() if TO in version_of(lab, file))
+    lab.run("cp1", f"dd if=/dev/zero of={binary} bs=4096 seek=1 count=1024 conv=notrunc")
+    code, told = try_control_plane(lab)
+    assert (code, f"kube-scheduler {TO} crashed with SIGSEGV" in told) == (1, True), told
+    command, image = re.search(r"'(crictl rmi (\S+))'", told).groups()
+    lab.run("cp1", f"{command} && crictl pull {image}")
+    code, told = try_control_plane(lab)
+    assert (code, "Tried: etcd, API server" in told) == (0, True), told
+
+
+def version_of(lab, binary):
+    return lab.run("cp1", f"{binary} --version").out
+
+
+# Pauses the trial's script until its scheduler is the leader, and then its API server until the scheduler has exited.
+STALL = """
+until [ "$(pgrep -cx kube-scheduler)" = 2 ]; do sleep 0.05; done
+scheduler=$(pgrep -nx kube-scheduler) apiserver=$(pgrep -nx kube-apiserver)
+script=$(ps -o ppid= -p $scheduler)
+kill -STOP $script
+until grep -qi 'successfully acquired lease' /proc/$scheduler/fd/2; do sleep 1; done
+kill -STOP $apiserver
+while [ -e /proc/$scheduler/fd/2 ]; do sleep 1; done
+kill -CONT $apiserver $script
+"""
+
+
+def test_a_lease_that_expires_on_a_stalled_node_does_not_stop_the_upgrade(lab):
+    with ThreadPoolExecutor(1) as pool:
+        stall = pool.submit(lab.run, "cp1", STALL, limit=400)
+        code, told = try_control_plane(lab)
+        stall.result()
+    assert (code, "restarting kube-scheduler" in told, "Tried: etcd, API server" in told) == (0, True, True), told
 
 
 def test_events_may_have_an_etcd_of_their_own(lab):

@@ -7,14 +7,14 @@ import pytest
 from tests.support import golden
 from tests.support.node.machine import KEEP
 
-END = f"""
+START = f"""
 UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib
 . $lib/action.sh; include trial-components trial-errors
 trial_dir=/trial; version=v1.37.3; emulated=
-false &
+sh -c "${{program:-false}}" &
 echo $! >/trial/$component/pid
-fail_exited $component
 """
+END = f"{START} fail_exited $component"
 AUDIT, ENCRYPTION, PATCH = "/etc/kubernetes/audit.yaml", "/etc/kubernetes/enc.yaml", "/etc/kubernetes/patches"
 CONFIGURATION = "kubeadm-config (kubectl -n kube-system edit cm kubeadm-config)"
 POD = f"""\
@@ -63,6 +63,31 @@ def test_an_exit_is_never_reported_without_a_reason(node, log, reason):
     node.write("/trial/kube-apiserver/log", log)
     done = node.run(f"component=kube-apiserver; {END}")
     assert (done.code, f"settings: {reason}" in done.text) == (1, True), done.text
+
+
+def test_a_crash_is_not_blamed_on_the_settings(node):
+    node.write("/trial/kube-apiserver/log", "")
+    node.write("/trial/kube-apiserver/image-name", "example.test/kube-apiserver:v1.37.3\n")
+    done = node.run(f"component=kube-apiserver program='kill -SEGV $$'; {END}")
+    assert (done.code, "settings" in done.text) == (1, False), done.text
+    assert "SIGSEGV" in done.text
+    assert "crictl rmi example.test/kube-apiserver:v1.37.3" in done.text
+
+
+@pytest.mark.parametrize(
+    ("log", "code"),
+    [
+        ('"Failed to renew lease" lock="kube-system/kube-scheduler" err="context deadline exceeded"', 0),
+        ("failed to renew lease kube-system/kube-scheduler: timed out waiting for the condition", 0),
+        ('"Failed to renew lease" lock="kube-system/kube-scheduler" err="context canceled"', 1),
+    ],
+)
+def test_a_leader_is_restarted_only_if_its_lease_expired(node, log, code):
+    node.write("/trial/kube-scheduler/log", f'{log}\n"Leaderelection lost"\n')
+    node.write("/trial/kube-scheduler/pod", "word sh\nword -c\nword touch /restarted; sleep 2\n")
+    node.must("mkdir /trial/etcd && ln -s / /trial/etcd/root && ln -s / /trial/kube-scheduler/root")
+    done = node.run(f"component=kube-scheduler; {START} await_component $component test -e /restarted")
+    assert done.code == code, done.text
 
 
 def test_etcd_is_called_by_its_own_version(node):

@@ -72,13 +72,20 @@ component_runs() {
     [ -n "$state" ] && [ "$state" != Z ]
 }
 
+# On a busy node, a leader may fail to renew its Lease in time, and then exits. The kubelet would restart it too.
+restart_if_lease_expired() {
+    grep -Eaqi 'failed to renew lease.*(deadline exceeded|timed out)' "$trial_dir/$1/log" || return 1
+    info "restarting $1, which could not renew its Lease in time"
+    start_component "$1"
+}
+
 # await_component COMPONENT CONDITION…: wait until the condition holds; fail if the component exits or takes too long.
 await_component() {
     local component="$1" deadline
     shift
     set_deadline "$max_seconds"
     until "$@"; do
-        component_runs "$component" || fail_exited "$component"
+        component_runs "$component" || restart_if_lease_expired "$component" || fail_exited "$component"
         before_deadline || fail_not_ready "$component"
         sleep 0.3
     done

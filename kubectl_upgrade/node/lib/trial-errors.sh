@@ -42,10 +42,19 @@ fail_exited() {
     case $words in *\$\(*) not_tried "$(component_title "$1") needs a variable that only the kubelet fills in: $words" ;; esac
     case $1 in *-today) not_tried "$(component_title "$1") does not start on the copy: $words" ;; esac
     [ "$1" != etcd ] || ! etcd_is_external || not_tried "the copy of the external etcd cannot be served: $words"
+    [ "$exit_code" -le 128 ] || [ -s "$trial_dir/$1/log" ] || fail_crashed "$1" "$(kill -l "$exit_code")"
     # an alpha feature may also keep the API server from starting
     [ -z "$emulated" ] || fail_if_alpha
     fail "$(component_title "$1") does not start with this node's settings: $words" \
         "correct $(setting_to_correct "$1" "$words"), then $(next_command); nothing was changed"
+}
+
+# fail_crashed COMPONENT SIGNAL: it died before it could log anything, so its settings are not the cause.
+fail_crashed() {
+    local image
+    image=$(cat "$trial_dir/$1/image-name")
+    fail "$(component_title "$1") crashed with SIG$2 on startup; its image may be damaged on this node" \
+        "check 'journalctl -k' for disk errors, remove the image with 'crictl rmi $image', and pull or import it again; then apply again; nothing was changed"
 }
 
 # fail_not_ready COMPONENT: it runs, but does not become ready. It would not after the upgrade either.
