@@ -180,7 +180,7 @@ class Value(NamedTuple):
 
     name: str
     default: str
-    """`required`, or `default 900`"""
+    """`required`, `optional` or `default 900`"""
     meaning: str
 
 
@@ -209,12 +209,14 @@ def values(step: Any) -> Iterator[Value]:
 
     described = descriptions_of(step)
     for field in fields_of(step):
-        default = "required" if field.required else f"default {_word(encode(field.default))}"
+        default = "required" if field.required else _describe_default(encode(field.default))
         yield Value(field.key, default, described.get(field.name, ""))
 
 
-def _word(value: object) -> str:
-    return {True: "true", False: "false"}[value] if isinstance(value, bool) else f"{value}"
+def _describe_default(value: object) -> str:
+    if value is None:
+        return "optional"
+    return f"default {str(value).lower() if isinstance(value, bool) else value}"
 
 
 def _stage(name: str, what: str) -> Iterator[str]:
