@@ -235,8 +235,8 @@ def test_a_damaged_image_is_named_and_the_advice_repairs_it(lab):
     lab.run("cp1", f"dd if=/dev/zero of={binary} bs=4096 seek=1 count=1024 conv=notrunc")
     code, told = try_control_plane(lab)
     assert (code, f"kube-scheduler {TO} crashed with SIGSEGV" in told) == (1, True), told
-    command, image = re.search(r"'(crictl rmi (\S+))'", told).groups()
-    lab.run("cp1", f"{command} && crictl pull {image}")
+    lab.run("cp1", re.search(r"remove the image with '(.+?)'", told)[1])
+    act(lab, "pull-images", TO, "registry.k8s.io", "none", "control-plane")
     code, told = try_control_plane(lab)
     assert (code, "Tried: etcd, API server" in told) == (0, True), told
 
@@ -250,11 +250,13 @@ STALL = """
 until [ "$(pgrep -cx kube-scheduler)" = 2 ]; do sleep 0.05; done
 scheduler=$(pgrep -nx kube-scheduler) apiserver=$(pgrep -nx kube-apiserver)
 script=$(ps -o ppid= -p $scheduler)
+trap "kill -CONT $apiserver $script" EXIT
 kill -STOP $script
-until grep -qi 'successfully acquired lease' /proc/$scheduler/fd/2; do sleep 1; done
+until grep -qi 'successfully acquired lease' /proc/$scheduler/fd/2; do
+    [ -e /proc/$scheduler/fd/2 ] && sleep 1 || exit
+done
 kill -STOP $apiserver
 while [ -e /proc/$scheduler/fd/2 ]; do sleep 1; done
-kill -CONT $apiserver $script
 """
 
 

@@ -68,10 +68,11 @@ def test_an_exit_is_never_reported_without_a_reason(node, log, reason):
 def test_a_crash_is_not_blamed_on_the_settings(node):
     node.write("/trial/kube-apiserver/log", "")
     node.write("/trial/kube-apiserver/image-name", "example.test/kube-apiserver:v1.37.3\n")
+    node.program("crictl", "#!/bin/sh\n")
     done = node.run(f"component=kube-apiserver program='kill -SEGV $$'; {END}")
     assert (done.code, "settings" in done.text) == (1, False), done.text
     assert "SIGSEGV" in done.text
-    assert "crictl rmi example.test/kube-apiserver:v1.37.3" in done.text
+    assert " rmi example.test/kube-apiserver:v1.37.3" in done.text
 
 
 @pytest.mark.parametrize(

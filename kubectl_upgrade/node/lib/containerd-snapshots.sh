@@ -36,13 +36,18 @@ _unpacked_layers() {
     done
 }
 
-# mount_containerd_image IMAGE DIRECTORY: mount a view of the image's top layer, or print the error and return 1.
-mount_containerd_image() {
-    local name="$1" digest unpacked error='' mounts type source options
+# containerd_image_digest IMAGE: print its digest, or nothing if containerd does not have it.
+containerd_image_digest() {
+    local name="$1" table
     # An image that is pinned by its digest is stored without its tag.
     case $name in *@*) name=$(echo "$name" | sed 's,:[^:/@]*@,@,') ;; esac
-    digest=$(_ctr images ls "name==\"$name\"") || return 1
-    digest=$(echo "$digest" | awk 'NR == 2 { print $3 }')
+    table=$(_ctr images ls "name==\"$name\"") && echo "$table" | awk 'NR == 2 { print $3 }'
+}
+
+# mount_containerd_image IMAGE DIRECTORY: mount a view of the image's top layer, or print the error and return 1.
+mount_containerd_image() {
+    local digest unpacked error='' mounts type source options
+    digest=$(containerd_image_digest "$1") || return 1
     [ -n "$digest" ] || { echo "containerd has no image $1" && return 1; }
     unpacked=$(_unpacked_layers "$digest")
     case $unpacked in overlayfs\ *) ;; *) ! error=$(_ctr snapshots unpack "$digest" 2>&1) || unpacked=$(_unpacked_layers "$digest") ;; esac

@@ -44,6 +44,18 @@ mount_image() {
     fi
 }
 
+# image_removal_command IMAGE: print a command that removes it from this node. ctr keeps the layers until all of its names are gone.
+image_removal_command() {
+    local images digest
+    find_runtime
+    if [ "$client" = ctr ] && digest=$(containerd_image_digest "$(full_image_name "$1")") && [ -n "$digest" ]; then
+        images="ctr -a ${endpoint#unix://} -n k8s.io images"
+        echo "$images ls -q target.digest==$digest | xargs $images rm --sync"
+    else
+        echo "crictl -r $endpoint rmi $1"
+    fi
+}
+
 # binary_directory ROOT NAME: print the directory in which a mounted image has that binary. An image may set any PATH.
 binary_directory() {
     local directory

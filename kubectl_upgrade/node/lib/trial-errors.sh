@@ -1,6 +1,6 @@
 # Say why a trial's component has failed, and where the setting is that it rejects.
 
-include error-logs static-pod render-manifests node-copy trial-external-etcd trial-components
+include error-logs image-files static-pod render-manifests node-copy trial-external-etcd trial-components
 
 # What to type after kubeadm-config is corrected. A reconfiguration needs a new plan, which pins the ConfigMap.
 next_command() {
@@ -53,8 +53,8 @@ fail_exited() {
 fail_crashed() {
     local image
     image=$(cat "$trial_dir/$1/image-name")
-    fail "$(component_title "$1") crashed with SIG$2 on startup; its image may be damaged on this node" \
-        "check 'journalctl -k' for disk errors, remove the image with 'crictl rmi $image', and pull or import it again; then apply again; nothing was changed"
+    fail "$(component_title "$1") crashed with SIG$2 on startup; the image $image may be damaged on this node" \
+        "check 'journalctl -k' for disk errors, remove the image with '$(image_removal_command "$image")', and pull or import it again; then apply again; nothing was changed"
 }
 
 # fail_not_ready COMPONENT: it runs, but does not become ready. It would not after the upgrade either.
