@@ -13,13 +13,13 @@ test_containerd_tarball.py:
 test_five_minors.py:
   passed: {commit: c26d710547a2, finished: '2026-12-29T17:07:38Z', seconds: 1430}
 test_forecast.py:
-  failed: {commit: 8350ea8f26c8, finished: '2026-12-29T18:40:04Z', seconds: 777}
+  passed: {commit: 763c3cd0fa3d, finished: '2026-12-29T23:58:34Z', seconds: 832}
 test_hardened.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T12:24:59Z', seconds: 1069}
 test_health_gate.py:
   passed: {commit: c91a66ae9a6e, finished: '2026-12-28T12:58:54Z', seconds: 1327}
 test_hops_compiled.py:
-  failed: {commit: 934edf8b39c5, finished: '2026-12-29T18:02:13Z', seconds: 2526}
+  passed: {commit: dec4b3f04a52, finished: '2026-12-30T00:14:29Z', seconds: 954}
 test_hops_downloaded.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T15:12:45Z', seconds: 1228}
 test_hops_newest.py:
@@ -63,7 +63,7 @@ test_repair_large.py:
 test_repair_single.py:
   passed: {commit: 34cbbb40a760, finished: '2026-12-29T11:08:57Z', seconds: 797}
 test_rollback.py:
-  failed: {commit: 8350ea8f26c8, finished: '2026-12-29T18:45:10Z', seconds: 397}
+  passed: {commit: 763c3cd0fa3d, finished: '2026-12-30T00:16:24Z', seconds: 1902}
 test_rollback_partial.py:
   passed: {commit: c7869abeb772, finished: '2026-12-29T11:54:37Z', seconds: 1351}
 test_rollback_single.py:
@@ -77,7 +77,7 @@ test_slow_nodes.py:
 test_three_minors.py:
   passed: {commit: 934edf8b39c5, finished: '2026-12-29T17:19:43Z', seconds: 725}
 test_trial.py:
-  passed: {commit: 1acd9978aa52, finished: '2026-12-29T15:25:31Z', seconds: 766}
+  passed: {commit: 3be90fb8f616, finished: '2026-12-30T00:57:28Z', seconds: 738}
 test_trial_external_etcd.py:
   passed: {commit: 1c267b7326a2, finished: '2026-12-29T11:13:29Z', seconds: 271}
 test_trial_size.py:
@@ -87,7 +87,7 @@ test_try_pod.py:
 test_two_step.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T13:11:57Z', seconds: 2818}
 test_typical.py:
-  failed: {commit: 934edf8b39c5, finished: '2026-12-29T18:00:49Z', seconds: 1682}
+  passed: {commit: 359c865aa5cf, finished: '2026-12-30T00:45:10Z', seconds: 1431}
 test_virtual_ip.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T12:24:59Z', seconds: 1371}
 test_virtual_ip_static_pod.py:
