@@ -2,6 +2,8 @@
 # A scenario that is not listed has no recorded run.
 test_breakages.py:
   passed: {commit: 8350ea8f26c8, finished: '2026-12-29T18:30:03Z', seconds: 1189}
+test_cilium.py:
+  passed: {commit: 3be90fb8f616, finished: '2026-12-30T01:08:35Z', seconds: 833}
 test_connection_hold.py:
   passed: {commit: 0aaa04cad08d, finished: '2026-12-29T01:52:47Z', seconds: 979}
 test_containerd.py:
@@ -81,7 +83,7 @@ test_trial.py:
 test_trial_external_etcd.py:
   passed: {commit: 1c267b7326a2, finished: '2026-12-29T11:13:29Z', seconds: 271}
 test_trial_size.py:
-  failed: {commit: 1acd9978aa52, finished: '2026-12-29T14:40:03Z', seconds: 589}
+  passed: {commit: b8ff6c10e4a0, finished: '2026-12-30T01:15:33Z', seconds: 418}
 test_try_pod.py:
   passed: {commit: f33bc9ea8eaf, finished: '2026-12-29T11:16:09Z', seconds: 660}
 test_two_step.py:
