@@ -22,9 +22,9 @@ def test_the_private_disk_keeps_its_space_reserved(bare):
     bare.write(
         "/mount.sh",
         f"""UPGRADE_CP_KEEP={KEEP}; . /srv/lib/private-disk.sh
-        mkdir -p {KEEP} && mount -t tmpfs tmpfs {KEEP} && mount_private_disk 64 /trial && df -m --output=used {KEEP}""",
+        mkdir -p {KEEP} && mount -t tmpfs tmpfs {KEEP} && mount_private_disk 64 /trial && df -k --output=used {KEEP}""",
     )
-    assert int(bare.must("unshare --mount sh /mount.sh").split()[-1]) >= 56
+    assert int(bare.must("unshare --mount sh /mount.sh").split()[-1]) >= 56 * 1024
 
 
 def test_a_forecast_whose_copy_fails_does_not_stop_the_upgrade(bare):
