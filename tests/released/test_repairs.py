@@ -1,5 +1,6 @@
 """Released repair plans need today's proof to start, but not to finish."""
 
+import asyncio
 import json
 
 import pytest
@@ -50,9 +51,12 @@ async def interrupted(sample, last_action):
     site, plan = Site(SCENARIOS["quorum"][0]()), load(sample / "plan.yaml")
     nodes = site.world().nodes
     for call, machine, *words in json.loads((sample / "sent.json").read_text()):
+        if call == "ask":
+            words[1] = words[1].encode()
         await getattr(nodes, call)(Machine(**machine), *(Fence(**w) if isinstance(w, dict) else w for w in words))
         if call == "start":
             await nodes.wait(Machine(**machine), words[1], 30)
+        await asyncio.sleep(5 if call == "ask" else 0)
         if last_action in words:
             break
     (file,) = sample.glob("state/*/*/run.json")

@@ -1,0 +1,199 @@
+# Upgrade of sample: v1.36.3 -> v1.37.3
+#   Nodes     3 control planes, 2 workers; at most 1 worker at a time
+#   etcd      3.6.8 -> 3.7.0
+#   API       stays available if 192.0.2.1:6443 fails over: control planes restart one at a time
+#   Drains    5 nodes, timeout 15 min (pods can extend it to 2 h); they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
+#   Rollback  possible to v1.36.3, from backups on the control planes
+#   Waivers   none
+#
+# This summary describes the plan as it was generated. `apply` runs exactly the steps under `hops`, in order.
+# You may edit the plan; `apply` refuses edits that make it unsafe.
+#   kubectl upgrade-cp show PLAN                        review it; prints the current summary and the digest
+#   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
+apiVersion: upgrade-cp/v1
+kind: UpgradePlan
+madeBy: "0.1"
+cluster: {name: sample, from: v1.36.3, to: v1.37.3, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f}
+# Findings of the checks. Every check that is not listed here has passed.
+preflight:
+- {check: package-holds, result: info, message: "held on every node: kubeadm, kubectl, kubelet; the packages are upgraded despite the hold, which is then restored"}
+- check: etcd-minimum
+  result: warn
+  nodes: [cp1, cp2, cp3]
+  message: "etcd is at 3.6.8, but the upgrade to v1.37 requires 3.6.11 first: older etcd 3.6 patch releases may not work alongside a 3.7 member during the rolling upgrade"
+  fix: "the plan first upgrades every member to 3.6.11-0, one at a time; https://etcd.io/docs/v3.7/upgrades/upgrade_3_7/"
+availability: {write: lease/upgrade-cp-probe, everySeconds: 1}
+hops:
+- from: v1.36.3
+  to: v1.37.3
+  stages:
+  # All 5 nodes, control planes one at a time, workers 2 at a time: download packages; test that the new kubelet starts; pull images; test pod networking before any change.
+  - stage: prepare
+    targets: all
+    parallel: true
+    atOnce: 2
+    steps:
+    - {do: fetch-packages, with: {version: v1.37.3}}
+    - {do: try-kubelet, with: {version: v1.37.3}}
+    - {do: pull-images, with: {version: v1.37.3}}
+    - {do: take-pod-baseline}
+  # cp1, cp2, cp3, one at a time (`parallel` only applies to workers): pull etcd's image.
+  - stage: prepare-etcd
+    targets: [cp1, cp2, cp3]
+    parallel: true
+    steps:
+    - {do: pull-etcd, with: {version: v1.36.3, tag: 3.6.11-0}}
+  # cp1, cp2, cp3, one at a time: back up etcd and /etc/kubernetes.
+  # As long as these backups exist, `kubectl upgrade-cp rollback` can undo this hop. Data written after the upgrade is kept.
+  - stage: backup
+    targets: [cp1, cp2, cp3]
+    steps:
+    - {do: backup-etcd, with: {version: v1.37.3}}
+  # cp1, cp2, cp3, one at a time: test the new control plane on a copy of the data.
+  - stage: trial
+    targets: [cp1, cp2, cp3]
+    steps:
+    - {do: try-control-plane, with: {version: v1.37.3}}
+  # cp1: forecast the drains on a copy of the data.
+  - stage: forecast
+    targets: [cp1]
+    steps:
+    - {do: forecast-drains, with: {version: v1.37.3, limitSeconds: 90}}
+  # cp1, cp2, cp3, one at a time: upgrade etcd to a newer patch version.
+  - stage: etcd-members
+    targets: [cp1, cp2, cp3]
+    steps:
+    - {do: mark-node}
+    - {do: replace-etcd, with: {tag: 3.6.11-0}}
+    - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
+    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: unmark-node}
+  # cp1: install kubeadm; run kubeadm's preflight checks; cordon and drain; replace the control plane and its kubelet in one restart; kubeadm upgrade apply.
+  # kubeadm first writes the new files to a temporary copy. This node's API server is down for a few seconds while they replace the old ones. `kubeadm upgrade` then finds them up to date and runs its remaining phases.
+  # `preflight: false` does not skip any check: kubeadm-preflight runs them before the node is changed.
+  - stage: first-control-plane
+    targets: [cp1]
+    steps:
+    - {do: mark-node}
+    - {do: install-kubeadm, with: {version: v1.37.3}}
+    - {do: kubeadm-preflight, with: {version: v1.37.3}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: replace-control-plane, with: {version: v1.37.3}}
+    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
+    - {do: wait-control-plane, with: {version: v1.37.3, timeoutSeconds: 600}}
+    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: uncordon-node}
+    - {do: kubeadm-apply, with: {version: v1.37.3, preflight: false}}
+    - {do: unmark-node}
+  # cp2, cp3, one at a time: install kubeadm; cordon and drain; replace the control plane and its kubelet in one restart; kubeadm upgrade node.
+  # kubeadm first writes the new files to a temporary copy. This node's API server is down for a few seconds while they replace the old ones. `kubeadm upgrade` then finds them up to date and runs its remaining phases.
+  # The steps up to install-kubeadm may run during the first node's kubeadm-preflight.
+  - stage: other-control-planes
+    targets: [cp2, cp3]
+    prepareAhead: true
+    steps:
+    - {do: mark-node}
+    - {do: install-kubeadm, with: {version: v1.37.3}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: replace-control-plane, with: {version: v1.37.3}}
+    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
+    - {do: wait-control-plane, with: {version: v1.37.3, timeoutSeconds: 600}}
+    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: uncordon-node}
+    - {do: kubeadm-node, with: {version: v1.37.3}}
+    - {do: unmark-node}
+  # The cluster: wait for RBAC access to kubelet-config; wait for CoreDNS and kube-proxy.
+  - stage: add-ons
+    targets: cluster
+    steps:
+    - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
+    - {do: wait-add-ons, with: {version: v1.37.3, timeoutSeconds: 675}}
+  # Pool workers, 2 nodes, at most 10% at a time: install kubeadm; prepare the new kubelet and its configuration; cordon and drain; replace the kubelet; test the node with a pod; install kubelet and kubectl.
+  # Meanwhile, the next nodes run the steps up to prepare-kubelet and stay in service.
+  - stage: workers
+    targets: {pool: workers}
+    maxUnavailable: 10%
+    prepareAhead: true
+    steps:
+    - {do: mark-node}
+    - {do: install-kubeadm, with: {version: v1.37.3}}
+    - {do: prepare-kubelet, with: {version: v1.37.3}}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: replace-kubelet, with: {version: v1.37.3}}
+    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
+    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
+    - {do: uncordon-node}
+    - {do: install-kubelet, with: {version: v1.37.3}}
+    - {do: unmark-node}
+# The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
+clusterConfiguration: {controlPlaneEndpoint: 192.0.2.1:6443, imageRepository: registry.k8s.io, etcd: stacked, etcdImageTag: none}
+controlPlanes:
+- name: cp1
+  uid: 1f75e07d-19b9-4bf8-890b-d5f4ed69b25b
+  address: 192.0.2.11
+  hostKey: SHA256:PSKGJESMhZO3klLQ8atcO3iZ+sjYukWs3iiHZd2ZQbM
+  versions: {kubelet: v1.36.3, kubeProxy: v1.36.3, apiserver: v1.36.3, controllerManager: v1.36.3, scheduler: v1.36.3, etcd: 3.6.8}
+  etcdMember: d1569e5d538abc37
+  packages: apt
+  repository: v1.36
+  held: [kubeadm, kubectl, kubelet]
+  manifests:
+    etcd: sha256:c9daca179ef9db76196ee14b50a18169a8eb2a7b56e653a9da93a06a7ccdcfc2
+    kubeApiserver: sha256:52b6c7fef9a4444df95288fc5a5fc5e379d18867a8ee0f0d9a06353c73e08526
+    kubeControllerManager: sha256:d2a2144d7eea0eed0564a42cfd3935df3853720597555d15ac0ffc1c25e0e3e6
+    kubeScheduler: sha256:441ca1410d707a92fbc87abec95b93be7ead0c4eaad97899566bac9cd9e4848c
+- name: cp2
+  uid: 89965049-f237-4d57-b57a-60eb4d6cf6b8
+  address: 192.0.2.12
+  hostKey: SHA256:HVFcRIoWaI2GLN4r7tbdLZnPxHUD3q3PQQmCOc+uH9Y
+  versions: {kubelet: v1.36.3, kubeProxy: v1.36.3, apiserver: v1.36.3, controllerManager: v1.36.3, scheduler: v1.36.3, etcd: 3.6.8}
+  etcdMember: 78e410be21f9f597
+  packages: apt
+  repository: v1.36
+  held: [kubeadm, kubectl, kubelet]
+  manifests:
+    etcd: sha256:ce3d05bb69f854e1c8bc54946c99a464e49804b708cfb9d9e54a1bbb5a4112e6
+    kubeApiserver: sha256:b28ffa63c90d6cab446b95840f5220ada5d9bd05b1bfa4cc68bd92da996c81fd
+    kubeControllerManager: sha256:d4b3187eeadaa6ac00387a62f2b04a43e169ecf6f617cc252ec0abf4bba70161
+    kubeScheduler: sha256:9079eff04f69118a721e1a7f1e21a42a4c955e168468013db10750af82cd3550
+- name: cp3
+  uid: 5f8a568f-5780-463a-88e5-771c0422f5fb
+  address: 192.0.2.13
+  hostKey: SHA256:qQvxpP9pynOxp1a7MbBqcBc91pfhMu74MOH8ylr8kpI
+  versions: {kubelet: v1.36.3, kubeProxy: v1.36.3, apiserver: v1.36.3, controllerManager: v1.36.3, scheduler: v1.36.3, etcd: 3.6.8}
+  etcdMember: b3dec3284ef85564
+  packages: apt
+  repository: v1.36
+  held: [kubeadm, kubectl, kubelet]
+  manifests:
+    etcd: sha256:26ec2d27e97eb3cea483a0b892f8bfc7526d30f8204b5dece799fda47fba6208
+    kubeApiserver: sha256:46076868b9dbac31ff3dcaaad47ab4575c339fa30694d0a1282a1538e56bf59c
+    kubeControllerManager: sha256:133dc0cee719165e1799a4dcbeb1c98354e020ce3e0b254496722756eebbbf85
+    kubeScheduler: sha256:291b62175c195efd2d68efa1e51c1ebef40aa3c785a2191ec777e702ff193ab4
+pools:
+- name: workers
+  kubelet: v1.36.3
+  packages: apt
+  nodes:
+  - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
+  - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
+# Checksums of single nodes, fields and findings, and the number of targets of each step.
+# preflight/package-holds=89c7e625 preflight/etcd-minimum=c7f7eeb2 clusterConfiguration/controlPlaneEndpoint=1f032d80
+# clusterConfiguration/imageRepository=3f9e9c5c clusterConfiguration/etcd=de983b70
+# clusterConfiguration/etcdImageTag=30a0924a controlPlanes/cp1=3c442abf controlPlanes/cp2=16e0c8fa
+# controlPlanes/cp3=adf58bcd pools/w1=392faee3 pools/w2=4af8d7bc targets/fetch_packages=5 targets/try_kubelet=5
+# targets/pull_images=5 targets/take_pod_baseline=5 targets/pull_etcd=3 targets/backup_etcd=3
+# targets/try_control_plane=3 targets/forecast_drains=1 targets/mark_node=5 targets/replace_etcd=3
+# targets/wait_control_plane=3 targets/wait_etcd=3 targets/unmark_node=5 targets/install_kubeadm=5
+# targets/kubeadm_preflight=1 targets/drain_node=5 targets/replace_control_plane=3 targets/wait_node=5
+# targets/uncordon_node=5 targets/kubeadm_apply=1 targets/kubeadm_node=2 targets/wait_kubelet_config_access=1
+# targets/wait_add_ons=1 targets/prepare_kubelet=2 targets/replace_kubelet=2 targets/try_pod=2 targets/install_kubelet=2
+# was/parallel/dHJ1ZQ=1 was/at_once/Mg=1 was/pull_etcd.tag/IjMuNi4xMS0wIg=1 was/replace_etcd.tag/IjMuNi4xMS0wIg=1
+# was/wait_etcd.members/Mw=1 was/drain_node.max_timeout_seconds/NzIwMA=1 was/drain_node.unfinished_work/IndhaXQi=1
+# was/drain_node.keep_majority/dHJ1ZQ=1 was/kubeadm_apply.preflight/ZmFsc2U=1 was/prepare_ahead/dHJ1ZQ=1
+# was/wait_add_ons.timeout_seconds/Njc1=1 was/max_unavailable/IjEwJSI=1 was/try_pod.every_worker/dHJ1ZQ=1 all=2a2c64e7
+# Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
+# availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
+# pools=e8241fa5 preflight=9a279a6e v1.37.3/prepare=1d83d346 v1.37.3/prepare-etcd=074aa39a v1.37.3/backup=f2dc35f0
+# v1.37.3/trial=2c3eb8d3 v1.37.3/forecast=50167aab v1.37.3/etcd-members=83b41218 v1.37.3/first-control-plane=14695312
+# v1.37.3/other-control-planes=3d61fdfd v1.37.3/add-ons=1eb33a60 v1.37.3/workers=43ddd03a

@@ -1,0 +1,135 @@
+# Maintenance of sample: Kubernetes stays at v1.36.3
+#   Nodes        3 control planes, 3 workers; at most 1 worker at a time
+#   etcd         3.6.8
+#   Maintenance  installs security operating system updates, which cannot be undone; reboots the nodes that need it
+#   API          stays available if 192.0.2.1:6443 fails over: control planes restart one at a time
+#   Drains       6 nodes, timeout 15 min (pods can extend it to 2 h); they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
+#   Rollback     not applicable: the Kubernetes version does not change
+#   Waivers      none
+#
+# This summary describes the plan as it was generated. `apply` runs exactly the steps under `hops`, in order.
+# You may edit the plan; `apply` refuses edits that make it unsafe.
+#   kubectl upgrade-cp show PLAN                        review it; prints the current summary and the digest
+#   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
+apiVersion: upgrade-cp/v1
+kind: UpgradePlan
+madeBy: "0.1"
+cluster: {name: sample, from: v1.36.3, to: v1.36.3, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f}
+# Findings of the checks. Every check that is not listed here has passed.
+preflight:
+- {check: os-updates, result: info, message: "on every node: 3 security updates, including libssl3 3.0.18-1~deb12u1, linux-image-amd64 6.1.158-1"}
+availability: {write: lease/upgrade-cp-probe, everySeconds: 1}
+hops:
+- from: v1.36.3
+  to: v1.36.3
+  stages:
+  # All 6 nodes, control planes one at a time, workers 2 at a time: download OS updates; test pod networking before any change.
+  - stage: prepare-updates
+    targets: all
+    parallel: true
+    atOnce: 2
+    steps:
+    - {do: fetch-updates, with: {take: security}}
+    - {do: take-pod-baseline}
+  # cp1, cp2, cp3, one at a time: back up etcd and /etc/kubernetes.
+  - stage: backup
+    targets: [cp1, cp2, cp3]
+    steps:
+    - {do: backup-etcd, with: {version: v1.36.3}}
+  # cp1, cp2, cp3, one at a time: cordon and drain; install OS updates; reboot.
+  # A node is rebooted only if it needs it, for example for a new kernel.
+  - stage: control-planes
+    targets: [cp1, cp2, cp3]
+    steps:
+    - {do: mark-node}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: install-updates, with: {take: security}}
+    - {do: reboot-node, with: {when: needed, timeoutSeconds: 900}}
+    - {do: wait-machine, with: {timeoutSeconds: 300, maxTimeoutSeconds: 1800}}
+    - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
+    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: uncordon-node}
+    - {do: unmark-node}
+  # Pool workers, 3 nodes, at most 10% at a time: cordon and drain; install OS updates; reboot; test the node with a pod.
+  # A node is rebooted only if it needs it, for example for a new kernel.
+  - stage: workers
+    targets: {pool: workers}
+    maxUnavailable: 10%
+    steps:
+    - {do: mark-node}
+    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: install-updates, with: {take: security}}
+    - {do: reboot-node, with: {when: needed, timeoutSeconds: 900}}
+    - {do: wait-machine, with: {timeoutSeconds: 300, maxTimeoutSeconds: 1800}}
+    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
+    - {do: uncordon-node}
+    - {do: unmark-node}
+# The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
+clusterConfiguration: {controlPlaneEndpoint: 192.0.2.1:6443, imageRepository: registry.k8s.io, etcd: stacked, etcdImageTag: none}
+controlPlanes:
+- name: cp1
+  uid: 1f75e07d-19b9-4bf8-890b-d5f4ed69b25b
+  address: 192.0.2.11
+  hostKey: SHA256:PSKGJESMhZO3klLQ8atcO3iZ+sjYukWs3iiHZd2ZQbM
+  versions: {kubelet: v1.36.3, kubeProxy: v1.36.3, apiserver: v1.36.3, controllerManager: v1.36.3, scheduler: v1.36.3, etcd: 3.6.8}
+  etcdMember: d1569e5d538abc37
+  packages: apt
+  repository: v1.36
+  held: [kubeadm, kubectl, kubelet]
+  manifests:
+    etcd: sha256:c9daca179ef9db76196ee14b50a18169a8eb2a7b56e653a9da93a06a7ccdcfc2
+    kubeApiserver: sha256:52b6c7fef9a4444df95288fc5a5fc5e379d18867a8ee0f0d9a06353c73e08526
+    kubeControllerManager: sha256:d2a2144d7eea0eed0564a42cfd3935df3853720597555d15ac0ffc1c25e0e3e6
+    kubeScheduler: sha256:441ca1410d707a92fbc87abec95b93be7ead0c4eaad97899566bac9cd9e4848c
+- name: cp2
+  uid: 89965049-f237-4d57-b57a-60eb4d6cf6b8
+  address: 192.0.2.12
+  hostKey: SHA256:HVFcRIoWaI2GLN4r7tbdLZnPxHUD3q3PQQmCOc+uH9Y
+  versions: {kubelet: v1.36.3, kubeProxy: v1.36.3, apiserver: v1.36.3, controllerManager: v1.36.3, scheduler: v1.36.3, etcd: 3.6.8}
+  etcdMember: 78e410be21f9f597
+  packages: apt
+  repository: v1.36
+  held: [kubeadm, kubectl, kubelet]
+  manifests:
+    etcd: sha256:ce3d05bb69f854e1c8bc54946c99a464e49804b708cfb9d9e54a1bbb5a4112e6
+    kubeApiserver: sha256:b28ffa63c90d6cab446b95840f5220ada5d9bd05b1bfa4cc68bd92da996c81fd
+    kubeControllerManager: sha256:d4b3187eeadaa6ac00387a62f2b04a43e169ecf6f617cc252ec0abf4bba70161
+    kubeScheduler: sha256:9079eff04f69118a721e1a7f1e21a42a4c955e168468013db10750af82cd3550
+- name: cp3
+  uid: 5f8a568f-5780-463a-88e5-771c0422f5fb
+  address: 192.0.2.13
+  hostKey: SHA256:qQvxpP9pynOxp1a7MbBqcBc91pfhMu74MOH8ylr8kpI
+  versions: {kubelet: v1.36.3, kubeProxy: v1.36.3, apiserver: v1.36.3, controllerManager: v1.36.3, scheduler: v1.36.3, etcd: 3.6.8}
+  etcdMember: b3dec3284ef85564
+  packages: apt
+  repository: v1.36
+  held: [kubeadm, kubectl, kubelet]
+  manifests:
+    etcd: sha256:26ec2d27e97eb3cea483a0b892f8bfc7526d30f8204b5dece799fda47fba6208
+    kubeApiserver: sha256:46076868b9dbac31ff3dcaaad47ab4575c339fa30694d0a1282a1538e56bf59c
+    kubeControllerManager: sha256:133dc0cee719165e1799a4dcbeb1c98354e020ce3e0b254496722756eebbbf85
+    kubeScheduler: sha256:291b62175c195efd2d68efa1e51c1ebef40aa3c785a2191ec777e702ff193ab4
+pools:
+- name: workers
+  kubelet: v1.36.3
+  packages: apt
+  nodes:
+  - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
+  - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
+  - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
+# Checksums of single nodes, fields and findings, and the number of targets of each step.
+# preflight/os-updates=07c9c86f clusterConfiguration/controlPlaneEndpoint=1f032d80
+# clusterConfiguration/imageRepository=3f9e9c5c clusterConfiguration/etcd=de983b70
+# clusterConfiguration/etcdImageTag=30a0924a controlPlanes/cp1=3c442abf controlPlanes/cp2=16e0c8fa
+# controlPlanes/cp3=adf58bcd pools/w1=392faee3 pools/w2=4af8d7bc pools/w3=adfa72d9 targets/fetch_updates=6
+# targets/take_pod_baseline=6 targets/backup_etcd=3 targets/mark_node=6 targets/drain_node=6 targets/install_updates=6
+# targets/reboot_node=6 targets/wait_machine=6 targets/wait_control_plane=3 targets/wait_etcd=3 targets/uncordon_node=6
+# targets/unmark_node=6 targets/try_pod=3 was/parallel/dHJ1ZQ=1 was/at_once/Mg=1 was/fetch_updates.take/InNlY3VyaXR5Ig=1
+# was/drain_node.max_timeout_seconds/NzIwMA=1 was/drain_node.unfinished_work/IndhaXQi=1
+# was/drain_node.keep_majority/dHJ1ZQ=1 was/install_updates.take/InNlY3VyaXR5Ig=1 was/reboot_node.when/Im5lZWRlZCI=1
+# was/wait_machine.max_timeout_seconds/MTgwMA=1 was/wait_etcd.members/Mw=1 was/max_unavailable/IjEwJSI=1
+# was/try_pod.every_worker/dHJ1ZQ=1 all=d2cd385f
+# Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
+# availability=ab3bf047 cluster=02262c9c clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
+# pools=62f0a99a preflight=07c9c86f v1.36.3/prepare-updates=e5d4c0a2 v1.36.3/backup=16ff9e66
+# v1.36.3/control-planes=33997e81 v1.36.3/workers=348f51aa

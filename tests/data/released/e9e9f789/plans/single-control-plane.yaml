@@ -1,0 +1,124 @@
+# Upgrade of sample: v1.36.3 -> v1.36.8
+#   Nodes     1 control plane, 1 worker; at most 1 worker at a time
+#   etcd      3.6.8
+#   API       requests wait while cp1, the only control plane, restarts (in 1 stage)
+#   Drains    none
+#   Rollback  possible to v1.36.3, from backups on the control planes
+#   Waivers   none
+#
+# This summary describes the plan as it was generated. `apply` runs exactly the steps under `hops`, in order.
+# You may edit the plan; `apply` refuses edits that make it unsafe.
+#   kubectl upgrade-cp show PLAN                        review it; prints the current summary and the digest
+#   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
+apiVersion: upgrade-cp/v1
+kind: UpgradePlan
+madeBy: "0.1"
+cluster: {name: sample, from: v1.36.3, to: v1.36.8, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f}
+# Findings of the checks. Every check that is not listed here has passed.
+preflight:
+- {check: package-holds, result: info, message: "held on every node: kubeadm, kubectl, kubelet; the packages are upgraded despite the hold, which is then restored"}
+- {check: quorum, result: warn, message: "the cluster has a single control plane, so the API is unavailable while etcd and the API server restart"}
+- check: upgrade-notes
+  result: warn
+  message: since v1.36.7 the kubelet does not start if an older kubelet assigned the last user ID range to a pod with hostUsers false
+  fix: "delete pods with hostUsers: false that are stuck in ContainerCreating; https://github.com/kubernetes/kubernetes/pull/143214"
+availability: {write: lease/upgrade-cp-probe, everySeconds: 1}
+hops:
+- from: v1.36.3
+  to: v1.36.8
+  stages:
+  # All 2 nodes, control planes one at a time, workers 2 at a time: download packages; test that the new kubelet starts; pull images; test pod networking before any change.
+  - stage: prepare
+    targets: all
+    parallel: true
+    atOnce: 2
+    steps:
+    - {do: fetch-packages, with: {version: v1.36.8}}
+    - {do: try-kubelet, with: {version: v1.36.8}}
+    - {do: pull-images, with: {version: v1.36.8}}
+    - {do: take-pod-baseline}
+  # cp1: back up etcd and /etc/kubernetes.
+  # As long as these backups exist, `kubectl upgrade-cp rollback` can undo this hop. Data written after the upgrade is kept.
+  - stage: backup
+    targets: [cp1]
+    steps:
+    - {do: backup-etcd, with: {version: v1.36.8}}
+  # cp1: test the new control plane on a copy of the data.
+  - stage: trial
+    targets: [cp1]
+    steps:
+    - {do: try-control-plane, with: {version: v1.36.8}}
+  # cp1: install kubeadm; run kubeadm's preflight checks; replace the control plane and its kubelet in one restart; kubeadm upgrade apply.
+  # kubeadm first writes the new files to a temporary copy. This node's API server is down for a few seconds while they replace the old ones. `kubeadm upgrade` then finds them up to date and runs its remaining phases.
+  # holdConnections makes clients wait for the API server instead of failing. Firewall rules that expire by themselves delay new connections to its port, and its key in etcd's masterleases is deleted, so that the Service `kubernetes` keeps its endpoint. Set the field to false to restart without that.
+  # `preflight: false` does not skip any check: kubeadm-preflight runs them before the node is changed.
+  - stage: first-control-plane
+    targets: [cp1]
+    steps:
+    - {do: mark-node}
+    - {do: install-kubeadm, with: {version: v1.36.8}}
+    - {do: kubeadm-preflight, with: {version: v1.36.8}}
+    - {do: replace-control-plane, with: {holdConnections: true, version: v1.36.8}}
+    - {do: wait-node, with: {version: v1.36.8, timeoutSeconds: 300}}
+    - {do: wait-control-plane, with: {version: v1.36.8, timeoutSeconds: 600}}
+    - {do: wait-etcd, with: {members: 1, timeoutSeconds: 300}}
+    - {do: kubeadm-apply, with: {version: v1.36.8, preflight: false}}
+    - {do: unmark-node}
+  # The cluster: wait for RBAC access to kubelet-config; wait for CoreDNS and kube-proxy.
+  - stage: add-ons
+    targets: cluster
+    steps:
+    - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
+    - {do: wait-add-ons, with: {version: v1.36.8, timeoutSeconds: 630}}
+  # Pool workers, 1 node: install kubeadm; prepare the new kubelet and its configuration; replace the kubelet; test the node with a pod; install kubelet and kubectl.
+  - stage: workers
+    targets: {pool: workers}
+    maxUnavailable: 10%
+    steps:
+    - {do: mark-node}
+    - {do: install-kubeadm, with: {version: v1.36.8}}
+    - {do: prepare-kubelet, with: {version: v1.36.8}}
+    - {do: replace-kubelet, with: {version: v1.36.8}}
+    - {do: wait-node, with: {version: v1.36.8, timeoutSeconds: 300}}
+    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
+    - {do: install-kubelet, with: {version: v1.36.8}}
+    - {do: unmark-node}
+# The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
+clusterConfiguration: {controlPlaneEndpoint: 192.0.2.1:6443, imageRepository: registry.k8s.io, etcd: stacked, etcdImageTag: none}
+controlPlanes:
+- name: cp1
+  uid: 1f75e07d-19b9-4bf8-890b-d5f4ed69b25b
+  address: 192.0.2.11
+  hostKey: SHA256:PSKGJESMhZO3klLQ8atcO3iZ+sjYukWs3iiHZd2ZQbM
+  versions: {kubelet: v1.36.3, kubeProxy: v1.36.3, apiserver: v1.36.3, controllerManager: v1.36.3, scheduler: v1.36.3, etcd: 3.6.8}
+  etcdMember: d1569e5d538abc37
+  packages: apt
+  repository: v1.36
+  held: [kubeadm, kubectl, kubelet]
+  manifests:
+    etcd: sha256:c9daca179ef9db76196ee14b50a18169a8eb2a7b56e653a9da93a06a7ccdcfc2
+    kubeApiserver: sha256:52b6c7fef9a4444df95288fc5a5fc5e379d18867a8ee0f0d9a06353c73e08526
+    kubeControllerManager: sha256:d2a2144d7eea0eed0564a42cfd3935df3853720597555d15ac0ffc1c25e0e3e6
+    kubeScheduler: sha256:441ca1410d707a92fbc87abec95b93be7ead0c4eaad97899566bac9cd9e4848c
+pools:
+- name: workers
+  kubelet: v1.36.3
+  packages: apt
+  nodes:
+  - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
+# Checksums of single nodes, fields and findings, and the number of targets of each step.
+# preflight/package-holds=89c7e625 preflight/quorum=78e7fe48 preflight/upgrade-notes=b3028c9d
+# clusterConfiguration/controlPlaneEndpoint=1f032d80 clusterConfiguration/imageRepository=3f9e9c5c
+# clusterConfiguration/etcd=de983b70 clusterConfiguration/etcdImageTag=30a0924a controlPlanes/cp1=3c442abf
+# pools/w1=392faee3 targets/fetch_packages=2 targets/try_kubelet=2 targets/pull_images=2 targets/take_pod_baseline=2
+# targets/backup_etcd=1 targets/try_control_plane=1 targets/mark_node=2 targets/install_kubeadm=2
+# targets/kubeadm_preflight=1 targets/replace_control_plane=1 targets/wait_node=2 targets/wait_control_plane=1
+# targets/wait_etcd=1 targets/kubeadm_apply=1 targets/unmark_node=2 targets/wait_kubelet_config_access=1
+# targets/wait_add_ons=1 targets/prepare_kubelet=1 targets/replace_kubelet=1 targets/try_pod=1 targets/install_kubelet=1
+# was/parallel/dHJ1ZQ=1 was/at_once/Mg=1 was/replace_control_plane.hold_connections/dHJ1ZQ=1 was/wait_etcd.members/MQ=1
+# was/kubeadm_apply.preflight/ZmFsc2U=1 was/wait_add_ons.timeout_seconds/NjMw=1 was/max_unavailable/IjEwJSI=1
+# was/try_pod.every_worker/dHJ1ZQ=1 all=d828e861
+# Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
+# availability=ab3bf047 cluster=7a54376f clusterConfiguration=9cf5ef50 controlPlanes=0037d15a madeBy=5a4747fc
+# pools=2c56401e preflight=c3c77f9c v1.36.8/prepare=8a971954 v1.36.8/backup=7308a5c1 v1.36.8/trial=060fc8e8
+# v1.36.8/first-control-plane=7ffe5b2a v1.36.8/add-ons=300eb161 v1.36.8/workers=c9a9a003
