@@ -65,6 +65,18 @@ def test_an_exit_is_never_reported_without_a_reason(node, log, reason):
     assert (done.code, f"settings: {reason}" in done.text) == (1, True), done.text
 
 
+def test_a_high_exit_code_is_not_taken_for_a_signal(node):
+    node.write("/trial/kube-apiserver/log", "")
+    done = node.run(f"component=kube-apiserver program='exit 255'; {END}")
+    assert (done.code, "exited with code 255" in done.text) == (1, True), done.text
+
+
+def test_a_killed_component_is_not_blamed_on_its_image(node):
+    node.write("/trial/kube-apiserver/log", "")
+    done = node.run(f"component=kube-apiserver program='kill -TERM $$'; {END}")
+    assert (done.code, "remove the image" in done.text) == (1, False), done.text
+
+
 def test_a_crash_is_not_blamed_on_the_settings(node):
     node.write("/trial/kube-apiserver/log", "")
     node.write("/trial/kube-apiserver/image-name", "example.test/kube-apiserver:v1.37.3\n")

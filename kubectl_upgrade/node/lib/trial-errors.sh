@@ -32,7 +32,7 @@ fail_if_alpha() {
 
 # fail_exited COMPONENT: quote its error, and name the setting that the error is about.
 fail_exited() {
-    local words exit_code
+    local words exit_code signal
     wait "$(cat "$trial_dir/$1/pid")"
     exit_code=$?
     [ "$exit_code" != 137 ] || not_tried "$(component_title "$1") was killed, probably for lack of memory"
@@ -42,7 +42,8 @@ fail_exited() {
     case $words in *\$\(*) not_tried "$(component_title "$1") needs a variable that only the kubelet fills in: $words" ;; esac
     case $1 in *-today) not_tried "$(component_title "$1") does not start on the copy: $words" ;; esac
     [ "$1" != etcd ] || ! etcd_is_external || not_tried "the copy of the external etcd cannot be served: $words"
-    [ "$exit_code" -le 128 ] || [ -s "$trial_dir/$1/log" ] || fail_crashed "$1" "$(kill -l "$exit_code")"
+    signal=$([ "$exit_code" -le 128 ] || kill -l "$exit_code" 2>/dev/null)
+    case $signal in SEGV | BUS | ILL | TRAP) [ -s "$trial_dir/$1/log" ] || fail_crashed "$1" "$signal" ;; esac
     # an alpha feature may also keep the API server from starting
     [ -z "$emulated" ] || fail_if_alpha
     fail "$(component_title "$1") does not start with this node's settings: $words" \
@@ -54,7 +55,7 @@ fail_crashed() {
     local image
     image=$(cat "$trial_dir/$1/image-name")
     fail "$(component_title "$1") crashed with SIG$2 on startup; the image $image may be damaged on this node" \
-        "check 'journalctl -k' for disk errors, remove the image with '$(image_removal_command "$image")', and pull or import it again; then apply again; nothing was changed"
+        "check 'journalctl -k' for disk errors; if you can pull or import the image again, remove the image with '$(image_removal_command "$image")' and replace it; then apply again; nothing was changed"
 }
 
 # fail_not_ready COMPONENT: it runs, but does not become ready. It would not after the upgrade either.
