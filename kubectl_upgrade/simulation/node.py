@@ -68,6 +68,8 @@ class Kubelet:
     version: Version
     reported: Version
     """the version in the Node's status, which is some seconds behind"""
+    reported_boot_id: str
+    """the boot ID in the Node's status"""
     active: bool = True
     restarts: int = 0
     kubeadm_flags: list[str] = field(default_factory=list)
@@ -328,16 +330,18 @@ def new_node(seed: int, name: str, address: str, kubelet: Version, kubeadm: Vers
 
     Its kubeadm-flags.env has the flags that this version of kubeadm writes.
     """
+    boot_id = identity.uid(seed, "boot", name, 1)
     return Node(
         name=name,
         address=address,
         control_plane=False,
-        boot_id=identity.uid(seed, "boot", name, 1),
+        boot_id=boot_id,
         machine_id=identity.digest(seed, "machine", name)[:32],
         host_key=identity.host_key(seed, name),
         kubelet=Kubelet(
             version=kubelet,
             reported=kubelet,
+            reported_boot_id=boot_id,
             kubeadm_flags=kubeadm_flags(kubeadm),
             instance_config=kubeadm.minor >= NODE_LOCAL_SOCKET_SINCE,
         ),

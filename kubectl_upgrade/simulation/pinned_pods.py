@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.sandboxes import in_sandbox
 from kubectl_upgrade.simulation.store import NODES, PODS
 from kubectl_upgrade.world import Json
 
@@ -25,7 +26,7 @@ def schedule_pinned(cluster: ModelCluster, pod: Json) -> None:
         cluster.later(_RETRY_SECONDS, lambda: schedule_pinned(cluster, pod))
     else:
         cluster.store.bind(pod, name)
-        objects.set_running(pod, running=True)
+        in_sandbox(cluster, pod, lambda: objects.set_running(pod, running=True))
 
 
 def _rejection(cluster: ModelCluster, name: str, tolerations: list[Json]) -> str:

@@ -66,7 +66,8 @@ async def try_pod(action: Action, seconds: str, outcome: str = "", *details: str
 
 def _faults(action: Action, uid: str = "") -> dict[str, str]:
     """What the pod with this UID cannot do at the moment."""
-    if uid and all(pod["metadata"]["uid"] != uid for pod in action.cluster.store.pods_on(action.node.name)):
+    is_gone = uid and all(pod["metadata"]["uid"] != uid for pod in action.cluster.store.pods_on(action.node.name))
+    if is_gone or not action.node.kubelet.active:
         return {"pod": "the kubelet did not start it and logged no error"}
     return dict(action.node.pod_network_faults)
 

@@ -42,7 +42,7 @@ def _replace_all_static_pods(cluster: ModelCluster, node: Node) -> None:
 
 def _report(cluster: ModelCluster, node: Node) -> None:
     if node.kubelet.active and node.name in cluster.nodes:
-        node.kubelet.reported = node.kubelet.version
+        node.kubelet.reported, node.kubelet.reported_boot_id = node.kubelet.version, node.boot_id
         cluster.store.touch(cluster.node_object(node))
 
 

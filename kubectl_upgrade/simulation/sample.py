@@ -237,6 +237,8 @@ def _workloads(cluster: ModelCluster, pods_per_worker: int) -> None:
 
 def _daemon_set(cluster: ModelCluster, name: str, space: str, image: str) -> None:
     obj = objects.workload("DaemonSet", name, space, image, labels={"k8s-app": name})
+    if name == "kube-proxy":
+        obj["spec"]["template"]["spec"]["hostNetwork"] = True
     cluster.store.add(DAEMON_SETS, obj)
     for node in cluster.nodes:
         cluster.workloads.start(obj, node, anywhere=True, at_once=True)

@@ -59,7 +59,7 @@ def _node(cluster: ModelCluster, obj: Json) -> Json:
         "allocatable": {"pods": str(node.max_pods), **obj.get("status", {}).get("allocatable", {})},
         "nodeInfo": {
             "architecture": "amd64",
-            "bootID": node.boot_id,
+            "bootID": node.kubelet.reported_boot_id,
             "containerRuntimeVersion": node.runtime,
             "kernelVersion": node.kernel,
             "kubeProxyVersion": "",

@@ -10,6 +10,7 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation import controllers, identity, objects
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import UnplannedError
+from kubectl_upgrade.simulation.sandboxes import in_sandbox
 from kubectl_upgrade.simulation.selectors import matches_labels
 from kubectl_upgrade.simulation.status import disruptions_allowed
 from kubectl_upgrade.simulation.store import (
@@ -216,16 +217,18 @@ class Workloads:
 
     def run_pod(self, obj: Json) -> None:
         """Start the containers of a scheduled pod."""
-        if self._cluster.store.holds(PODS, obj) and "deletionTimestamp" not in obj["metadata"]:
-            node = self._cluster.nodes[obj["spec"]["nodeName"]]
-            since = self.crashing.get(obj["metadata"]["labels"].get("k8s-app", ""))
-            if since is not None and node.kubelet.version >= since:
-                objects.set_crash_looping(obj)
-            else:
-                objects.set_running(obj, running=True)
-            self._cluster.store.touch(obj)
-            if (owner := self._controller(obj)) and owner["kind"] == "StatefulSet":
-                controllers.sync_stateful_set(self._cluster, owner)
+        in_sandbox(self._cluster, obj, lambda: self._start_containers(obj))
+
+    def _start_containers(self, obj: Json) -> None:
+        node = self._cluster.nodes[obj["spec"]["nodeName"]]
+        since = self.crashing.get(obj["metadata"]["labels"].get("k8s-app", ""))
+        if since is not None and node.kubelet.version >= since:
+            objects.set_crash_looping(obj)
+        else:
+            objects.set_running(obj, running=True)
+        self._cluster.store.touch(obj)
+        if (owner := self._controller(obj)) and owner["kind"] == "StatefulSet":
+            controllers.sync_stateful_set(self._cluster, owner)
 
     # rollouts
 
@@ -304,7 +307,12 @@ class Workloads:
             if len(self._replicas(obj)) - len(outdated) < obj["spec"]["replicas"]:
                 self.start(self.replica_set(obj), anywhere="tolerations" in outdated[0]["spec"])
                 await asyncio.sleep(READY_AFTER)
-            self._retire(outdated[0])
+            # kubeadm sets maxUnavailable: 1, so a Ready pod stops only while all replicas are available
+            all_available = sum(map(objects.is_ready, self._replicas(obj))) >= obj["spec"]["replicas"]
+            if spare := [pod for pod in outdated if all_available or not objects.is_ready(pod)]:
+                self._retire(spare[0])
+            else:
+                await asyncio.sleep(READY_AFTER)
 
     def _replicas(self, deployment: Json) -> list[Json]:
         """The pods of a Deployment, without those that are being deleted."""
@@ -325,7 +333,8 @@ class Workloads:
 
 def _pod_fields(template: Json) -> Json:
     """The fields of a template's spec that the simulation acts on, apart from the container."""
-    return {key: template["spec"][key] for key in ("restartPolicy", "nodeSelector") if key in template["spec"]}
+    keys = ("restartPolicy", "nodeSelector", "hostNetwork")
+    return {key: template["spec"][key] for key in keys if key in template["spec"]}
 
 
 def _image(spec_holder: Json) -> str:

@@ -73,7 +73,7 @@ async def test_every_worker_has_a_baseline_and_is_tested(operator: Operator) -> 
 @pytest.mark.parametrize("part", ["pod", "service", "dns"])
 async def test_a_regression_stops_at_the_first_worker_until_it_is_repaired(operator: Operator, part: str) -> None:
     plan = await operator.plan()
-    when_stage_begins(operator, "first-control-plane", lambda: break_workers(operator, part))
+    when_step_begins(operator, "w1", "replace-kubelet", lambda: break_workers(operator, part))
     with pytest.raises(StepError, match=r"(?s)try-pod on w1 exited 1.*failed to find plugin"):
         await operator.apply(plan)
     assert cordoned(operator) == ran(operator, "replace-kubelet") == ["w1"]
@@ -96,7 +96,8 @@ async def test_max_failures_does_not_let_further_workers_start() -> None:
 
 async def test_a_worker_that_failed_has_to_pass_although_another_one_has(operator: Operator) -> None:
     plan = as_released(await operator.plan(options=replace(OPTIONS, max_unavailable="2")))
-    when_stage_begins(operator, "workers", lambda: operator.model.nodes["w2"].pod_network_faults.update(pod=NO_PLUGIN))
+    faults = operator.model.nodes["w2"].pod_network_faults
+    when_step_begins(operator, "w2", "replace-kubelet", lambda: faults.update(pod=NO_PLUGIN))
     operator.limits = Limits(only=frozenset({"w2"}))
     with pytest.raises(StepError, match="try-pod on w2"):
         await operator.apply(plan)
@@ -106,7 +107,7 @@ async def test_a_worker_that_failed_has_to_pass_although_another_one_has(operato
 
 
 async def test_the_baseline_survives_a_take_over_without_the_journal(operator: Operator) -> None:
-    when_stage_begins(operator, "first-control-plane", lambda: break_workers(operator))
+    when_step_begins(operator, "w1", "replace-kubelet", lambda: break_workers(operator))
     plan = await operator.plan_and_crash(Fault(kind="client-kill", action="replace-kubelet", node="w1"))
     with pytest.raises(StepError, match="try-pod on w1"):
         await operator.successor().apply(plan, await operator.run_id())
@@ -132,15 +133,16 @@ async def test_what_did_not_work_before_is_left_out_and_named(operator: Operator
 
 
 async def test_the_next_worker_is_tested_if_the_first_had_no_pod_in_its_baseline(operator: Operator) -> None:
-    operator.model.nodes["w1"].pod_network_faults["pod"] = "the node is full"
+    operator.model.nodes["w1"].max_pods = len(operator.model.store.pods_on("w1"))
     await operator.apply(as_released(await operator.plan()))
     assert ran(operator) == ["w1", "w2"]
 
 
 async def test_a_cluster_that_refuses_the_pod_is_upgraded_without_the_test(operator: Operator) -> None:
-    break_workers(operator)
-    await operator.apply(await operator.plan())
-    assert len(notes(operator)) == 3
+    plan = await operator.plan()
+    operator.model.denied.add("create pods")
+    await operator.apply(plan)
+    assert passed(operator) == []
     assert_upgraded(operator.model)
 
 

@@ -1,0 +1,37 @@
+"""Simulates the sandbox that a kubelet creates for a new pod. That fails while the node's pod network is broken."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from kubectl_upgrade.simulation import objects
+from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.store import EVENTS, PODS
+from kubectl_upgrade.world import Json
+
+# the kubelet's backoff after a failed pod sync
+_RETRY_SECONDS = 10.0
+_REASON = "FailedCreatePodSandBox"
+
+
+def in_sandbox(cluster: ModelCluster, pod: Json, start_containers: Callable[[], None]) -> None:
+    """Start the containers of a scheduled pod as soon as it has a sandbox, unless the pod is deleted first."""
+    if not cluster.store.holds(PODS, pod) or "deletionTimestamp" in pod["metadata"]:
+        return
+    error = cluster.nodes[pod["spec"]["nodeName"]].pod_network_faults.get("pod")
+    if error is None or pod["spec"].get("hostNetwork"):
+        start_containers()
+        return
+    objects.set_running(pod, running=False)
+    _warn(cluster, pod, f"Failed to create pod sandbox: {error}")
+    cluster.later(_RETRY_SECONDS, lambda: in_sandbox(cluster, pod, start_containers))
+
+
+def _warn(cluster: ModelCluster, pod: Json, message: str) -> None:
+    about = {"kind": "Pod", **{key: pod["metadata"][key] for key in ("name", "namespace", "uid")}}
+    metadata = {"name": f"{about['name']}.{about['uid']}", "namespace": about["namespace"]}
+    found = cluster.store.find(EVENTS, metadata["name"], metadata["namespace"])
+    if found is None or found["message"] != message:
+        event = {"type": "Warning", "reason": _REASON, "message": message, "involvedObject": about}
+        cluster.store.add(EVENTS, {"apiVersion": "v1", "kind": "Event", "metadata": metadata, **event})
+        cluster.store.touch(pod)
