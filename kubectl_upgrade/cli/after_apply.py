@@ -45,11 +45,11 @@ class Outcome:
 
     def add_run(self, plan: Plan, history: History) -> None:
         """Add the summary of a finished run."""
-        from kubectl_upgrade.report.figures import availability_lines, availability_of
+        from kubectl_upgrade.report.availability import availability_lines
 
         self.summary += [
             f"{plan.cluster.name} is at {plan.cluster.to} (run {history.journal.run[:8]})",
-            *availability_lines(availability_of(history)),
+            *availability_lines(history),
             *result_lines(plan, history),
         ]
 

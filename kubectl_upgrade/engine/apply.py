@@ -112,7 +112,7 @@ async def _run_plan(run: Run, held: lock.Holder, ready: ReadyPlan, limits: Limit
             await fence_control_planes(run)
         await remove_marks_of_absent(run, examined.absent)
         await release_skipped_rollouts(run, examined.absent)
-        async with measured(run):
+        async with measured(run, held.created):
             await run_stages(run, examined.absent, limits)
     except UpgradeError as error:
         note_drained(run)

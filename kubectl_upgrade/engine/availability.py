@@ -5,11 +5,12 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
-from dataclasses import asdict, dataclass, field
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from typing import Literal
+from functools import partial
 
 from kubectl_upgrade.engine.run_state.events import ApiAsked, Watch
+from kubectl_upgrade.engine.run_state.measurements import DELAY_SECONDS, Kind
 from kubectl_upgrade.engine.run_state.retry import unanswered
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import AccessError, ApiError, ConflictError, ConnectTimeoutError, UpgradeError
@@ -20,8 +21,10 @@ from kubectl_upgrade.world import Clock, Cluster, Json
 _CREATE_SECONDS = 10
 # outages recorded in the journal, for each kind of request and each apply
 _MAX_OUTAGES = 200
-# a successful request that takes longer counts as delayed
-DELAY_SECONDS = 2
+# how often the figures are recorded, and how soon after an outage has begun or ended, or a request was delayed
+_RECORD_SECONDS, _RECORD_NEWS_SECONDS = 30, 5
+# a sleep that lasts this much longer than it should means that the client was suspended
+_SUSPENDED_SECONDS = 10
 # client-go's timeout for connecting
 _CONNECT_SECONDS = 30
 
@@ -39,19 +42,34 @@ class RequestCounts:
     gap: float = 0.0
     """longest time between two successful requests, in seconds"""
     outages: list[Json] = field(default_factory=list)
-    """at most 200, each with `since` (the last response before it, in UTC), `seconds` and `failed` requests"""
+    """each with `since` (the last response before it), `seconds` and `failed` requests. The last may still grow"""
+    pending_since: datetime | None = None
+    """when the request was sent whose result is unknown"""
+    _recorded: int = 0
+    """how many outages the journal has with their final length"""
 
     def describe(self, kind: str) -> str:
         return f"{self.failed} of {self.requests} {kind} failed, at most {self.gap:.1f} s between successes"
 
     def entry(self) -> Json:
-        return {**asdict(self), "gap": round(self.gap, 3)}
+        """The totals so far, and the outages that the previous entry lacked or that may have grown since."""
+        outages = [dict(outage) for outage in self.outages[self._recorded :]]
+        self._recorded = max(0, len(self.outages) - 1)
+        totals = {"requests": self.requests, "failed": self.failed, "delayed": self.delayed, "twice": self.twice}
+        return {**totals, "gap": round(self.gap, 3), "outages": outages}
 
-    def add_outage(self, now: datetime, seconds: float, failed: int) -> None:
-        """Record an outage that has ended, or that was still going on when the probe stopped."""
-        if len(self.outages) < _MAX_OUTAGES:
-            since = (now - timedelta(seconds=seconds)).isoformat(timespec="milliseconds")
-            self.outages.append({"since": since, "seconds": round(seconds, 3), "failed": failed})
+    def note_outage(self, since: datetime, seconds: float, failed: int) -> None:
+        """Add an outage, or update the current one. Beyond _MAX_OUTAGES, only one that sets a new record is added."""
+        outage = {"since": _text(since), "seconds": round(seconds, 3), "failed": failed}
+        if self.outages and self.outages[-1]["since"] == outage["since"]:
+            self.outages[-1] = outage
+        elif len(self.outages) < _MAX_OUTAGES or seconds > self.gap:
+            self.outages.append(outage)
+        self.gap = max(self.gap, seconds)
+
+
+def _text(at: datetime) -> str:
+    return at.isoformat(timespec="milliseconds")
 
 
 class Probe:
@@ -61,7 +79,18 @@ class Probe:
         self.reads, self.writes = RequestCounts(), RequestCounts()
         self.refused = ""
         """the message of a 4xx response that stopped the probe early; this does not count as an outage"""
+        self.news = 0
+        """grows whenever an outage begins or ends, or a request is delayed"""
+        self._since = clock.now()
+        self._suspended: list[Json] = []
         self._cluster, self._clock, self._every, self._watch = cluster, clock, every_seconds, watch
+
+    def figures(self) -> Json:
+        """The content of the next journal entry. It covers the time until the first request without a result."""
+        until = min(counts.pending_since or self._clock.now() for counts in (self.reads, self.writes))
+        period = {"since": _text(self._since), "until": _text(until)}
+        suspended = {"suspended": list(self._suspended)} if self._suspended else {}
+        return {**period, "reads": self.reads.entry(), "writes": self.writes.entry(), **suspended}
 
     async def run(self, uid: str) -> None:
         """Send requests until cancelled, or until the Lease is gone or replaced: another client ended the run."""
@@ -87,14 +116,11 @@ class Probe:
                 if not held or self._clock.monotonic() >= deadline:
                     raise
 
-    async def _repeat(
-        self, request: Callable[[], Awaitable[None]], kind: Literal["reads", "writes"], counts: RequestCounts
-    ) -> None:
-        answered = self._clock.monotonic()
-        failing = 0
+    async def _repeat(self, request: Callable[[], Awaitable[None]], kind: Kind, counts: RequestCounts) -> None:
+        answered, answered_at, failing = self._clock.monotonic(), self._clock.now(), 0
         try:
             while True:
-                began = self._clock.monotonic()
+                began, counts.pending_since = self._clock.monotonic(), self._clock.now()
                 try:
                     await self._send(request)
                 except AccessError as error:
@@ -104,52 +130,83 @@ class Probe:
                     counts.failed += 1
                     failing += 1
                     counts.twice = counts.twice or failing > 1
+                    self.news += failing == 1
+                    counts.note_outage(answered_at, self._clock.monotonic() - answered, failing)
                     self._watch(ApiAsked(kind, answered=False, silent=self._clock.monotonic() - answered))
                 else:
                     now = self._clock.monotonic()
                     self._watch(ApiAsked(kind, answered=True, silent=now - answered))
                     counts.delayed += now - began > DELAY_SECONDS
+                    self.news += bool(failing) or now - began > DELAY_SECONDS
                     if failing:
-                        counts.add_outage(self._clock.now(), now - answered, failing)
-                    counts.gap, answered, failing = max(counts.gap, now - answered), now, 0
-                counts.requests += 1
+                        counts.note_outage(answered_at, now - answered, failing)
+                    counts.gap = max(counts.gap, now - answered)
+                    answered, answered_at, failing = now, self._clock.now(), 0
+                counts.requests, counts.pending_since = counts.requests + 1, None
                 # a slow answer shortens the sleep
-                await self._clock.sleep(max(0.0, began + self._every - self._clock.monotonic()))
+                if await self._sleep(max(0.0, began + self._every - self._clock.monotonic()), kind):
+                    answered, answered_at, failing = self._clock.monotonic(), self._clock.now(), 0
         finally:
             if failing:
-                silent = self._clock.monotonic() - answered
-                counts.add_outage(self._clock.now(), silent, failing)
-                counts.gap = max(counts.gap, silent)
+                counts.note_outage(answered_at, self._clock.monotonic() - answered, failing)
+
+    async def _sleep(self, seconds: float, kind: Kind) -> bool:
+        """Returns whether the client was suspended meanwhile, which a monotonic clock may not show."""
+        due = self._clock.now() + timedelta(seconds=seconds)
+        await self._clock.sleep(seconds)
+        late = (self._clock.now() - due).total_seconds()
+        if late > _SUSPENDED_SECONDS and kind == "reads":
+            self._suspended.append({"since": _text(due), "seconds": round(late, 3)})
+        return late > _SUSPENDED_SECONDS
 
 
 @asynccontextmanager
-async def measured(run: Run) -> AsyncIterator[None]:
-    """Measure inside this block, if the plan asks for it, and record the result in the journal."""
-    wanted = run.plan.availability
+async def measured(run: Run, run_began: str) -> AsyncIterator[None]:
+    """Measure inside this block, if the plan asks for it, and record the figures in the journal as they accumulate."""
+    wanted, history = run.plan.availability, run.history
     uid = await _create_lease(run) if wanted is not None else ""
     if wanted is None or not uid:
         yield
         return
     probe = Probe(run.world.probe or run.world.cluster, run.world.clock, wanted.every_seconds, run.watch)
-    since = run.world.clock.now().isoformat(timespec="milliseconds")
+    # this journal does not have the beginning of the run
+    earlier = {"run_began": run_began} if run_began and (history.shared or history.adopted or history.visited) else {}
+
+    async def record(**details: object) -> None:
+        with suppress(UpgradeError):  # the run's own entries report a journal that cannot be written
+            await history.record("availability", wanted.write, **probe.figures(), **earlier, **details)
+
     task = asyncio.create_task(probe.run(uid))
+    recorder = asyncio.create_task(_record_periodically(run.world.clock, probe, partial(record, interim=True)))
     stopped = True
     try:
         yield
         stopped = False
     finally:
         task.cancel()
-        (ended,) = await asyncio.gather(task, return_exceptions=True)
+        recorder.cancel()
+        ended, _ = await asyncio.gather(task, recorder, return_exceptions=True)
         if isinstance(ended, Exception):
             run.note(f"the availability probe stopped early: {ended!r}")
         if probe.refused:
             run.note(f"the availability probe stopped early: {probe.refused}")
         if stopped:  # a successful run prints a summary
             reads, writes = probe.reads.describe("reads"), probe.writes.describe("writes")
-            run.note(f"API requests during the run: {reads}; {writes}")
-        with suppress(UpgradeError):  # the first error matters more
-            figures = {"since": since, "reads": probe.reads.entry(), "writes": probe.writes.entry()}
-            await run.history.record("availability", wanted.write, **figures)
+            run.note(f"API requests during this apply: {reads}; {writes}")
+        await record()
+
+
+async def _record_periodically(clock: Clock, probe: Probe, record: Callable[[], Awaitable[None]]) -> None:
+    recorded, news = clock.monotonic(), 0
+    while True:
+        await clock.sleep(_RECORD_NEWS_SECONDS)
+        if probe.news != news or clock.monotonic() >= recorded + _RECORD_SECONDS:
+            recorded, news = clock.monotonic(), probe.news
+            writing = asyncio.ensure_future(record())
+            try:
+                await asyncio.shield(writing)
+            finally:
+                await writing  # the final entry must come after this one
 
 
 async def _create_lease(run: Run) -> str:

@@ -11,10 +11,10 @@ from xml.etree.ElementTree import Element
 
 from kubectl_upgrade import __version__
 from kubectl_upgrade.model.text import duration, several
+from kubectl_upgrade.report.availability import api_availability, missing_figures
 from kubectl_upgrade.report.elements import document, tag
 from kubectl_upgrade.report.figures import (
     REHEARSAL,
-    api_availability,
     at_work,
     begun,
     clock,
@@ -82,7 +82,6 @@ def _figures(report: RunReport) -> Element:
     done, planned = nodes_done(report)
     workers = sum(target.role == "worker" for target in report.targets)
     left = interruptions(report)
-    requests, failed = (sum(getattr(m, what) for m in report.measured) for what in ("requests", "failed"))
     figures = (
         ("Run time", duration(report.seconds), _span(report)),
         (
@@ -90,11 +89,17 @@ def _figures(report: RunReport) -> Element:
             f"{done} of {planned}",
             f"{several(planned - workers, 'control plane')}, {several(workers, 'worker')}",
         ),
-        ("API", api_availability(report), f"{requests} requests, {failed} failed" if report.measured else ""),
+        ("API", api_availability(report), _requests(report)),
         ("Interruptions", str(len(left)) if left else "none", _kinds(report, left)),
     )
     cells = ((tag("dt", name), tag("dd", value), tag("dd", more, class_="quiet")) for name, value, more in figures)
     return tag("dl", *(tag("div", *cell) for cell in cells), class_="figures")
+
+
+def _requests(report: RunReport) -> str:
+    requests, failed = (sum(getattr(one, what) for one in report.measured) for what in ("requests", "failed"))
+    counts = f"{requests} requests, {failed} failed" if report.measured else ""
+    return "; ".join(filter(None, (counts, missing_figures(report))))
 
 
 def _kinds(report: RunReport, left: list[Apply]) -> str:

@@ -8,9 +8,9 @@ from itertools import accumulate
 from shlex import quote
 
 from kubectl_upgrade.model.text import duration, escape_for_terminal, some_of
+from kubectl_upgrade.report.availability import api_availability, missing_figures
 from kubectl_upgrade.report.figures import (
     REHEARSAL,
-    api_availability,
     begun,
     clock,
     ended,
@@ -66,7 +66,7 @@ def _lines(report: RunReport) -> Iterator[str]:
         yield f"**{REHEARSAL}**\n"
     yield f"- {' to '.join(map(str, report.plan.version_path))}, run `{report.run[:8]}`, plan `{report.digest}`"
     yield f"- {done} of {planned} nodes done, run time {duration(report.seconds)}"
-    yield f"- API: {api_availability(report)}"
+    yield f"- API: {'; '.join(filter(None, (api_availability(report), missing_figures(report))))}"
     for target in needing_attention(report):
         yield f"- **{plain(target.name)} {target.result}**: {plain(target.why)}"
     yield from (f"- **Warning**: {plain(str(skipped))}" for skipped in report.skipped)

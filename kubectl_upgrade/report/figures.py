@@ -7,10 +7,9 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Literal, TypeAlias
 
-from kubectl_upgrade.engine.availability import DELAY_SECONDS
 from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
-from kubectl_upgrade.model.text import duration, some_of
+from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.targets import left_behind
 from kubectl_upgrade.repair.plan import RepairPlan
@@ -85,54 +84,6 @@ def times_of(past: JournalState) -> dict[str, NodeTimes]:
         else:
             node.rest += seconds
     return times
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Availability:
-    """Figures for reads or for writes."""
-
-    requests: int
-    failed: int
-    delayed: int = 0
-    gap: float
-    """longest time between two successful requests of one apply, in seconds"""
-    twice: bool
-    """two requests in a row failed"""
-
-
-def availability_of(past: JournalState) -> dict[str, Availability]:
-    """Figures for `reads` and `writes`; empty if nothing was measured."""
-    if not past.availability:
-        return {}
-    return {kind: _sum([entry[kind] for entry in past.availability]) for kind in ("reads", "writes")}
-
-
-def availability_lines(found: dict[str, Availability]) -> Iterator[str]:
-    """The figures as lines of text."""
-    for kind, seen in found.items():
-        delayed = f", delayed {seen.delayed}" if seen.delayed else ""
-        yield f"{'API ' + kind:<12}{seen.requests:>6}, failed {seen.failed}{delayed}, longest gap {seen.gap:.1f} s"
-    if any(seen.delayed for seen in found.values()):
-        yield (
-            f"A delayed request succeeded after more than {DELAY_SECONDS} s. Clients and load balancers with a timeout "
-            "shorter than the gap saw errors. Watches end whenever their API server restarts."
-        )
-    if found:
-        twice = any(seen.twice for seen in found.values())
-        if twice:
-            yield "Some requests failed twice in a row, so clients that retry once saw errors."
-        elif any(seen.failed for seen in found.values()):
-            yield "No request failed twice in a row, so clients that retry once saw no errors."
-
-
-def _sum(parts: list[dict[str, float]]) -> Availability:
-    return Availability(
-        requests=int(sum(part["requests"] for part in parts)),
-        failed=int(sum(part["failed"] for part in parts)),
-        delayed=int(sum(part.get("delayed", 0) for part in parts)),
-        gap=max(part["gap"] for part in parts),
-        twice=any(part["twice"] for part in parts),
-    )
 
 
 def ended(report: RunReport, apply: Apply) -> str:
@@ -233,17 +184,6 @@ def interruptions(report: RunReport) -> list[Apply]:
 def has_not_ended(report: RunReport) -> bool:
     """Whether the last apply has no end yet: it is running, or its client was killed or has detached."""
     return bool(report.applies) and report.applies[-1].how == "open"
-
-
-def api_availability(report: RunReport) -> str:
-    """The availability of the API in a few words."""
-    if not report.measured:
-        return "reported when the apply ends" if has_not_ended(report) else "not measured"
-    if not report.outages:
-        delayed = sum(one.delayed for one in report.measured)
-        return f"no request failed, {delayed} delayed" if delayed else "always available"
-    longest = max(outage.seconds for outage in report.outages)
-    return f"longest outage {duration(longest)}"
 
 
 def needing_attention(report: RunReport) -> list[TargetReport]:

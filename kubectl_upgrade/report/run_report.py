@@ -10,6 +10,7 @@ from typing import Literal, TypeAlias
 
 from kubectl_upgrade.engine.on_nodes.backups import kept_backups
 from kubectl_upgrade.engine.run_state.history import JournalState
+from kubectl_upgrade.engine.run_state.measurements import Measured, Outage, Unmeasured
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.text import redacted
@@ -67,27 +68,6 @@ class Apply:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Outage:
-    """A period in which the API was unavailable."""
-
-    kind: Literal["reads", "writes"]
-    since: datetime
-    seconds: float
-    failed: int
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Measured:
-    """Figures of the availability probe for one apply."""
-
-    since: datetime
-    until: datetime
-    requests: int
-    failed: int
-    delayed: int = 0
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
 class StageReport:
     """How many targets of a stage were planned, done and skipped, and when."""
 
@@ -136,6 +116,7 @@ class RunReport:
     stages: list[StageReport] = field(default_factory=list)
     targets: list[TargetReport] = field(default_factory=list)
     measured: list[Measured] = field(default_factory=list)
+    unmeasured: list[Unmeasured] = field(default_factory=list)
     outages: list[Outage] = field(default_factory=list)
     etcd: list[tuple[datetime, int]] = field(default_factory=list)
     """time → number of healthy members from then on. A member counts as down while its control plane is upgraded."""
@@ -172,6 +153,8 @@ def run_report_of(run: str, entries: Sequence[Json]) -> RunReport | None:
     report.stages = list(_stages(stages, report, entries))
     past = JournalState.of(entries)
     report.backups, report.neighbours = list(kept_backups(plan, past, run)), past.neighbours
+    report.measured, report.unmeasured = past.availability.measured, past.availability.unmeasured
+    report.outages = past.availability.outages
     report.skipped = skipped_trials(past.not_tried)
     if plan.cluster_configuration.etcd == "stacked":
         report.etcd = list(_etcd(plan, report))
@@ -236,8 +219,6 @@ class _Replay:
                 self._step(event, subject, entry, at)
             case "target-begins" | "target-done" | "target-skipped":
                 self._target(event, subject, entry)
-            case "availability" if "since" in entry:
-                self._availability(entry, at)
             case "apply-ends":
                 last.how = "stopped" if subject == "stopped" else "failed"
                 last.message, last.fix = redacted(entry["message"]), redacted(entry["fix"])
@@ -280,19 +261,6 @@ class _Replay:
         else:
             target.done += 1
             target.result, target.why = ("done" if target.done >= target.planned else "begun"), ""
-
-    def _availability(self, entry: Json, at: datetime) -> None:
-        kinds: tuple[Literal["reads", "writes"], ...] = ("reads", "writes")
-        requests, failed = (sum(entry[kind][what] for kind in kinds) for what in ("requests", "failed"))
-        delayed = sum(entry[kind].get("delayed", 0) for kind in kinds)
-        since = datetime.fromisoformat(entry["since"])
-        self._report.measured.append(Measured(since=since, until=at, requests=requests, failed=failed, delayed=delayed))
-        for kind in kinds:
-            for outage in entry[kind]["outages"]:
-                began = datetime.fromisoformat(outage["since"])
-                self._report.outages.append(
-                    Outage(kind=kind, since=began, seconds=outage["seconds"], failed=outage["failed"])
-                )
 
 
 def _stages(stages: dict[str, list[str]], report: RunReport, entries: Sequence[Json]) -> Iterator[StageReport]:

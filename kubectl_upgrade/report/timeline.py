@@ -19,13 +19,14 @@ LEGEND = (
     ("rest", "packages and kubelet"),
     ("waits", "waits"),
     ("well", "API available, etcd healthy"),
+    ("unmeasured", "API not measured"),
     ("failed", "failed or unavailable"),
     ("less", "etcd member down"),
 )
 
 NOTES = (
     "A dotted line marks the time between two applies. The etcd row shows healthy members; a member counts as "
-    "down while its node is upgraded. Where the API row is empty, the API was not measured."
+    "down while its node is upgraded."
 )
 
 # the number of nodes shown; the others are collapsed
@@ -101,12 +102,17 @@ def _api(report: RunReport, axis: Axis) -> Element | None:
     if not report.measured:
         return None
     marks = [_bar(axis, m.since, m.until, "well", "the API was available", part=0.4) for m in report.measured]
+    for period in report.unmeasured:
+        tooltip = f"not measured for {duration(period.seconds)} from {clock(period.since)}: {period.reason}"
+        until = period.since + timedelta(seconds=period.seconds)
+        marks.append(_bar(axis, period.since, until, "unmeasured", tooltip, part=0.4))
     for outage in report.outages:
         tooltip = f"{outage.kind}: unavailable for {duration(outage.seconds)} from {clock(outage.since)}"
         marks.append(_bar(axis, outage.since, outage.since + timedelta(seconds=outage.seconds), "failed", tooltip))
     longest = max((outage.seconds for outage in report.outages), default=0)
     about = f"API: {several(len(report.outages), 'outage')}, the longest {duration(longest)}"
-    return _row("API", about, marks, axis, f"gap {longest:.0f} s" if longest else "no gap")
+    without_outage = "incomplete" if report.unmeasured else "no gap"
+    return _row("API", about, marks, axis, f"gap {longest:.0f} s" if longest else without_outage)
 
 
 def _etcd(report: RunReport, axis: Axis) -> Element | None:

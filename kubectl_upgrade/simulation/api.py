@@ -6,6 +6,7 @@ import asyncio
 import builtins
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
+from datetime import timedelta
 from typing import Any, TypeVar
 
 from kubectl_upgrade.model.errors import ApiError, ConnectTimeoutError
@@ -17,6 +18,7 @@ from kubectl_upgrade.simulation.status import present, with_status
 from kubectl_upgrade.simulation.store import (
     CONFIG_MAPS,
     DEPLOYMENTS,
+    LEASES,
     NODES,
     PODS,
     Location,
@@ -105,6 +107,9 @@ class SimulatedApi:
                 raise UnplannedError(f"create in {path}, which is an object, not a collection")
             self._cluster.admission.review(at, dry_run=False)
             created = self._cluster.store.create(at, body)
+            if at.collection == LEASES:
+                now = self._cluster.epoch + timedelta(seconds=self._cluster.now)
+                created["metadata"]["creationTimestamp"] = f"{now:%Y-%m-%dT%H:%M:%SZ}"
             self._client.landed(f"create {path}/{created['metadata']['name']}")
             self._cluster.store.collect_leases()
             if at.collection == PODS:

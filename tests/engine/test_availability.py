@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+import asyncio
+import json
+from datetime import timedelta
 
 import pytest
 
@@ -15,10 +17,12 @@ from kubectl_upgrade.planfile.plan import Availability
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.report.figures import availability_lines, availability_of
+from kubectl_upgrade.report.availability import availability_lines, availability_of
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.sample import sample
+from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
+from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded, leftovers, when_stage_begins
 
 MEASURED = Options()
@@ -34,26 +38,38 @@ async def _apply(operator: Operator, measured: Options = MEASURED) -> History:
 
 
 async def test_three_control_planes_have_no_outage(operator: Operator) -> None:
-    found = availability_of(await _apply(operator))
+    history = await _apply(operator)
+    found = availability_of(history)
     for seen in found.values():
         assert seen.requests > 300
         assert (seen.failed, seen.twice) == (0, False)
         assert 1 <= seen.gap < 2
-    assert len(list(availability_lines(found))) == len(found)
-    once = {kind: replace(seen, failed=1) for kind, seen in found.items()}
-    assert len(list(availability_lines(once))) == len(found) + 1
+    assert len(list(availability_lines(history))) == len(found)
+    assert history.availability.unmeasured == []
+    recorded = [entry for entry in _entries(operator) if entry["event"] == "availability"]
+    assert len(recorded) <= history.total_seconds / 30 + 1
+
+
+def _entries(operator):
+    (runs,) = operator.model.folder.runs.values()
+    return [json.loads(entry) for entry in runs[-1].entries]
+
+
+def _missing(history):
+    return {period.reason: period.seconds for period in history.availability.unmeasured}
 
 
 @pytest.mark.parametrize(("one_restart", "least", "most"), [(True, 5, 30), (False, 50, 250)])
 async def test_the_outage_of_a_single_control_plane_is_counted(least: int, most: int, *, one_restart: bool) -> None:
     operator = Operator(sample(1, 1))
     operator.model.nodes["cp1"].has_iptables = False
-    found = availability_of(await _apply(operator, Options(one_restart=one_restart)))
+    history = await _apply(operator, Options(one_restart=one_restart))
+    found = availability_of(history)
     for seen in found.values():
         assert least < seen.failed < most
         assert seen.twice
         assert least < seen.gap < most
-    lines = list(availability_lines(found))
+    lines = list(availability_lines(history))
     assert lines[0].startswith("API reads ")
     assert f"failed {found['reads'].failed}, longest gap" in lines[0]
     assert lines[-1].startswith("Some requests failed twice in a row")
@@ -67,7 +83,7 @@ async def test_only_a_plan_with_a_probe_measures_availability(operator: Operator
     assert "\navailability: {write: lease/upgrade-cp-probe, everySeconds: 1}\n" in write(plan)
     assert load_checked(write(plan).encode(), "p.yaml") == plan
     assert availability_of(history) == {}
-    assert list(availability_lines({})) == []
+    golden.check(list(availability_lines(history)), "not measured")
 
 
 async def test_figures_of_several_applies_are_added_up(operator: Operator) -> None:
@@ -75,15 +91,17 @@ async def test_figures_of_several_applies_are_added_up(operator: Operator) -> No
     plan = await operator.plan(options=MEASURED)
     with pytest.raises(StepError):
         await operator.apply(plan)
+    await asyncio.sleep(600)
     history = await operator.apply(plan)
     assert await leftovers(operator.model) == []
-    first, second = history.availability
+    assert _missing(history)["between applies"] == pytest.approx(600, abs=20)
+    first, second = history.availability.totals
     writes = availability_of(history)["writes"]
     assert writes.requests == first["writes"]["requests"] + second["writes"]["requests"]
     assert min(first["writes"]["requests"], second["writes"]["requests"]) > 50
     # the apply that failed has no summary line
     (line,) = [
-        e.line for e in operator.events if isinstance(e, Note) and e.line.startswith("API requests during the run: ")
+        e.line for e in operator.events if isinstance(e, Note) and e.line.startswith("API requests during this apply: ")
     ]
     assert f"0 of {first['writes']['requests']} writes failed, at most 1." in line
 
@@ -97,9 +115,57 @@ async def test_a_killed_clients_lease_is_used_again_and_removed(operator: Operat
     before = await api.get(PROBE_PATH)
     assert "renewTime" in before["spec"]
     history = await operator.apply(plan)
-    assert len(history.availability) == 1
+    assert len(history.availability.totals) == 2
     with pytest.raises(NotFoundError):
         await api.get(PROBE_PATH)
+
+
+@pytest.mark.parametrize("holds", [True, False])
+async def test_the_figures_of_a_restart_survive_a_killed_client(holds):
+    operator = Operator(sample(1, 1))
+    operator.model.nodes["cp1"].has_iptables = holds
+    operator.model.faults.add(Fault(kind="client-kill", node="w1", action="replace-kubelet"))
+    plan = await operator.plan(options=MEASURED)
+    with pytest.raises(ClientKilled):
+        await operator.apply(plan)
+    await asyncio.sleep(600)
+    history = await operator.apply(plan)
+    writes = availability_of(history)["writes"]
+    assert writes.gap > 5
+    assert writes.delayed if holds else writes.failed
+    assert sum(outage.failed for outage in history.availability.outages if outage.kind == "writes") == writes.failed
+    assert _missing(history) == {"client interrupted": pytest.approx(620, abs=20)}
+    golden.check_lines("\n".join(availability_lines(history)), "not measured")
+
+
+async def test_the_share_of_another_client_is_not_measured(operator):
+    operator.model.faults.add(Fault(kind="client-kill", node="w1", action="replace-kubelet"))
+    plan = await operator.plan(options=MEASURED)
+    await asyncio.sleep(3600)
+    clock = operator.world().clock
+    began = clock.monotonic()
+    with pytest.raises(ClientKilled):
+        await operator.apply(plan)
+    share = clock.monotonic() - began
+    history = await Operator(operator.model, Folder(3, "heir")).apply(plan, take_over=await operator.run_id())
+    assert _missing(history) == {"another client": pytest.approx(share, abs=20)}
+
+
+async def test_a_suspended_client_has_not_measured(operator):
+    clock = simulated_world(operator.model).clock
+
+    class Laptop:
+        """Its lid is closed for an hour, which the monotonic clock does not count."""
+
+        monotonic, sleep = clock.monotonic, clock.sleep
+        began = clock.monotonic()
+
+        def now(self):
+            return clock.now() + timedelta(hours=clock.monotonic() > self.began + 1.5)
+
+    probe = Probe(Scripted(None, None, None, None), Laptop(), 1)
+    await probe.run("uid")
+    assert [period["seconds"] for period in probe.figures()["suspended"]] == [3600]
 
 
 async def test_abort_removes_the_lease(operator: Operator) -> None:
@@ -118,7 +184,10 @@ async def test_an_existing_lease_is_used(operator: Operator) -> None:
 
 async def test_a_deleted_lease_is_not_created_again(operator: Operator) -> None:
     when_stage_begins(operator, "other-control-planes", lambda: operator.model.spawn(_delete_lease(operator)))
-    assert availability_of(await _apply(operator))["writes"].requests < 300
+    history = await _apply(operator)
+    requests = availability_of(history)["writes"].requests
+    assert requests < 300
+    assert _missing(history) == {"probe not running": pytest.approx(history.total_seconds - requests, abs=10)}
 
 
 async def _delete_lease(operator: Operator) -> None:
@@ -145,13 +214,12 @@ async def test_single_failures_are_not_two_in_a_row(operator: Operator) -> None:
 
 
 def test_availability_figures_add_up() -> None:
-    part = {"requests": 10, "failed": 1, "gap": 2.5, "twice": False}
-    worse = {"requests": 5, "failed": 3, "gap": 9.0, "twice": True}
+    part = {"requests": 10, "failed": 1, "gap": 2.5, "twice": False, "outages": []}
+    worse = {"requests": 5, "failed": 3, "gap": 9.0, "twice": True, "outages": []}
     past = JournalState()
-    for reads in (part, worse, part):
-        past.take(
-            {"at": "2026-01-01T00:00:00Z", "event": "availability", "subject": "x", "reads": reads, "writes": part}
-        )
+    for hour, reads in enumerate((part, worse, part)):
+        at = f"2026-01-01T0{hour}:00:00Z"
+        past.take({"at": at, "since": at, "event": "availability", "subject": "x", "reads": reads, "writes": part})
     found = availability_of(past)
     assert (found["reads"].requests, found["reads"].failed, found["reads"].gap, found["reads"].twice) == (
         25,

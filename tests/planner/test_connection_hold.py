@@ -9,7 +9,7 @@ from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.default_plan import default_plan
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.report.figures import availability_lines, availability_of
+from kubectl_upgrade.report.availability import availability_lines, availability_of
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps.restart import OneRestart
 from tests.support import golden
@@ -28,9 +28,10 @@ async def test_requests_to_a_single_control_plane_are_delayed_instead_of_failing
     if options.two_step:
         with pytest.raises(StoppedError):
             await operator.apply(plan)
-    found = availability_of(await operator.apply(plan))
+    history = await operator.apply(plan)
+    found = availability_of(history)
     assert {(seen.failed, seen.delayed) for seen in found.values()} == {(0, len(plan.steps_of(OneRestart)))}
-    golden.check(list(availability_lines(found))[-1], "delayed")
+    golden.check(list(availability_lines(history))[-1], "delayed")
 
 
 async def test_a_reviewer_can_switch_the_hold_off():

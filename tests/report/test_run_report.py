@@ -4,7 +4,12 @@ from __future__ import annotations
 
 import json
 
+import pytest
+
+from kubectl_upgrade.report.as_html import html_of
 from kubectl_upgrade.report.as_json import json_of
+from kubectl_upgrade.report.as_markdown import markdown_of
+from kubectl_upgrade.report.availability import api_availability, missing_figures
 from kubectl_upgrade.report.figures import has_not_ended, interruptions
 from kubectl_upgrade.report.figures import needing_attention as failed_targets
 from kubectl_upgrade.report.run_report import run_report_of
@@ -75,6 +80,27 @@ def test_outages_have_their_time() -> None:
     assert measured.since < longest.since < measured.until
     assert sum(outage.failed for outage in report.outages) == measured.failed
     assert min(count for _, count in report.etcd) == 0
+
+
+def test_every_format_says_for_how_long_figures_are_missing(interrupted_run: SimulatedRun) -> None:
+    report = interrupted_run.report()
+    golden.check_lines(markdown_of(report), "- API")
+    assert missing_figures(report) in html_of(report)
+    assert "always available" not in html_of(report)
+    missing = {period["reason"]: period["seconds"] for period in json.loads(json_of(report))["unmeasured"]}
+    assert missing == pytest.approx({"client interrupted": 3620, "between applies": 3620}, abs=20)
+
+
+def test_a_killed_client_of_a_released_version_has_left_no_figures(interrupted_run: SimulatedRun) -> None:
+    report = run_report_of(interrupted_run.run, [one for one in interrupted_run.entries if not one.get("interim")])
+    assert (report.unmeasured[0].reason, len(report.measured)) == ("client interrupted", 2)
+    assert report.unmeasured[0].since == min(stage.began for stage in report.stages)
+
+
+def test_only_a_complete_measurement_says_always_available() -> None:
+    run = simulate_run(3, 1)
+    assert api_availability(run.report()) == "always available"
+    assert api_availability(run.report(len(run.entries) // 2)) == "no request failed"
 
 
 def test_json_contains_everything_but_the_plan(interrupted_run: SimulatedRun) -> None:

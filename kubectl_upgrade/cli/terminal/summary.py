@@ -112,11 +112,12 @@ def _finished_rollouts(plan: Plan, history: History) -> str:
 def _print_run(plan: Plan, history: History, run: str, where: str) -> None:
     """Print the times of the nodes, the availability of the API, and what remains on the cluster."""
     from kubectl_upgrade.engine.on_nodes.backups import kept_backups
-    from kubectl_upgrade.report.figures import availability_lines, availability_of, times_of
+    from kubectl_upgrade.report.availability import availability_lines
+    from kubectl_upgrade.report.figures import times_of
 
     for line in (
         *time_lines(times_of(history), get_terminal_size().columns),
-        *availability_lines(availability_of(history)),
+        *availability_lines(history),
     ):
         notify(line)
     backups = list(kept_backups(plan, history, run))

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from datetime import datetime
 
+from kubectl_upgrade.engine.run_state.measurements import Measurements
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.planfile.ids import StageId, StepId, TargetId
@@ -57,8 +58,7 @@ class JournalState:
     """the health baseline, as baseline_store.py encodes it"""
     health: Json | None = None
     """the result of the last comparison with it"""
-    availability: list[Json] = field(default_factory=list)
-    """measurements, one entry for each apply"""
+    availability: Measurements = field(default_factory=Measurements)
     neighbours: UnmanagedAddOns | None = None
     """third-party add-ons, which the run does not upgrade; None if they could not be listed"""
     digest: str = ""
@@ -95,6 +95,7 @@ class JournalState:
             "taken-over": self.taken_over,
         }
         self._take_of_run(entry)
+        self.availability.take(entry)
         if entry["event"] == "step-begins":
             self.steps_open[entry["subject"]] = datetime.fromisoformat(entry["at"])
         if entry["event"] in {"step-done", "step-failed"}:
@@ -105,8 +106,6 @@ class JournalState:
             self._in_steps[str(StepId.parse(entry["subject"]).target_id)] += entry["seconds"]
         if entry["event"] == "step-undone":
             self.steps_done.discard(entry["subject"])
-        if entry["event"] == "availability":
-            self.availability.append(entry)
         if entry["event"] == "target-done":
             self.gates[entry["subject"]] = entry.get("gate", 0.0)
             self._target_done(entry["subject"], entry["between"])

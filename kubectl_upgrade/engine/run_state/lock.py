@@ -39,6 +39,8 @@ class Holder:
     epoch: int
     plan: str
     since: str
+    created: str
+    """when the run's first client took the lock, by the API server's clock"""
     step: str
     nonce_hash: str
     paused: tuple[str, ...]
@@ -313,6 +315,7 @@ def _parse_holder(lease: Json) -> Holder:
         epoch=int(epoch) if _NUMBER.fullmatch(epoch) else 0,
         plan=annotations.get(_PLAN, _UNKNOWN),
         since=annotations.get(_SINCE, _UNKNOWN),
+        created=metadata.get("creationTimestamp", ""),
         step=annotations.get(_STEP, ""),
         nonce_hash=annotations.get(_NONCE, ""),
         paused=tuple(word for word in annotations.get(_PAUSED, "").split(",") if word),

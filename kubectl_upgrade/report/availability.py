@@ -1,0 +1,93 @@
+"""The availability of the API in summaries and reports. Nothing is claimed for a period that was not measured."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+from kubectl_upgrade.engine.run_state.history import JournalState
+from kubectl_upgrade.engine.run_state.measurements import DELAY_SECONDS, KINDS, Unmeasured
+from kubectl_upgrade.model.text import duration
+from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.report.run_report import RunReport
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Availability:
+    """Figures for reads or for writes."""
+
+    requests: int
+    failed: int
+    delayed: int = 0
+    gap: float
+    """longest time between two successful requests of one apply, in seconds"""
+    twice: bool
+    """two requests in a row failed"""
+
+
+def availability_of(past: JournalState) -> dict[str, Availability]:
+    """Figures for `reads` and `writes`; empty if nothing was measured."""
+    totals = past.availability.totals
+    return {kind: _sum([entry[kind] for entry in totals]) for kind in KINDS} if totals else {}
+
+
+def _sum(parts: list[dict[str, float]]) -> Availability:
+    return Availability(
+        requests=int(sum(part["requests"] for part in parts)),
+        failed=int(sum(part["failed"] for part in parts)),
+        delayed=int(sum(part.get("delayed", 0) for part in parts)),
+        gap=max(part["gap"] for part in parts),
+        twice=any(part["twice"] for part in parts),
+    )
+
+
+def availability_lines(past: JournalState) -> Iterator[str]:
+    """The figures as lines of a summary."""
+    found, missing = availability_of(past), not_measured(past.availability.unmeasured)
+    if not found:
+        yield "API availability was not measured."
+        return
+    for kind, seen in found.items():
+        delayed = f", delayed {seen.delayed}" if seen.delayed else ""
+        yield f"{'API ' + kind:<12}{seen.requests:>6}, failed {seen.failed}{delayed}, longest gap {seen.gap:.1f} s"
+    if missing:
+        yield f"API availability was {missing}."
+    if any(seen.delayed for seen in found.values()):
+        yield (
+            f"A delayed request succeeded after more than {DELAY_SECONDS} s. Clients and load balancers with a timeout "
+            "shorter than the gap saw errors. Watches end whenever their API server restarts."
+        )
+    if any(seen.twice for seen in found.values()):
+        yield "Some requests failed twice in a row, so clients that retry once saw errors."
+    elif any(seen.failed for seen in found.values()) and not missing:
+        yield "No request failed twice in a row, so clients that retry once saw no errors."
+
+
+def not_measured(periods: Sequence[Unmeasured]) -> str:
+    """For how long figures are missing, and why. Empty if they are complete."""
+    if not periods:
+        return ""
+    seconds: dict[str, float] = {}
+    for period in periods:
+        seconds[period.reason] = seconds.get(period.reason, 0) + period.seconds
+    named = {reason: duration(part) for reason, part in seconds.items() if round(part)}
+    reasons = ", ".join(f"{reason}: {part}" if len(named) > 1 else reason for reason, part in named.items())
+    return f"not measured for {duration(sum(seconds.values()))} ({reasons})"
+
+
+def api_availability(report: RunReport) -> str:
+    """The result of the measurements in a few words. Show `missing_figures` beside it."""
+    if not report.measured:
+        return "not measured"
+    if report.outages:
+        return f"longest outage {duration(max(outage.seconds for outage in report.outages))}"
+    if delayed := sum(one.delayed for one in report.measured):
+        return f"no request failed, {delayed} delayed"
+    probe = report.plan.availability if isinstance(report.plan, Plan) else None
+    complete = report.state == "done" and not report.unmeasured
+    return "always available" if complete and probe and probe.every_seconds == 1 else "no request failed"
+
+
+def missing_figures(report: RunReport) -> str:
+    """What the measurements do not cover. Empty if they are complete, or if there are none."""
+    return not_measured(report.unmeasured) if report.measured else ""
