@@ -8,12 +8,14 @@ from importlib import import_module
 from typing import Annotated, Any
 
 import typer
-from typer._click.exceptions import NoSuchOption, UsageError
 from typer.core import TyperCommand, TyperGroup
 
 from kubectl_upgrade import __version__
+from kubectl_upgrade.cli.mistakes.hints import instead_of_command
+from kubectl_upgrade.cli.mistakes.misread_flags import check_flags
+from kubectl_upgrade.cli.mistakes.parser_errors import explained
 from kubectl_upgrade.cli.topics import write_flags
-from kubectl_upgrade.model.names import PLAN_REPAIR
+from kubectl_upgrade.model.errors import UsageError
 
 PROG = "kubectl upgrade-cp"
 _PROGRAM_FLAGS = {"--version", "--help", "-h"}
@@ -64,11 +66,18 @@ class _Commands(TyperGroup):
     """Lists COMMANDS without importing them, and imports the one that is called."""
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
-        return super().parse_args(ctx, command_first(args))
+        args = command_first(args)
+        check_flags(args[:1], ctx)
+        with explained(ctx):
+            return super().parse_args(ctx, args)
+
+    def invoke(self, ctx: Any) -> Any:
+        with explained(ctx):
+            return super().invoke(ctx)
 
     def resolve_command(self, ctx: Any, args: list[str]) -> tuple[Any, Any, list[str]]:
-        if args[0] == "repair":
-            raise UsageError(f"A repair is planned and applied like an upgrade. Start with: {PLAN_REPAIR}", ctx)
+        if args[0] not in COMMANDS and not ctx.resilient_parsing:
+            raise UsageError(f"unknown command {args[0]!r}", instead_of_command(args[0], ctx))
         name, outline, rest = super().resolve_command(ctx, args)
         return name, outline and command(str(name)), rest
 
@@ -128,12 +137,20 @@ def command_first(words: list[str]) -> list[str]:
         return [*words[1:2], "--help"]
     if not words or not words[0].startswith("-") or words[0] in _PROGRAM_FLAGS:
         return words
-    flags = [parameter for parameter in command("status").params if not getattr(parameter, "is_flag", True)]
-    with_value = {name for flag in flags for name in flag.opts}
+    is_switch = {name: getattr(flag, "is_flag", True) for flag in command("status").params for name in flag.opts}
     at = 0
     while at < len(words) and words[at].startswith("-") and words[at] not in _PROGRAM_FLAGS:
-        at += 2 if words[at] in with_value else 1
+        flag = words[at] if words[at] in is_switch else f"-{words[at]}"  # `-kubeconfig` is refused later
+        if flag in is_switch:
+            at += 1 if is_switch[flag] else 2
+        else:  # a flag of another command, or a wrong one, has a value if the command comes only after that
+            at += 2 if "=" not in words[at] and _has_value(words[at + 1 :]) else 1
     return [*words[at : at + 1], *words[:at], *words[at + 1 :]] if at < len(words) else words
+
+
+def _has_value(following: list[str]) -> bool:
+    first, *rest = following or [""]
+    return first not in COMMANDS and not first.startswith("-") and any(word in COMMANDS for word in rest)
 
 
 def _print_version(*, requested: bool) -> None:
@@ -160,16 +177,6 @@ _BOOLEANS |= dict.fromkeys(("0", "f", "F", "FALSE", "false", "False"), False)
 _BARE = {"--os-updates": "security"}
 # what may follow such a flag without being its value: nothing, another flag, or the argument VERSION
 _NO_VALUE = re.compile(r"$|-|v?[0-9]|latest-patch$")
-_LIBRARY_WORDS = {
-    "Value error, ": "",
-    "Input should be a valid integer, unable to parse string as an integer": "a whole number is expected",
-}
-_INSTEAD = {
-    "--version": "`--to` names the version to upgrade to",
-    "--auto-approve": "`--yes` does not ask for confirmation",
-    "--dry-run": "`show PLAN` prints what would run on each node, `diff PLAN` prints changes in the cluster, "
-    "`rehearse PLAN` runs the plan on a simulated cluster",
-}
 
 
 class Command(TyperCommand):
@@ -186,25 +193,9 @@ class Command(TyperCommand):
         if any(parameter.metavar == "PLAN" for parameter in self.params):
             args = list(without_file_flag(args))
         args = list(as_pflag(args, self.params))
-        try:
+        check_flags(args, ctx)
+        with explained(ctx):
             return super().parse_args(ctx, args)
-        except UsageError as error:
-            for theirs, ours in _LIBRARY_WORDS.items():
-                error.message = error.message.replace(theirs, ours)
-            hint = self._hint(error, ctx)
-            if hint:
-                error.message = f"{error.message.rstrip('.')}. {hint}"
-                error.__dict__["possibilities"] = None  # the hint replaces the list of similar flags
-            raise
-
-    def _hint(self, error: UsageError, context: Any) -> str:
-        flag = str(getattr(error, "option_name", None) or "")
-        wrong_value = getattr(getattr(error, "param", None), "opts", ())
-        if "-v" in {flag, *wrong_value} and any("--verbose" in parameter.opts for parameter in self.params):
-            return "-v LEVEL prints API requests, as in kubectl; --verbose shows the output of scripts on the nodes"
-        if not isinstance(error, NoSuchOption):
-            return ""
-        return f"{_INSTEAD[flag]}." if flag in _INSTEAD else _other_commands(flag, context)
 
 
 def without_file_flag(words: Sequence[str]) -> Iterator[str]:
@@ -239,11 +230,3 @@ def as_pflag(words: Sequence[str], flags: Sequence[Any]) -> Iterator[str]:
         else:
             wanted.append(word)
     return iter(wanted)
-
-
-def _other_commands(flag: str, context: Any) -> str:
-    """A hint that names the commands with this flag."""
-    program = context.find_root().command
-    commands = {name: program.resolve_command(context, [name])[1] for name in program.list_commands(context)}
-    found = [name for name, command in commands.items() if any(flag in one.opts for one in command.params)]
-    return f"It is a flag of {' and '.join(f'`{name}`' for name in found)}." if found else ""

@@ -37,4 +37,4 @@ def test_flags_are_parsed_as_pflag_does(words, understood) -> None:
 
 
 def test_a_switch_accepts_only_booleans() -> None:
-    assert CliRunner().invoke(app, ["--insecure-skip-tls-verify=maybe"]).exit_code == 2
+    assert CliRunner().invoke(app, ["--insecure-skip-tls-verify=maybe"]).exception.exit_code == 2

@@ -15,13 +15,14 @@ from kubectl_upgrade.cli.after_apply import Outcome, reporting
 from kubectl_upgrade.cli.completion import runs, stages, workers
 from kubectl_upgrade.cli.connecting.connection import Connection, connected, who
 from kubectl_upgrade.cli.flags.apply import ApplyFlags, workload_names
+from kubectl_upgrade.cli.flags.digest import pinned_digest, require_digest
 from kubectl_upgrade.cli.plan_file import STDIN, PlanOrDirectory, is_wave, load_any_plan, name_of
 from kubectl_upgrade.cli.terminal.findings import print_check_results
 from kubectl_upgrade.cli.terminal.output import ProgressFlag, ProgressForm, notify
 from kubectl_upgrade.cli.terminal.signals import ask, wait_for
 from kubectl_upgrade.cli.terminal.summary import print_summary
 from kubectl_upgrade.cli.waves.flags import MaxFailures, Parallel, require_no_single_cluster, require_no_wave
-from kubectl_upgrade.model.errors import PlanError, StoppedError, UpgradeError, UsageError
+from kubectl_upgrade.model.errors import StoppedError, UpgradeError, UsageError
 
 if TYPE_CHECKING:
     from kubectl_upgrade.engine.preflight.take_over import FoundRun
@@ -41,9 +42,9 @@ def apply(
         bool, typer.Option("--yes", "-y", help="Do not ask for confirmation; required without a terminal.")
     ] = False,
     pinned: Annotated[
-        str,
+        str | None,
         typer.Option("--digest", metavar="sha256:...", help="Refuse the plan or directory unless it has this digest."),
-    ] = "",
+    ] = None,
     take_over: Annotated[
         str,
         typer.Option(
@@ -122,7 +123,7 @@ def apply(
     with reporting(file, connection) as outcome:
         flags = ApplyFlags(
             confirm=not yes,
-            pinned=pinned,
+            pinned=pinned_digest(pinned),
             take_over=take_over,
             campaign=Campaign.of(campaign_name, approve or ()),
             pause_after=pause_after,
@@ -155,9 +156,8 @@ def _apply_file(file: Path, connection: Connection, flags: ApplyFlags, outcome: 
         flags.check(plan)
     if flags.pinned and flags.pinned != digest(plan):
         with JsonProgress(RealClock()).begin_and_end(plan) if flags.progress is ProgressForm.JSON else nullcontext():
-            raise PlanError(
-                f"{name_of(file)} has digest {digest(plan)}, not {flags.pinned}", fix="apply the file that was reviewed"
-            )
+            fix = "apply the file that was reviewed; its digest is the one that `show` prints, not the file's checksum"
+            require_digest(flags.pinned, digest(plan), name_of(file), fix)
     if flags.confirm and not sys.stdin.isatty():
         raise UsageError("there is no terminal to ask for confirmation", fix="add --yes")
     backups = flags.backup_directory()

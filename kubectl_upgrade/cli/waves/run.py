@@ -18,6 +18,7 @@ from shlex import quote
 
 from kubectl_upgrade.cli.config import Settings, config_path
 from kubectl_upgrade.cli.connecting.connection import Connection
+from kubectl_upgrade.cli.flags.digest import require_digest
 from kubectl_upgrade.cli.terminal.output import ProgressForm, notify
 from kubectl_upgrade.cli.terminal.suggested import remember
 from kubectl_upgrade.cli.waves.children import Children, Line
@@ -72,11 +73,8 @@ def apply_wave(
     with _last_event(options.progress) as last_event:
         summary = _Summary(check)
         wave = read_wave(directory, summary.add)
-        if options.pinned and options.pinned != wave.digest:
-            raise PlanError(
-                f"the plans in {directory} have the digest {wave.digest}, not {options.pinned}",
-                fix="apply the directory that was reviewed: the digest covers every plan and its file's context",
-            )
+        fix = "apply the directory that was reviewed: the digest covers every plan and its file's context"
+        require_digest(options.pinned, wave.digest, str(directory), fix)
         if options.confirm and not sys.stdin.isatty():
             raise UsageError("there is no terminal to ask for confirmation", fix="add --yes")
         with directory_lock(directory):

@@ -1,0 +1,1 @@
+"""Mistakes on the command line: finding them, and saying what to type instead."""
