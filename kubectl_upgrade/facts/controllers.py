@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from math import inf
 
+from kubectl_upgrade.facts.declared_times import deadline_of
 from kubectl_upgrade.facts.forbidden import FORBIDDEN, unless_forbidden
 from kubectl_upgrade.facts.shapes import JobShape, RunnerShape, StatefulSetShape
 from kubectl_upgrade.model.errors import ApiError, NotFoundError
@@ -75,7 +76,7 @@ def _job(raw: Json) -> tuple[str, Job] | None:
         return None
     action = _action_on_eviction((spec.get("podFailurePolicy") or {}).get("rules") or ())
     if action != "Count":
-        return _name(raw), Job(retries=inf if action == "Ignore" else 0)
+        return _name(raw), Job(retries=inf if action == "Ignore" else 0, deadline=deadline_of(raw))
     failed = status.get("failed", 0) + len((status.get("uncountedTerminatedPods") or {}).get("failed") or ())
     if spec.get("podReplacementPolicy") == "Failed":  # these count only once they have terminated
         failed += status.get("terminating", 0)
@@ -83,6 +84,7 @@ def _job(raw: Json) -> tuple[str, Job] | None:
         retries=spec.get("backoffLimit", _BACKOFF_LIMIT) - failed,
         retries_per_index=spec.get("backoffLimitPerIndex", inf),
         active=max(status.get("active", 0), 1),
+        deadline=deadline_of(raw),
     )
 
 

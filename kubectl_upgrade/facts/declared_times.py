@@ -2,6 +2,10 @@
 
 from __future__ import annotations
 
+from datetime import datetime
+
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.model.workloads import Controllers, Deadline
 from kubectl_upgrade.world import Json
 
 # Kubernetes' defaults. Only Deployments have a progress deadline, so the default applies to all other kinds.
@@ -11,6 +15,8 @@ _PERIOD_SECONDS, _FAILURE_THRESHOLD = 10, 3
 _BEFORE_PROBES_SECONDS = 120
 # for the kubelet to remove a pod after its grace period
 _CLEANUP_SECONDS = 30
+# for the kubelet or the Job controller to act on a deadline, and for clocks that differ
+_ENFORCEMENT_SECONDS = 120
 
 
 def probe_seconds(pod: Json) -> int:
@@ -43,6 +49,18 @@ def stop_seconds(pod: Json) -> int:
     return int(pod["spec"].get("terminationGracePeriodSeconds", 0)) + _CLEANUP_SECONDS
 
 
-def run_seconds(pod: Json) -> int:
-    """How long the pod may run; 0 if it does not say."""
-    return int(pod["spec"].get("activeDeadlineSeconds", 0))
+def deadline_of(pod_or_job: Json) -> Deadline | None:
+    """Its own deadline. The Job controller does not copy a Job's to the pods."""
+    seconds = pod_or_job["spec"].get("activeDeadlineSeconds")
+    started = (pod_or_job.get("status") or {}).get("startTime")
+    return Deadline(seconds, datetime.fromisoformat(started) if started else None) if seconds else None
+
+
+def run_seconds(pod: Json, job: str, controllers: Controllers, now: datetime) -> int:
+    """How much longer the pod may run, until its own deadline or its Job's; 0 if neither has one.
+
+    `job`: `namespace/name` of its controller.
+    """
+    found = None if isinstance(controllers.jobs, Unknown) else controllers.jobs.get(job)
+    left = [deadline.left(now) for deadline in (deadline_of(pod), found and found.deadline) if deadline]
+    return max(min(left), 0) + _ENFORCEMENT_SECONDS if left else 0

@@ -192,6 +192,7 @@ class OwnerShape(TypedDict, total=False):
 
 
 class _JobSpec(TypedDict, total=False):
+    activeDeadlineSeconds: int
     backoffLimit: int
     backoffLimitPerIndex: int
     podFailurePolicy: dict[str, Any] | None
@@ -202,12 +203,13 @@ class _JobStatus(TypedDict, total=False):
     active: int
     failed: int
     terminating: int
+    startTime: str | None
     completionTime: str | None
     uncountedTerminatedPods: dict[str, Any] | None
 
 
 class JobShape(TypedDict, total=False):
-    """The fields of a Job that decide how many evictions it survives."""
+    """The fields of a Job that decide how many evictions it survives, and how long it may run."""
 
     metadata: _Metadata
     spec: _JobSpec

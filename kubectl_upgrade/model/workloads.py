@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from datetime import datetime
 from math import inf
 
 from kubectl_upgrade.model.unknown import Maybe
@@ -13,9 +14,21 @@ STATEFUL_SET = "StatefulSet"
 RUNNER = "EphemeralRunner.actions.github.com"
 
 
+@dataclass(frozen=True, slots=True)
+class Deadline:
+    """The activeDeadlineSeconds of a pod or a Job, and the startTime from which they count."""
+
+    seconds: int
+    started: datetime | None = None
+
+    def left(self, now: datetime) -> int:
+        elapsed = int((now - self.started).total_seconds()) if self.started else 0
+        return self.seconds - max(elapsed, 0)
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Job:
-    """How many evictions a Job survives."""
+    """How many evictions a Job survives, and how long it may run."""
 
     retries: float
     """how many more of its pods may be evicted; infinite if its podFailurePolicy ignores evictions"""
@@ -23,6 +36,7 @@ class Job:
     """backoffLimitPerIndex"""
     active: int = 1
     """the number of its pods"""
+    deadline: Deadline | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from dataclasses import replace
+from datetime import timedelta
 
 import pytest
 
@@ -18,8 +20,10 @@ from tests.support.health_gate import finish, pods_of, stop
 from tests.support.operator import when_step_ends
 from tests.support.windows import EVENING, set_clock, window_for_workers_only
 from tests.support.workloads import (
+    add_job,
     add_pod,
     findings_in,
+    has_failed,
     was_evicted,
     with_drains,
     with_steps,
@@ -74,6 +78,40 @@ async def test_a_ci_pod_may_run_until_its_deadline():
     pod = add_pod(operator.model, "build", "w1", seconds=1500, restartPolicy="Never", activeDeadlineSeconds=3600)
     await finish(operator, await operator.plan())
     assert not was_evicted(pod)
+
+
+def add_report(model, *, started_ago, seconds=1500, retries=0):
+    """A Job on w1 with a deadline of one hour, which needs `seconds` more."""
+    job = add_job(model, "report", "w1", seconds=seconds, backoffLimit=retries, activeDeadlineSeconds=3600)
+    job["status"]["startTime"] = f"{model.epoch + timedelta(seconds=model.now - started_ago):%Y-%m-%dT%H:%M:%SZ}"
+    return job
+
+
+async def test_a_job_may_run_until_its_deadline():
+    operator = small(workers=1)
+    job = add_report(operator.model, started_ago=600)
+    await finish(operator, await operator.plan())
+    assert not has_failed(job)
+    assert drain_seconds(operator) > 900
+
+
+async def test_the_deadline_of_a_job_counts_from_its_start():
+    operator = small(workers=1)
+    add_report(operator.model, started_ago=1800, seconds=None)
+    assert "shop/report" in str(await stop(operator, await operator.plan()))
+    assert 1200 < drain_seconds(operator) < 2000
+
+
+@pytest.mark.parametrize(("started_ago", "retries", "fits"), [(0, 0, False), (3300, 0, True), (0, 6, True)])
+async def test_a_window_allows_for_the_rest_of_a_job_that_the_drain_waits_for(started_ago, retries, fits):
+    operator = small(workers=1)
+    plan = window_for_workers_only(
+        await operator.plan(options=replace(DEFAULTS, pool_options=PoolOptions(window=EVENING)))
+    )
+    set_clock(operator.model, "2026-01-01T22:30:00")
+    add_report(operator.model, started_ago=started_ago, seconds=600, retries=retries)
+    with nullcontext() if fits else pytest.raises(WindowClosedError):
+        await operator.apply(plan)
 
 
 async def test_time_behind_another_node_of_the_run_does_not_count():

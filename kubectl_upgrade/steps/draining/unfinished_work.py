@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 
 from kubectl_upgrade.facts.controllers import read_controller
 from kubectl_upgrade.facts.declared_times import run_seconds
@@ -47,6 +48,10 @@ class UnfinishedWork:
     _reported: set[str] = field(default_factory=set)
     _controllers: dict[str, tuple[float, Controllers]] = field(default_factory=dict)
     """a Job or runner → when it was read, and the result"""
+    _began: datetime = field(init=False)
+
+    def __post_init__(self) -> None:
+        self._began = self.context.clock.now()
 
     async def wait(self, limit: WaitLimit) -> None:
         """Return when the node's pods may be evicted. Raises UnfinishedWorkError if some must stay."""
@@ -71,16 +76,18 @@ class UnfinishedWork:
         held, declared = {}, 0
         for raw in await self.pods():
             pod = moving_pod(raw, self.pdbs.get(raw["metadata"]["namespace"], ()))
-            if raw["metadata"].get("deletionTimestamp") or not (
-                hold := unfinished_work(pod, await self._controller(pod))
-            ):
+            if raw["metadata"].get("deletionTimestamp"):
+                continue
+            controllers = await self._controller(pod)
+            if not (hold := unfinished_work(pod, controllers)):
                 continue
             if self.context.replicas.is_ignored(pod.workload_name):
                 self._report_eviction(pod, hold, "because of --ignore-workload")
             elif not hold.waits:
                 self._report_eviction(pod, hold, "because it may never finish")
             else:
-                held[pod], declared = hold, max(declared, run_seconds(raw))
+                held[pod] = hold
+                declared = max(declared, run_seconds(raw, pod.workload_name, controllers, self._began))
                 self._report(f"waiting for {pod} to finish: {hold.reason}")
         self._held, self._declared = held, declared
         return f"{some_of([str(pod) for pod in held])} still running" if held else None
