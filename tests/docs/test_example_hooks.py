@@ -6,8 +6,10 @@ import asyncio
 import json
 import os
 import re
+import shutil
 import sys
 from http.server import BaseHTTPRequestHandler, HTTPServer
+from itertools import cycle
 from pathlib import Path
 from threading import Thread
 
@@ -40,8 +42,9 @@ class Machine:
         file = self.directory / f"{name}.calls"
         return file.read_text().splitlines() if file.exists() else []
 
-    def run(self, name, **values):
-        executable(self.directory / name, EXAMPLES[name])
+    def run(self, example, **values):
+        name = example.partition(":")[0]
+        executable(self.directory / name, EXAMPLES[example])
         hooks = HooksDirectory(self.directory)
         environment = {f"UPGRADE_CP_{key}": value for key, value in values.items()}
         call = HookCall(name=name, file=hooks.find(name).sha256, node="", environment=environment, limit_seconds=120)
@@ -82,9 +85,35 @@ def webhook(monkeypatch):
         server.shutdown()
 
 
+@pytest.fixture
+def ingress(machine, monkeypatch):
+    """A server whose path /shop answers with the next of its `statuses`. Any other path works."""
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.server.paths.append(self.path)
+            self.send_response(next(self.server.statuses) if self.path == "/shop" else 200)
+            self.end_headers()
+
+    machine.command("sleep")
+    with HTTPServer(("127.0.0.1", 0), Handler) as server:
+        server.paths, url = [], f"http://127.0.0.1:{server.server_port}"
+        monkeypatch.setenv("INGRESS_URLS", f"{url}/blog {url}/shop")
+        monkeypatch.setenv("no_proxy", "127.0.0.1")
+        Thread(target=server.serve_forever, daemon=True).start()
+        yield server
+        server.shutdown()
+
+
 def test_every_example_has_a_test_here():
     assert len(BLOCKS) == len(EXAMPLES)
-    assert set(EXAMPLES) == {"after-uncordon", "before-hop", "after-apply: chat", "after-apply: Prometheus"}
+    assert set(EXAMPLES) == {
+        "after-uncordon",
+        "after-uncordon: ingress",
+        "before-hop",
+        "after-apply: chat",
+        "after-apply: Prometheus",
+    }
 
 
 def test_after_uncordon_waits_through_an_error_and_degraded_volumes(machine):
@@ -102,6 +131,22 @@ def test_after_uncordon_fails_if_the_node_is_not_back_in_haproxy(machine, ssh, e
     machine.command("ssh", ssh)
     machine.command("kubectl", "echo healthy")
     assert machine.run("after-uncordon", NODE="w1") == exit_code
+
+
+@pytest.mark.skipif(not shutil.which("curl", path=os.defpath), reason="needs curl")
+@pytest.mark.parametrize(
+    ("statuses", "exit_code", "requests"),
+    [([200], 0, 3), ([503, 200, 502, 200, 200, 200], 0, 6), ([503], 1, 30), ([200, 200, 404], 1, 30)],
+)
+def test_the_ingress_has_to_answer_three_times_in_a_row(machine, ingress, statuses, exit_code, requests):
+    ingress.statuses = cycle(statuses)
+    assert machine.run("after-uncordon: ingress", NODE="w1") == exit_code
+    assert ingress.paths == ["/blog"] * 3 + ["/shop"] * requests
+
+
+def test_the_ingress_hook_fails_without_a_url(machine, monkeypatch):
+    monkeypatch.delenv("INGRESS_URLS", raising=False)
+    assert machine.run("after-uncordon: ingress", NODE="w1") != 0
 
 
 @pytest.mark.parametrize(
