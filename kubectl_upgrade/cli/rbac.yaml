@@ -28,7 +28,10 @@ rules:
   - validatingadmissionpolicybindings
   - mutatingadmissionpolicybindings
   verbs: [list]
-- {apiGroups: [""], resources: [namespaces], resourceNames: [kube-system, upgrade-cp-test-pods], verbs: [get]}
+# which pods serve a required webhook
+- {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list]}
+# kube-system identifies the cluster; the labels of other namespaces decide which webhooks apply to their pods
+- {apiGroups: [""], resources: [namespaces], verbs: [get]}
 # to name the clients that wrote objects through a beta API that the target removes; only used while that API is served.
 # The health gate also finds a node's DRA drivers in its ResourceSlices
 - {apiGroups: [flowcontrol.apiserver.k8s.io], resources: [flowschemas, prioritylevelconfigurations], verbs: [list]}

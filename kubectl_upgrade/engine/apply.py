@@ -10,6 +10,7 @@ from kubectl_upgrade.engine.campaigns.campaign import Campaign, finished, result
 from kubectl_upgrade.engine.campaigns.campaign_records import record_stop
 from kubectl_upgrade.engine.cleanup.abort import finish_ending
 from kubectl_upgrade.engine.cleanup.clean_up import announce_ending, clean_up, remove_marks_of_absent
+from kubectl_upgrade.engine.cleanup.unavailable_webhook import add_way_out
 from kubectl_upgrade.engine.cleanup.undo import release_skipped_rollouts
 from kubectl_upgrade.engine.cleanup.unfinished_nodes import note_drained
 from kubectl_upgrade.engine.offline import finish_in_flight
@@ -57,6 +58,7 @@ async def execute(world: World, ready: ReadyPlan, apply_options: ApplyOptions) -
             await _require_not_finished(run, apply_options.campaign)
             await _run_plan(run, held, ready, apply_options.limits)
     except UpgradeError as error:
+        await add_way_out(world.cluster, error, "apply")
         if run is not None:
             with suppress(UpgradeError):  # the first error matters more
                 how = "stopped" if isinstance(error, StoppedError) else "failed"

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from itertools import product
 
 from kubectl_upgrade.facts import kubeadm_config, kubelet_config
 from kubectl_upgrade.facts.forbidden import FORBIDDEN, unless_forbidden
-from kubectl_upgrade.facts.pods import selector
+from kubectl_upgrade.facts.webhook_rules import REGISTERED, WEBHOOK_KINDS, Webhook, required_webhooks
+from kubectl_upgrade.facts.webhook_servers import read_served_webhooks
 from kubectl_upgrade.model.apiserver import Admission, Outcome, Rehearsal, RequiredWebhook
 from kubectl_upgrade.model.errors import ApiError, NotFoundError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, RUN_LABEL
@@ -19,17 +20,14 @@ from kubectl_upgrade.world import Cluster, Json
 
 _NAMESPACE = "kube-system"
 _CORE, _APPS, _BATCH = (f"/{group}/namespaces/{_NAMESPACE}" for group in ("api/v1", "apis/apps/v1", "apis/batch/v1"))
-_GROUP = "admissionregistration.k8s.io"
-_REGISTERED = f"/apis/{_GROUP}/v1"
 # kinds of objects that may refuse a change, and the API that lists them
 _SETTINGS = (
-    ("MutatingWebhookConfiguration", _REGISTERED),
-    ("ValidatingWebhookConfiguration", _REGISTERED),
+    *((kind, REGISTERED) for kind in WEBHOOK_KINDS),
     # since 1.30
-    ("ValidatingAdmissionPolicyBinding", _REGISTERED),
+    ("ValidatingAdmissionPolicyBinding", REGISTERED),
     # since 1.36, and before that where the beta is turned on
-    ("MutatingAdmissionPolicyBinding", _REGISTERED),
-    ("MutatingAdmissionPolicyBinding", f"/apis/{_GROUP}/v1beta1"),
+    ("MutatingAdmissionPolicyBinding", REGISTERED),
+    ("MutatingAdmissionPolicyBinding", f"{REGISTERED}beta1"),
     ("ResourceQuota", _CORE),
 )
 # like kubeadm's health check (phases/upgrade/health.go), but with a name that shows that it is only a test
@@ -37,10 +35,11 @@ _HEALTH_CHECK = "upgrade-health-check-rehearsal"
 _ENFORCED = "pod-security.kubernetes.io/enforce"
 _NO_ANSWER = frozenset({0, 504})
 
+_FAILED_CALL = re.compile(r'failed calling (?P<by>webhook "(?P<name>[^"]+)")')
 # the API server's errors: apiserver/pkg/admission/plugin/webhook/errors, .../policy/validating, .../authorization/rbac
 _REFUSALS: tuple[tuple[Outcome, re.Pattern[str]], ...] = (
     ("untried", re.compile(r'admission (?P<by>webhook "[^"]+") does not support dry run')),
-    ("broken", re.compile(r'failed calling (?P<by>webhook "[^"]+")')),
+    ("broken", _FAILED_CALL),
     ("denied", re.compile(r'admission (?P<by>webhook "[^"]+") denied the request')),
     ("denied", re.compile(r"(?P<by>ValidatingAdmissionPolicy '[^']+' with binding '[^']+') denied request")),
     # apiserver/pkg/admission/plugin/policy/generic, of a policy that mutates and cannot
@@ -78,23 +77,39 @@ async def read_admission(cluster: Cluster, kube_system: Json, repository: str, n
     if not names and not strict and not unlisted:
         return Admission()
     rehearsals = await asyncio.gather(*(_rehearse(cluster, act) for act in _requests(repository, node)))
+    webhooks = [webhook for webhooks in listed.values() for webhook in webhooks]
     return Admission(
         rehearsals=tuple(filter(None, rehearsals)),
         configurations=names,
         unlisted=unlisted,
-        required=tuple(webhook for webhooks in listed.values() for webhook in webhooks),
+        required=tuple(_required(webhooks)),
+        served=await read_served_webhooks(cluster, webhooks),
     )
+
+
+async def read_required_webhooks(cluster: Cluster) -> tuple[Webhook, ...]:
+    """The webhooks with `failurePolicy: Fail`, as far as they may be listed."""
+    found = await asyncio.gather(*(_configurations(cluster, kind, REGISTERED) for kind in WEBHOOK_KINDS))
+    listed = (entry for entries in found if not isinstance(entries, Unknown) for entry in entries)
+    return tuple(webhook for _, webhooks in listed for webhook in webhooks)
+
+
+def failed_webhook(message: str) -> str:
+    """The name of the webhook that could not be called, according to this error of the API server; else empty."""
+    found = _FAILED_CALL.search(message)
+    return found["name"] if found else ""
 
 
 async def _configurations(
     cluster: Cluster, kind: str, place: str
-) -> Maybe[tuple[tuple[str, tuple[RequiredWebhook, ...]], ...]]:
+) -> Maybe[tuple[tuple[str, tuple[Webhook, ...]], ...]]:
     """The name of each such object, and the webhooks in it that are required."""
     resource = f"{kind.lower()}s"
     try:
         return await unless_forbidden(
             cluster.list_mapped(
-                f"{place}/{resource}", lambda raw: (f"{kind} {raw['metadata']['name']}", tuple(_required(raw)))
+                f"{place}/{resource}",
+                lambda raw: (f"{kind} {raw['metadata']['name']}", tuple(required_webhooks(kind, raw))),
             ),
             f"list {resource} in {place}",
         )
@@ -102,19 +117,16 @@ async def _configurations(
         return ()
 
 
-def _required(configuration: Json) -> Iterator[RequiredWebhook]:
+def _required(webhooks: Iterable[Webhook]) -> Iterator[RequiredWebhook]:
     """The webhooks that must allow new cluster-scoped objects, following
     apiserver/pkg/admission/plugin/webhook/predicates. A namespaceSelector never excludes a cluster-scoped object, and
     an objectSelector only excludes one whose labels it does not match.
     """
-    for webhook in configuration.get("webhooks") or ():
-        selects = selector(webhook.get("objectSelector") or {})
-        resources = tuple(dict.fromkeys(_created(webhook)))
-        if webhook.get("failurePolicy") != "Ignore" and selects({}) and resources:
+    for webhook in webhooks:
+        resources = tuple(dict.fromkeys(_created(webhook.raw)))
+        if webhook.selects({}) and resources:
             yield RequiredWebhook(
-                name=f'webhook "{webhook["name"]}"',
-                resources=resources,
-                conditional=bool(webhook.get("matchConditions")),
+                name=f'webhook "{webhook.name}"', resources=resources, conditional=webhook.is_conditional
             )
 
 

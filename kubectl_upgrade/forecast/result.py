@@ -39,12 +39,15 @@ class Effect(NamedTuple):
     reason: str = ""
     """the scheduler's message, or what else causes the effect"""
     pdb: str = ""
-    """for a deadlock: the PodDisruptionBudget; empty if the drain waits for a surge pod"""
+    """for a deadlock: the PodDisruptionBudget; empty if the drain waits for a surge pod or a webhook"""
+    webhook: str = ""
+    """for a deadlock: the required webhook that the workload serves"""
 
     def text(self, pods: int) -> str:
         """One line, for so many pods that have this effect."""
         until = f"until {self.until} is uncordoned" if self.until else "and no uncordon ends that"
         waits = f"PodDisruptionBudget {self.pdb} allows no further eviction" if self.pdb else "the old pod is kept"
+        waits = f"the required webhook {self.webhook} is down" if self.webhook else waits
         said = {
             "deadlock": f"the drain of {self.node} cannot finish, because {waits} while a replacement is Pending",
             "outage": f"no Ready replica from the drain of {self.node}, and no node can take its pods afterwards",

@@ -7,6 +7,7 @@ from fnmatch import fnmatchcase
 from typing import Literal, TypeAlias
 
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.model.webhooks import ServedWebhook
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -71,6 +72,7 @@ class Admission:
     unlisted: tuple[str, ...] = ()
     """why others could not be listed"""
     required: tuple[RequiredWebhook, ...] = ()
+    served: tuple[ServedWebhook, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

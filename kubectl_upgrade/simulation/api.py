@@ -18,6 +18,7 @@ from kubectl_upgrade.simulation.status import present, with_status
 from kubectl_upgrade.simulation.store import (
     CONFIG_MAPS,
     DEPLOYMENTS,
+    ENDPOINT_SLICES,
     LEASES,
     NODES,
     PODS,
@@ -63,6 +64,8 @@ class SimulatedApi:
     async def list(self, path: str, *, labels: str = "", fields: str = "") -> builtins.list[Json]:
         async with self._request("list", path):
             at = _collection(path)
+            if at.collection == ENDPOINT_SLICES:
+                self._cluster.admission.update_endpoints()
             found = self._cluster.store.select(at, labels, fields)
             return [self._show(at, obj) for obj in found]
 
@@ -100,6 +103,7 @@ class SimulatedApi:
         async with self._request("create", path):
             at = locate(path)
             if at.subresource == "eviction":
+                self._cluster.admission.review(at, dry_run=False)
                 evicted = self._cluster.workloads.evict(at, received(body))
                 self._client.landed(f"create {path}")
                 return evicted

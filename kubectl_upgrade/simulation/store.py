@@ -44,6 +44,7 @@ MUTATING_BINDINGS_BETA = "/apis/admissionregistration.k8s.io/v1beta1/mutatingadm
 QUOTAS = "/api/v1/resourcequotas"
 LEASES = "/apis/coordination.k8s.io/v1/leases"
 SIGNING_REQUESTS = "/apis/certificates.k8s.io/v1/certificatesigningrequests"
+ENDPOINT_SLICES = "/apis/discovery.k8s.io/v1/endpointslices"
 EVENTS = "/api/v1/events"
 # the APIs that have MachineDeployments
 MACHINE_APIS = ("cluster.k8s.io/v1alpha1", "cluster.x-k8s.io/v1beta1", "cluster.x-k8s.io/v1beta2")
@@ -85,6 +86,7 @@ RESOURCES = {
     MUTATING_BINDINGS: ("MutatingAdmissionPolicyBinding", False),
     MUTATING_BINDINGS_BETA: ("MutatingAdmissionPolicyBinding", False),
     QUOTAS: ("ResourceQuota", True),
+    ENDPOINT_SLICES: ("EndpointSlice", True),
     EVENTS: ("Event", True),
     CONTROL_PLANES: ("ExternalControlPlane", True),
     **{f"/apis/{api}/{resource}": (kind, True) for api in MACHINE_APIS for resource, kind in MACHINE_KINDS.items()},

@@ -19,8 +19,10 @@ from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.forecast import ForecastDrains
 from tests.support.operator import Operator, assert_upgraded, changed_nodes, leftovers
 from tests.support.rollback import rollback_plan
+from tests.support.sample_facts import waivers
 from tests.support.scripted_copy import effects_on, forecast_of, with_copy
 from tests.support.surge import add_deployment
+from tests.support.webhooks import NAME, add_policy_engine
 from tests.support.workloads import add_job, add_pod, pinned
 
 
@@ -84,6 +86,7 @@ async def test_prepare_reports_a_deadlock_and_leaves_nothing(operator):
         "until": "",
         "reason": "0/3 nodes",
         "pdb": "payments/ledger",
+        "webhook": "",
         "pods": 1,
     }
     assert ledger["effects"][0] == deadlock
@@ -103,6 +106,31 @@ async def test_a_permanent_outage_stops_the_run_unless_its_workload_is_ignored(o
     assert changed_nodes(operator.model) == set()
     await apply(with_copy(operator.model), plan, ignored_workloads=frozenset({"shop/legacy"}))
     assert_upgraded(operator.model)
+
+
+def only_w1_has_room_for_the_webhook(model):
+    def fits(pod, neighbours):
+        return pod["metadata"]["labels"].get("k8s-app") != "engine" or any(
+            one["spec"]["nodeName"] == "w1" for one in neighbours
+        )
+
+    return with_copy(model, fits=fits)
+
+
+async def test_a_webhook_for_nodes_that_fits_on_no_other_node_is_a_deadlock(operator):
+    add_policy_engine(operator.model, "Node", "w1")
+    with pytest.raises(PreflightError, match=NAME) as caught:
+        await apply(only_w1_has_room_for_the_webhook(operator.model), await operator.plan())
+    assert "--waive 'drained-webhooks=" in caught.value.fix
+    assert changed_nodes(operator.model) == set()
+
+
+@pytest.mark.parametrize(("kinds", "waived"), [("Node", ["drained-webhooks"]), ("Pod", [])])
+async def test_a_waived_webhook_or_one_that_the_uncordon_does_not_need_is_only_down(operator, kinds, waived):
+    add_policy_engine(operator.model, kinds, "w1", spares=["policy"])
+    plan = await operator.plan(options=Options(availability_probe=False, waivers=waivers(*waived)))
+    forecast = await forecast_of(only_w1_has_room_for_the_webhook(operator.model), plan)
+    assert effects_on(forecast, "policy/engine") == {"down"}
 
 
 def one_large_pod_per_node(pod, neighbours):

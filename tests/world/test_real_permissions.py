@@ -22,7 +22,7 @@ from kubectl_upgrade.facts.machines.trouble import rollout_trouble
 from kubectl_upgrade.gather_and_plan import check_upgrade
 from kubectl_upgrade.model.errors import AccessError, ApiError, NodeUnreachableError
 from kubectl_upgrade.model.machines import ClusterTopology
-from kubectl_upgrade.model.names import BASELINE_NAME, TEST_POD_NAMESPACE
+from kubectl_upgrade.model.names import BASELINE_NAME
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_checked
@@ -70,7 +70,8 @@ LATER = {
 }
 # only a run uses these: test_health_gate.py and test_try_pod.py in tests/engine have one without them
 OF_A_RUN = {f"{verb} leases.coordination.k8s.io {BASELINE_NAME}" for verb in ("get", "patch", "delete")}
-OF_A_RUN.add(f"get namespaces {TEST_POD_NAMESPACE}")
+# only used if a Service serves a required webhook: tests/engine/test_drained_webhooks.py has a user without it
+OF_A_RUN.add("list endpointslices.discovery.k8s.io")
 # only used if a drain meets the pod of a Job or of a GitHub runner
 OF_A_RUN |= {"list jobs.batch", "list ephemeralrunners.actions.github.com"}
 # only used while a removed API is served: tests/checks/test_removed_apis.py has a cluster without them

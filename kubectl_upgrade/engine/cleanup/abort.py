@@ -12,6 +12,7 @@ from kubectl_upgrade.engine.cleanup.clean_up import (
     remaining_nodes,
     remove_marks,
 )
+from kubectl_upgrade.engine.cleanup.unavailable_webhook import add_way_out
 from kubectl_upgrade.engine.cleanup.undo import (
     cancel_etcd_downgrade,
     manual_undo,
@@ -29,7 +30,7 @@ from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import retry_api, run_limited
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Run, open_run, take_lock
-from kubectl_upgrade.model.errors import AccessError, StepError, StoppedError, UsageError
+from kubectl_upgrade.model.errors import AccessError, StepError, StoppedError, UpgradeError, UsageError
 from kubectl_upgrade.model.names import NAMESPACE, PLAN_REPAIR
 from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.planfile.plan import Plan, digest
@@ -52,10 +53,14 @@ async def abort(
     `run`: id of a run that another machine started; it needs its `plan`, too. `without`: names of nodes that ssh cannot
     reach any more. UsageError if there is no such run, StepError while an action still runs on a node.
     """
-    if run:
-        await _end_foreign_run(world, apply_options, without, run, plan)
-    else:
-        await _end_own_run(world, apply_options, without, plan)
+    try:
+        if run:
+            await _end_foreign_run(world, apply_options, without, run, plan)
+        else:
+            await _end_own_run(world, apply_options, without, plan)
+    except UpgradeError as error:
+        await add_way_out(world.cluster, error, "abort")
+        raise
 
 
 async def _end_own_run(world: World, apply_options: ApplyOptions, without: frozenset[str], plan: Plan | None) -> None:

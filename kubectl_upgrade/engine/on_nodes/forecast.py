@@ -7,6 +7,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
+from kubectl_upgrade.checks.base import Check
+from kubectl_upgrade.checks.drained_webhooks import drained_webhooks
 from kubectl_upgrade.checks.drains import disruption_budgets
 from kubectl_upgrade.engine.on_nodes.actions import Attend, StillRuns
 from kubectl_upgrade.engine.on_nodes.step_call import StepCall, action_runner
@@ -15,6 +17,7 @@ from kubectl_upgrade.forecast import cluster_copy
 from kubectl_upgrade.forecast.drains import Drains, DrainStage, rehearse
 from kubectl_upgrade.forecast.need import cannot_block
 from kubectl_upgrade.forecast.result import Forecast, Kind
+from kubectl_upgrade.forecast.webhooks import with_webhook_deadlocks
 from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError, PreflightError, StepError
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.text import several
@@ -51,8 +54,8 @@ def blocks(plan: Plan, forecast: Forecast) -> bool:
     return bool(forecast.having(*_BLOCKING)) and not _is_waived(plan)
 
 
-def _is_waived(plan: Plan) -> bool:
-    return any(one.check == disruption_budgets.name for one in plan.waivers)
+def _is_waived(plan: Plan, check: Check = disruption_budgets) -> bool:
+    return any(one.check == check.name for one in plan.waivers)
 
 
 def require_safe_drains(plan: Plan, forecast: Forecast, command: str) -> None:
@@ -65,16 +68,19 @@ def require_safe_drains(plan: Plan, forecast: Forecast, command: str) -> None:
     remedies = ["make the Pending pods schedulable"]
     if any(effect.pdb for effect in effects):
         remedies.append("relax the PodDisruptionBudget")
-    if not all(effect.pdb for effect in effects):
+    if any(effect.webhook for effect in effects):
+        remedies.append("set the webhook's failurePolicy to Ignore")
+    if not all(effect.pdb or effect.webhook for effect in effects):
         remedies.append("accept a surged Deployment's downtime with `apply --ignore-workload NAMESPACE/NAME`")
     harm = [f"deadlock on {several(len(forecast.having('deadlock')), 'workload')}"] if effects else []
     if down := forecast.having("outage"):
         harm.append(f"leave {several(len(down), 'workload')} without a Ready replica permanently")
         remedies.append(f"accept the outage with `apply --ignore-workload {','.join(one.name for one in down)}`")
+    check = drained_webhooks if not down and all(effect.webhook for effect in effects) else disruption_budgets
     raise PreflightError(
         f"drains would {' and '.join(harm)}, so none was started:\n{lines}",
         fix=f"{' or '.join(remedies)}, then run {command} again; to upgrade anyway, for example because an autoscaler "
-        f"will add nodes, {abort}plan again with --waive '{disruption_budgets.name}=REASON@until=YYYY-MM-DD'",
+        f"will add nodes, {abort}plan again with --waive '{check.name}=REASON@until=YYYY-MM-DD'",
     )
 
 
@@ -160,6 +166,8 @@ class Forecaster:
                 clock=clock,
                 progress=self.progress,
             )
+            if not _is_waived(self.plan, drained_webhooks):
+                self._result = await with_webhook_deadlocks(self._result, self.world.cluster)
         except AccessError as error:
             self._result = Forecast(drains=self.drains.count, incomplete=error.message)
         passed = not blocks(self.plan, self._result)

@@ -1,0 +1,154 @@
+"""Finds the pods that serve required webhooks, and which of the requests around a drain those webhooks intercept."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from itertools import islice
+
+from kubectl_upgrade.facts import webhook_rules as rules
+from kubectl_upgrade.facts.forbidden import if_there, unless_forbidden
+from kubectl_upgrade.facts.placement import may_run_on, tolerates_cordon
+from kubectl_upgrade.facts.pods import UNFINISHED, moving_pod, must_move, selector
+from kubectl_upgrade.facts.shapes import NodeShape, PodShape
+from kubectl_upgrade.facts.webhook_rules import Request, Webhook
+from kubectl_upgrade.model.unknown import Maybe, Unknown
+from kubectl_upgrade.model.webhooks import Need, ServedWebhook
+from kubectl_upgrade.model.workloads import STATEFUL_SET
+from kubectl_upgrade.world import Cluster, Json
+
+# the API server sets it on every namespace
+_NAME_LABEL = "kubernetes.io/metadata.name"
+# a pod with a second node to go to survives any drain
+_ENOUGH_PLACES = 2
+# a drain waits until the kubelet has reported the end of an evicted pod
+_TO_EVICT = (rules.EVICTION, rules.POD_STATUS)
+
+
+async def read_served_webhooks(cluster: Cluster, webhooks: Iterable[Webhook]) -> tuple[ServedWebhook, ...]:
+    """Those that concern drains, and that only have pods which drains evict."""
+    reader = _Reader(cluster)
+    found = [await reader.read(one) for one in webhooks if one.service and one.concerns_drains]
+    return tuple(filter(None, found))
+
+
+@dataclass(slots=True)
+class _Reader:
+    """Reads each object once, because the webhooks of a policy engine share a Service."""
+
+    cluster: Cluster
+    _servers: dict[str, Maybe[Sequence[Json]]] = field(default_factory=dict)
+    _namespaces: dict[str, Maybe[Json] | None] = field(default_factory=dict)
+    _nodes: Maybe[Sequence[Json]] | None = None
+
+    async def read(self, webhook: Webhook) -> ServedWebhook | None:
+        if webhook.service not in self._servers:
+            self._servers[webhook.service] = await self._read_servers(*webhook.service.split("/"))
+        pods = self._servers[webhook.service]
+        if isinstance(pods, Unknown):
+            return ServedWebhook(name=webhook.name, service=webhook.service, pods=pods, intercepts={})
+        if not pods:
+            return None
+        if self._nodes is None:
+            listed = self.cluster.list_mapped("/api/v1/nodes", lambda node: node, shape=NodeShape)
+            self._nodes = await unless_forbidden(listed, "list nodes")
+        if isinstance(self._nodes, Unknown):
+            return ServedWebhook(name=webhook.name, service=webhook.service, pods=self._nodes, intercepts={})
+        places = list(islice((one for one in self._nodes if any(may_run_on(pod, one) for pod in pods)), _ENOUGH_PLACES))
+        names = {pod["spec"]["nodeName"] for pod in pods}
+        intercepts = await self._intercepts(webhook, pods, [one for one in self._nodes if _name(one) in names])
+        if not intercepts:
+            return None
+        return ServedWebhook(
+            name=webhook.name,
+            service=webhook.service,
+            pods=tuple(moving_pod(pod, ()) for pod in pods),
+            places=frozenset(map(_name, places)),
+            tolerates_cordon=any(map(tolerates_cordon, pods)),
+            intercepts=intercepts,
+        )
+
+    async def _read_servers(self, namespace: str, service: str) -> Maybe[Sequence[Json]]:
+        """The Ready pods behind the Service. Empty if it has an endpoint that no drain removes."""
+        path = f"/apis/discovery.k8s.io/v1/namespaces/{namespace}/endpointslices"
+        listed = self.cluster.list(path, labels=f"kubernetes.io/service-name={service}")
+        slices = await unless_forbidden(listed, "list endpointslices.discovery.k8s.io")
+        if isinstance(slices, Unknown):
+            return slices
+        names = set(_ready_targets(slices))
+        if not names or "" in names:
+            return ()
+        path = f"/api/v1/namespaces/{namespace}/pods"
+        kept = self.cluster.list_mapped(path, lambda pod: pod if _name(pod) in names else None, fields=UNFINISHED)
+        pods = await unless_forbidden(kept, f"list pods in {namespace}")
+        return pods if isinstance(pods, Unknown) or all(map(must_move, pods)) else ()
+
+    async def _intercepts(self, webhook: Webhook, pods: Sequence[Json], nodes: Sequence[Json]) -> dict[Need, bool]:
+        own, labels = pods[0]["metadata"]["namespace"], _labels(pods[0])
+        evicted = await self._other_namespaces(webhook, pods)
+        # Evictions and Bindings have no labels, and neither have the Leases of this tool and of leader elections
+        requests: list[tuple[Need, Request, str, Mapping[str, str]]] = [
+            *((Need.NODES, request, "", _labels(node)) for request in rules.NODE_UPDATES for node in nodes),
+            (Need.LEASES, rules.LEASE_UPDATE, "kube-system", {}),
+            *((Need.EVICTIONS, one, space, {}) for one in _TO_EVICT for space in evicted),
+            (Need.OWN_CREATION, rules.POD_CREATION, own, labels),
+            (Need.OWN_START, rules.BINDING, own, {}),
+            (Need.OWN_START, rules.POD_STATUS, own, labels),
+        ]
+        if moving_pod(pods[0], ()).kind == STATEFUL_SET:  # its replacement has the same name
+            requests.append((Need.OWN_CREATION, rules.POD_DELETION, own, labels))
+        found: dict[Need, bool] = {}
+        for need, request, namespace, of_object in requests:
+            if found.get(need) or not (webhook.has_rule_for(request) and webhook.selects(of_object)):
+                continue
+            selected = await self._selects_namespace(webhook, namespace)
+            if selected is not False:
+                found[need] = selected is True and not webhook.is_conditional
+        return found
+
+    async def _other_namespaces(self, webhook: Webhook, pods: Sequence[Json]) -> Sequence[str]:
+        """The namespaces of the pods that a drain evicts together with the webhook's last one."""
+        if not any(map(webhook.has_rule_for, _TO_EVICT)):
+            return ()
+        own = {pod["metadata"]["uid"] for pod in pods}
+
+        def namespace(pod: Json) -> str | None:
+            return pod["metadata"]["namespace"] if must_move(pod) and pod["metadata"]["uid"] not in own else None
+
+        on_node = f"spec.nodeName={pods[0]['spec']['nodeName']},{UNFINISHED}"
+        listed = self.cluster.list_mapped("/api/v1/pods", namespace, shape=PodShape, fields=on_node)
+        found = await unless_forbidden(listed, "list pods in all namespaces")
+        return () if isinstance(found, Unknown) else sorted(set(found))
+
+    async def _selects_namespace(self, webhook: Webhook, name: str) -> bool | None:
+        """None if that depends on labels that cannot be read. No namespaceSelector excludes a cluster-scoped object."""
+        if not name:
+            return True
+        raw = webhook.raw.get("namespaceSelector") or {}
+        keys = {*(raw.get("matchLabels") or ()), *(one["key"] for one in raw.get("matchExpressions") or ())}
+        labels = {_NAME_LABEL: name}
+        if keys - labels.keys():
+            if name not in self._namespaces:
+                path = f"/api/v1/namespaces/{name}"
+                self._namespaces[name] = await if_there(self.cluster.get(path), "get namespaces")
+            namespace = self._namespaces[name]
+            if namespace is None or isinstance(namespace, Unknown):
+                return None
+            labels |= _labels(namespace)
+        return selector(raw)(labels)
+
+
+def _ready_targets(slices: Iterable[Json]) -> Iterator[str]:
+    """The name of each Ready endpoint's pod; empty for one that is no pod."""
+    for endpoint in (endpoint for one in slices for endpoint in one.get("endpoints") or ()):
+        if (endpoint.get("conditions") or {}).get("ready") is not False:
+            target = endpoint.get("targetRef") or {}
+            yield target["name"] if target.get("kind") == "Pod" else ""
+
+
+def _name(obj: Json) -> str:
+    return str(obj["metadata"]["name"])
+
+
+def _labels(obj: Json) -> Mapping[str, str]:
+    return obj["metadata"].get("labels") or {}

@@ -1,0 +1,39 @@
+"""Required admission webhooks whose servers are pods that a drain evicts."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from enum import Enum
+
+from kubectl_upgrade.model.nodes import MovingPod
+from kubectl_upgrade.model.unknown import Maybe
+
+
+class Need(Enum):
+    """Requests without which a drained node does not return to service. The values are for messages."""
+
+    NODES = "updates of Nodes"
+    LEASES = "the Leases in kube-system"
+    EVICTIONS = "the eviction of pods"
+    OWN_CREATION = "the creation of its own pods"
+    OWN_START = "the scheduling or start of its own pods"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ServedWebhook:
+    """A webhook with `failurePolicy: Fail` that intercepts such requests, and the pods behind its Service."""
+
+    name: str
+    service: str
+    """`namespace/name`"""
+    pods: Maybe[tuple[MovingPod, ...]]
+    """the Ready ones"""
+    places: frozenset[str] = frozenset()
+    """the schedulable nodes that their tolerations, nodeSelectors and node affinities allow; at most two"""
+    tolerates_cordon: bool = False
+    intercepts: Mapping[Need, bool]
+    """whether that is certain: matchConditions, or labels that could not be read, may exclude the requests"""
+
+    def __str__(self) -> str:
+        return f'webhook "{self.name}"'
