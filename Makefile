@@ -127,6 +127,7 @@ bench-wave: dev  ## Measure the memory of `apply DIR` for 100 and 1,000 simulate
 schema: dev  ## Regenerate schemas/ from the types
 	$(BIN)/python -m kubectl_upgrade.planfile.schema
 	$(BIN)/python -m kubectl_upgrade.repair.schema
+	$(BIN)/python -m kubectl_upgrade.cli.policy.schema
 
 examples: dev  ## Regenerate the example plans in plans/
 	$(BIN)/pytest -q --update-golden tests/planner/test_examples.py tests/repair/test_commands.py

@@ -49,6 +49,7 @@ nav:
   - Packages and binaries: packages.md
   - Add-ons and removed APIs: add-ons.md
   - Hooks: hooks.md
+  - Policy files and pools: policy.md
   - Review and reports: review.md
   - Fleets: fleets.md
   - Campaigns, Jobs and CI: campaigns.md

@@ -146,8 +146,10 @@ class CheckContext:
     """drains keep a majority of each StatefulSet that has no PodDisruptionBudget"""
     drain_cap_seconds: int = DRAIN_CAP_SECONDS
     """the longest that a drain waits, whatever its pods declare"""
+    longer_drain_caps: Mapping[str, int] = field(default_factory=dict)
+    """node → that limit, where it is longer because pools have timeouts of their own"""
     recovery_cap_seconds: int = RECOVERY_CAP_SECONDS
-    """the same for the health gate"""
+    """the longest that the health gate waits"""
     surge: frozenset[str] = frozenset()
     """Deployments whose only pod is replaced by a rolling restart instead of evicted"""
     left_out: frozenset[str] = frozenset()

@@ -76,11 +76,13 @@ def wait_limits(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     needs, so they count only if the pod's start did take longer than the limit, or if it is not Ready yet.
     """
     pods = [pod for pod in _evicted(facts, context) if pod.node not in context.replaced]
+    caps = {pod.node: context.longer_drain_caps.get(pod.node, context.drain_cap_seconds) for pod in pods}
     # a PodDisruptionBudget makes the drain wait for the start of another replica
-    in_drains = ((pod, max(pod.grace_seconds, pod.start_seconds if pod.budgets else 0)) for pod in pods)
-    if slow := _longer_than(context.drain_cap_seconds, in_drains):
-        message = f"drains time out after {context.drain_cap_seconds} s, but grace periods or probes allow more: {slow}"
-        yield Finding(Level.WARN, message, fix="if they need that time, plan with a longer --drain-timeout")
+    in_drains = [(pod, max(pod.grace_seconds, pod.start_seconds if pod.budgets else 0)) for pod in pods]
+    for cap in sorted(set(caps.values())):
+        if slow := _longer_than(cap, ((pod, seconds) for pod, seconds in in_drains if caps[pod.node] == cap)):
+            message = f"drains time out after {cap} s, but grace periods or probes allow more: {slow}"
+            yield Finding(Level.WARN, message, fix="if they need that time, plan with a longer --drain-timeout")
     if slow := _longer_than(context.recovery_cap_seconds, ((pod, pod.start_seconds) for pod in pods)):
         message = f"the health gate times out after {context.recovery_cap_seconds} s, but probes allow more: {slow}"
         yield Finding(Level.WARN, message, fix="if they need that time, set a longer recoveryLimitSeconds in the plan")

@@ -13,6 +13,7 @@ import typer
 
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.model.errors import PlanError, UsageError
+from kubectl_upgrade.model.names import POLICY_KIND
 
 if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan
@@ -97,6 +98,22 @@ def require_directory(file: Path) -> None:
         places.append(file.resolve().parent)  # the new file is written there first
     if file.is_dir() or not all(os.access(place, os.W_OK) for place in places):
         raise UsageError(f"-o {file}: this file cannot be written", fix="name another one")
+    if file.is_file() and _is_policy(file):
+        raise UsageError(
+            f"-o {file}: this file is an upgrade policy, and the plan would overwrite it",
+            fix="write the plan to another file, such as -o p.yaml; `plan -f` reads a policy",
+        )
+
+
+def _is_policy(file: Path) -> bool:
+    from kubectl_upgrade.documents.limits import read_limited
+    from kubectl_upgrade.documents.yaml import DocumentError, read_yaml
+
+    try:
+        data = read_yaml(read_limited(file), own=True).data
+    except (OSError, DocumentError):
+        return False
+    return isinstance(data, dict) and data.get("kind") == POLICY_KIND
 
 
 def output_file(file: Path | None) -> Path | None:

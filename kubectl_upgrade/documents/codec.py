@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import dataclasses
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import MISSING, dataclass, is_dataclass
+from difflib import get_close_matches
 from functools import cache
 from types import NoneType, UnionType
 from typing import Annotated, Any, Literal, TypeAlias, Union, get_args, get_origin, get_type_hints
@@ -150,7 +151,6 @@ def _kind(hint: Any) -> type:
 
 def _object(cls: Any) -> Decoder:
     fields = {field.key: (field.name, decoder(field.type)) for field in fields_of(cls)}
-    known = f"known: {', '.join(fields) or 'none'}"
     required = [field.key for field in fields_of(cls) if field.required]
 
     def decode(value: object, where: Where, problems: list[Problem]) -> Any:
@@ -163,7 +163,7 @@ def _object(cls: Any) -> Decoder:
                 name, decode_part = fields[key]
                 arguments[name] = decode_part(part, (*where, key), problems)
             else:
-                problems.append(Problem((*where, key), f"unknown field {shown(key)}", known))
+                problems.append(Problem((*where, key), f"unknown field {shown(key)}", _meant(key, fields), in_key=True))
         missing = [key for key in required if key not in value]
         if missing:
             problems.append(
@@ -173,6 +173,13 @@ def _object(cls: Any) -> Decoder:
         return cls(**arguments)
 
     return decode
+
+
+def _meant(key: str, known: Collection[str]) -> str:
+    """Suggest the nearest field, whatever the case and the separators. If none is near, list them all."""
+    by_letters = {name.lower(): name for name in known}
+    close = get_close_matches(re.sub("[-_ ]", "", key.lower()), by_letters, n=1, cutoff=0.7)
+    return f"did you mean {by_letters[close[0]]}?" if close else f"known: {', '.join(known) or 'none'}"
 
 
 def _mapping(value: object, where: Where, problems: list[Problem]) -> Mapping[str, Any]:

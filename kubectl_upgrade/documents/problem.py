@@ -21,6 +21,8 @@ class Problem:
     where: Where
     message: str
     fix: str = ""
+    in_key: bool = False
+    """the key is wrong, not its value"""
 
     def told(self, root: str) -> str:
         """The location, the message and the fix. `root` is the name of the whole document."""

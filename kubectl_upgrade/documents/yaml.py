@@ -47,6 +47,8 @@ class Document:
 
     data: Plain
     positions: dict[Where, Position]
+    keys: dict[Where, Position] = field(default_factory=dict)
+    """positions of the keys whose values begin on a later line"""
 
     def position(self, where: Where) -> Position:
         """Position of a value. If the file has no such value, position of the innermost one around it."""
@@ -56,8 +58,11 @@ class Document:
 
     def located(self, problems: Iterable[Problem], name: str, root: str) -> Iterator[str]:
         """One line per problem, in file order: `p.yaml:12:5: hops[0].to: …`. `root` names the whole document."""
-        placed = sorted(((self.position(problem.where), problem) for problem in problems), key=lambda pair: pair[0])
+        placed = sorted(((self._place(problem), problem) for problem in problems), key=lambda pair: pair[0])
         return (f"{name}:{line}:{column}: {problem.told(root)}" for (line, column), problem in placed)
+
+    def _place(self, problem: Problem) -> Position:
+        return (problem.in_key and self.keys.get(problem.where)) or self.position(problem.where)
 
 
 def read_yaml(data: bytes, *, anchors: bool = False, own: bool = False) -> Document:
@@ -65,12 +70,13 @@ def read_yaml(data: bytes, *, anchors: bool = False, own: bool = False) -> Docum
 
     `anchors`: allow anchors and aliases for scalars. Plans do not, so that a reviewer sees each value where it is used.
     `own`: the user wrote this file and it is not reviewed, so its comments may contain any text, such as joined emoji.
-    It may also consist of comments only; its data is then None.
+    It may also consist of comments only; its data is then None. Its decimal numbers stay text, because they are
+    versions: 1.40 is not 1.4.
     """
     if len(data) > MAX_BYTES:
         raise DocumentError((1, 1), f"the file has {len(data)} bytes, but the limit is {MAX_BYTES}")
     text = _text(data, own=own)
-    composer = _Composer(text, anchors)
+    composer = _Composer(text, anchors, decimals_as_text=own)
     try:
         return composer.document(may_be_empty=own)
     except yaml.MarkedYAMLError as error:
@@ -122,9 +128,11 @@ class _Composer:
 
     text: str
     anchors: bool
+    decimals_as_text: bool
     named: dict[str | None, Scalar] = field(default_factory=dict)
     """values that have an anchor"""
     positions: dict[Where, Position] = field(default_factory=dict)
+    keys: dict[Where, Position] = field(default_factory=dict)
     parser: yaml.CBaseLoader = field(init=False)
 
     def __post_init__(self) -> None:
@@ -147,8 +155,8 @@ class _Composer:
         self.next()
         following = self.next()
         if not isinstance(following, yaml.StreamEndEvent):
-            raise DocumentError(_position(following), "a second document begins here", "use one file for each plan")
-        return Document(data, self.positions)
+            raise DocumentError(_position(following), "a second document begins here", "a file can hold only one")
+        return Document(data, self.positions, self.keys)
 
     def value(self, event: Any, where: Where) -> Plain:
         self.admit(event, where)
@@ -157,6 +165,8 @@ class _Composer:
             return self.named[event.anchor]
         if isinstance(event, yaml.ScalarEvent):
             value = _scalar(event)
+            if self.decimals_as_text and isinstance(value, float):
+                value = str(event.value)
             if event.anchor is not None:
                 self.named[event.anchor] = value
             return value
@@ -176,14 +186,17 @@ class _Composer:
             key = self.key(event, where)
             if key in entries:
                 raise DocumentError(_position(event), f"duplicate key {shown(key)}", "keep one of them")
-            entries[key] = self.value(self.next(), (*where, key))
+            value = self.next()
+            if value.start_mark.line > event.start_mark.line:
+                self.keys[*where, key] = _position(event)
+            entries[key] = self.value(value, (*where, key))
         return entries
 
     def key(self, event: Any, where: Where) -> str:
         self.admit(event, where)
         key = _scalar(event) if isinstance(event, yaml.ScalarEvent) else None
         if not isinstance(key, str) or key == "<<":
-            raise DocumentError(_position(event), f"a key of {dotted(where) or 'the plan'} is not a plain string")
+            raise DocumentError(_position(event), f"a key of {dotted(where) or 'the document'} is not a plain string")
         return key
 
     def admit(self, event: Any, where: Where) -> None:

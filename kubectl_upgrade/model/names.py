@@ -36,6 +36,9 @@ REPAIR_RUN_SUFFIX = b"repair".hex()
 # what any message suggests for a control plane that is down
 PLAN_REPAIR = "kubectl upgrade-cp plan --repair -o FILE"
 
+# `kind` of the file that `plan -f` takes
+POLICY_KIND = "UpgradePolicy"
+
 # its uid identifies the cluster
 NAMESPACE = "/api/v1/namespaces/kube-system"
 

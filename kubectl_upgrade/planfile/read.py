@@ -6,12 +6,14 @@ import re
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import islice
+from shlex import quote
 
 from kubectl_upgrade import __version__
 from kubectl_upgrade.documents.codec import decoder
 from kubectl_upgrade.documents.problem import Problem, shown
 from kubectl_upgrade.documents.yaml import Document, DocumentError, read_yaml
 from kubectl_upgrade.model.errors import PlanError
+from kubectl_upgrade.model.names import POLICY_KIND
 from kubectl_upgrade.planfile.findings import expanded
 from kubectl_upgrade.planfile.invariants import check
 from kubectl_upgrade.planfile.plan import API_VERSION, KIND, REPAIR_KIND, Plan
@@ -73,6 +75,12 @@ def _need_plan(document: Document, name: str) -> None:
         raise PlanError(
             f"{name} is a repair plan, which cannot be used here",
             fix="pass the file itself to show, validate, apply, status or abort",
+        )
+    if kind == POLICY_KIND:
+        raise PlanError(
+            f"{name} is an upgrade policy, not a plan",
+            fix=f"make a plan from it with `kubectl upgrade-cp plan -f {quote(name)} -o p.yaml`, and use p.yaml here; "
+            "keep it out of directories of plans",
         )
     if kind != KIND and data.get("apiVersion") != API_VERSION:
         what = "a kubeconfig" if kind == "Config" else f"of kind {shown(kind)}"

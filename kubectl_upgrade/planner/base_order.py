@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, field
-from typing import Literal
+from dataclasses import dataclass, field, replace
+from typing import Literal, Self
 
 from kubectl_upgrade.model.inventory import ControlPlane, Pool, PoolNode, kubelets_of
 from kubectl_upgrade.model.kept_settings import Names
@@ -13,7 +13,8 @@ from kubectl_upgrade.model.nodes import needs_drain
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.model.wait_limit import DRAIN_SECONDS
 from kubectl_upgrade.planfile.plan import PARALLEL, PlannedStep, Stage, planned
-from kubectl_upgrade.planner.options import PoolOptions, drain_cap_seconds
+from kubectl_upgrade.planner.label_pools import limits_of
+from kubectl_upgrade.planner.options import LabelPool, PoolOptions, drain_cap_seconds
 from kubectl_upgrade.planner.workers import pool_stages
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import FetchPackages, InstallKubeadm, InstallKubelet, PullImages, TryKubelet
@@ -69,6 +70,7 @@ class BaseOrder:
     unmanaged_pods: Literal["delete", "stop"]
     """what a drain does with pods that have no controller"""
     pool_options: PoolOptions
+    label_pools: tuple[LabelPool, ...] = ()
     one_restart: bool
     """replace each control plane together with its kubelet; otherwise kubeadm replaces the static pods one at a time,
     and the kubelets follow
@@ -158,10 +160,20 @@ class BaseOrder:
             steps=planned(*marked(*steps)),
         )
 
+    def _for_pool(self, pool: Pool) -> Self:
+        """The same order with the pool's own limits, if it has any."""
+        own = limits_of(self.label_pools, pool.name)
+        if own is None:
+            return self
+        return replace(
+            self, max_unavailable=own.max_unavailable, drain_seconds=own.drain_seconds, pool_options=own.pool_options
+        )
+
     def _workers(self, pools: tuple[Pool, ...]) -> Iterator[Stage]:
         for pool in pools:
-            steps = marked(*self._worker(pool))
-            yield from pool_stages(pool, steps, self.pool_options, self.max_unavailable, only_pool=len(pools) == 1)
+            own = self._for_pool(pool)
+            steps = marked(*own._worker(pool))  # noqa: SLF001 - the same class
+            yield from pool_stages(pool, steps, own.pool_options, own.max_unavailable, only_pool=len(pools) == 1)
 
     def _worker(self, pool: Pool) -> tuple[Step, ...]:
         if self.from_ == self.to or ({*kubelets_of(pool)} == {self.to} and pool.programs is None):

@@ -7,7 +7,7 @@ them field by field, so set a new field in both functions.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
 from kubectl_upgrade.checks.base import CheckContext
@@ -16,8 +16,9 @@ from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.model.wait_limit import DRAIN_CAP_SECONDS
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.targets import stage_targets
+from kubectl_upgrade.planfile.targets import stage_targets, stages_of
 from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags
+from kubectl_upgrade.planner.label_pools import limits_of, members_of
 from kubectl_upgrade.planner.options import Options, drain_cap_seconds
 from kubectl_upgrade.planner.workers import left_out_of
 from kubectl_upgrade.steps.base import Managed
@@ -32,12 +33,15 @@ def context_of_options(options: Options, facts: Facts, target: Version, *, rollb
     upgrades, maintenance = not rollback and not options.same_version, options.maintenance
     # with a waiver for an old etcd, the plan does not upgrade etcd first
     moves_etcd = upgrades and "etcd-minimum" not in options.waived
+    left_out = left_out_of(facts, options.selection, rollback=rollback)
+    caps = _caps_of_options(options, facts, left_out)
     context = CheckContext(
         target,
         intermediate_versions=options.via if upgrades else (),
         drains=maintenance is not None or not options.renews,
         drains_all=maintenance is not None,
-        drain_cap_seconds=drain_cap_seconds(options.drain_seconds, options.pool_options.window),
+        drain_cap_seconds=min(caps.values(), default=DRAIN_CAP_SECONDS),
+        longer_drain_caps=_above_shortest(caps),
         surge=frozenset(options.surged),
         etcd_tags=choose_etcd_tags(facts, target) if moves_etcd else {},
         storage_settings=storage_settings(facts, target) if upgrades else {},
@@ -48,7 +52,7 @@ def context_of_options(options: Options, facts: Facts, target: Version, *, rollb
         containerd=options.containerd.version if options.containerd else "",
         reconfigures=options.reconfigure,
         renews_certificates=options.renew_certificates,
-        left_out=left_out_of(facts, options.selection, rollback=rollback),
+        left_out=left_out,
         one_restart=upgrades and options.one_restart,
     )
     return _with_rollouts(context, facts, frozenset())
@@ -71,6 +75,7 @@ def context_of_plan(plan: Plan, facts: Facts, run: str = "") -> CheckContext:
         waits_for_work=all(drain.unfinished_work != "evict" for drain in drains),
         keeps_majority=all(drain.keep_majority for drain in drains),
         drain_cap_seconds=min((drain.cap_seconds for drain in drains), default=DRAIN_CAP_SECONDS),
+        longer_drain_caps=_above_shortest(_caps_of_plan(plan)),
         recovery_cap_seconds=plan.recovery_limit_seconds,
         surge=frozenset(plan.surge),
         etcd_tags=dict(_etcd_tags(plan)),
@@ -85,6 +90,29 @@ def context_of_plan(plan: Plan, facts: Facts, run: str = "") -> CheckContext:
         left_out=frozenset(node.name for node in facts.workers) - planned - set(facts.machines.owners),
     )
     return _with_rollouts(context, facts, _skipped_rollouts(plan, facts))
+
+
+def _caps_of_options(options: Options, facts: Facts, left_out: frozenset[str]) -> dict[str, int]:
+    """The longest that the drain of each node may wait."""
+    window = options.pool_options.window
+    caps = {node.name: drain_cap_seconds(options.drain_seconds, window) for node in facts.control_planes}
+    for pool, nodes in members_of(facts, options.label_pools, left_out).items():
+        limits = limits_of(options.label_pools, pool) or options
+        caps |= {node.name: drain_cap_seconds(limits.drain_seconds, window) for node in nodes}
+    return caps
+
+
+def _caps_of_plan(plan: Plan) -> dict[str, int]:
+    caps: dict[str, int] = {}
+    for _, stage, targets in stages_of(plan):
+        for drain in stage.steps_of(DrainNode):
+            caps |= {one.name: min(drain.cap_seconds, caps.get(one.name, drain.cap_seconds)) for one in targets}
+    return caps
+
+
+def _above_shortest(caps: Mapping[str, int]) -> dict[str, int]:
+    shortest = min(caps.values(), default=0)
+    return {node: cap for node, cap in caps.items() if cap > shortest}
 
 
 def _with_rollouts(context: CheckContext, facts: Facts, skipped: frozenset[str]) -> CheckContext:

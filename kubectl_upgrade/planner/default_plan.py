@@ -8,6 +8,7 @@ differences.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from dataclasses import fields, replace
 from typing import Any, NamedTuple
@@ -21,8 +22,9 @@ from kubectl_upgrade.planner.base_order import BaseOrder
 from kubectl_upgrade.planner.connection_hold import with_connection_hold
 from kubectl_upgrade.planner.hops import hops_of
 from kubectl_upgrade.planner.inventory import ManagedEntries
+from kubectl_upgrade.planner.label_pools import WORKERS
 from kubectl_upgrade.planner.maintenance import MaintenanceOrder, drains_every_node, with_maintenance
-from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions
+from kubectl_upgrade.planner.options import LabelPool, Maintenance, Options, PoolLimits, PoolOptions
 from kubectl_upgrade.planner.order import Order
 from kubectl_upgrade.planner.pod_test import with_pod_test
 from kubectl_upgrade.planner.renewal import Renewal, RenewalOrder
@@ -71,7 +73,11 @@ def _variants(plan: Plan) -> Iterator[str]:
             yield f"{hop.to}: control plane components restart one at a time, separately from their kubelet"
         if hop.steps_of(EmulateVersion):
             yield f"{hop.to}: control planes emulate {hop.from_.line} first (--two-step)"
-    if canaries := _canaries(plan):
+    if _label_pools(plan):
+        counts = (f"{pool.name} {count}" for pool in plan.pools if (count := _canaries(plan, pool.name)))
+        if listed := ", ".join(counts):
+            yield f"pools start with canary nodes: {listed}"
+    elif canaries := _canaries(plan):
         yield f"each pool starts with canary nodes (--canary {canaries})"
 
 
@@ -87,6 +93,7 @@ def _inputs(plan: Plan, hop: Hop, *, drains_all: bool = False) -> dict[str, Any]
         drain_seconds=_DEFAULTS.drain_seconds,
         unmanaged_pods="stop",
         pool_options=PoolOptions(canary=_canaries(plan)),
+        label_pools=_label_pools(plan),
         one_restart=_restarts_once(hop),
         kubelet_via_endpoint=len(plan.control_planes) > 1,
         trial=_DEFAULTS.trial,
@@ -180,9 +187,20 @@ def _restarts_once(hop: Hop) -> bool:
     return hop.is_maintenance or bool(hop.steps_of(ReplaceControlPlane, ReplaceStaticPods, RestoreControlPlane))
 
 
-def _canaries(plan: Plan) -> int:
+def _canaries(plan: Plan, pool: str = "") -> int:
+    """The number of canary nodes of this pool. Without a name, the highest number of any pool."""
     chosen = (stage.targets for hop in plan.hops for stage in hop.stages)
-    return max((targets.count or 0 for targets in chosen if isinstance(targets, PoolTargets)), default=0)
+    return max((one.count or 0 for one in chosen if isinstance(one, PoolTargets) and pool in {"", one.pool}), default=0)
+
+
+def _label_pools(plan: Plan) -> tuple[LabelPool, ...]:
+    """If the user has named the pools, each has its own number of canary nodes."""
+    if all(re.fullmatch(rf"{WORKERS}(-[0-9]+)?", pool.name) for pool in plan.pools):
+        return ()
+    return tuple(
+        LabelPool(name=pool.name, limits=PoolLimits(pool_options=PoolOptions(canary=_canaries(plan, pool.name))))
+        for pool in plan.pools
+    )
 
 
 def node_count(plan: Plan) -> int:

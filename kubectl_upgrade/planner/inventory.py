@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import TypeVar
+from typing import TypeAlias, TypeVar
 
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.etcd import Etcd
@@ -18,8 +18,11 @@ from kubectl_upgrade.model.text import natural
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.model.virtual_ip import holders
+from kubectl_upgrade.planner.label_pools import members_of
+from kubectl_upgrade.planner.options import LabelPool
 
 T = TypeVar("T")
+_Groups: TypeAlias = dict[tuple[Version, Version, Version, str, str, bool], list[NodeObject]]
 
 
 def leader_first(facts: Facts) -> tuple[NodeObject, ...]:
@@ -78,27 +81,36 @@ def pools_of(
     way: tuple[Version, Version],
     left_out: frozenset[str] = frozenset(),
     etcd_members: frozenset[str] = frozenset(),
+    label_pools: Sequence[LabelPool] = (),
 ) -> tuple[Pool, ...]:
-    """Group workers that have the same kubelet version, package family and patches. Workers that were not probed are
-    assumed to match those that were. Nodes of Machines are in no pool, because they are replaced instead of upgraded.
+    """Group workers that are in the same pool by label, and have the same kubelet version, package family and patches.
+    Workers that were not probed are assumed to match those that were.
 
     `way`: the versions at the plan's start and its end. `etcd_members`: workers that get pools of their own.
     """
-    groups: dict[tuple[Version, Version, Version, str, str, bool], list[NodeObject]] = {}
-    workers = [node for node in facts.workers if node.name not in facts.machines.owners]
-    default = _traits(facts, [node for node in workers if node.name in facts.hosts] or list(facts.control_planes))
-    for node in (worker for worker in workers if worker.name not in left_out):
-        family, patches = _traits(facts, [node]) or default or ("apt", "none")
-        on_disk = facts.kubelet_on_disk(node) or node.kubelet
-        key = (node.kubelet, on_disk, _programs(facts, node, way), family, patches, node.name in etcd_members)
-        groups.setdefault(key, []).append(node)
+    probed = [node for node in facts.workers if node.name in facts.hosts and node.name not in facts.machines.owners]
+    default = _traits(facts, probed or list(facts.control_planes))
+    pools: list[Pool] = []
+    for name, members in members_of(facts, label_pools, left_out).items():
+        groups: _Groups = {}
+        for node in members:
+            family, patches = _traits(facts, [node]) or default or ("apt", "none")
+            on_disk = facts.kubelet_on_disk(node) or node.kubelet
+            key = (node.kubelet, on_disk, _programs(facts, node, way), family, patches, node.name in etcd_members)
+            groups.setdefault(key, []).append(node)
+        pools += _numbered(name, groups)
+    return tuple(pools)
+
+
+def _numbered(name: str, groups: _Groups) -> list[Pool]:
+    """One pool for each group. If there are several, their names get a number."""
     pools = []
     for index, ((kubelet, on_disk, programs, family, patches, etcd), nodes) in enumerate(
         sorted(groups.items()), start=1
     ):
         pools.append(
             Pool(
-                name="workers" if len(groups) == 1 else f"workers-{index}",
+                name=name if len(groups) == 1 else f"{name}-{index}",
                 kubelet=kubelet,
                 kubelet_on_disk=None if on_disk == kubelet else on_disk,
                 programs=None if programs == kubelet else programs,
@@ -111,7 +123,7 @@ def pools_of(
                 ),
             )
         )
-    return tuple(pools)
+    return pools
 
 
 def _programs(facts: Facts, node: NodeObject, way: tuple[Version, Version]) -> Version:

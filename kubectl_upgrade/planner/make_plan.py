@@ -87,7 +87,8 @@ def make_plan(facts: Facts, target: Version, check_results: tuple[CheckResult, .
         replace(control_plane_entry(facts, node), storage_settings=storage.get(node.name, ()))
         for node in leader_first(facts)
     )
-    pools = pools_of(facts, (start, target), left_out, workers_with_etcd(facts) if options.maintenance else frozenset())
+    etcd_members = workers_with_etcd(facts) if options.maintenance else frozenset()
+    pools = pools_of(facts, (start, target), left_out, etcd_members, options.label_pools)
     managed = managed_of(facts)
     renewal = renewal_of(facts, reconfigure=options.reconfigure, certificates=options.renew_certificates)
     basis = Basis(
@@ -256,6 +257,7 @@ def order_of(
         max_unavailable=options.max_unavailable,
         drain_seconds=options.drain_seconds,
         pool_options=options.pool_options,
+        label_pools=options.label_pools,
         unmanaged_pods="delete" if "unmanaged-pods" in options.waived else "stop",
         surge=bool(options.surged),
         one_restart=options.one_restart and not one_restart_obstacle(facts, max(way)),

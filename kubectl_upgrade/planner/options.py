@@ -18,6 +18,8 @@ if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Waiver
     from kubectl_upgrade.steps.maintenance import Take, When
 
+MAX_UNAVAILABLE = "10%"
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Selection:
@@ -43,6 +45,29 @@ class PoolOptions:
     on_drain_timeout: Literal["stop", "skip-node"] = "stop"
     drain_limit_seconds: int | None = None
     window: Window | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PoolLimits:
+    """What replaces the plan's options of the same names for one pool."""
+
+    max_unavailable: str = MAX_UNAVAILABLE
+    drain_seconds: int | None = None
+    pool_options: PoolOptions = field(default_factory=PoolOptions)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LabelPool:
+    """Workers that the user has grouped by their labels."""
+
+    name: str
+    selector: str = ""
+    """empty: the workers that match no other pool"""
+    optional: bool = False
+    """whether the selector may match no worker"""
+    limits: PoolLimits = field(default_factory=PoolLimits)
+    source: str = ""
+    """where the pool is defined, for messages: `upgrade.yaml:12:3`"""
 
 
 def drain_cap_seconds(typed: int | None, window: Window | None) -> int:
@@ -72,7 +97,7 @@ class Options:
 
     waivers: tuple[Waiver, ...] = ()
     """without their kubeadmErrors, which the planner adds"""
-    max_unavailable: str = "10%"
+    max_unavailable: str = MAX_UNAVAILABLE
     drain_seconds: int | None = None
     """a fixed timeout; None for the default, which pods can extend"""
     surge: bool = False
@@ -81,6 +106,8 @@ class Options:
     """the Deployments for which that is possible; planning fills this in"""
     pool_options: PoolOptions = field(default_factory=PoolOptions)
     selection: Selection = field(default_factory=Selection)
+    label_pools: tuple[LabelPool, ...] = ()
+    """in the order of their upgrade"""
     kubelet_via_endpoint: bool = True
     """let kubelets of control planes use the cluster's endpoint while kubeadm runs, if that is possible"""
     one_restart: bool = True

@@ -119,8 +119,9 @@ class RenewalOrder(BaseOrder):
 
     def _reconfigured(self, pools: tuple[Pool, ...]) -> Iterator[Stage]:
         for pool in pools:
+            own = self._for_pool(pool)
             steps: tuple[Step, ...] = (ReconfigureNode(), WaitNode()) if self.renewal.settings else ()
             if self.drains_all or self._shrinks(pool.nodes):
-                steps = self._drained(steps, self.pool_options.on_drain_timeout)
+                steps = own._drained(steps, own.pool_options.on_drain_timeout)  # noqa: SLF001 - the same class
             steps = marked(*steps)
-            yield from pool_stages(pool, steps, self.pool_options, self.max_unavailable, only_pool=len(pools) == 1)
+            yield from pool_stages(pool, steps, own.pool_options, own.max_unavailable, only_pool=len(pools) == 1)

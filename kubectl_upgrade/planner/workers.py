@@ -2,26 +2,18 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Callable
 from dataclasses import replace
-from typing import TypeAlias
 
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.inventory import Pool
-from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import After, PoolTargets, Stage, planned
 from kubectl_upgrade.planner.options import PoolOptions, Selection
+from kubectl_upgrade.planner.selectors import SELECTOR_FIX, NodeTest, selector_test
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.kubelet import PrepareKubelet
-
-Test: TypeAlias = "Callable[[NodeObject], bool]"
-
-_KEY = r"[A-Za-z0-9]([-A-Za-z0-9_./]*[A-Za-z0-9])?"
-_TERM = re.compile(rf"(?P<not>!)?(?P<key>{_KEY})((?P<sign>!=|==|=)(?P<value>[-A-Za-z0-9_.]*))?")
 
 
 def left_out_of(facts: Facts, selection: Selection, *, rollback: bool = False) -> frozenset[str]:
@@ -45,35 +37,20 @@ def _off(facts: Facts) -> set[str]:
     return off if len(off) < len(facts.workers) else set()
 
 
-def _test(flag: str, item: str, facts: Facts) -> Test:
+def _test(flag: str, item: str, facts: Facts) -> NodeTest:
     names = {node.name for node in facts.workers}
     if item in names:
         return lambda node: node.name == item
-    terms = [_term(flag, item, text) for text in item.split(",")]
-
-    def test(node: NodeObject) -> bool:
-        return all(term(node) for term in terms)
-
+    try:
+        test = selector_test(item)
+    except ValueError as error:
+        raise UsageError(f"{flag} {item}: {error}", fix=SELECTOR_FIX) from error
     if not any(map(test, facts.workers)):
         raise UsageError(
             f"{flag} {item}: no worker has this name or these labels",
             fix="give a node name, or labels such as tier=web,zone!=a; see kubectl get nodes --show-labels",
         )
     return test
-
-
-def _term(flag: str, item: str, text: str) -> Test:
-    """Parse one term as kubectl does: key=value, key!=value (also true without the key), key, !key."""
-    match = _TERM.fullmatch(text.strip())
-    if match is None or (match["not"] and match["sign"]):
-        raise UsageError(
-            f"{flag} {item}: {text!r} is not a valid label selector",
-            fix="use a selector such as tier=web, zone!=a, gpu or !gpu",
-        )
-    key, sign, value = match["key"], match["sign"], match["value"]
-    if sign is None:
-        return lambda node: (key in node.labels) != bool(match["not"])
-    return lambda node: (node.labels.get(key) == value) != (sign == "!=")
 
 
 def pool_stages(

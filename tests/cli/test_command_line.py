@@ -14,6 +14,7 @@ from typer.testing import CliRunner
 from kubectl_upgrade.cli.app import COMMANDS, app, command, command_first
 from kubectl_upgrade.planfile.read import load_unchecked
 from tests.cli.program import PROGRAM, run_program
+from tests.support.label_pools import write_policy
 from tests.support.output import lines_with
 from tests.world.api_server import closed_url, kubeconfig
 
@@ -62,7 +63,9 @@ def test_help_groups_commands_and_flags_by_topic() -> None:
     assert headings("options") == ["Connection to the API server", "Access to the nodes", "Rarely needed flags of plan"]
 
 
-def test_the_examples_in_the_help_are_accepted() -> None:
+def test_the_examples_in_the_help_are_accepted(tmp_path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    write_policy("")
     page = CliRunner().invoke(app, ["plan", "--help"]).stdout.replace("\\\n", "").replace("YYYY-MM-DD", "2999-01-01")
     examples = re.findall(r"^    kubectl upgrade-cp (plan .*)", page, re.MULTILINE)
     assert len(examples) > 3

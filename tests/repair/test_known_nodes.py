@@ -6,6 +6,7 @@ import pytest
 
 from kubectl_upgrade.cli.commands.check import checked_upgrade
 from kubectl_upgrade.cli.flags.planning import ProbeWorkers, requested_version
+from kubectl_upgrade.cli.policy.choices import Choices
 from kubectl_upgrade.cli.repair.leads import with_known_nodes
 from kubectl_upgrade.engine.on_demand_backup import OnDemandBackup
 from kubectl_upgrade.engine.run_state.run import Stop
@@ -20,7 +21,7 @@ from kubectl_upgrade.world.state import DirectoryState, default_root
 from tests.repair.model import CA
 
 COMMANDS = {
-    "plan": lambda world: checked_upgrade(world, requested_version("", ""), Options(), ProbeWorkers.AUTO),
+    "plan": lambda world: checked_upgrade(world, Choices(requested_version("", ""), Options(), ProbeWorkers.AUTO)),
     "backups save": lambda world: OnDemandBackup(world=world, keep=1, copy_to=None, stop=Stop(), notify=print).save(),
 }
 

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import sys
+from dataclasses import replace
 from enum import Enum
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 
 from kubectl_upgrade.cli.connecting.connection import Connection, connected
+from kubectl_upgrade.cli.flags.choices import PlanFlags, PolicyFile
+from kubectl_upgrade.cli.flags.maintenance import OsUpdates
 from kubectl_upgrade.cli.flags.planning import (
     Force,
     ProbeWorkers,
@@ -17,20 +20,17 @@ from kubectl_upgrade.cli.flags.planning import (
     ToVersion,
     Waive,
     WaiveUntil,
-    requested_version,
-    waivers_of,
 )
+from kubectl_upgrade.cli.policy.choices import Choices, choices_from
 from kubectl_upgrade.cli.terminal.findings import print_check_results, result_data
 from kubectl_upgrade.cli.terminal.output import as_text, notify
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.engine.run_state.api_reachable import require_api
 from kubectl_upgrade.model.errors import AccessError, PreflightError, UsageError
 from kubectl_upgrade.model.text import several, visible
-from kubectl_upgrade.planner.options import Options
 
 if TYPE_CHECKING:
     from kubectl_upgrade.gather_and_plan import CheckedUpgrade
-    from kubectl_upgrade.model.versions import RequestedVersion
     from kubectl_upgrade.world import World
 
 
@@ -45,9 +45,11 @@ class Output(Enum):
 @connected
 def check(
     *,
+    invocation: typer.Context,
     connection: Connection,
     version: ToVersion = "",
     to: To = "",
+    policy: PolicyFile = None,
     output: Annotated[Output, typer.Option("--output", "-o", help="Output format.")] = Output.TABLE,
     contexts: Annotated[
         list[str] | None,
@@ -69,29 +71,31 @@ def check(
     For several contexts, print one table with each cluster's version, end of support, earliest certificate expiry,
     container runtime, newest backup and blockers.
     """
-    requested = requested_version(to, version)
-    options = Options(waivers=waivers_of(waive, waive_until, force=force))
     if contexts and all_contexts:
         raise UsageError("--contexts and --all-contexts cannot be combined", fix="give only one of them")
-    if contexts or all_contexts:
-        from kubectl_upgrade.cli.waves.check import FleetCheck
-
-        FleetCheck(connection, requested, options, probe_workers.value).run(contexts or [], output.value)
-        return
-    world = connection.world()
-    checked = wait_for(world, checked_upgrade(world, requested, options, probe_workers))
+    flags = PlanFlags(
+        version=version, to=to, waive=waive, waive_until=waive_until, force=force, probe_workers=probe_workers
+    )
+    if not policy:
+        flags = replace(flags, os_updates=OsUpdates.NONE)  # whatever the settings say, check only the upgrade
+    with choices_from(flags, policy, invocation) as chosen:
+        if contexts or all_contexts:
+            _check_fleet(connection, chosen, contexts or [], output)
+            return
+        world = connection.world()
+        checked = wait_for(world, checked_upgrade(world, chosen))
     from kubectl_upgrade.checks import blockers
 
-    for line in checked.why:
-        notify(line)
+    print_choices(checked)
     if output is Output.TABLE:
         print_check_results(checked.check_results, sys.stdout)
     else:
         sys.stdout.write(printed(checked, output))
     blocking = len(blockers(checked.check_results))
+    subject = "the maintenance" if chosen.options.same_version else f"the upgrade to {checked.target}"
     if blocking:
         raise PreflightError(
-            f"the upgrade to {checked.target} has {several(blocking, 'blocker')}",
+            f"{subject} has {several(blocking, 'blocker')}",
             fix="fix the cause; `kubectl upgrade-cp explain CHECK` says whether and how a check can be waived",
         )
     if checked.intermediate_error is not None:
@@ -99,22 +103,41 @@ def check(
     unsure = {one.check for one in checked.check_results if one.result == "unknown"}
     if unsure:
         raise AccessError(
-            f"no blockers were found for the upgrade to {checked.target}, but {several(len(unsure), 'check')} could "
-            "not be completed",
+            f"no blockers were found for {subject}, but {several(len(unsure), 'check')} could not be completed",
             fix="see the lines marked `?`: make those nodes or objects readable, then check again",
         )
 
 
-async def checked_upgrade(
-    world: World, requested: RequestedVersion, options: Options, probe_workers: ProbeWorkers
-) -> CheckedUpgrade:
+def _check_fleet(connection: Connection, chosen: Choices, contexts: list[str], output: Output) -> None:
+    from kubectl_upgrade.cli.waves.check import FleetCheck
+
+    if chosen.options.same_version:
+        raise UsageError(
+            "the policy asks for maintenance without an upgrade, which cannot be checked for several contexts at once",
+            fix="add --to VERSION, or check one cluster at a time with --context",
+        )
+    FleetCheck(connection, chosen.requested, chosen.options, chosen.probe_workers.value).run(contexts, output.value)
+
+
+def print_choices(checked: CheckedUpgrade) -> None:
+    """Print why the versions were chosen, and which workers the pools of a policy have."""
+    from kubectl_upgrade.planner.label_pools import describe_members, members_of
+
+    for line in checked.why:
+        notify(line)
+    if pools := checked.options.label_pools:
+        for line in describe_members(pools, members_of(checked.facts, pools, checked.context.left_out)):
+            notify(line)
+
+
+async def checked_upgrade(world: World, chosen: Choices) -> CheckedUpgrade:
     """Inspect the cluster, choose the versions and run the checks."""
     await require_api(world)
     notify("checking the cluster and its nodes; this changes nothing")
     from kubectl_upgrade.facts.nodes import known_nodes
     from kubectl_upgrade.gather_and_plan import check_upgrade
 
-    checked = await check_upgrade(world, requested, options, probe_workers=probe_workers.value)
+    checked = await check_upgrade(world, chosen.requested, chosen.options, probe_workers=chosen.probe_workers.value)
     await world.state.remember_nodes(checked.facts.ca_hash, known_nodes(checked.facts.nodes))
     return checked
 

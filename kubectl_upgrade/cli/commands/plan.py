@@ -3,153 +3,42 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, TypeAlias
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from kubectl_upgrade.cli import topics
-from kubectl_upgrade.cli.commands.check import checked_upgrade
+from kubectl_upgrade.cli.commands.check import checked_upgrade, print_choices
 from kubectl_upgrade.cli.connecting.connection import Connection, connected
 from kubectl_upgrade.cli.flag_groups import grouped
-from kubectl_upgrade.cli.flags.hooks import NoHooks, print_hooks
-from kubectl_upgrade.cli.flags.maintenance import (
-    ContainerdFlag,
-    OsUpdatesFlag,
-    RebootFlag,
-    maintenance_of,
-    only_maintains,
-    with_containerd,
-)
-from kubectl_upgrade.cli.flags.planning import (
-    Force,
-    ProbeWorkers,
-    ProbeWorkersFlag,
-    To,
-    ToVersion,
-    Waive,
-    WaiveUntil,
-    WorkerFlags,
-    requested_version,
-    waivers_of,
-)
+from kubectl_upgrade.cli.flags.choices import PlanFlags, PolicyFile
+from kubectl_upgrade.cli.flags.hooks import print_hooks
 from kubectl_upgrade.cli.flags.repair import RepairFlags
 from kubectl_upgrade.cli.plan_file import output_file, print_next_commands, write_text
+from kubectl_upgrade.cli.policy.choices import choices_from
 from kubectl_upgrade.cli.terminal.findings import print_check_results
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.signals import wait_for
-from kubectl_upgrade.model.errors import PlanError, PreflightError, UsageError
+from kubectl_upgrade.model.errors import PlanError, PreflightError
 from kubectl_upgrade.model.text import several
-from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.planner.options import Options
 
 if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan
 
-Surge: TypeAlias = Annotated[
-    bool,
-    typer.Option(
-        "--surge",
-        help="Keep Deployments with one replica available: start the replacement before the pod stops.",
-        rich_help_panel=topics.DRAINS,
-    ),
-]
-
 
 @connected
-@grouped("workers", WorkerFlags)
+@grouped("flags", PlanFlags)
 @grouped("repairs", RepairFlags)
 def plan(
     *,
     invocation: typer.Context,
     repairs: RepairFlags,
     connection: Connection,
-    workers: WorkerFlags,
-    version: ToVersion = "",
-    to: To = "",
+    flags: PlanFlags,
+    policy: PolicyFile = None,
     output: Annotated[
         Path | None,
         typer.Option("--output", "-o", metavar="FILE", help="Write the plan to FILE instead of stdout."),
     ] = None,
-    via: Annotated[
-        list[str] | None,
-        typer.Option(
-            "--via",
-            metavar="VERSION",
-            help="Patch version for an intermediate minor; repeatable. Default: the newest that all control planes "
-            "can install.",
-            rich_help_panel=topics.VERSION,
-        ),
-    ] = None,
-    waive: Waive = None,
-    waive_until: WaiveUntil = "",
-    force: Force = False,
-    restart_once: Annotated[
-        bool,
-        typer.Option(
-            "--restart-once/--no-restart-once",
-            help="Replace the components of a control plane and its kubelet in a single restart. Otherwise kubeadm "
-            "restarts them one at a time.",
-            rich_help_panel=topics.CONTROL_PLANES,
-        ),
-    ] = True,
-    no_kubelet_via_endpoint: Annotated[
-        bool,
-        typer.Option(
-            "--no-kubelet-via-endpoint",
-            help="With --no-restart-once: keep a control plane's kubelet connected to the local API server while "
-            "kubeadm replaces it. This is slower.",
-            rich_help_panel=topics.RARE,
-            hidden=True,
-        ),
-    ] = False,
-    no_trial: Annotated[
-        bool,
-        typer.Option(
-            "--no-trial",
-            help="Do not test the new version on a copy of the data first.",
-            rich_help_panel=topics.CONTROL_PLANES,
-        ),
-    ] = False,
-    two_step: Annotated[
-        bool,
-        typer.Option(
-            "--two-step",
-            help="Let the new control planes emulate the current minor, then pause. The next `apply` completes the "
-            "upgrade.",
-            rich_help_panel=topics.CONTROL_PLANES,
-        ),
-    ] = False,
-    reconfigure: Annotated[
-        bool,
-        typer.Option(
-            "--reconfigure",
-            help="Roll out the current kubeadm-config and kubelet-config, without an upgrade.",
-            rich_help_panel=topics.MAINTENANCE,
-        ),
-    ] = False,
-    renew_certificates: Annotated[
-        bool,
-        typer.Option(
-            "--renew-certificates",
-            help="Renew the certificates that kubeadm manages, without an upgrade.",
-            rich_help_panel=topics.MAINTENANCE,
-        ),
-    ] = False,
-    no_availability_probe: Annotated[
-        bool,
-        typer.Option(
-            "--no-availability-probe",
-            help="Do not measure the availability of the API during the upgrade.",
-            rich_help_panel=topics.RARE,
-            hidden=True,
-        ),
-    ] = False,
-    os_updates: OsUpdatesFlag = None,
-    reboot: RebootFlag = None,
-    containerd: ContainerdFlag = None,
-    surge: Surge = False,
-    no_hooks: NoHooks = False,
-    probe_workers: ProbeWorkersFlag = ProbeWorkers.AUTO,
 ) -> None:
     """Check the cluster and write its upgrade plan to stdout or to -o FILE. Changes nothing in the cluster.
 
@@ -166,6 +55,10 @@ def plan(
         --canary 1 --soak 10m --max-unavailable 25%
 
     \b
+      # Take the version, limits, pools and waivers from a file in Git
+      kubectl upgrade-cp plan -f upgrade.yaml -o p.yaml
+
+    \b
       # Install security updates and reboot; Kubernetes stays at its version
       kubectl upgrade-cp plan --os-updates security -o p.yaml
 
@@ -178,50 +71,22 @@ def plan(
     if repairs.repair:
         from kubectl_upgrade.cli.repair.plan import choices_of, plan_repair
 
-        choices = choices_of(repairs, workers.exclude or (), waive or [], waive_until, trial=not no_trial)
+        choices = choices_of(
+            repairs, flags.exclude or (), flags.waive or [], flags.waive_until, trial=not flags.no_trial
+        )
         plan_repair(connection, repairs, choices, output_file(output))
         return
-    requested = requested_version(to, version)
-    renews = reconfigure or renew_certificates
-    if renews and (to or version):
-        raise UsageError(
-            f"an upgrade to {to or version} already rolls out the configuration and renews the certificates",
-            fix="remove --reconfigure and --renew-certificates, or remove the version to stay at the current one",
-        )
-    options = Options(
-        waivers=waivers_of(waive, waive_until, force=force),
-        max_unavailable=workers.share(),
-        drain_seconds=workers.drain_timeout,
-        surge=surge,
-        pool_options=workers.pool_options(),
-        selection=workers.selection(),
-        one_restart=restart_once,
-        kubelet_via_endpoint=not no_kubelet_via_endpoint,
-        trial=not no_trial,
-        two_step=two_step,
-        reconfigure=reconfigure,
-        renew_certificates=renew_certificates,
-        availability_probe=not no_availability_probe,
-        hooks={} if no_hooks else None,
-        # a setting that asks for updates does not count here: they would drain every node
-        maintenance=None if renews and os_updates is None and reboot is None else maintenance_of(os_updates, reboot),
-        same_version=renews or only_maintains(os_updates, reboot, version=to or version),
-        via=tuple(_version("--via", text) for text in via or []),
-    )
-    options = with_containerd(options, containerd, reboot, version=to or version)
-    if options.same_version and (via or two_step):
-        raise UsageError("--via and --two-step need a target version", fix="add --to VERSION")
-    output = output_file(output)
-    world = connection.world()
-    checked = wait_for(world, checked_upgrade(world, requested, options, probe_workers))
-    from kubectl_upgrade.checks import blockers
-    from kubectl_upgrade.gather_and_plan import plan_upgrade
+    with choices_from(flags, policy, invocation) as chosen:
+        output = output_file(output)
+        world = connection.world()
+        checked = wait_for(world, checked_upgrade(world, chosen))
+        from kubectl_upgrade.checks import blockers
+        from kubectl_upgrade.gather_and_plan import plan_upgrade
 
-    for line in checked.why:
-        notify(line)
-    print_check_results(checked.check_results)
-    made = plan_upgrade(checked)
-    if reconfigure and not made.hops and not blockers(checked.check_results):
+        print_choices(checked)
+        print_check_results(checked.check_results)
+        made = plan_upgrade(checked)
+    if chosen.options.reconfigure and not made.hops and not blockers(checked.check_results):
         notify("all nodes already match kubeadm-config and kubelet-config")
     stops = write_plan(made, output, blockers=len(blockers(checked.check_results)))
     print_hooks(made, checked.options.hooks)
@@ -285,10 +150,3 @@ def print_plan(made: Plan) -> None:
             notify(overview(made)["Surge"])
         for risk in risks(made):
             notify(f"warning: {risk}")
-
-
-def _version(flag: str, text: str) -> Version:
-    try:
-        return Version.parse(text)
-    except ValueError as error:
-        raise UsageError(f"{flag}: {error}", fix=f"give a full version: {flag} v1.35.4") from error

@@ -11,10 +11,11 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from kubectl_upgrade.cli.commands.plan import Surge, write_plan
+from kubectl_upgrade.cli.commands.plan import write_plan
 from kubectl_upgrade.cli.completion import kept_runs
 from kubectl_upgrade.cli.connecting.connection import Connection, connected
 from kubectl_upgrade.cli.flag_groups import grouped
+from kubectl_upgrade.cli.flags.choices import Surge
 from kubectl_upgrade.cli.flags.hooks import NoHooks, print_hooks
 from kubectl_upgrade.cli.flags.planning import Force, Waive, WaiveUntil, WorkerFlags, waivers_of
 from kubectl_upgrade.cli.plan_file import STDIN, load_plan, require_directory

@@ -89,6 +89,8 @@ def maintenance_of(os_updates: OsUpdates | None, reboot: Reboot | None) -> Maint
 
     The `reboot` setting only applies together with updates. Raises UsageError for flags that would have no effect.
     """
+    if os_updates is OsUpdates.NONE and reboot is None:
+        return None
     settings = Settings(config_path())
     take = settings.chosen("osUpdates", os_updates and os_updates.value).value
     when = settings.chosen("reboot", reboot and reboot.value).value

@@ -47,6 +47,8 @@ def requested_version(to: str, version: str = "") -> RequestedVersion:
 
     if to and version:
         raise UsageError(f"both {version} and --to {to} name a target version", fix="give only one of them")
+    if version.endswith((".yaml", ".yml")):
+        raise UsageError(f"{version} is not a version", fix="-f FILE reads a policy, and `plan -o FILE` writes a plan")
     try:
         return RequestedVersion.parse(to or version)
     except ValueError as error:

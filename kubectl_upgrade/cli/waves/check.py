@@ -92,6 +92,8 @@ class FleetCheck:
             if requested == RequestedVersion() and following > oldest_supported() and rules_for(following) is None:
                 requested = RequestedVersion(latest_patch=True)
             return with_checks(found, await check_gathered(world, facts, requested, self.options))
+        except UsageError as error:  # the policy does not fit this cluster
+            return replace(found, state="invalid", message=error.message)
         except UpgradeError as error:
             state = "blocked" if isinstance(error, PreflightError) else found.state
             return replace(found, state=state, message=error.message)

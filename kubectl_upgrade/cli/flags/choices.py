@@ -1,0 +1,191 @@
+"""The choices that a plan is made from. `plan` takes them as flags, and from a policy file."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, TypeAlias
+
+import typer
+
+from kubectl_upgrade.cli import topics
+from kubectl_upgrade.cli.flags.hooks import NoHooks
+from kubectl_upgrade.cli.flags.maintenance import (
+    ContainerdFlag,
+    OsUpdatesFlag,
+    RebootFlag,
+    maintenance_of,
+    only_maintains,
+    with_containerd,
+)
+from kubectl_upgrade.cli.flags.planning import (
+    Force,
+    ProbeWorkers,
+    ProbeWorkersFlag,
+    To,
+    ToVersion,
+    Waive,
+    WaiveUntil,
+    WorkerFlags,
+    requested_version,
+    waivers_of,
+)
+from kubectl_upgrade.model.errors import UsageError
+from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.planner.options import Options
+
+if TYPE_CHECKING:
+    from kubectl_upgrade.model.versions import RequestedVersion
+    from kubectl_upgrade.planner.options import LabelPool
+
+PolicyFile: TypeAlias = Annotated[
+    list[Path] | None,
+    typer.Option(
+        "--filename",
+        "-f",
+        metavar="POLICY",
+        help="Read the target version, limits, pools and waivers from this file, or - for stdin. Flags override it.",
+    ),
+]
+Surge: TypeAlias = Annotated[
+    bool,
+    typer.Option(
+        "--surge",
+        help="Keep Deployments with one replica available: start the replacement before the pod stops.",
+        rich_help_panel=topics.DRAINS,
+    ),
+]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PlanFlags(WorkerFlags):
+    """A field's annotation defines its flag. A new one also needs a field in cli/policy/document.py."""
+
+    version: ToVersion = ""
+    to: To = ""
+    via: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--via",
+            metavar="VERSION",
+            help="Patch version for an intermediate minor; repeatable. Default: the newest that all control planes "
+            "can install.",
+            rich_help_panel=topics.VERSION,
+        ),
+    ] = None
+    waive: Waive = None
+    waive_until: WaiveUntil = ""
+    force: Force = False
+    restart_once: Annotated[
+        bool,
+        typer.Option(
+            "--restart-once/--no-restart-once",
+            help="Replace the components of a control plane and its kubelet in a single restart. Otherwise kubeadm "
+            "restarts them one at a time.",
+            rich_help_panel=topics.CONTROL_PLANES,
+        ),
+    ] = True
+    no_kubelet_via_endpoint: Annotated[
+        bool,
+        typer.Option(
+            "--no-kubelet-via-endpoint",
+            help="With --no-restart-once: keep a control plane's kubelet connected to the local API server while "
+            "kubeadm replaces it. This is slower.",
+            rich_help_panel=topics.RARE,
+            hidden=True,
+        ),
+    ] = False
+    no_trial: Annotated[
+        bool,
+        typer.Option(
+            "--no-trial",
+            help="Do not test the new version on a copy of the data first.",
+            rich_help_panel=topics.CONTROL_PLANES,
+        ),
+    ] = False
+    two_step: Annotated[
+        bool,
+        typer.Option(
+            "--two-step",
+            help="Let the new control planes emulate the current minor, then pause. The next `apply` completes the "
+            "upgrade.",
+            rich_help_panel=topics.CONTROL_PLANES,
+        ),
+    ] = False
+    reconfigure: Annotated[
+        bool,
+        typer.Option(
+            "--reconfigure",
+            help="Roll out the current kubeadm-config and kubelet-config, without an upgrade.",
+            rich_help_panel=topics.MAINTENANCE,
+        ),
+    ] = False
+    renew_certificates: Annotated[
+        bool,
+        typer.Option(
+            "--renew-certificates",
+            help="Renew the certificates that kubeadm manages, without an upgrade.",
+            rich_help_panel=topics.MAINTENANCE,
+        ),
+    ] = False
+    no_availability_probe: Annotated[
+        bool,
+        typer.Option(
+            "--no-availability-probe",
+            help="Do not measure the availability of the API during the upgrade.",
+            rich_help_panel=topics.RARE,
+            hidden=True,
+        ),
+    ] = False
+    os_updates: OsUpdatesFlag = None
+    reboot: RebootFlag = None
+    containerd: ContainerdFlag = None
+    surge: Surge = False
+    no_hooks: NoHooks = False
+    probe_workers: ProbeWorkersFlag = ProbeWorkers.AUTO
+
+    def requested(self) -> RequestedVersion:
+        return requested_version(self.to, self.version)
+
+    def options(self, pools: tuple[LabelPool, ...] = ()) -> Options:
+        """Raise UsageError for values that a plan cannot contain, and for choices that contradict each other."""
+        target, os_updates, reboot = self.to or self.version, self.os_updates, self.reboot
+        renews = self.reconfigure or self.renew_certificates
+        if renews and target:
+            raise UsageError(
+                f"an upgrade to {target} already rolls out the configuration and renews the certificates",
+                fix="remove --reconfigure and --renew-certificates, or remove the version to stay at the current one",
+            )
+        # a setting that asks for updates does not count here: they would drain every node
+        only_renews = renews and os_updates is None and reboot is None
+        options = Options(
+            waivers=waivers_of(self.waive, self.waive_until, force=self.force),
+            max_unavailable=self.share(),
+            drain_seconds=self.drain_timeout,
+            surge=self.surge,
+            pool_options=self.pool_options(),
+            selection=self.selection(),
+            label_pools=pools,
+            one_restart=self.restart_once,
+            kubelet_via_endpoint=not self.no_kubelet_via_endpoint,
+            trial=not self.no_trial,
+            two_step=self.two_step,
+            reconfigure=self.reconfigure,
+            renew_certificates=self.renew_certificates,
+            availability_probe=not self.no_availability_probe,
+            hooks={} if self.no_hooks else None,
+            maintenance=None if only_renews else maintenance_of(os_updates, reboot),
+            same_version=renews or only_maintains(os_updates, reboot, version=target),
+            via=tuple(_version("--via", text) for text in self.via or []),
+        )
+        options = with_containerd(options, self.containerd, reboot, version=target)
+        if options.same_version and (self.via or self.two_step):
+            raise UsageError("--via and --two-step need a target version", fix="add --to VERSION")
+        return options
+
+
+def _version(flag: str, text: str) -> Version:
+    try:
+        return Version.parse(text)
+    except ValueError as error:
+        raise UsageError(f"{flag}: {error}", fix=f"give a full version: {flag} v1.35.4") from error
