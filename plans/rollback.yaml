@@ -120,7 +120,7 @@ clusterConfiguration: {controlPlaneEndpoint: 192.0.2.1:6443, imageRepository: re
 replacedObjects:
   kubeadmConfig: sha256:20019c21bcedbb9169083a3dbfb620d9ade9f0c1dbbb0cb02e02c7194effdbf1
   kubeletConfig: sha256:233abfd09aece4ca628c573889ef8260ec583764265b5dcd20c496fee1178d5f
-  kubeProxy: sha256:8cfc5270d26ae321b09dace8f997d34a5629045d3a941e846244a65dd7d4ef2f
+  kubeProxy: sha256:542a7b3f8ac8129b8bb50b0dd58090dc6458d24ea45180a13a74f4b6662216df
   coredns: sha256:5bf88dea12bf57748924bca4e5506eec9c5ced15d74b2a282407ce88744d8599
 controlPlanes:
 - name: cp1
@@ -194,7 +194,7 @@ pools:
 # was/restore_control_plane.etcd_tag/IjMuNi4xMS0wIg=1 was/wait_etcd.members/Mw=1 all=2309ca42
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=e61e7641 clusterConfiguration=9cf5ef50 controlPlanes=f8052ca9 madeBy=5a4747fc
-# pools=e2bbee70 preflight=89c7e625 replacedObjects=36f8a750 v1.36.3/prepare=44cddf7d v1.36.3/prepare-etcd=074aa39a
+# pools=e2bbee70 preflight=89c7e625 replacedObjects=e5178bce v1.36.3/prepare=44cddf7d v1.36.3/prepare-etcd=074aa39a
 # v1.36.3/backup=16ff9e66 v1.36.3/trial=6e0a70c1 v1.36.3/configuration=fd7e8023 v1.36.3/restored-add-ons=ffbf9c8a
 # v1.36.3/workers=b380bf9f v1.36.3/last-trial=49b366ac v1.36.3/etcd-downgrade=e84c85e6 v1.36.3/control-planes=836d92f4
 # v1.36.3/etcd-members=f02d8b0c v1.36.3/add-ons=7533e946
