@@ -1,7 +1,8 @@
-"""Says why a node or a control plane does not work, for both `check` and `plan --repair`.
+"""Says why a node or a control plane does not work, for `check`, `plan --repair` and failed waits.
 
 `chain.py` finds the first broken link in the fact `health`, and `last_error.py` quotes that component's own error, so
-that an unknown cause is named too. `known.py` adds the fix for common causes.
+that an unknown cause is named too. `known.py` adds the fix for common causes. `last_warning.py` asks a pod's
+events instead.
 """
 
 from kubectl_upgrade.causes.chain import Cause, first_cause

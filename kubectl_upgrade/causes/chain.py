@@ -56,6 +56,7 @@ def first_cause(node: str, health: Health) -> Cause | None:
     message = _SYMPTOMS[failure.state].format(name=name, manifest=manifest_of(failure.link))
     message += f" ({readable(failure.detail)})" if failure.detail else ""
     message += f", because {reason}" if reason else ""
+    message += f"; {readable(failure.blocked)}" if failure.blocked else ""
     if error:
         whose = "the kubelet's" if error in failure.kubelet_log or failure.link == "node" else "its"
         outdated = " and before its manifest was changed" if _predates_manifest(error, failure) else ""

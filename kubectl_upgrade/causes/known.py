@@ -169,6 +169,15 @@ def _memory(evidence: Evidence) -> Explanation | None:
     return None
 
 
+def _blocked(evidence: Evidence) -> Explanation | None:
+    if "the mount " in evidence.failure.blocked:
+        fix = "bring the server of that mount back, or detach the mount with `umount --force --lazy`"
+        return Explanation("", f"{fix}; then run `systemctl restart {evidence.unit}`")
+    if evidence.failure.blocked:
+        return Explanation("", "look for disk errors and blocked tasks in `journalctl -k` on the node")
+    return None
+
+
 def _deleted_node(evidence: Evidence) -> Explanation | None:
     if evidence.failure.state != "unregistered":
         return None
@@ -185,6 +194,7 @@ _KNOWN = (
     _changed_hostname,
     _deleted_node,
     _cgroup_driver,
+    _blocked,
     _memory,
 )
 

@@ -14,6 +14,7 @@ from kubectl_upgrade.engine.cleanup.unavailable_webhook import add_way_out
 from kubectl_upgrade.engine.cleanup.undo import release_skipped_rollouts
 from kubectl_upgrade.engine.cleanup.unfinished_nodes import note_drained
 from kubectl_upgrade.engine.offline import finish_in_flight
+from kubectl_upgrade.engine.on_nodes.failure_causes import explained
 from kubectl_upgrade.engine.on_nodes.fences import fence_control_planes
 from kubectl_upgrade.engine.preflight.examine import Examined, examine
 from kubectl_upgrade.engine.ready_plan import ReadyPlan, preflight
@@ -74,7 +75,8 @@ async def _take_lock(run: Run, ready: ReadyPlan, apply_options: ApplyOptions) ->
     """Take the lock. If the API server is down, finish running actions over ssh first."""
     try:
         if ready.offline:
-            await finish_in_flight(run, known=ready.takeover is None)
+            async with explained(run):
+                await finish_in_flight(run, known=ready.takeover is None)
         return await take_lock(run, apply_options.who, create=not ready.locked, campaign=apply_options.campaign)
     except PlanError:
         if ready.takeover is not None:
@@ -114,7 +116,7 @@ async def _run_plan(run: Run, held: lock.Holder, ready: ReadyPlan, limits: Limit
             await fence_control_planes(run)
         await remove_marks_of_absent(run, examined.absent)
         await release_skipped_rollouts(run, examined.absent)
-        async with measured(run, held.created):
+        async with measured(run, held.created), explained(run):
             await run_stages(run, examined.absent, limits)
     except UpgradeError as error:
         note_drained(run)

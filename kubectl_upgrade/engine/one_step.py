@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from contextlib import AsyncExitStack
+from functools import partial
 from typing import Any
 
+from kubectl_upgrade.engine.on_nodes.failure_causes import FailureCauses
 from kubectl_upgrade.engine.on_nodes.past_actions import PastActions
 from kubectl_upgrade.engine.on_nodes.step_call import StepCall, run_step
 from kubectl_upgrade.engine.on_nodes.step_journal import StepJournal, StepResult
@@ -36,5 +38,5 @@ async def _run_in_journal(call: StepCall[Step], handlings: tuple[Handling[Any], 
         return StepResult(call.recorded, call.already)
 
     on_node = not isinstance(call.target, WholeCluster) and all(one.diagnostics for one in handlings)
-    journal = StepJournal(call.run.world, call.run.history, call.run.watch)
+    journal = StepJournal(call.run.world, call.run.history, call.run.watch, partial(FailureCauses.of, call.run))
     return await journal.run(call.id, call.step.TITLE, work, machine(call.node) if on_node else None)

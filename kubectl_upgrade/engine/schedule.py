@@ -13,6 +13,7 @@ from kubectl_upgrade.engine.gates.kubelet_skew import require_supported_kubelets
 from kubectl_upgrade.engine.gates.windows import require_control_plane_window
 from kubectl_upgrade.engine.next_stage import NextStage
 from kubectl_upgrade.engine.on_nodes.evidence import read_phase
+from kubectl_upgrade.engine.on_nodes.failure_causes import FailureCauses
 from kubectl_upgrade.engine.on_nodes.phase import Phase
 from kubectl_upgrade.engine.one_node import work_on
 from kubectl_upgrade.engine.pauses import is_pause_after, pause_on_request, soak_and_pause
@@ -213,6 +214,8 @@ async def _run_targets(
             if not isinstance(error, StoppedError):
                 # record it now: this client may be killed while other targets finish
                 await record_stop(run, error)
+            if isinstance(error, StepError):  # this takes time, so other targets are stopped first
+                await FailureCauses.of(run).explain(error)
         except BaseException:
             # after a bug, start no other node
             run.stop.ask(f"stopped because {stage_target} failed")

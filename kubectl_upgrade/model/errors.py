@@ -21,7 +21,12 @@ UpgradeError
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
 from datetime import datetime
+
+from kubectl_upgrade.model.awaited import Awaited
 
 
 class UpgradeError(Exception):
@@ -69,11 +74,44 @@ class PreflightError(UpgradeError):
     resumable = True
 
 
+@dataclass(frozen=True, slots=True)
+class StepOutput:
+    """All that a failed action or hook has printed."""
+
+    text: str
+    where: str
+    """how the error's fix refers to it"""
+
+
 class StepError(UpgradeError):
     """A step failed, or is still running after its timeout."""
 
     exit_code = 5
     resumable = True
+    awaited: Awaited | None = None
+    """set if a wait has failed, until its cause has been added"""
+    output: StepOutput | None = None
+
+    def with_awaited(self, awaited: Awaited) -> StepError:
+        """Mark this as the error of a wait for these nodes and pods."""
+        self.awaited = awaited
+        return self
+
+    def with_output(self, text: str, where: str) -> StepError:
+        """Attach the whole output, and tell the operator where it is."""
+        self.output = StepOutput(text, where)
+        self.fix += f" (full output: {where})" if where else ""
+        return self
+
+
+@contextmanager
+def awaiting(awaited: Callable[[], Awaited]) -> Iterator[None]:
+    """Say which nodes and pods a wait in this block is waiting for, if it fails."""
+    try:
+        yield
+    except StepError as error:
+        error.awaited = awaited()
+        raise
 
 
 class NodeBusyError(StepError):

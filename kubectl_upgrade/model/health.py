@@ -56,6 +56,8 @@ class Failure:
     state: State
     detail: str = ""
     """the response to its health check"""
+    blocked: str = ""
+    """what its process is blocked on, if it hangs"""
     log: tuple[LogLine, ...] = ()
     """since its last start, oldest first"""
     kubelet_log: tuple[LogLine, ...] = ()

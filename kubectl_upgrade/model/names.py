@@ -35,6 +35,7 @@ PREPARE_RUN_ID = "0" * 32
 REPAIR_RUN_SUFFIX = b"repair".hex()
 # what any message suggests for a control plane that is down
 PLAN_REPAIR = "kubectl upgrade-cp plan --repair -o FILE"
+RUNS_OUTPUT = "kubectl upgrade-cp runs output"
 
 # `kind` of the file that `plan -f` takes
 POLICY_KIND = "UpgradePolicy"

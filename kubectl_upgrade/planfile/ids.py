@@ -68,8 +68,13 @@ class StepId:
 
     @property
     def file(self) -> str:
-        """Name of the file in the run's directory that keeps the step's output."""
+        """Name of the file in the run's directory that keeps the diagnostics of the step's node."""
         return f"{self}.txt".replace("/", "_")
+
+    @property
+    def output_file(self) -> str:
+        """Name of the file in the run's directory that keeps the step's output."""
+        return f"{self}.output.txt".replace("/", "_")
 
     def __str__(self) -> str:
         return f"{self.hop}/{self.stage}/{self.target}/{self.step}"

@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from functools import partial
 
+from kubectl_upgrade.engine.on_nodes.failure_causes import FailureCauses
 from kubectl_upgrade.engine.on_nodes.step_journal import StepJournal, StepResult
 from kubectl_upgrade.engine.run_state.events import StageBegins, StepEnds, TargetBegins, TargetEnds
 from kubectl_upgrade.engine.run_state.retry import run_limited
@@ -107,12 +108,16 @@ class Stages:
         run = self.run
         if run.options.stop.reason:
             raise StoppedError(f"{step_id}: {run.options.stop.reason}", fix="run apply again to continue")
-        journal = StepJournal(run.world, run.history, run.options.watch)
+        # a repair stops components on purpose, so no node is asked for a broken link
+        causes = partial(FailureCauses, run.world, run.history, run.options.watch, {})
+        journal = StepJournal(run.world, run.history, run.options.watch, causes)
         try:
             await journal.run(step_id, STEPS[step_id.step].title, work, run.plan.nodes[step_id.target].machine)
         except UpgradeError as error:
             if isinstance(error, StepError) and not run.changed and not run.has_changed():
                 error.fix = "the cluster was not changed; fix the cause, then run apply again"
+                if error.output:
+                    error.with_output(error.output.text, error.output.where)
             run.options.watch(TargetEnds(HOP, step_id.stage, step_id.target, "failed"))
             raise
 

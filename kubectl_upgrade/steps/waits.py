@@ -11,7 +11,8 @@ from kubectl_upgrade.facts.nodes import node_object, read_nodes_apart
 from kubectl_upgrade.facts.pods import read_static_pods
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.apiserver import Apiserver
-from kubectl_upgrade.model.errors import NotFoundError
+from kubectl_upgrade.model.awaited import Awaited, PodSelector
+from kubectl_upgrade.model.errors import NotFoundError, awaiting
 from kubectl_upgrade.model.facts import HostFacts, StaticPod
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.quorum import apiserver_problem, etcd_problem
@@ -27,6 +28,7 @@ KUBE_PROXY_NODES_AWAITED = 100
 # seconds without progress before all Nodes are read, to see whether one of them holds up the rollout
 _STILL_SECONDS = 15
 _APPS = "/apis/apps/v1/namespaces/kube-system"
+_ADD_ON_PODS = (PodSelector("kube-system", "k8s-app=kube-dns"), PodSelector("kube-system", "k8s-app=kube-proxy"))
 # After its start, the kubelet may refuse requests for 30 s, until it asks the API server again.
 _SILENCE_SECONDS = 60
 # the age of a kubelet and the time of its heartbeat are both rounded down to seconds
@@ -135,7 +137,9 @@ class WaitEtcd(Step):
     timeout_seconds: Seconds = field(default=300, metadata=SHOWN)
 
     async def run(self, context: StepContext) -> None:
-        await context.until(f"{self.members} healthy etcd members", self.timeout_seconds, lambda: self.missing(context))
+        what = f"{self.members} healthy etcd members"
+        with awaiting(lambda: Awaited(nodes=[node.name for node in context.control_planes])):
+            await context.until(what, self.timeout_seconds, lambda: self.missing(context))
 
     async def missing(self, context: StepContext) -> str | None:
         """Check every control plane once, and say what is wrong."""
@@ -185,7 +189,8 @@ class WaitAddOns(Step):
             dns = await get(f"{_APPS}/deployments/coredns")
             return await proxy_missing() or (dns and dns_missing(dns)) or None
 
-        await context.until("add-ons rolled out", self.timeout_seconds, missing)
+        with awaiting(lambda: Awaited(selectors=_ADD_ON_PODS)):
+            await context.until("add-ons rolled out", self.timeout_seconds, missing)
 
     def proxy_missing(self, daemon_set: Json, *, stuck: bool) -> str | None:
         """Say what is missing at the right version, as `kubectl rollout status` does, for a limited number of nodes.
@@ -253,7 +258,8 @@ class WaitKubeletConfigAccess(Step):
                 return f"{asked.name} could not ask: {answer.reason}"
             return None if answer else f"{asked.name} may not read it"
 
-        await context.until("kubelet-config readable for nodes", self.timeout_seconds, missing)
+        with awaiting(lambda: Awaited(nodes=(asked.name,))):
+            await context.until("kubelet-config readable for nodes", self.timeout_seconds, missing)
 
 
 @step("wait for the new kubelet to report Ready", waits=True, reads=("system",))

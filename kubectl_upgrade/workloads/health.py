@@ -7,6 +7,8 @@ from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
+from kubectl_upgrade.model.awaited import AwaitedPod
+
 # kinds of workloads that are not the owner of a pod
 STATIC_POD = "static pod"
 API_SERVICE = "APIService"
@@ -86,6 +88,11 @@ class Replica(NamedTuple):
     """by the API server's clock, in seconds since 1970"""
     of_rollout: bool = False
     """it belongs to an Argo Rollout, which may send all traffic to one of its revisions"""
+
+    @property
+    def awaited(self) -> AwaitedPod:
+        """The pod, for the error of a wait. It has a name only while it is not Ready."""
+        return AwaitedPod(self.workload.namespace, self.pod, self.uid, self.node)
 
     def is_stable(self, now: float) -> bool:
         """Whether it is Ready, and not just between two crashes."""

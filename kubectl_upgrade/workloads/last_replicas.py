@@ -12,6 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
 from kubectl_upgrade.facts.nodes import read_nodes
+from kubectl_upgrade.model.awaited import AwaitedPod
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.workloads.health import Baseline, Health, Replica, Workload, is_ignored
@@ -72,8 +73,8 @@ class _Drain:
     """uids of the Ready pods that it has found"""
     held: dict[str, Hold] = field(default_factory=dict)
     recount_at: float = 0
-    awaited: Replica | None = None
-    """a pod that is not Ready, and for which a held pod waits"""
+    awaited: dict[str, AwaitedPod] = field(default_factory=dict)
+    """uid of a held pod → the replica that is not Ready, and for which it waits"""
     unschedulable_since: dict[Workload, float] = field(default_factory=dict)
     scales_up: dict[Workload, bool] = field(default_factory=dict)
     """whether an autoscaler adds a node for the workload's Pending pods"""
@@ -120,10 +121,10 @@ class LastReplicas:
         async with self._one_at_a_time:
             return await self._claim(node, pods, overdue)
 
-    async def last_warning(self, node: str) -> str:
-        """The latest Warning of a pod that this drain waits for. Listing Events is expensive, so never poll this."""
+    def awaited(self, node: str) -> list[AwaitedPod]:
+        """The pods that have to become Ready before this drain may evict the pods that it holds."""
         drain = self._drains[node]
-        return await self.health.last_warning(drain.awaited) if drain.held and drain.awaited else ""
+        return [pod for uid, pod in drain.awaited.items() if uid in drain.held]
 
     async def may_get_node(self, node: str, pending: Replica) -> bool:
         """Whether an unschedulable pod may get a node while `node` stays cordoned."""
@@ -220,8 +221,9 @@ class LastReplicas:
         leaving = any(one.uid in self._claimed for one in health.instances.get(workload, ())) and not unready
         other = min(unready, key=lambda one: one.pod, default=None)
         why = "others are being evicted" if leaving else why_not_ready(workload, other, health)
-        if other and not other.unschedulable:
-            drain.awaited = other
+        drain.awaited.pop(pod.uid, None)
+        if other and not other.unschedulable:  # `why` already has the scheduler's message
+            drain.awaited[pod.uid] = other.awaited
         role = "the last Ready replica" if needed == 1 else "needed for a majority"
         return Hold(
             f"it is {role} of {workload} ({why})",

@@ -211,16 +211,6 @@ class HealthReader:
                 found |= {workload: combined(owners) for workload, owners in parts.items()}
         return found
 
-    async def last_warning(self, pod: Replica) -> str:
-        """The pod's latest Warning event, or nothing. Only events say why a sandbox or a volume is missing."""
-        path = f"/api/v1/namespaces/{pod.workload.namespace}/events"
-        with suppress(ApiError):
-            events = await self.world.cluster.list(path, fields=f"involvedObject.uid={pod.uid},type=Warning")
-            return reason_and_message(
-                max(events, key=lambda one: one.get("lastTimestamp") or one.get("eventTime") or "", default={})
-            )
-        return ""
-
     async def _pods(self, path: str) -> tuple[Replica, ...] | None:
         keep = partial(replica, now=self.world.clock.now().timestamp())
         return await self._list(path, keep, shape=ReplicaShape, fields=UNFINISHED)

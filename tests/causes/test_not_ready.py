@@ -1,9 +1,12 @@
 """`check` says why a Node is not Ready, and asks no other node for that."""
 
+from kubectl_upgrade.causes import first_cause
 from kubectl_upgrade.facts.gather import gather
+from kubectl_upgrade.facts.hosts.health import health
 from kubectl_upgrade.model.unknown import NOT_ASKED
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
+from kubectl_upgrade.world import FactOutput
 from tests.support import golden
 from tests.support.checks import findings_of
 
@@ -26,3 +29,10 @@ async def test_a_worker_is_diagnosed_even_if_it_is_not_in_the_sample():
     facts = await gather(simulated_world(model), probe_workers="sample")
     assert diagnosed(facts) == [name]
     golden.check(findings_of(facts, "nodes-ready"), "--network-plugin", "/etc/default/kubelet", f"--exclude {name}")
+
+
+def test_a_kubelet_that_hangs_says_what_it_is_blocked_on():
+    blocked = "it is blocked in the kernel, in rpc_wait_bit_killable; the mount /mnt/data (nfs4) does not respond"
+    lines = f"down kubelet unhealthy curl: (7) Failed to connect\nblocked kubelet {blocked}\nnow 1000\n"
+    cause = first_cause("w1", health(FactOutput(0, lines)))
+    golden.check([cause.message, cause.fix], "/mnt/data", "umount")

@@ -64,7 +64,7 @@ def test_a_broken_cni_stops_the_run_while_the_workload_still_serves(tmp_path: Pa
         stopped = operator.run(*apply, code=5).stderr
         assert lines_with(stopped, "last Ready replica", "default/shop"), stopped
         assert " on w1: ContainerCreating" in stopped
-        assert "; last warning: FailedCreatePodSandBox" in stopped
+        assert lines_with(stopped, "last warning", "default/shop", "on w1", "FailedCreatePodSandBox"), stopped
         assert "lack the permission" not in stopped
         assert ready(lab, "shop") == 1
 

@@ -121,7 +121,7 @@ async def test_a_pod_without_a_sandbox_is_explained_by_its_event():
     plan = await operator.plan(options=options())
     when_step_ends(operator, "w1", "uncordon-node", lose_sandbox)
     error = await stop(operator, plan)
-    assert "ContainerCreating\n    last warning: FailedCreatePodSandBox: no plugin  [2Jbridge" in error.message
+    assert "on w1: FailedCreatePodSandBox: no plugin  [2Jbridge" in str(error)
     assert upgraded_workers(operator) == {"w1"}
 
 

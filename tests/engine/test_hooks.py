@@ -110,7 +110,7 @@ async def test_a_failing_hook_stops_the_run_before_the_next_node(name: str, *, c
     operator.model.faults.add(Fault(kind="hook-fails", node="w1", action=name, exit_code=7, text="no change number"))
     with golden.raises(StepError, name, "w1/") as failed:
         await operator.apply(plan)
-    assert f"v1.35.4_workers_w1_{name}.txt" in failed.value.fix
+    assert "runs output" in failed.value.fix
     assert ("w1: cordoned" in await leftovers(operator.model)) is cordoned
     assert calls(operator, "w2") == []
     await operator.apply(plan)

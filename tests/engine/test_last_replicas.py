@@ -193,6 +193,6 @@ async def test_a_held_drain_backs_off_and_reads_events_only_for_its_error():
         return request(point, moment)
 
     model.faults.due = counting
-    assert "FailedMount" in (await stop(operator, plan)).message
+    assert "FailedMount" in str(await stop(operator, plan))
     assert lists.count("/api/v1/namespaces/shop/events") <= 2
     assert 0 < lists.count("/api/v1/namespaces/shop/pods") < 300

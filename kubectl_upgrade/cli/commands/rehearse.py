@@ -196,6 +196,8 @@ async def _apply(model: ModelCluster, plan: Plan, planned: list[Fault], show: Sh
         except ClientKilled:
             notify("the client was killed; rehearsing the next apply")
         except UpgradeError as error:
+            # a rehearsal is not recorded, so there is no output to print later
+            error.fix = error.fix.partition(" (full output: ")[0]
             repeated = last is not None and str(error) == str(last)
             if isinstance(error, PlanError) or (repeated and not planned):
                 raise  # another apply would end in the same way

@@ -1,4 +1,4 @@
-"""`runs`: list, show or delete the records of runs on this machine."""
+"""`runs`: list, show or delete the records of runs on this machine, or print the output of a failed step."""
 
 from __future__ import annotations
 
@@ -22,19 +22,21 @@ class Action(Enum):
 
     LIST = "list"
     SHOW = "show"
+    OUTPUT = "output"
     PRUNE = "prune"
 
 
 def runs(
     action: Annotated[
-        Action, typer.Argument(metavar="ACTION", help="List all runs, show one, or delete old ones.")
+        Action,
+        typer.Argument(metavar="ACTION", help="List all runs, show one, print a failed step's output, or prune."),
     ] = Action.LIST,
     wanted: Annotated[
         str,
         typer.Argument(
             metavar="RUN",
             autocompletion=kept_runs,
-            help="For show: the run's id, or its first characters. Default: the newest.",
+            help="For show and output: the run's id, or its first characters. Default: the newest.",
         ),
     ] = "",
     *,
@@ -53,6 +55,8 @@ def runs(
 ) -> None:
     """List, show or prune the records of runs on this machine. Does not contact the cluster.
 
+    `runs output` prints the whole output of the step that failed last.
+
     A run that can still be continued is never deleted.
     """
     from kubectl_upgrade.world.state import default_root
@@ -61,6 +65,8 @@ def runs(
     found = stored_runs(default_root())
     if action is Action.SHOW:
         _show(chosen_run(found, wanted), output)
+    elif action is Action.OUTPUT:
+        _print_output(chosen_run(found, wanted), output)
     elif action is Action.PRUNE:
         _prune(_prunable(found, (datetime.now(UTC) - timedelta(days=older)).isoformat(), keep), yes=yes)
     elif output is not Output.TEXT:
@@ -81,6 +87,26 @@ def _show(run: StoredRun, output: Output) -> None:
         return
     typer.echo("\n".join([str(run.folder), *(f"  {path.name}" for path in run.kept), ""]))
     typer.echo(written(run.run, run.entries, Form.MARKDOWN), nl=False)
+
+
+def _print_output(run: StoredRun, form: Output) -> None:
+    """Only the steps' output goes to stdout, so that it can be searched or saved."""
+    from kubectl_upgrade.model.text import escape_for_terminal
+    from kubectl_upgrade.report.failed_steps import failed_steps, last_error
+
+    steps = failed_steps(run)
+    if form is not Output.TEXT:
+        write_data([{"step": one.step, "at": one.at, "error": one.error, "output": one.output} for one in steps], form)
+        return
+    if not steps:
+        stop = last_error(run)
+        notify(f"no step of run {run.run[:8]} has failed" + (f"; its last apply ended with:\n{stop}" if stop else ""))
+    for one in steps:
+        notify(f"{one.step} failed at {one.at[:19].replace('T', ' ')} UTC, in run {run.run[:8]}")
+        if one.output is None:
+            notify(f"{one.error}\n{one.why_no_output}")
+        else:
+            typer.echo(escape_for_terminal(one.output) or "(no output)")
 
 
 def _prune(old: list[StoredRun], *, yes: bool) -> None:

@@ -9,7 +9,8 @@ from kubectl_upgrade.engine.gates.drain_gate import is_cordoned_by_run
 from kubectl_upgrade.engine.gates.node_records import NodeRecords
 from kubectl_upgrade.engine.run_state.retry import until
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.model.awaited import Awaited
+from kubectl_upgrade.model.errors import StepError, awaiting
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.planfile.plan import Stage
 from kubectl_upgrade.steps.base import Worker
@@ -41,13 +42,15 @@ async def wait_for_capacity(run: Run, worker: Worker, stage: Stage, *, disrupted
             )
 
             async def missing_capacity() -> str | None:
+                nonlocal down
                 run.raise_if_stopped(f"{worker.name} was not started")
                 found = await run.api(run.node_list.fresh)
-                return _missing_capacity(_down(run, worker, found, disrupted=disrupted), worker, max_unavailable)
+                down = _down(run, worker, found, disrupted=disrupted)
+                return _missing_capacity(down, worker, max_unavailable)
 
-            await until(
-                world.clock, f"enough available nodes in pool {worker.pool.name}", _CAPACITY_SECONDS, missing_capacity
-            )
+            what = f"enough available nodes in pool {worker.pool.name}"
+            with awaiting(lambda: Awaited(nodes=down)):  # noqa: B023 - it is called before the next iteration
+                await until(world.clock, what, _CAPACITY_SECONDS, missing_capacity)
             continue
         if len(down) + len(working_on) < max_unavailable:
             working_on.add(worker.name)

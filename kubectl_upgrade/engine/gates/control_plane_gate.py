@@ -6,7 +6,8 @@ from kubectl_upgrade.checks.other_upgrades import mark_of_others
 from kubectl_upgrade.engine.run_state.retry import GOOD_ANSWERS, until
 from kubectl_upgrade.facts.nodes import read_node
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
-from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.model.awaited import Awaited
+from kubectl_upgrade.model.errors import StepError, awaiting
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.model.quorum import apiserver_problem, etcd_problem, external_etcd_problem, survives_one_stop
 from kubectl_upgrade.planfile.plan import Plan
@@ -56,7 +57,8 @@ async def control_plane_may_stop(  # noqa: PLR0913 - the node, and the state of 
         return problem
 
     what = f"a healthy control plane before changing {name}"
-    await until(world.clock, what, _SETTLE_SECONDS, missing, at_first=1 if just_verified else GOOD_ANSWERS)
+    with awaiting(lambda: Awaited(nodes=[node.name for node in asked])):
+        await until(world.clock, what, _SETTLE_SECONDS, missing, at_first=1 if just_verified else GOOD_ANSWERS)
 
 
 async def _others_problem(world: World, plan: Plan, name: str, short_run_id: str) -> str | None:

@@ -10,6 +10,7 @@ from itertools import takewhile
 from kubectl_upgrade.engine.gates.node_records import NodeRecords
 from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, until
 from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.model.awaited import Awaited
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.wait_limit import WaitLimit
@@ -160,15 +161,14 @@ class Recovery:
         for first, *others in list(by_workload.values())[:_EXPLAINED]:
             nodes = [one.node for one in others if one.node]
             lines.append(f"  {first}" + (f" (also on {some_of(nodes)})" if nodes else ""))
-            warning = await self.run.health.last_warning(first.pod) if first.pod and first.pod.uid else ""
-            lines += [f"    last warning: {warning}"] if warning else []
         if further := list(by_workload)[_EXPLAINED:]:
             lines.append(f"  and {len(further)} more: {', '.join(map(str, further))}")
         names = ",".join(dict.fromkeys(workload.name for workload in by_workload))
+        pods = [first.pod.awaited for first, *_ in by_workload.values() if first.pod and first.pod.uid]
         ceiling = " (the plan's recoveryLimitSeconds)" if at_ceiling else ""
         return StepError(
             f"{self.consequence}: workloads that were healthy before the run have not recovered after {seconds:.0f} "
             f"s{ceiling}:\n" + "\n".join(lines),
             fix=f"repair them, then run apply again; or, to continue anyway, add `--ignore-workload {names}`"
             + (", which also accepts a namespace" if further else ""),
-        )
+        ).with_awaited(Awaited(nodes=[one.node for one in self._left() if one.node], pods=pods))

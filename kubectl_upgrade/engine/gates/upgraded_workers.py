@@ -10,7 +10,8 @@ from kubectl_upgrade.engine.gates.health_gate import require_health_before, requ
 from kubectl_upgrade.engine.run_state.retry import until
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_nodes
-from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.model.awaited import Awaited
+from kubectl_upgrade.model.errors import StepError, awaiting
 from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, targets_of
@@ -50,13 +51,18 @@ async def require_healthy_workers(run: Run, hop: Hop, stage: Stage, worker: Work
         if not is_due and done < (before or 0) + at_once:
             return
 
+        not_ready: list[str] = []
+
         async def problem() -> str | None:
-            return None if run.stop.reason else await _problem(run, hop, stage)
+            return None if run.stop.reason else await _problem(run, hop, stage, not_ready)
 
         what = f"{several(done, 'upgraded worker')} to be healthy before starting {worker.name}"
         try:
             if done and is_due:
-                await until(run.world.clock, what, _SETTLE_SECONDS, problem, every_seconds=_POLL_SECONDS, at_first=1)
+                with awaiting(lambda: Awaited(nodes=not_ready)):
+                    await until(
+                        run.world.clock, what, _SETTLE_SECONDS, problem, every_seconds=_POLL_SECONDS, at_first=1
+                    )
             await (require_health_before(run, worker) if is_due else require_healthy_nodes(run))
         except StepError:
             run.stop.ask("stopped because upgraded workers or workloads are not healthy")
@@ -66,11 +72,11 @@ async def require_healthy_workers(run: Run, hop: Hop, stage: Stage, worker: Work
             batches.done_at_last_check[subject] = done
 
 
-async def _problem(run: Run, hop: Hop, stage: Stage) -> str | None:
-    """Describe a problem with the upgraded workers, or return None. NotReady nodes count towards maxFailures."""
+async def _problem(run: Run, hop: Hop, stage: Stage, not_ready: list[str]) -> str | None:
+    """Describe a problem with the upgraded workers, or return None. Fills `not_ready`; they count as failures."""
     done = _upgraded(run, hop)
     nodes = {node.uid: node for node in await read_nodes(run.world.cluster)}
-    not_ready = [worker.name for uid, worker in done.items() if uid in nodes and not nodes[uid].ready]
+    not_ready[:] = [worker.name for uid, worker in done.items() if uid in nodes and not nodes[uid].ready]
     if not_ready and len(not_ready) + len(run.failed) > stage.max_failures:
         return f"not Ready after the upgrade: {some_of(not_ready)}"
     old = [

@@ -138,7 +138,7 @@ class ActionRunner:
                     f"{action.limit_seconds + extension} s (unit {unit}); it was not stopped. "
                     f"Last output:\n{self.printed.tail}",
                     fix=f"check `journalctl -u {unit}` on the node; run {self.command} again to attach to it",
-                )
+                ).with_output(self.printed.text, self._output_path(unit))
 
     async def _retry_unreachable(self, call: Callable[[], Awaitable[T]], action: Action, deadline: float | None) -> T:
         """Retry a call while the node is unreachable. The action keeps running without a connection.
@@ -174,9 +174,11 @@ class ActionRunner:
         raise StepError(
             f"{self.id}: {action.name} on {self.machine.name} exited {status.exit_code}. Last "
             f"output:\n{self.printed.tail}",
-            fix=f"fix the cause, then run {self.command} again to retry {action.name} and continue (full output on "
-            f"{self.machine.name}: /var/lib/upgrade-cp/units/{unit}/output)",
-        )
+            fix=f"fix the cause, then run {self.command} again to retry {action.name} and continue",
+        ).with_output(self.printed.text, self._output_path(unit))
+
+    def _output_path(self, unit: str) -> str:
+        return f"/var/lib/upgrade-cp/units/{unit}/output on {self.machine.name}"
 
 
 def _extension(action: Action, status: UnitStatus) -> int:

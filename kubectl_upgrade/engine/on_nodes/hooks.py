@@ -57,16 +57,15 @@ async def _run_hook(run: Run, target: Target, step_id: StepId, hook: Hook) -> st
         how = f"exited {exit_code}" if exit_code is not None else f"timed out after {hook.timeout_seconds} s"
         raise StepError(
             f"{step_id}: your hook {hook.NAME} {how}. Last lines of its output:\n{printed.tail}",
-            fix="fix the cause, then run apply again, which starts the hook again"
-            + (f" (full output: {kept})" if kept else ""),
-        )
+            fix="fix the cause, then run apply again, which starts the hook again",
+        ).with_output(printed.text, kept)
     return printed.text
 
 
 async def _keep(run: Run, step_id: StepId, printed: Printed) -> str:
     """Save the output in the run's directory and return the file's path; empty if there is none."""
     try:
-        return await run.history.journal.keep(step_id.file, printed.text) if printed.lines else ""
+        return await run.history.journal.keep(step_id.output_file, printed.text) if printed.lines else ""
     except StepError as error:  # what the hook has done matters more
         run.note(f"the output of {step_id} could not be saved: {error.message}")
         return ""
@@ -105,7 +104,7 @@ async def _return_to_service(run: Run, stage_target: StageTarget, why: UpgradeEr
         if hook is not None:
             await _run_outside(run, target, hook)
     except StepError as error:
-        raise StepError(f"{why.message}\n{error.message}", error.fix) from why
+        raise StepError(f"{why}\n{error.message}", error.fix) from why
 
 
 async def run_before_undo(run: Run, target: NodeTarget, kind: type[Hook]) -> None:

@@ -1,15 +1,15 @@
-"""The journal entries and events around a step of an upgrade or a repair, and the diagnostics after its failure."""
+"""The journal entries and events around a step of an upgrade or a repair, and what is saved after its failure."""
 
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
+from kubectl_upgrade.engine.on_nodes.failure_causes import FailureCauses
 from kubectl_upgrade.engine.run_state.events import Note, StepBegins, StepEnds, Watch
 from kubectl_upgrade.engine.run_state.history import History
-from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import StepError, UpgradeError
-from kubectl_upgrade.model.facts import HostFacts
+from kubectl_upgrade.model.names import RUNS_OUTPUT
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.world import Machine, World
 
@@ -31,11 +31,12 @@ class StepJournal:
     world: World
     history: History
     watch: Watch
+    causes: Callable[[], FailureCauses]
 
     async def run(
         self, step_id: StepId, title: str, work: Callable[[], Awaitable[StepResult]], node: Machine | None
     ) -> float:
-        """Run a step, and return its duration. If it fails, diagnostics are collected from `node`."""
+        """Run a step, and return its duration. If it fails, its error is explained. `node` is where it runs."""
         clock, record = self.world.clock, self.history.record
         self.watch(StepBegins(step_id, title))
         began = clock.monotonic()
@@ -44,10 +45,12 @@ class StepJournal:
             result = await work()
         except UpgradeError as error:
             seconds = clock.monotonic() - began
-            if isinstance(error, StepError) and node:
-                await self._save_diagnostics(node, step_id, error)
+            saved = {}
+            if isinstance(error, StepError):
+                saved = await self._save_output(step_id, error)
+                await self.causes().explain(error, step_id, node)
             self.watch(StepEnds(step_id, "failed", seconds))
-            await record("step-failed", step_id, seconds=round(seconds, 3), message=str(error))
+            await record("step-failed", step_id, seconds=round(seconds, 3), message=str(error), **saved)
             raise
         seconds = clock.monotonic() - began
         self.watch(StepEnds(step_id, "already" if result.already else "done", seconds))
@@ -55,15 +58,16 @@ class StepJournal:
         await record("step-done", step_id, seconds=round(seconds, 3), already=result.already, **details)
         return seconds
 
-    async def _save_diagnostics(self, node: Machine, step_id: StepId, error: StepError) -> None:
-        """Save the node's logs, containers and disk usage in the run's directory, and add the path to the error."""
+    async def _save_output(self, step_id: StepId, error: StepError) -> dict[str, str]:
+        """Save the whole output for `runs output`, which the fix then names. Returns the details for the journal."""
+        if error.output is None:
+            return {}
+        journal, where = self.history.journal, error.output.where
         try:
-            host = (await probe_hosts(self.world.nodes, [node], ("evidence",)))[node.name]
-            evidence = host.evidence if isinstance(host, HostFacts) else host
-            if isinstance(evidence, str):
-                where = await self.history.journal.keep(step_id.file, evidence)
-                error.add_note(f"diagnostics from {node.name} (logs, containers, disk usage): {where}")
-            else:
-                self.watch(Note(f"could not collect diagnostics from {node.name}: {evidence.reason}"))
-        except UpgradeError as failure:  # the first error matters more
-            self.watch(Note(f"could not save the diagnostics from {node.name}: {failure.message}"))
+            await journal.keep(step_id.output_file, error.output.text)
+        except StepError as failure:  # the first error matters more
+            self.watch(Note(f"could not save the output of {step_id}: {failure.message}"))
+            return {}
+        error.output = replace(error.output, where=f"{RUNS_OUTPUT} {journal.run[:8]}")
+        error.fix = error.fix.replace(where, error.output.where) if where else error.fix
+        return {"output": step_id.output_file}

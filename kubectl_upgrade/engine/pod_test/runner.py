@@ -15,7 +15,8 @@ from kubectl_upgrade.engine.pod_test.manifest import blocking_taints, pod_manife
 from kubectl_upgrade.engine.pod_test.scheduling import NoPodError, PodScheduling, UnschedulableError
 from kubectl_upgrade.engine.run_state.retry import retry_ssh
 from kubectl_upgrade.facts.hosts.pod_test import pod_test
-from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.model.awaited import Awaited, AwaitedPod
+from kubectl_upgrade.model.errors import StepError, awaiting
 from kubectl_upgrade.model.pod_test import PodTest
 from kubectl_upgrade.model.text import visible
 from kubectl_upgrade.model.unknown import Maybe, Unknown
@@ -103,7 +104,9 @@ class PodTestRunner:
             return await self._act(action, "skipped", *_words(str(error)))
         except UnschedulableError as error:
             return await self._report_unschedulable(action, str(error), tolerated)
-        return await self._act(action, "pod", uid)
+        pod = AwaitedPod(baseline.namespace, manifest["metadata"]["name"], uid, self.machine.name)
+        with awaiting(lambda: Awaited(pods=(pod,))):
+            return await self._act(action, "pod", uid)
 
     async def _report_unschedulable(self, action: Action, message: str, tolerated: Sequence[Json]) -> str:
         """Newer schedulers do not name the taints in their message."""

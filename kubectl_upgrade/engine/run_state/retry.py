@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Iterable
 from typing import TypeVar
 
+from kubectl_upgrade.model.awaited import Awaited
 from kubectl_upgrade.model.errors import (
     AccessError,
     ApiError,
@@ -50,6 +51,8 @@ async def until(  # noqa: PLR0913 - the condition, and how to poll it
 ) -> None:
     """Poll until the condition holds GOOD_ANSWERS times in a row. On timeout, raise StepError with the last failure.
 
+    Unless the wait is for the step's own node, call this within `awaiting`, so that the error gets its cause.
+
     `condition` returns None when it holds, else what is missing.
     `every_seconds`: between the starts of two polls while it does not hold.
     `at_first`: the successes that are required if nothing has failed.
@@ -76,7 +79,7 @@ async def until(  # noqa: PLR0913 - the condition, and how to poll it
                 raise StepError(
                     f"timed out after {limit_seconds:g} s waiting for {what}: {last}",
                     fix="fix this problem, then run apply again to continue",
-                )
+                ).with_awaited(Awaited())
         if not good:
             await clock.sleep(max(every_seconds / 2, asked + every_seconds - clock.monotonic()))
         elif good < enough:

@@ -42,6 +42,7 @@ def _failure(lines: Lines, link: Link, now: int) -> Failure:
         link=link,
         state=cast("State", state),
         detail=detail,
+        blocked="".join(_about(lines, "blocked", link)),
         log=tuple(_log(_about(lines, "log", link), now)),
         kubelet_log=tuple(_log(_about(lines, "kubelet-log", link), now)),
         manifest_age=next((now - int(time) for time in _about(lines, "edited", link)), None),

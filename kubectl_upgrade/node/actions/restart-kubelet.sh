@@ -4,7 +4,7 @@
 # where FAMILY (apt) has kept it, and the action still fails.
 
 . "${0%/*}/../lib/action.sh"
-include kubelet-health before-stop kubelet-revert
+include kubelet-health before-stop kubelet-revert blocked-process
 
 check_argument VERSION "$1" "v$version_pattern"
 check_argument FAMILY "$2" '[a-z]+'
@@ -42,7 +42,9 @@ if await_stable_kubelet 3; then
     exit 0
 fi
 kubelet_log
-why="kubelet $1 does not stay up: $state, $restarts restarts, healthz: $healthz"
+# shellcheck disable=SC2046 # a list of numbers
+blocked=$(blocked_on kubelet $(pids_named kubelet))
+why="kubelet $1 does not stay up: $state, $restarts restarts, healthz: $healthz${blocked:+; $blocked}"
 old=
 { [ "$can_revert" = yes ] && revert_kubelet "$2"; } || fail "$why" "fix the cause shown in its log above, then apply again"
 

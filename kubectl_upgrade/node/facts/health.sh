@@ -1,10 +1,11 @@
 # What does not work on this node, and the evidence for it. model/health.py lists the links and states.
 #   down LINK STATE [DETAIL]
+#   blocked LINK TEXT            what its process is blocked on
 #   log LINK TIME TEXT           from the link's own log
 #   kubelet-log LINK TIME TEXT   what the kubelet has logged about it
 # The other lines describe the machine, and are printed only if something is down. A fact has 30 s, so links are tested in parallel.
 
-include timed-logs container-runtime cri local-apiserver kubelet-api repair-member
+include timed-logs container-runtime cri local-apiserver kubelet-api repair-member blocked-process
 
 # unit_down LINK UNIT: report the unit and return 0, unless it is active.
 unit_down() {
@@ -24,6 +25,11 @@ unit_down() {
 # print_log KEY LINK
 print_log() {
     possible_errors | sed "s/^/$1 $2 /"
+}
+
+# print_blocked LINK PID…
+print_blocked() {
+    blocked_on "$@" | grep . | sed "s/^/blocked $1 /"
 }
 
 test_runtime() {
@@ -57,6 +63,8 @@ test_kubelet() {
     case $answer in ok | off) return ;; esac
     ! unit_down kubelet kubelet || return
     echo "down kubelet unhealthy $answer"
+    # shellcheck disable=SC2046 # a list of numbers
+    print_blocked kubelet $(pids_named kubelet)
     print_log log kubelet <"$scratch/journal"
 }
 
@@ -105,6 +113,8 @@ test_component() {
         echo "down $1 unparsable near line $line"
     elif [ -n "$(pids_of "$1")" ]; then
         echo "down $1 unhealthy $(printf '%s\n' "$answer" | grep -v '^\[+\]' | one_line 300)"
+        # shellcheck disable=SC2046 # a list of numbers
+        print_blocked "$1" $(pids_of "$1")
     elif was_oom_killed "$log"; then
         echo "down $1 out-of-memory"
     else

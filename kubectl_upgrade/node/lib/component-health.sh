@@ -1,6 +1,6 @@
 # Wait until the kubelet and the control plane components are ready after a restart, and say why one is not.
 
-include static-pod etcd-member local-apiserver kubelet-health exchange component-processes error-logs
+include static-pod etcd-member local-apiserver kubelet-health exchange component-processes error-logs blocked-process
 
 is_ready() {
     local version server why
@@ -70,7 +70,16 @@ _exit_reason() {
         [ -n "$log" ] || { kubelet_log | grep -F "$1" | tail -n 1 && return; }
         # The newest log may still be empty.
         cat "${log%/*}"/*.log | cut -d ' ' -f 4-
-    fi | fatal_line
+    fi | logged_error
+}
+
+# _hang_reason COMPONENT
+_hang_reason() {
+    local pids blocked
+    if [ "$1" = kubelet ]; then pids=$(pids_named kubelet); else pids=$(pids_of "$1"); fi
+    # shellcheck disable=SC2086 # a list of numbers
+    blocked=$(blocked_on "$1" $pids)
+    printf '%s\n' "${blocked:+$blocked; }$(_exit_reason "$1")"
 }
 
 # await_components SECONDS: wait for the kubelet, then for each component in turn. Sets `why` and returns 1 after SECONDS, or as
@@ -91,7 +100,7 @@ await_components() {
                 why="$component does not stay up: $(_exit_reason "$component")"
                 return 1
             elif ! before_deadline && [ "$(seconds_since_boot)" -ge "$end" ]; then
-                why="$component is not ready in time: $(_exit_reason "$component" | grep . || echo 'its log is empty, see journalctl -u kubelet')"
+                why="$component is not ready in time: $(_hang_reason "$component")"
                 return 1
             fi
             sleep 0.3

@@ -9,13 +9,23 @@ omit_records() {
     sed -E 's/(unmarshal value|parse revision),? key: .*/\1 (the record is not shown)/; s/( is missing in) .[{].*/\1 an object/; s/([(]hex[)] ?|key[^ ]*[=:] ?)[0-9a-f]{40,}/\1(not shown)/g'
 }
 
-# Print the fatal line of the log on stdin, or else its last line.
+# Print the fatal line of the log on stdin, or else its last line. Routine messages are never the reason: only an error can precede
+# them and still be one. So this may print nothing.
 fatal_line() {
     awk '
-        /^(Error|error|panic|F[0-9][0-9][0-9][0-9])|"command failed"|"level":"(fatal|panic)"|flag provided|unknown flag|invalid/ && !/^I[0-9][0-9][0-9][0-9] / { fatal = $0 }
+        /^I[0-9][0-9][0-9][0-9] |^[{]"level":"(info|debug)"|level=(info|debug)|^Flag --.* deprecated|^(Start|Stop)(ed|ing|ped|ping) .*kubelet/ {
+            if (last !~ /^E[0-9][0-9][0-9][0-9] |"level":"error"|level=error/) last = ""
+            next
+        }
+        /^(Error|error|panic|F[0-9][0-9][0-9][0-9])|"command failed"|"level":"(fatal|panic)"|flag provided|unknown flag|invalid/ { fatal = $0 }
         /^[^ ]/ { last = $0 }
         END { print fatal ? fatal : last }
     ' | strip_klog_header | omit_records | cut -c 1-600
+}
+
+# Like fatal_line, for the end of a sentence.
+logged_error() {
+    fatal_line | grep . || echo "it has logged no error"
 }
 
 # flag_in_error ERROR: read lines [FILE<tab>]--NAME=VALUE. Print the first whose name, or an item of whose value, the error mentions.

@@ -61,7 +61,7 @@ fail_crashed() {
 # fail_not_ready COMPONENT: it runs, but does not become ready. It would not after the upgrade either.
 fail_not_ready() {
     local words checks
-    words=$(fatal_line <"$trial_dir/$1/log")
+    words=$(logged_error <"$trial_dir/$1/log")
     checks=$(trial_curl --insecure "$(component_url "$1")/readyz?verbose" | sed -n 's/^\[-]\([^ ]*\) .*/\1/p' | paste -s -d ' ')
     [ -z "$emulated" ] || fail_if_alpha
     fail "$(component_title "$1") runs, but was not ready within $max_seconds s${checks:+, for want of $checks}: $words" \

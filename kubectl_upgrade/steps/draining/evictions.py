@@ -9,6 +9,7 @@ from datetime import datetime
 from kubectl_upgrade.facts.declared_times import stop_seconds
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.pods import PdbMatcher, is_ready, moving_pod, must_move, read_pdbs
+from kubectl_upgrade.model.awaited import Awaited, AwaitedPod
 from kubectl_upgrade.model.errors import ApiError, NotFoundError, StepError
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
@@ -101,10 +102,19 @@ class Evictions:
             except StepError as error:
                 firm = [hold for hold in self._holds.values() if hold.firm]
                 if firm or not self._holds or self._overdue:
-                    warning = await self.context.replicas.last_warning(name)
                     fix = firm[0].fix if firm else "fix what blocks the eviction of these pods, then run apply again"
-                    raise StepError(error.message + (f"; last warning: {warning}" if warning else ""), fix) from error
+                    raise StepError(error.message, fix).with_awaited(self._awaited()) from error
             self._overdue = set(self._holds)
+
+    def _awaited(self) -> Awaited:
+        """The replacements that the remaining pods wait for, and the pods that do not terminate."""
+        pods = self.context.replicas.awaited(self.context.node.name)
+        for pod in self._left:
+            if pod["metadata"].get("deletionTimestamp"):
+                pods.append(AwaitedPod.of(pod))
+            else:
+                pods += (*self._surge.awaited.get(pod["metadata"]["uid"], ()), *self._refusals.awaited(pod))
+        return Awaited(pods=pods)
 
     def missing(self) -> int:
         """Each pod has to be evicted, and then to terminate."""
@@ -236,6 +246,12 @@ class Refusals:
     context: StepContext
     _known: dict[str, tuple[float, str]] = field(default_factory=dict)
     """a pod's namespace and labels → when its explanation expires, and the explanation"""
+    _awaited: dict[str, list[AwaitedPod]] = field(default_factory=dict)
+    """the same key → the pods of its PodDisruptionBudget that are not Ready"""
+
+    def awaited(self, pod: Json) -> list[AwaitedPod]:
+        """The pods that were not Ready when this pod's eviction was last refused."""
+        return self._awaited.get(_key(pod), [])
 
     async def why(self, pod: Json, error: ApiError) -> str:
         """Name the PodDisruptionBudget that protects the pod, what it lacks, and which of its pods are not Ready.
@@ -243,11 +259,11 @@ class Refusals:
         Raises StepError when two PDBs select the pod, because the Eviction API never evicts such a pod
         (https://kubernetes.io/docs/tasks/run-application/configure-pdb/).
         """
-        metadata = pod["metadata"]
-        key = f"{metadata['namespace']} {sorted((metadata.get('labels') or {}).items())}"
+        key = _key(pod)
         now = self.context.clock.monotonic()
         until, reason = self._known.get(key, (0.0, ""))
         if now >= until:
+            self._awaited[key] = []
             reason = await self._explain(pod, error)
             self._known[key] = now + _FRESH_SECONDS, reason
         return reason
@@ -270,20 +286,27 @@ class Refusals:
         budget = holding[0].budget.over(moving_pod(pod, ()))
         if budget.allowed > 0:  # it has changed since the refusal, or was not its cause
             return f"{error.message} (PDB {budget} allows an eviction now; trying again)"
-        not_ready = await self._not_ready(namespace, holding[0])
+        not_ready = await self._not_ready(namespace, holding[0], self._awaited[_key(pod)])
         allowed = f"allows {budget.allowed} evictions now, {budget.lack}"
         return f"PDB {budget} ({budget.rule}) {allowed}{f'; not Ready: {some_of(not_ready)}' if not_ready else ''}"
 
-    async def _not_ready(self, namespace: str, matcher: PdbMatcher) -> list[str]:
-        """The PDB's pods that are not Ready, and why."""
+    async def _not_ready(self, namespace: str, matcher: PdbMatcher, awaited: list[AwaitedPod]) -> list[str]:
+        """The PDB's pods that are not Ready, and why. They are also added to `awaited`."""
 
-        def describe(pod: Json) -> str | None:
+        def describe(pod: Json) -> tuple[str, AwaitedPod] | None:
             mine = matcher.selects(pod["metadata"].get("labels") or {})
-            return f"{pod_name(pod)} ({_state(pod)})" if mine and not is_ready(pod) else None
+            return (f"{pod_name(pod)} ({_state(pod)})", AwaitedPod.of(pod)) if mine and not is_ready(pod) else None
 
         path = f"/api/v1/namespaces/{namespace}/pods"
         found = await unless_forbidden(self.context.cluster.list_mapped(path, describe), f"list pods in {namespace}")
-        return [] if isinstance(found, Unknown) else sorted(found)
+        not_ready = [] if isinstance(found, Unknown) else sorted(found)
+        awaited += (pod for _, pod in not_ready)
+        return [text for text, _ in not_ready]
+
+
+def _key(pod: Json) -> str:
+    metadata = pod["metadata"]
+    return f"{metadata['namespace']} {sorted((metadata.get('labels') or {}).items())}"
 
 
 def pod_name(pod: Json) -> str:

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from http import HTTPStatus
 
 from kubectl_upgrade.facts.pods import is_ready
+from kubectl_upgrade.model.awaited import AwaitedPod
 from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError
 from kubectl_upgrade.model.names import SURGE_ANNOTATION
 from kubectl_upgrade.steps.api_objects import change_object
@@ -42,6 +43,8 @@ class Surge:
     """uids of the pods for which this drain has restarted their Deployment"""
     _given_up: set[str] = field(default_factory=set)
     """uids of the pods that are evicted without a replacement"""
+    awaited: dict[str, list[AwaitedPod]] = field(default_factory=dict)
+    """uid of an old pod → the new pods of its Deployment that are not Ready"""
     _decided: dict[str, tuple[float, Hold | None]] = field(default_factory=dict)
     """pod's uid → until when the last decision holds, and why the pod stays"""
     _rejected_since: dict[str, float] = field(default_factory=dict)
@@ -119,6 +122,7 @@ class Surge:
             and not is_ready(one)
             and not one["metadata"].get("deletionTimestamp")
         ]
+        self.awaited[pod["metadata"]["uid"]] = [AwaitedPod.of(one) for one in new]
         causes = [f"{one['metadata']['name']}: {reason_of(one)}" for one in new]
         causes += map(reason_and_message, _conditions(deployment, "ReplicaFailure"))
         if self.falls_back and is_ready(pod) and await self._lacks_capacity(name, deployment, new):

@@ -1,0 +1,145 @@
+"""Adds the cause to the error of a failed wait, and saves diagnostics from the node that is at fault.
+
+The cause is the last Warning of each awaited pod, and the first broken link of each awaited node. A wait only says what
+it has awaited, with `awaiting`. Nothing is asked unless its error reaches the operator.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+
+from kubectl_upgrade.causes import first_cause
+from kubectl_upgrade.causes.last_warning import last_warnings, selected_pods
+from kubectl_upgrade.engine.run_state.events import Note, Watch
+from kubectl_upgrade.engine.run_state.history import History
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.model.awaited import Awaited, AwaitedPod
+from kubectl_upgrade.model.errors import StepError, UpgradeError
+from kubectl_upgrade.model.facts import HostFacts
+from kubectl_upgrade.model.text import some_of, visible
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.planfile.ids import StepId
+from kubectl_upgrade.world import Machine, World
+
+# for each of the pods, the nodes and the diagnostics, so that an API server that hangs cannot hide a node's error
+_API_SECONDS, _NODE_SECONDS = 15, 60
+_MOST_PODS, _MOST_NODES, _MOST_DIAGNOSTICS = 10, 7, 3
+
+
+@dataclass(frozen=True, slots=True)
+class FailureCauses:
+    """Explains the errors of one run. It only adds notes, and never raises an error of its own."""
+
+    world: World
+    history: History
+    watch: Watch
+    machines: Mapping[str, Machine]
+    """the nodes that may be asked, by name"""
+
+    @staticmethod
+    def of(run: Run) -> FailureCauses:
+        """For the nodes of a run's plan."""
+        machines = {node.name: Machine(node.name, node.address) for pool in run.plan.pools for node in pool.nodes}
+        machines |= {node.name: Machine(node.name, node.address) for node in run.plan.control_planes}
+        return FailureCauses(run.world, run.history, run.watch, machines)
+
+    async def explain(self, error: StepError, step: StepId | None = None, own: Machine | None = None) -> None:
+        """`own` is the node of the failed `step`. Its diagnostics are saved unless the fault is elsewhere."""
+        awaited, at_fault = _take_awaited(error), []
+        if awaited is not None:
+            if awaited.is_empty and own:
+                awaited = Awaited(nodes=(own.name,))
+            pods = await self._explain_pods(error, awaited)
+            names = dict.fromkeys((*awaited.nodes, *(pod.node for pod in pods)))
+            # a step in progress may have stopped the node's components on purpose
+            busy = {StepId.parse(other).target for other in self.history.steps_open if other != str(step)}
+            nodes = [self.machines[name] for name in names if name in self.machines and name not in busy]
+            broken = await self._explain_nodes(error, nodes[:_MOST_NODES])
+            at_fault = broken or [node for node in nodes if any(pod.node == node.name for pod in pods)][:1]
+        for node in at_fault[:_MOST_DIAGNOSTICS] or ([own] if own else []):
+            file = step.file if step and node == own else f"diagnostics_{node.name}.txt"
+            await self._save_diagnostics(error, node, file)
+
+    async def _explain_pods(self, error: StepError, awaited: Awaited) -> list[AwaitedPod]:
+        """Returns the awaited pods. Those with the same Warning share a line."""
+        cluster, pods = self.world.cluster, list(dict.fromkeys(awaited.pods))
+        if pods or awaited.selectors:
+            self.watch(Note("reading the events of the awaited pods"))
+        async with self._attempt("read the events of the awaited pods", _API_SECONDS):
+            for selector in awaited.selectors:
+                pods += await selected_pods(cluster, selector)
+            by_warning: dict[str, list[str]] = {}
+            for pod, warning in (await last_warnings(cluster, pods[:_MOST_PODS])).items():
+                by_warning.setdefault(warning, []).append(str(pod))
+            for warning, names in by_warning.items():
+                error.add_note(f"last warning of {visible(some_of(names))}: {warning}")
+        return pods
+
+    async def _explain_nodes(self, error: StepError, nodes: Sequence[Machine]) -> list[Machine]:
+        """Returns the nodes that have a broken link."""
+        broken: set[Machine] = set()
+
+        async def explain(node: Machine) -> str:
+            async with self._attempt(f"ask {node.name} for the cause", _NODE_SECONDS):
+                host = (await probe_hosts(self.world.nodes, [node], ("health",)))[node.name]
+                health = host.health if isinstance(host, HostFacts) else host
+                if isinstance(health, Unknown):
+                    return f"{node.name} could not be examined: {visible(health.reason)}"
+                if cause := first_cause(node.name, health):
+                    broken.add(node)
+                    return f"cause on {node.name}: {cause.message}\n  to fix it: {cause.fix}"
+            return ""
+
+        if nodes:
+            self.watch(Note(f"looking for the cause on {some_of([node.name for node in nodes])}"))
+        for note in filter(None, await asyncio.gather(*map(explain, nodes))):
+            error.add_note(note)
+        return [node for node in nodes if node in broken]
+
+    async def _save_diagnostics(self, error: StepError, node: Machine, file: str) -> None:
+        async with self._attempt(f"save the diagnostics from {node.name}", _NODE_SECONDS):
+            host = (await probe_hosts(self.world.nodes, [node], ("evidence",)))[node.name]
+            evidence = host.evidence if isinstance(host, HostFacts) else host
+            if isinstance(evidence, str):
+                where = await self.history.journal.keep(file, evidence)
+                error.add_note(f"diagnostics from {node.name} (logs, containers, disk usage): {where}")
+            else:
+                self.watch(Note(f"could not collect diagnostics from {node.name}: {evidence.reason}"))
+
+    @asynccontextmanager
+    async def _attempt(self, what: str, seconds: int) -> AsyncIterator[None]:
+        try:
+            async with asyncio.timeout(seconds):
+                yield
+        except TimeoutError:
+            self.watch(Note(f"could not {what} within {seconds} s"))
+        except UpgradeError as failure:
+            self.watch(Note(f"could not {what}: {failure.message}"))
+        except Exception as failure:  # noqa: BLE001 - even a bug must not replace the first error
+            self.watch(Note(f"could not {what}: {failure!r}"))
+
+
+def _take_awaited(error: StepError) -> Awaited | None:
+    """What the error, or one that it was raised from, has awaited. It is removed, so that it is explained only once."""
+    found: list[Awaited] = []
+    link: BaseException | None = error
+    while link is not None:
+        if isinstance(link, StepError) and link.awaited is not None:
+            found.append(link.awaited)
+            link.awaited = None
+        link = link.__cause__
+    return min(found, key=lambda one: one.is_empty, default=None)
+
+
+@asynccontextmanager
+async def explained(run: Run) -> AsyncIterator[None]:
+    """Explain a wait that fails outside a step, such as at a gate."""
+    try:
+        yield
+    except StepError as error:
+        await FailureCauses.of(run).explain(error)
+        raise

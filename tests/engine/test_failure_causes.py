@@ -1,0 +1,118 @@
+"""A failed wait names its cause, and diagnostics come from the node that is at fault."""
+
+import asyncio
+from dataclasses import replace
+
+import pytest
+
+from kubectl_upgrade.engine.on_nodes.failure_causes import FailureCauses
+from kubectl_upgrade.engine.run_state.history import History
+from kubectl_upgrade.model.awaited import Awaited, AwaitedPod
+from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.planner.options import Maintenance, Options
+from kubectl_upgrade.simulation.sample import sample
+from kubectl_upgrade.world import Machine
+from tests.support import golden
+from tests.support.drains import add_budget
+from tests.support.harm import deploy
+from tests.support.health_gate import pods_of, stop
+from tests.support.operator import Operator, when_step_begins, when_step_ends
+from tests.support.output import lines_with
+
+CNI = 'failed to find plugin "flannel" in path [/opt/cni/bin]'
+PANIC = "panic: could not restore state from checkpoint \x1b[2J"
+
+
+def crash_kubelet(model, name):
+    kubelet = model.nodes[name].kubelet
+    kubelet.active, kubelet.log = False, [PANIC]
+
+
+def break_cni(model, *names):
+    for name in names:
+        model.nodes[name].pod_network_faults["pod"] = CNI
+
+
+def diagnosed(error):
+    return [line.split()[2] for line in lines_with(str(error), "diagnostics from")]
+
+
+async def test_a_kubelet_that_panics_after_a_reboot_is_quoted():
+    operator = Operator(sample(1, 2))
+    options = Options(availability_probe=False, same_version=True, maintenance=Maintenance(reboot="always"))
+    plan = await operator.plan("v1.34.4", options)
+    when_step_begins(operator, "w1", "wait-machine", lambda: crash_kubelet(operator.model, "w1"))
+    error = await stop(operator, plan)
+    golden.check(str(error), "cause on w1", "checkpoint")
+    assert "\x1b" not in str(error)
+    assert diagnosed(error) == ["w1"]
+
+
+async def test_the_rollout_of_an_add_on_names_the_warning_of_its_pods():
+    operator = Operator(sample(1, 2))
+    plan = await operator.plan()
+    when_step_begins(operator, "cp1", "mark-node", lambda: break_cni(operator.model, "cp1", "w1", "w2"))
+    error = await stop(operator, plan)
+    assert "add-ons" in error.message
+    assert lines_with(str(error), "last warning", "kube-system/coredns", "FailedCreatePodSandBox", CNI)
+
+
+@pytest.mark.parametrize("has_pdb", [False, True])
+async def test_a_drain_blames_the_node_of_the_replacement(has_pdb):
+    model = sample(1, 2, pods_per_worker=0)
+    deploy(model, "checkout", *["w2"] * (3 if has_pdb else 2))
+    if has_pdb:
+        add_budget(model, "checkout", 1)
+    operator = Operator(model)
+    plan = await operator.plan(options=Options(availability_probe=False, drain_seconds=60))
+    when_step_begins(operator, "w2", "drain-node", lambda: break_cni(model, "w1"))
+    error = await stop(operator, plan)
+    assert "drain of w2" in error.message
+    assert ("PDB shop/checkout" in error.message) == has_pdb
+    assert lines_with(str(error), "last warning", "shop/checkout", "on w1", CNI)
+    assert diagnosed(error) == ["w1"]
+
+
+async def test_a_pool_without_capacity_names_the_cause_on_the_node_that_is_down():
+    operator = Operator(sample(1, 2))
+    plan = await operator.plan()
+    when_step_ends(operator, "cluster", "wait-add-ons", lambda: crash_kubelet(operator.model, "w2"))
+    error = await stop(operator, plan)
+    assert lines_with(str(error), "cause on w2", "checkpoint"), str(error)
+    assert diagnosed(error) == ["w2"]
+
+
+async def test_the_health_gate_names_the_warning_once(operator):
+    model = operator.model
+
+    def restart_without_network():
+        break_cni(model, "w1")
+        model.workloads.end(pods_of(model, "log-agent", "w1")[0])
+
+    plan = await operator.plan()
+    when_step_ends(operator, "w1", "uncordon-node", restart_without_network)
+    error = await stop(operator, plan)
+    assert len(lines_with(str(error), "last warning", "log-agent", CNI)) == 1
+    assert diagnosed(error) == ["w1"]
+
+
+class Silent:
+    """An API server and nodes that accept requests, and never answer."""
+
+    async def probe(self, *_, **__):
+        await asyncio.Event().wait()
+
+    list_mapped = probe
+
+
+async def test_the_search_for_a_cause_ends_and_keeps_the_first_error(operator):
+    world, notes = replace(operator.world(), cluster=Silent(), nodes=Silent()), []
+    journal = await world.state.begin("uid", "sha256:0")
+    history = await History.load(journal, world.clock)
+    causes = FailureCauses(world, history, notes.append, {"w1": Machine("w1", "192.0.2.21")})
+    error = StepError("first").with_awaited(Awaited(pods=[AwaitedPod("shop", "web", "uid", "w1")]))
+    began = world.clock.monotonic()
+    await causes.explain(error)
+    assert str(error) == "first"
+    assert world.clock.monotonic() - began <= 135
+    golden.check([note.line for note in notes], "w1")
