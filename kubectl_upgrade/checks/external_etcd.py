@@ -80,9 +80,9 @@ def _can_pull_one(images: Maybe[Mapping[str, ImageSeen]], wanted: tuple[str, ...
 def etcd_services(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     """An etcd cluster that runs as a service on the nodes keeps its quorum while one node is rebooted or updated.
 
-    A drain does not move such a member, and Kubernetes does not know that it exists. The plan maintains these nodes one
-    at a time, and each node checks the quorum immediately before it reboots or installs updates. This check finds etcd
-    clusters in which that quorum check can never pass.
+    A drain does not move such a member, or one in a static pod that kubeadm does not manage. The plan maintains these
+    nodes one at a time, and each node checks the quorum immediately before it reboots or installs updates. This check
+    finds etcd clusters in which that quorum check can never pass.
     """
     for name, host in facts.hosts.items():
         services = host if isinstance(host, Unknown) else host.etcd_services

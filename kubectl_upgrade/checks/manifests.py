@@ -39,7 +39,7 @@ def stray_manifests(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         others = host.manifests.others
         refused = {} if _allowed(facts, host, context) else host.manifests.refers
         yield from _refused(node, refused, context)
-        yield from _copies(others, node.name)
+        yield from _copies(host.manifests, node.name)
         for file in host.manifests.always_pull:
             yield Finding(
                 Level.WARN,
@@ -48,8 +48,8 @@ def stray_manifests(facts: Facts, context: CheckContext) -> Iterator[Finding]:
                 node=node.name,
                 fix="set imagePullPolicy: IfNotPresent in that file, on one node at a time",
             )
-        for file in sorted(others.keys() - _copied(others).keys() - refused.keys()):
-            if others[file]:
+        for file in sorted(others.keys() - _copied(host.manifests).keys() - refused.keys()):
+            if others[file] and list(others.values()).count(others[file]) == 1:
                 other_pods.setdefault(file, []).append(node.name)
     if other_pods:
         listed = "; ".join(f"{file} ({', '.join(nodes)})" for file, nodes in sorted(other_pods.items()))
@@ -78,33 +78,49 @@ def _refused(node: NodeObject, refers: Mapping[str, str], context: CheckContext)
         )
 
 
-def _copies(others: Mapping[str, str], node: str) -> Iterator[Finding]:
-    for file, pod in sorted(_copied(others).items()):
+def _copies(manifests: ManifestFiles, node: str) -> Iterator[Finding]:
+    """Moving a pod's only manifest stops the pod, so the advice always leaves one in place."""
+    copied = _copied(manifests)
+    for file, pod in sorted(copied.items()):
         yield Finding(
-            Level.BLOCKER if pod in _KUBEADM_PODS else Level.WARN,
+            Level.BLOCKER,
             f"{MANIFESTS_FOLDER}/{file} is a duplicate manifest of the static pod {pod}, and the kubelet may run "
             "either one",
             node=node,
-            fix="move it out of that directory",
+            fix=f"move it out of that directory, and keep {pod}.yaml",
         )
-    for file in sorted(file for file, pod in others.items() if not pod and file not in _copied(others)):
+    by_pod = defaultdict[str, list[str]](list)
+    for file in sorted(manifests.others.keys() - copied.keys()):
+        by_pod[manifests.others[file]].append(file)
+    for file in by_pod.pop("", ()):
         yield Finding(
             Level.WARN,
             f"{MANIFESTS_FOLDER}/{file} has no pod name, but the kubelet still tries to run it",
             node=node,
-            fix="move it out of that directory",
+            fix="unless it is the manifest of a pod that you need, move it out of that directory",
         )
+    for pod, files in by_pod.items():
+        if len(files) > 1:
+            yield Finding(
+                Level.WARN,
+                f"the static pod {pod} has several manifests in {MANIFESTS_FOLDER}, and the kubelet may run any of "
+                f"them: {', '.join(files)}",
+                node=node,
+                fix="keep the one that matches the running pod, and move the others out of that directory",
+            )
 
 
-def _copied(others: Mapping[str, str]) -> dict[str, str]:
-    """Map each copy to the static pod that it duplicates, judging by the pod name in it or else by the file name."""
-    pods = list(others.values())
-    found = {file: pod for file, pod in others.items() if pod in _KUBEADM_PODS or (pod and pods.count(pod) > 1)}
-    for file, pod in others.items():
-        copied = next((name for name in _KUBEADM_PODS if not pod and file.startswith(f"{name}.")), None)
-        if copied:
-            found[file] = copied
-    return found
+def _copied(manifests: ManifestFiles) -> dict[str, str]:
+    """Map each copy of a kubeadm manifest to its pod, judging by the pod name in it or else by the file name.
+
+    The original must exist: some installers run an external etcd as the static pod `etcd`, from a file of their own.
+    """
+    return {
+        file: original
+        for file, pod in manifests.others.items()
+        for original in _KUBEADM_PODS & manifests.hashes.keys()
+        if pod == original or (not pod and file.startswith(f"{original}."))
+    }
 
 
 _EDIT = "kubectl -n kube-system edit cm kubeadm-config"

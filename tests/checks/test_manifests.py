@@ -42,18 +42,31 @@ from tests.support.sample_facts import sample_facts
         ({"notes.txt": ""}, ["warn cp1: /etc/kubernetes/manifests/notes.txt has no pod name"]),
         (
             {"kube-vip.yaml": "kube-vip", "kube-vip.yaml~": "kube-vip"},
-            [
-                "warn cp1: /etc/kubernetes/manifests/kube-vip.yaml is",
-                "warn cp1: /etc/kubernetes/manifests/kube-vip.yaml~",
-            ],
+            ["warn cp1: the static pod kube-vip has several"],
         ),
     ],
 )
 def test_unexpected_files_beside_manifests_are_reported(others: dict[str, str], message: list[str]) -> None:
-    facts = with_host(sample_facts(), "cp1", manifests=ManifestFiles(hashes={}, images={}, others=others))
+    facts = sample_facts()
+    facts = with_host(facts, "cp1", manifests=replace(facts.hosts["cp1"].manifests, others=others))
     found = results_of(facts, "stray-manifests")
     assert len(found) == len(message)
     assert all(line.startswith(start) for line, start in zip(found, message, strict=True))
+
+
+@pytest.mark.parametrize(
+    ("others", "level"),
+    [
+        ({"etcd-external.yaml": "etcd"}, "info"),
+        ({"etcd-external.yaml": "etcd", "etcd-external.yaml.bak": "etcd"}, "warn"),
+        ({"etcd.json": ""}, "warn"),
+    ],
+)
+def test_the_only_manifest_of_an_external_etcd_is_no_duplicate(others, level):
+    manifests = ManifestFiles(hashes={"kube-apiserver": "sha256:0"}, images={}, others=others)
+    (finding,) = findings_of(with_host(sample_facts(), "cp1", manifests=manifests), "stray-manifests")
+    assert finding.level.value == level
+    golden.check([finding.message, finding.fix], *others)
 
 
 @pytest.mark.parametrize(("policy", "levels"), [("Always", ["warn", "info"]), ("IfNotPresent", ["info"])])

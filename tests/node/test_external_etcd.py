@@ -115,3 +115,40 @@ def test_a_worker_reboots_only_while_the_other_members_are_healthy(node):
     assert lines_with(done.text, "not reboot", "quorum", "3 members"), done.text
     assert f"not healthy: {peer_url(3)}\n" in done.text
     assert not node.file("/rebooted").exists()
+
+
+STATIC_UID, OTHER_UID = "0123456789abcdef" * 2, "1c0f6f5e-0b5d-4d5e-8a51-6f2f1b9c7d10"
+
+
+IN_CGROUP = f"""{PREAMBLE}
+include etcd-services
+etcd --advertise-client-urls={client_url()} &
+until [ -n "$(etcd_processes)" ]; do sleep 0.01; done
+mount --bind /cgroup "/proc/$!/cgroup" && etcd_services
+"""
+
+
+def services_in_cgroup(machine, cgroup):
+    """The number of members that the quorum guard protects, if a process called etcd seems to be in that cgroup."""
+    machine.program("etcd", "#!/bin/sh\nread -r line </never\n")
+    machine.write("/cgroup", f"0::{cgroup}\n")
+    machine.write("/services.sh", IN_CGROUP)
+    return len(machine.must("rm -f /never; mkfifo /never; unshare --mount-proc --pid --fork sh /services.sh").split())
+
+
+def test_a_static_pod_from_another_manifest_is_guarded_like_a_service(bare):
+    bare.must("rm -rf /etc/kubernetes")
+    for cgroup, guarded in (
+        (
+            f"/kubepods.slice/kubepods-burstable.slice/kubepods-burstable-pod{STATIC_UID}.slice/cri-containerd-1.scope",
+            1,
+        ),
+        (f"/kubepods/burstable/pod{STATIC_UID}/1", 1),
+        (f"/kubepods.slice/kubepods-pod{OTHER_UID.replace('-', '_')}.slice/cri-containerd-{STATIC_UID * 2}.scope", 0),
+        (f"/kubepods/pod{OTHER_UID}/{STATIC_UID * 2}", 0),
+    ):
+        assert services_in_cgroup(bare, cgroup) == guarded, cgroup
+    # kubeadm's own member has another guard, even while its manifest has a new address
+    for url in (client_url(), client_url(2)):
+        bare.write("/etc/kubernetes/manifests/etcd.yaml", manifest("etcd", f"--advertise-client-urls={url}"))
+        assert services_in_cgroup(bare, f"/kubepods/burstable/pod{STATIC_UID}/1") == 0

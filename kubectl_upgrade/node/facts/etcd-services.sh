@@ -1,4 +1,4 @@
-# The etcd members that run on this node outside Kubernetes: `service VOTING_MEMBERS PEER_URL`, with 0 if one does not answer.
+# The etcd members that run on this node without kubeadm: `service VOTING_MEMBERS PEER_URL`, with 0 if one does not answer.
 
 include etcd-services
 

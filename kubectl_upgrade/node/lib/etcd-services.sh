@@ -1,15 +1,20 @@
-# etcd members that run on this node outside Kubernetes, usually as systemd services. A worker has no client certificate for them,
-# so they are queried at their peer URLs with the local member's own peer certificate.
+# etcd members that run on this node without kubeadm, as systemd services or static pods. A worker has no client certificate
+# for them, so they are queried at their peer URLs with the local member's own peer certificate.
 
 include etcd-member
 
-# Print /proc/PID of each. Processes of pods and of users' sessions do not count, nor do etcd's proxies.
+# Print /proc/PID of each. Processes of users' sessions and of pods that a drain moves do not count, nor do etcd's proxies.
 etcd_services() {
     # shellcheck disable=SC2034 # keeps find_member from changing those of the caller
-    local process member why etcd_url etcd_bin
-    find_member
+    local process member why etcd_url etcd_bin static_pods=yes
+    # kubeadm's member is a static pod too, so others can only be told from it if it is found
+    find_member || [ ! -e "$etcd_manifest" ] || static_pods=
     for process in $(etcd_processes); do
-        if [ "$process" = "$member" ] || grep -qs kubepods "$process/cgroup"; then continue; fi
+        [ "$process" != "$member" ] || continue
+        if grep -qs kubepods "$process/cgroup"; then
+            # only static pods have a UID without dashes
+            { [ -n "$static_pods" ] && grep -Eqs 'pod[0-9a-f]{32}' "$process/cgroup"; } || continue
+        fi
         ! grep -qs /user.slice/ "$process/cgroup" || [ "$(stat -c %u "$process")" = 0 ] || continue
         tr '\0' '\n' 2>/dev/null <"$process/cmdline" | grep -Exq 'grpc-proxy|gateway' || echo "$process"
     done
