@@ -193,7 +193,7 @@ def run_checks(facts: Facts, context: CheckContext, waived: Collection[str] = ()
         found = [_sanitized(finding) for finding in check.judge(checked_facts, context)]
         missing = [_sanitized(finding) for finding in _missing_facts(check, checked_facts, found)]
         accepted = name in waived and not check.mandatory
-        check_results += [CheckResult(name, _result(finding, waived=accepted), finding) for finding in found]
+        check_results += [CheckResult(name, _result(check, finding, waived=accepted), finding) for finding in found]
         check_results += [CheckResult(name, "unknown", finding) for finding in missing]
         if not found and not missing:
             check_results.append(CheckResult(name, "pass"))
@@ -235,9 +235,9 @@ def blockers(check_results: Sequence[CheckResult]) -> tuple[CheckResult, ...]:
     return tuple(check_result for check_result in check_results if check_result.result == "blocker")
 
 
-def _result(finding: Finding, *, waived: bool) -> Result:
+def _result(check: Check, finding: Finding, *, waived: bool) -> Result:
     if finding.level is Level.INFO:
         return "info"
     if finding.level is Level.WARN:
-        return "warn"
+        return "waived" if waived and finding.waivable and check.waives_warnings else "warn"
     return "waived" if waived and finding.waivable else "blocker"

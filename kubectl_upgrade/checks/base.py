@@ -61,6 +61,8 @@ class Check:
     """it can be waived, but some of its findings cannot"""
     kubeadm_errors: tuple[str, ...] = ()
     """kubeadm's preflight errors that steps ignore when this check is waived"""
+    waives_warnings: bool = False
+    """a waiver also accepts its warnings, because kubeadm may turn them into errors"""
     blocks_only_before_start: bool = True
     """its blockers stop a run only before the first change, because a partial upgrade would be worse than continuing"""
     all_nodes: bool = False

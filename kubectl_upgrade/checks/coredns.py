@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
-from typing import TypeAlias
+from itertools import pairwise
+from typing import NamedTuple, TypeAlias
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.checks.configuration import how_to_disable
@@ -12,12 +13,24 @@ from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.kubeadm_config import AddOns, Broken, Corefile, KubeadmConfig
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.rules import rules_for
+from kubectl_upgrade.rules import images_with, rules_for
 
 Release: TypeAlias = tuple[int, int, int]
 
 _TAG = re.compile(r"v?(\d+)\.(\d+)\.(\d+)")
 _EDIT = "kubectl -n kube-system edit cm coredns"
+# earlier kubeadms migrate the Corefile to their default CoreDNS even if dns.imageTag is set
+# (https://github.com/kubernetes/kubernetes/pull/140280)
+_FOLLOWS_TAG_SINCE = 38
+
+
+class _Migration(NamedTuple):
+    """The CoreDNS to which the kubeadm of one hop migrates the Corefile."""
+
+    minor: int
+    release: Release | None
+    sure: bool
+    """False if that kubeadm is not in the rules, so that `release` and the lists in this module are only a guess"""
 
 
 @Check(
@@ -26,6 +39,7 @@ _EDIT = "kubectl -n kube-system edit cm coredns"
     kubeadm_errors=("CoreDNSMigration", "CoreDNSUnsupportedPlugins"),
     only_upgrades=True,
     partly_mandatory=True,
+    waives_warnings=True,
 )
 def coredns_migratable(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """kubeadm can migrate the Corefile to the CoreDNS that it installs.
@@ -34,11 +48,13 @@ def coredns_migratable(facts: Facts, context: CheckContext) -> Iterator[Finding]
     all nodes have been prepared. A CoreDNS release that kubeadm does not know is worse: if the preflight errors are
     ignored, the upgrade fails while upgrading the add-ons on the last control plane (phases/addons/dns/dns.go,
     isCoreDNSConfigMapMigrationRequired). That blocker can therefore only be waived if kubeadm-config disables DNS.
+    A patch release that this tool does not know may come with another CoreDNS, so it only gets warnings.
     """
     answers = facts.add_ons
     found = answers.corefile if isinstance(answers, AddOns) else answers
     if isinstance(found, Unknown):
-        yield Finding(Level.WARN, f"could not check whether kubeadm can migrate the Corefile: {found.reason}")
+        message = f"could not check whether kubeadm can migrate the Corefile: {found.reason}"
+        yield Finding(Level.WARN, message, waivable=False)
     elif isinstance(found, Broken):
         fix = f"correct it: {_EDIT}"
         yield Finding(Level.BLOCKER, f"kubeadm cannot read the ConfigMap coredns: {found.why}", fix=fix, waivable=False)
@@ -65,7 +81,7 @@ def _absent(config: KubeadmConfig) -> Finding:
 def _present(facts: Facts, context: CheckContext, answers: AddOns, corefile: Corefile) -> Iterator[Finding]:
     images = answers.dns_images
     if isinstance(images, Unknown):
-        yield Finding(Level.WARN, f"could not determine the running CoreDNS version: {images.reason}")
+        yield Finding(Level.WARN, f"could not determine the running CoreDNS version: {images.reason}", waivable=False)
         return
     if not corefile.closed:
         yield Finding(Level.BLOCKER, "the Corefile has unbalanced braces, so CoreDNS cannot start", fix=_EDIT)
@@ -80,34 +96,48 @@ def _present(facts: Facts, context: CheckContext, answers: AddOns, corefile: Cor
     # a patch upgrade uses a kubeadm of the current minor version
     current = facts.kubeadm_config.kubernetes_version.minor
     lines = range(min(context.target.minor, current + 1), context.target.minor + 1)
-    first = next(_migration_problems(facts, images[0], corefile, lines[0]), None)
-    if first is not None:
-        yield first
-        return
+    chosen = {version.minor: version for version in (*context.intermediate_versions, context.target)}
+    hops = [_migration(facts.kubeadm_config, line, chosen.get(line)) for line in lines]
+    problems = list(_migration_problems(facts, images[0], corefile, hops[0]))
     # in later hops, each kubeadm finds the CoreDNS version that the previous one installed
-    for line in lines[1:]:
-        shipped = shipped_with(line)
-        if shipped is None or shipped != shipped_with(line - 1):
-            later = next(_plugins(corefile, line, sure=shipped is not None), None)
-            if later is not None:
-                yield later
-                return
+    for before, hop in pairwise(hops):
+        if hop.release is None or hop.release != before.release:
+            problems += _plugins(corefile, hop)
+    blockers = [problem for problem in problems if problem.level is Level.BLOCKER]
+    yield from (blockers or problems)[:1]
 
 
-def _migration_problems(facts: Facts, image: str, corefile: Corefile, line: int) -> Iterator[Finding]:
-    """Problems that the kubeadm of this minor has with the running CoreDNS."""
-    shipped = shipped_with(line)
+def _migration(config: KubeadmConfig, minor: int, version: Version | None) -> _Migration:
+    """`version` is None while no release of that minor is chosen."""
+    rule = images_with(version) if version else None
+    release = _release(f"coredns:{rule.coredns}") if rule else shipped_with(minor)
+    if minor >= _FOLLOWS_TAG_SINCE:
+        release = _release(f"coredns:{config.dns_image_tag}") or release
+    return _Migration(minor, release, sure=rule is not None and release is not None and release <= _NEWEST_KNOWN)
+
+
+def _migration_problems(facts: Facts, image: str, corefile: Corefile, hop: _Migration) -> Iterator[Finding]:
+    """Problems that the kubeadm of this hop has with the running CoreDNS."""
     release = _release(image)
-    unknown = _why_unsupported(release, shipped)
-    if release is None or unknown:
+    unknown = _why_unsupported(release, hop.release)
+    if unknown and not hop.sure:
+        yield Finding(
+            Level.WARN,
+            f"could not check whether kubeadm can upgrade from CoreDNS {image}: this version of upgrade-cp does not "
+            f"know which CoreDNS releases the chosen kubeadm v1.{hop.minor} supports",
+            fix="if kubeadm installed that CoreDNS, nothing needs to change; otherwise kubeadm's preflight checks may "
+            "stop the run before the control plane is upgraded",
+            waivable=facts.kubeadm_config.dns_disabled,
+        )
+    elif release is None or unknown:
         yield Finding(
             Level.BLOCKER,
-            f"kubeadm v1.{line} cannot upgrade from CoreDNS {image}: {unknown or 'its tag is not a version'}",
+            f"kubeadm v1.{hop.minor} cannot upgrade from CoreDNS {image}: {unknown or 'its tag is not a version'}",
             fix="set the image of the Deployment coredns to a release that this kubeadm knows, using its standard tag",
             waivable=facts.kubeadm_config.dns_disabled,
         )
-    elif release != shipped:
-        yield from _plugins(corefile, line, sure=shipped is not None)
+    elif release != hop.release:
+        yield from _plugins(corefile, hop)
 
 
 def _release(image: str) -> Release | None:
@@ -124,7 +154,7 @@ def _why_unsupported(release: Release | None, shipped: Release | None) -> str:
     return "it does not know that release" if release <= _NEWEST_KNOWN and release not in _KNOWN else ""
 
 
-def _plugins(corefile: Corefile, line: int, *, sure: bool) -> Iterator[Finding]:
+def _plugins(corefile: Corefile, hop: _Migration) -> Iterator[Finding]:
     unsupported = sorted({plugin.name for plugin in corefile.plugins} - _PLUGINS.keys())
     unsupported += sorted(
         {
@@ -137,9 +167,9 @@ def _plugins(corefile: Corefile, line: int, *, sure: bool) -> Iterator[Finding]:
     )
     if unsupported:
         yield Finding(
-            Level.BLOCKER if sure else Level.WARN,
-            f"kubeadm v1.{line} {'cannot' if sure else 'may be unable to'} migrate these parts of the Corefile: "
-            f"{', '.join(unsupported)}",
+            Level.BLOCKER if hop.sure else Level.WARN,
+            f"kubeadm v1.{hop.minor} {'cannot' if hop.sure else 'may be unable to'} migrate these parts of the "
+            f"Corefile: {', '.join(unsupported)}",
             fix="check the release notes of the new CoreDNS version, then waive this check: kubeadm leaves these "
             "parts unchanged",
         )

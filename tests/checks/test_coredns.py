@@ -13,8 +13,10 @@ from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.kubeadm_config import Broken
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.planner.make_plan import errors_of
+from kubectl_upgrade.rules import known_minors, rules_for
 from tests.support import golden
-from tests.support.checks import TARGET, results_of, with_add_ons
+from tests.support.checks import TARGET, findings_of, results_of, with_add_ons
 from tests.support.sample_facts import sample_facts
 
 
@@ -92,3 +94,40 @@ def test_unknown_facts_about_coredns_are_reported() -> None:
         assert found.startswith("warn could not")
     assert "blocker 2 Deployments" in results_of(_dns(facts, PLAIN, "a:v1.12.1", "b:v1.12.1"), "coredns-migratable")[0]
     golden.check(results_of(with_add_ons(facts, corefile=Broken(why="x")), "coredns-migratable")[0], "blocker")
+
+
+def ignored_with_waiver(facts, target):
+    name = "coredns-migratable"
+    return errors_of(name, run_checks(facts, CheckContext(Version.parse(target)), {name}))
+
+
+@pytest.mark.parametrize("minor", known_minors()[-2:])
+def test_a_coredns_from_a_patch_release_without_rules_does_not_block_the_next_patch(minor):
+    images = rules_for(Version.parse(f"{minor}.0")).images[-1]
+    known = Version.parse(images.coredns)
+    running, target = (f"v{minor}.{images.last.patch + more}" for more in (1, 2))
+    facts = _dns(sample_facts(version=running), PLAIN, f"r/coredns:{replace(known, patch=known.patch + 1)}")
+    (finding,) = findings_of(facts, "coredns-migratable", target)
+    assert finding.level.value == "warn"
+    assert not ignored_with_waiver(facts, target), "kubeadm must still refuse a CoreDNS that it does not know"
+
+
+def test_a_plugin_only_warns_for_a_patch_release_without_rules_and_can_still_be_waived():
+    facts = _dns(sample_facts(), STRANGE)
+    golden.check(results_of(facts, "coredns-migratable", "v1.35.99"), "warn", "template")
+    assert "CoreDNSUnsupportedPlugins" in ignored_with_waiver(facts, "v1.35.99")
+
+
+def test_each_patch_release_is_judged_by_its_own_coredns():
+    facts = _dns(sample_facts(version="v1.30.3"), PLAIN, "r/coredns:v1.11.3")
+    assert not findings_of(facts, "coredns-migratable", "v1.31.14")
+    golden.check(results_of(facts, "coredns-migratable", "v1.31.0"), "blocker", "v1.11.1")
+
+
+@pytest.mark.parametrize(
+    ("running", "target", "migrates"), [("v1.36.8", "v1.37.3", True), ("v1.37.3", "v1.38.0", False)]
+)
+def test_kubeadm_follows_a_pinned_tag_since_1_38(running, target, migrates):
+    facts = _dns(sample_facts(version=running), STRANGE, "r/coredns:v1.12.1")
+    facts = replace(facts, kubeadm_config=replace(facts.kubeadm_config, dns_image_tag="v1.12.1"))
+    assert bool(findings_of(facts, "coredns-migratable", target)) is migrates
