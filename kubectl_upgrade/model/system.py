@@ -166,11 +166,15 @@ class Offers:
     """the package manager, if no source has a minor in its URL, so that only its cached package lists were read"""
     retired_source: str = ""
     """in that case, the file that names apt.kubernetes.io, yum.kubernetes.io or a copy of them"""
+    disabled_source: str = ""
+    """in that case, the file with a disabled rpm repository that has a minor in its URL"""
 
     def why_not(self, line: str) -> str:
         """Why nothing is known about a minor. Empty when something is."""
         if self.retired_source:
             return f"{self.retired_source} names the retired Kubernetes repository, which ends at v1.28.2"
+        if self.disabled_source:
+            return f"the Kubernetes repository in {self.disabled_source} is disabled"
         if line in self.refused and self.key and self.key.mismatch:
             return f"{self.refused[line]}; {self.key.mismatch}: verify the new fingerprint with the key's publisher"
         return self.refused.get(line) or self.silent.get(line, "")
@@ -183,7 +187,8 @@ class Offers:
                 f"{'deb' if self.cached_by == 'apt' else 'rpm'}/ and its signing key (see docs/packages.md)"
             )
         if self.cached_by in _REFRESH_COMMANDS:
-            return (
+            enable = f"set enabled=1 in {self.disabled_source}, or, if another repository serves Kubernetes, "
+            return (enable if self.disabled_source else "") + (
                 f"run `{_REFRESH_COMMANDS[self.cached_by]}` on the nodes, because only their cached package lists "
                 "were read; if the release is still missing, publish it in their repository"
             )

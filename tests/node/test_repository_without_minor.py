@@ -65,3 +65,14 @@ def test_a_stale_cache_is_fixed_by_the_command_in_the_error(node: Node) -> None:
         assert finding.level == Level.WARN
         node.must(error.fix.split("`")[1])
     assert "v1.35.4" in versions(ask(node, "v1.35"))
+
+
+def test_a_disabled_rpm_repository_is_named_and_works_once_it_is_enabled(node: Node) -> None:
+    file = REPO_FILES[node.family]
+    node.must(f"sed -i '/^enabled/d; /^baseurl/a enabled = 0' {file}")
+    error, finding = refusals(node)
+    assert all(file in text for text in (error.message, error.fix, finding.fix))
+    assert file in node.fetch().text.splitlines()[-1]
+    assert "enabled=1" in error.fix
+    node.must(f"sed -i 's/^enabled.*/enabled=1/' {file}")
+    assert "v1.35.4" in versions(ask(node, "v1.35"))

@@ -59,6 +59,7 @@ def offers(lines: Lines) -> Offers:
         key=_repository_key(lines),
         cached_by="".join(lines.all("cached-by")),
         retired_source="".join(lines.all("retired")),
+        disabled_source="".join(lines.all("disabled")),
     )
     if listed and not by_version:
         raise ValueError(f"no version among {sorted({revision for _, revision in listed})}")

@@ -78,6 +78,7 @@ find_source || die "$source_error"
 if [ -z "$source_file" ]; then # one repository for all minors
     echo "cached-by $family"
     retired_source | sed 's/^/retired /'
+    disabled_source | sed 's/^/disabled /'
     print_listed
     exit 0
 fi

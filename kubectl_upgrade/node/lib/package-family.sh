@@ -54,6 +54,11 @@ retired_source() {
     if [ "$family" = apt ]; then retired_apt_sources; else retired_rpm_sources; fi | grep -m 1 .
 }
 
+# Print the file that has a disabled rpm repository for Kubernetes; some installers pass --enablerepo. Returns 1 if there is none.
+disabled_source() {
+    [ "$family" != apt ] && rpm_sources disabled | cut -d ' ' -f 1 | grep -m 1 .
+}
+
 # with_minor v1.N: copy a source file from stdin to stdout, with this minor in the URLs that find_source found.
 with_minor() {
     URLS=$source_urls awk -v minor="$1" '

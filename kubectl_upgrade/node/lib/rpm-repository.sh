@@ -16,11 +16,12 @@ repository_files() {
     done
 }
 
-# Print `FILE URL MINOR` for each URL with a minor. The key's URL counts if it has the same minor as the repository's.
+# rpm_sources [disabled]: print `FILE URL MINOR` for each URL with a minor, of the enabled or of the disabled repositories. The
+# key's URL counts if it has the same minor as the repository's.
 rpm_sources() {
     local file
     for file in $(repository_files); do
-        awk '
+        awk -v disabled="${1:+1}" '
             # the repositories of CRI-O have the minors of Kubernetes too
             function print_urls(text, wanted,    urls, count, i, minor) {
                 count = split(text, urls, /[ \t,]+/)
@@ -31,7 +32,7 @@ rpm_sources() {
             }
             function print_section() {
                 served = ""
-                if (value["enabled"] !~ / (0|no|false|off)[ \t]*$/) print_urls(value["baseurl"] value["mirrorlist"] value["metalink"])
+                if ((value["enabled"] ~ / (0|no|false|off)[ \t]*$/) == disabled + 0) print_urls(value["baseurl"] value["mirrorlist"] value["metalink"])
                 if (served) print_urls(value["gpgkey"], served)
                 split("", value)
             }
