@@ -6,14 +6,11 @@ from collections.abc import Iterator, Mapping
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.model.apiserver import Apiserver
-from kubectl_upgrade.model.etcd import Etcd, etcd_version
+from kubectl_upgrade.model.etcd import Etcd
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.names import PLAN_REPAIR
 from kubectl_upgrade.model.quorum import etcd_problem, survives_one_stop
-from kubectl_upgrade.model.unknown import Maybe, Unknown
-from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.rules import rules_between
-from kubectl_upgrade.rules.rule_types import EtcdRule
+from kubectl_upgrade.model.unknown import Maybe
 
 
 @Check(
@@ -167,119 +164,3 @@ def _quota_if_filled(host: object, percent: int) -> int:
         return 0
     quota = etcd.quota or _DEFAULT
     return quota if etcd.db_size * _PERCENT >= quota * percent else 0
-
-
-# since v1.36 kubeadm gives every etcd the flags --feature-gates and --watch-progress-notify-interval, which only etcd
-# 3.6 and later know: see getEtcdCommand in cmd/kubeadm/app/phases/etcd/local.go
-_FLAGS_GIVEN_BY, _FLAGS_SINCE = 36, Version(3, 6, 0)
-
-
-@Check(
-    levels=(Level.BLOCKER, Level.WARN, Level.INFO),
-    reads=("kubeadm_config",),
-    on_nodes=("etcd", "external_etcd"),
-    only_upgrades=True,
-)
-def etcd_minimum(facts: Facts, context: CheckContext) -> Iterator[Finding]:
-    """Every etcd member is new enough for the etcd that the upgrade installs.
-
-    If etcd is upgraded to 3.6 from a version below 3.5.26, members that were removed long ago can reappear and break
-    quorum (https://etcd.io/blog/2025/zombie_members_upgrade/), but kubeadm 1.33 installs 3.5.24 and does not check for
-    this. Similarly, etcd 3.7 requires 3.6.11, but kubeadm 1.36 installs 3.6.8. If every control plane can pull a newer
-    patch release of the running etcd minor version, the plan upgrades all members to it at the start of the hop that
-    needs it. If `etcd.local.imageTag` pins etcd to its current minor version, etcd is not upgraded and nothing is
-    reported. An external etcd is not upgraded either, so its findings are only information for whoever upgrades it.
-    """
-    current = facts.kubeadm_config.kubernetes_version
-    rules = [(found.minor, found.etcd) for found in rules_between(current, context.target) if found.etcd]
-    stacked = facts.kubeadm_config.etcd == "stacked"
-    if stacked:
-        yield from _pinned(facts, context)
-    for minor, rule in rules:
-        if stacked:
-            yield from _members(facts, rule, minor, _planned_tag(rule, minor, context))
-        else:
-            yield from _external_members(facts, rule, minor)
-
-
-def _pinned(facts: Facts, context: CheckContext) -> Iterator[Finding]:
-    tag = facts.kubeadm_config.etcd_image_tag
-    version = etcd_version(tag)
-    if version is not None and version < _FLAGS_SINCE and context.target.minor >= _FLAGS_GIVEN_BY:
-        yield Finding(
-            Level.BLOCKER,
-            f"etcd.local.imageTag in kubeadm-config pins etcd to {tag}, but kubeadm v1.{_FLAGS_GIVEN_BY} and later "
-            f"pass flags that require etcd {_FLAGS_SINCE.bare} or later, so etcd would not start",
-            fix="upgrade every member to 3.5.26 or later, then remove the tag so that kubeadm installs the next etcd "
-            "version: kubectl -n kube-system edit cm kubeadm-config",
-        )
-
-
-def _planned_tag(rule: EtcdRule, minor: str, context: CheckContext) -> Maybe[str]:
-    """The etcd tag that the plan installs first. Unknown, with the reason, if there is none or it is too old."""
-    tag = context.etcd_tags.get(minor, Unknown("it has no replace-etcd step"))
-    if isinstance(tag, Unknown):
-        return tag
-    version = etcd_version(tag)
-    enough = version is not None and rule.minimum <= version and version.line == rule.minimum.line
-    return tag if enough else Unknown(f"it upgrades the members only to {tag}")
-
-
-def _members(facts: Facts, rule: EtcdRule, minor: str, planned: Maybe[str]) -> Iterator[Finding]:
-    for name, etcd, version in facts.upgraded_etcd:  # nodes-reachable and node-answers report the others
-        if version is None:
-            message = (
-                f"etcd's version is {etcd.version!r}: could not check whether it can be upgraded to v{minor}'s etcd"
-            )
-            yield Finding(Level.BLOCKER, message, name, f"it needs at least {rule.minimum.bare}; {rule.source}")
-        else:
-            yield from _too_old(name, version, rule, minor, planned)
-
-
-def _too_old(node: str, version: Version, rule: EtcdRule, minor: str, planned: Maybe[str]) -> Iterator[Finding]:
-    if version < rule.minimum:
-        message = (
-            f"etcd is at {version.bare}, but the upgrade to v{minor} requires {rule.minimum.bare} first: {rule.why}"
-        )
-        if isinstance(planned, Unknown):
-            fix = (
-                f"{_manual_fix(version, rule, minor)}. The plan does not do this for you: {planned.reason}; "
-                f"{rule.source}"
-            )
-            yield Finding(Level.BLOCKER, message, node, fix)
-        else:
-            later = "" if version.line == rule.minimum.line else f", at the start of the hop to v{minor}"
-            fix = f"the plan first upgrades every member to {planned}, one at a time{later}; {rule.source}"
-            yield Finding(Level.WARN, message, node, fix)
-    elif rule.better and version < rule.better:
-        message = (
-            f"etcd is at {version.bare}; its maintainers recommend {rule.better.bare} before the upgrade to v{minor}"
-        )
-        yield Finding(Level.WARN, message, node, f"{_manual_fix(version, rule, minor)}; {rule.source}")
-
-
-def _manual_fix(version: Version, rule: EtcdRule, minor: str) -> str:
-    wanted = (rule.better or rule.minimum).bare
-    if version.minors_above(rule.minimum) < 0:
-        return f"upgrade the cluster to the minor version before v{minor} first, then upgrade every member to {wanted}"
-    return (
-        f"set etcd.local.imageTag to {wanted}-0 or later in kubeadm's ClusterConfiguration and run a patch upgrade of "
-        "the current minor version, which upgrades every member; then remove the tag and plan again"
-    )
-
-
-def _external_members(facts: Facts, rule: EtcdRule, minor: str) -> Iterator[Finding]:
-    reported: set[str] = set()
-    for host in facts.hosts.values():
-        endpoints = host if isinstance(host, Unknown) else host.external_etcd
-        for endpoint in () if isinstance(endpoints, Unknown) else endpoints:
-            version = etcd_version(endpoint.version)
-            # node-answers reports endpoints without a version
-            if version is None or version >= rule.minimum or endpoint.url in reported:
-                continue
-            reported.add(endpoint.url)
-            message = (
-                f"the external etcd at {endpoint.url} is at {version.bare}; upgrade it to {rule.minimum.bare} before "
-                f"you upgrade it to the etcd version of v{minor}"
-            )
-            yield Finding(Level.INFO, message, fix=rule.source)

@@ -13,6 +13,7 @@ from kubectl_upgrade.model.etcd import EtcdEndpoint
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.rules import needed_images
 from tests.support import golden
 from tests.support.checks import (
     TARGET,
@@ -104,8 +105,7 @@ def test_a_nearly_full_etcd_database_is_reported(size: float, quota: int, level:
 def test_an_etcd_tag_too_old_for_kubeadm_blocks(tag, target, stops):
     facts = sample_facts(version="v1.35.4")
     facts = replace(facts, kubeadm_config=replace(facts.kubeadm_config, etcd_image_tag=tag))
-    findings = [finding for finding in findings_of(facts, "etcd-minimum", target) if "imageTag" in finding.message]
-    assert [finding.level.value for finding in findings] == ["blocker"] * stops
+    assert levels_of(facts, "etcd-minimum", target).count(("blocker", None)) == stops
 
 
 def _pinned(facts: Facts, tag: str) -> Facts:
@@ -153,7 +153,7 @@ def test_two_required_etcd_versions_are_both_reported() -> None:
 
 def test_an_etcd_that_stays_at_its_minor_needs_no_minimum() -> None:
     facts = with_etcd_versions(sample_facts(version="v1.33.9"), cp1="3.5.24", cp2="3.5.24", cp3="3.5.24")
-    assert findings_of(_pinned(facts, "3.5.24-0"), "etcd-minimum", "v1.34.4") == []
+    assert levels_of(_pinned(facts, "3.5.24-0"), "etcd-minimum", "v1.34.4") == [("info", None)]
     assert len(findings_of(_pinned(facts, "3.6.5-0"), "etcd-minimum", "v1.34.4")) == 3
     assert len(findings_of(_pinned(facts, "mine"), "etcd-minimum", "v1.34.4")) == 3
 
@@ -176,3 +176,33 @@ def test_an_external_etcd_is_mentioned_once() -> None:
     (found,) = findings_of(facts, "etcd-minimum", "v1.34.4")
     assert (found.level.value, found.node) == ("info", None)
     assert "https://e0:2379 is at 3.5.21" in found.message
+
+
+def _from_quay(cluster, running, pinned):
+    """As kubespray configures a stacked etcd."""
+    facts = _pinned(with_etcd_versions(sample_facts(version=cluster, control_planes=1), cp1=running), pinned)
+    return replace(facts, kubeadm_config=replace(facts.kubeadm_config, etcd_image_repository="quay.io/coreos"))
+
+
+@pytest.mark.parametrize(
+    ("cluster", "etcd", "target", "level"),
+    [("v1.35.4", "3.5.26", "v1.36.8", "blocker"), ("v1.36.8", "3.6.11", "v1.37.3", "info")],
+)
+def test_the_advice_for_a_pinned_etcd_leads_to_an_image_that_exists(cluster, etcd, target, level):
+    facts = _from_quay(cluster, etcd, f"v{etcd}")
+    (finding,) = findings_of(facts, "etcd-minimum", target)
+    assert finding.level.value == level
+    golden.check([finding.message, finding.fix], f"v{etcd}", "etcd.local.imageRepository", "quay.io/coreos")
+    followed = replace(facts.kubeadm_config, etcd_image_tag="none", etcd_image_repository="none")
+    assert not findings_of(replace(facts, kubeadm_config=followed), "etcd-minimum", target)
+    assert any(image.startswith("registry.k8s.io/etcd:3.") for image in needed_images(followed, Version.parse(target)))
+
+
+def test_the_advice_for_an_old_member_uses_the_tags_of_its_repository():
+    (finding,) = findings_of(_from_quay("v1.33.9", "3.5.21", "v3.6.5"), "etcd-minimum", "v1.34.4")
+    golden.check(finding.fix, "v3.5.32", "etcd.local.imageRepository")
+
+
+def test_an_old_pinned_etcd_needs_its_last_patch_before_the_pin_is_removed():
+    (finding,) = findings_of(_from_quay("v1.34.4", "3.5.21", "v3.5.21"), "etcd-minimum", "v1.35.4")
+    golden.check(finding.fix, "3.5.26")
