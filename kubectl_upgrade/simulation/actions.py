@@ -249,7 +249,7 @@ def model_of(action: str, args: Sequence[str], models: Mapping[str, tuple[Model,
     if not fit:
         raise UnplannedError(f"{action} does not take the arguments {' '.join(map(repr, args))}")
     for arg in args:
-        if re.fullmatch(rf"v?{_BARE}", arg) and not action.endswith("-containerd"):
+        if re.fullmatch(rf"(?!v?3\.)v?{_BARE}", arg) and not action.endswith("-containerd"):  # 3.x is etcd
             release(Version.parse(arg))
     return model
 

@@ -54,8 +54,8 @@ def release(version: Version) -> Release:
 
 
 def etcd_version(image: str) -> tuple[int, ...]:
-    """The version in an image's name, to compare: (3, 6, 5) for `registry.k8s.io/etcd:3.6.5-0`."""
-    return tuple(int(part) for part in image.rpartition(":")[2].partition("-")[0].split("."))
+    """The version in an image's name, to compare: (3, 6, 5) for the tags `3.6.5-0` and `v3.6.5`."""
+    return tuple(int(part) for part in image.rpartition(":")[2].removeprefix("v").partition("-")[0].split("."))
 
 
 def kubeadm_flags(version: Version) -> list[str]:

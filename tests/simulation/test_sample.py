@@ -143,3 +143,15 @@ async def test_five_thousand_workers_take_little_time() -> None:
     assert pods > 50_000
     # CPU seconds; reading every pod for every node would take minutes
     assert process_time() - begun < 20
+
+
+@pytest.mark.parametrize("tag", ["3.6.6-0", "v3.6.6", "3.6.6", "v3.6.6-arm64"])
+async def test_a_plan_with_a_pinned_etcd_can_be_rehearsed(tag: str) -> None:
+    model = sample(1, 0, "v1.35.4")
+    model.configuration.etcd_tag, model.configuration.etcd_repository = tag, "quay.io/coreos"
+    model.publish_configuration()
+    plan = await Operator(model).plan("v1.36.8")
+    rehearsal = Operator(from_plan(plan))
+    await rehearsal.apply(fitted(plan, rehearsal.model))
+    node = rehearsal.model.nodes["cp1"]
+    assert (str(node.kubelet.version), node.static_pods["etcd"].image.rpartition(":")[2]) == ("v1.36.8", tag)
