@@ -37,6 +37,22 @@ notes:
   what: "containers do not start if their env file (fileKeyRef) has a line such as KEY='value'#suffix or KEY= 'value'"
   fix: "correct such lines; to see whether pods use env files, run `kubectl get pods -A -o yaml | grep -c fileKeyRef`"
   source: https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/CHANGELOG/CHANGELOG-1.38.md
+- since: 1.38.0
+  what: tokens of the issuer in --oidc-issuer-url are rejected if their RSA key has more than 4096 bits
+  fix: &keys check the keys at the issuer's jwks_uri, and replace longer ones before the upgrade
+  source: &oidc https://github.com/kubernetes/kubernetes/pull/143657
+  component: kube-apiserver
+  flag: oidc-issuer-url
+- since: 1.38.0
+  what: tokens of the JWT issuers in --authentication-config are rejected if their RSA key has more than 4096 bits
+  fix: *keys
+  source: *oidc
+  component: kube-apiserver
+  flag: authentication-config
+- since: 1.38.0
+  what: kubelets reject static pods that fail the API server's declarative validation
+  fix: if a static pod of your own does not return after its kubelet is upgraded, `journalctl -u kubelet` has the reason
+  source: https://github.com/kubernetes/kubernetes/pull/143646
 
 # v1.39 is announced in the source's comments: confirm it when you write 1.39.yaml
 kubeletConversions:

@@ -385,8 +385,8 @@ def test_an_api_server_without_request_metrics_is_reported() -> None:
 
 
 def test_a_note_without_a_condition_is_informational() -> None:
-    (found,) = findings_of(sample_facts(version="v1.37.3"), "upgrade-notes", "v1.38.0")
-    assert (found.level.value, "fileKeyRef" in found.message) == ("info", True)
+    found = findings_of(sample_facts(version="v1.37.3"), "upgrade-notes", "v1.38.0")
+    assert ({one.level.value for one in found}, "fileKeyRef" in found[0].message) == ({"info"}, True)
     assert findings_of(sample_facts(version="v1.38.0"), "upgrade-notes", "v1.38.1") == []
 
 
@@ -420,3 +420,12 @@ def test_upgrade_notes_are_shown_only_where_they_apply() -> None:
 def test_a_patch_that_needs_a_drain_is_reported(cluster: str, target: str, warns: int) -> None:
     found = findings_of(sample_facts(version=cluster), "upgrade-notes", target)
     assert ["older kubelet" in finding.message for finding in found] == [True] * warns
+
+
+@pytest.mark.parametrize("flag", ["oidc-issuer-url", "authentication-config"])
+def test_a_cluster_with_oidc_is_warned_about_long_rsa_keys(flag: str) -> None:
+    facts = sample_facts(version="v1.37.3")
+    given = ComponentFlags(component="kube-apiserver", place="apiServer.extraArgs", flags=(flag,))
+    facts = replace(facts, kubeadm_config=replace(facts.kubeadm_config, given=(given,)))
+    (found,) = (one for one in findings_of(facts, "upgrade-notes", "v1.38.0") if one.level.value == "warn")
+    assert ("4096" in found.message, flag in found.message) == (True, True)
