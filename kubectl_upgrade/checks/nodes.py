@@ -155,7 +155,7 @@ def _cordoned_by_others(node: NodeObject, short_run_id: str) -> bool:
 _LONGER_TIMEOUT_SINCE = 36
 
 
-@Check(levels=(Level.WARN, Level.INFO), reads=("nodes",))
+@Check(levels=(Level.WARN, Level.INFO), reads=("kubeadm_config", "nodes"))
 def windows_workers(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Lists Windows nodes, which are not upgraded.
 
@@ -173,6 +173,8 @@ def windows_workers(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             fix=f"upgrade them to {context.target} manually afterwards: "
             "https://kubernetes.io/docs/tasks/administer-cluster/kubeadm/upgrading-windows-nodes/",
         )
+    current = facts.kubeadm_config.kubernetes_version
+    yield from _left_behind([node for node in facts.nodes if node.windows], current, context.target)
     schedulable = [node.name for node in facts.nodes if node.windows and not (node.cordoned or node.tainted)]
     short_timeout = [
         version for version in (*context.intermediate_versions, context.target) if version.minor < _LONGER_TIMEOUT_SINCE
@@ -184,6 +186,20 @@ def windows_workers(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             f"longer to start it than the 15 s that kubeadm {short_timeout[0]} waits",
             fix=f"run `kubectl cordon {' '.join(schedulable)}` and keep them cordoned until the first control plane "
             "is upgraded, or taint them",
+        )
+
+
+def _left_behind(nodes: Sequence[NodeObject], current: Version, target: Version) -> Iterator[Finding]:
+    """Warn about the first later hop for which these kubelets are too old. version-skew blocks the next hop."""
+    oldest = min((node.kubelet for node in nodes), default=target)
+    last = Version(oldest.major, oldest.minor + KUBELET_MAY_LAG, 0)
+    if current.minor < last.minor < target.minor:
+        names = some_of([node.name for node in nodes if node.kubelet.line == oldest.line])
+        yield Finding(
+            Level.WARN,
+            f"`apply` will stop before the hop to v{last.major}.{last.minor + 1}, because the kubelet of {names} "
+            f"({oldest.line}) would be more than {KUBELET_MAY_LAG} minor versions behind",
+            fix=f"plan with --to {last.line} instead, upgrade the Windows nodes to that version, then plan the rest",
         )
 
 

@@ -281,3 +281,13 @@ async def test_a_windows_worker_is_neither_asked_nor_planned_nor_reported_as_new
     assert [worker.name for pool in plan.pools for worker in pool.nodes] == ["w1", "w3"]
     nothing = Progress(short_run_id="", changed=frozenset(), steps_done=frozenset(), targets_done=frozenset())
     assert drift_of(plan, facts, nothing).new == ()
+
+
+def test_a_windows_worker_that_falls_too_far_behind_is_reported_with_the_hop() -> None:
+    def warnings(version: str, target: str) -> list[Any]:
+        facts = sample_facts(version=version, nodes={"w1": {"labels": LABELS, "tainted": True}})
+        return [finding for finding in findings_of(facts, "windows-workers", target) if finding.level is Level.WARN]
+
+    (finding,) = warnings("v1.34.4", "v1.38.0")
+    golden.check([finding.message, finding.fix], "w1", "v1.38", "--to v1.37")
+    assert warnings("v1.34.4", "v1.37.3") == warnings("v1.37.3", "v1.38.0") == []
