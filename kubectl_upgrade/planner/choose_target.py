@@ -38,8 +38,11 @@ def offers_of(facts: Facts) -> dict[str, Maybe[Offers]]:
 
 def newest_minor_to_ask_for(current: Version, requested: RequestedVersion) -> str:
     """The newest minor version to query nodes for (`v1.35`): one that this tool knows or the cluster runs."""
-    newest_known = Version.parse(f"v{known_minors()[-1]}.0")
-    return min(requested.minor_after(current), max(newest_known, current)).line
+    return min(requested.minor_after(current), max(_newest_known(), current)).line
+
+
+def _newest_known() -> Version:
+    return Version.parse(f"v{known_minors()[-1]}.0")
 
 
 def require_supported(current: Version) -> None:
@@ -152,6 +155,8 @@ def _line(facts: Facts, current: Version, requested: RequestedVersion) -> tuple[
     if requested.minor is not None:
         if line != current.line:
             require_supported(current)
+            if requested.minor > max(current, _newest_known()):  # nodes were not asked about it
+                raise _unknown_minor(line, "choose a known minor version")
         return line, "as requested"
     images = [image_version(pod.image) for pod in facts.static_pods if pod.component in CONTROL_PLANE_COMPONENTS]
     found = [version for version in images if version is not None] + [node.kubelet for node in facts.linux]
@@ -159,12 +164,17 @@ def _line(facts: Facts, current: Version, requested: RequestedVersion) -> tuple[
         return current.line, f"parts of the cluster are still older than {current.line}"
     require_supported(current)
     if rules_for(requested.minor_after(current)) is None:
-        raise PreflightError(
-            f"the minor version after {current.line} is unknown to this version of upgrade-cp; known minor versions: "
-            + ", ".join(known_minors()),
-            fix=f"install a newer kubectl upgrade-cp, or stay on this minor version: --to {LATEST_PATCH}",
+        raise _unknown_minor(
+            f"the minor version after {current.line}", f"stay on this minor version: --to {LATEST_PATCH}"
         )
     return line, f"the minor version after {current.line}"
+
+
+def _unknown_minor(minor: str, otherwise: str) -> PreflightError:
+    return PreflightError(
+        f"{minor} is unknown to this version of upgrade-cp; known minor versions: {', '.join(known_minors())}",
+        fix=f"install a newer kubectl upgrade-cp, or {otherwise}",
+    )
 
 
 def _patches(offered: Offers, line: str) -> frozenset[Version]:

@@ -10,7 +10,9 @@ from kubectl_upgrade.model.system import Offers
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import LATEST_PATCH, RequestedVersion, Version
 from kubectl_upgrade.planner.choose_target import Choice, choose_target, newest_minor_to_ask_for
+from kubectl_upgrade.rules import known_minors
 from tests.support import golden
+from tests.support.checks import findings_of
 from tests.support.sample_facts import sample_facts
 
 NEXT_MINOR = ""
@@ -151,3 +153,13 @@ def test_releases_that_were_skipped_for_a_defect_are_named() -> None:
     facts, offers = sample_facts(version="v1.28.15"), all_offering("1.29.3 1.29.4")
     golden.check(refused(facts, NEXT_MINOR, offers), "v1.29.3", "v1.29.4", "known-bad-patch")
     golden.check(chosen(sample_facts(version="v1.29.3"), LATEST_PATCH, offers).why[1], "v1.29.4")
+
+
+@pytest.mark.parametrize("cluster", known_minors()[-2:])
+def test_a_requested_minor_without_rules_is_not_blamed_on_the_repository(cluster: str) -> None:
+    facts = sample_facts(version=f"v{cluster}.0")
+    following = f"v1.{Version.parse(f'{known_minors()[-1]}.0').minor + 1}"
+    with pytest.raises(PreflightError) as caught:
+        chosen(facts, following, all_offering(f"{cluster}.0"))
+    (finding,) = findings_of(facts, "known-minor", f"{following}.0")
+    assert (caught.value.message, caught.value.fix) == (finding.message, finding.fix)
