@@ -9,6 +9,7 @@ from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
+from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import images_with, rules_between, rules_up_to
@@ -17,6 +18,8 @@ from kubectl_upgrade.rules.rule_types import EtcdRule
 # since v1.36 kubeadm gives every etcd the flags --feature-gates and --watch-progress-notify-interval, which only etcd
 # 3.6 and later know: see getEtcdCommand in cmd/kubeadm/app/phases/etcd/local.go
 _FLAGS_GIVEN_BY, _FLAGS_SINCE = 36, Version(3, 6, 0)
+# MinExternalEtcdVersion in cmd/kubeadm/app/constants/constants.go, which only `kubeadm init` enforces
+_EXTERNAL_MINIMUM = Version(3, 5, 24)
 _EDIT = "kubectl -n kube-system edit cm kubeadm-config"
 
 
@@ -34,13 +37,16 @@ def etcd_minimum(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     this. Similarly, etcd 3.7 requires 3.6.11, but kubeadm 1.36 installs 3.6.8. If every control plane can pull a newer
     patch release of the running etcd minor version, the plan upgrades all members to it at the start of the hop that
     needs it. If `etcd.local.imageTag` pins etcd to its current minor version, etcd is not upgraded and needs no
-    minimum. An external etcd is not upgraded either, so its findings are for whoever upgrades it.
+    minimum. An external etcd is not upgraded either, so its findings are for whoever upgrades it. One below
+    3.5.24, the oldest that current kubeadm releases support, gets a warning.
     """
     current = facts.kubeadm_config.kubernetes_version
     rules = [(found.minor, found.etcd) for found in rules_between(current, context.target) if found.etcd]
     stacked = facts.kubeadm_config.etcd == "stacked"
     if stacked:
         yield from _pinned(facts, context)
+    else:
+        yield from _unsupported_external(facts)
     for minor, rule in rules:
         if stacked:
             yield from _members(facts, rule, minor, _planned_tag(rule, minor, context))
@@ -141,18 +147,30 @@ def _manual_fix(config: KubeadmConfig, version: Version, rule: EtcdRule, minor: 
     )
 
 
+def _external_versions(facts: Facts) -> dict[str, Version]:
+    """By URL. node-answers reports endpoints without a version."""
+    answers = (host if isinstance(host, Unknown) else host.external_etcd for host in facts.hosts.values())
+    endpoints = (endpoint for answer in answers if not isinstance(answer, Unknown) for endpoint in answer)
+    return {endpoint.url: version for endpoint in endpoints if (version := etcd_version(endpoint.version))}
+
+
+def _unsupported_external(facts: Facts) -> Iterator[Finding]:
+    old = [f"{url} ({one.bare})" for url, one in _external_versions(facts).items() if one < _EXTERNAL_MINIMUM]
+    if old:
+        yield Finding(
+            Level.WARN,
+            f"the external etcd is older than {_EXTERNAL_MINIMUM.bare}, the oldest that current kubeadm releases "
+            f"support: {some_of(old)}",
+            fix="kubeadm does not enforce this in an upgrade, and the plan leaves etcd unchanged: upgrade it "
+            "separately (https://etcd.io/docs/latest/upgrades/)",
+        )
+
+
 def _external_members(facts: Facts, rule: EtcdRule, minor: str) -> Iterator[Finding]:
-    reported: set[str] = set()
-    for host in facts.hosts.values():
-        endpoints = host if isinstance(host, Unknown) else host.external_etcd
-        for endpoint in () if isinstance(endpoints, Unknown) else endpoints:
-            version = etcd_version(endpoint.version)
-            # node-answers reports endpoints without a version
-            if version is None or version >= rule.minimum or endpoint.url in reported:
-                continue
-            reported.add(endpoint.url)
+    for url, version in _external_versions(facts).items():
+        if version < rule.minimum:
             message = (
-                f"the external etcd at {endpoint.url} is at {version.bare}; upgrade it to {rule.minimum.bare} before "
-                f"you upgrade it to the etcd version of v{minor}"
+                f"the external etcd at {url} is at {version.bare}; upgrade it to {rule.minimum.bare} before you "
+                f"upgrade it to the etcd version of v{minor}"
             )
             yield Finding(Level.INFO, message, fix=rule.source)

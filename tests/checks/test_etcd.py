@@ -173,7 +173,7 @@ def test_an_external_etcd_is_mentioned_once() -> None:
     )
     for name in ("cp1", "cp2"):
         facts = with_host(facts, name, external_etcd=ends)
-    (found,) = findings_of(facts, "etcd-minimum", "v1.34.4")
+    _, found = findings_of(facts, "etcd-minimum", "v1.34.4")
     assert (found.level.value, found.node) == ("info", None)
     assert "https://e0:2379 is at 3.5.21" in found.message
 
@@ -206,3 +206,13 @@ def test_the_advice_for_an_old_member_uses_the_tags_of_its_repository():
 def test_an_old_pinned_etcd_needs_its_last_patch_before_the_pin_is_removed():
     (finding,) = findings_of(_from_quay("v1.34.4", "3.5.21", "v3.5.21"), "etcd-minimum", "v1.35.4")
     golden.check(finding.fix, "3.5.26")
+
+
+@pytest.mark.parametrize(("version", "levels"), [("3.4.37", ["warn"]), ("3.5.23", ["warn"]), ("3.5.24", [])])
+def test_an_external_etcd_that_kubeadm_no_longer_supports_gets_a_warning(version, levels):
+    facts = sample_facts(version="v1.34.4")
+    facts = replace(facts, kubeadm_config=replace(facts.kubeadm_config, etcd="external"))
+    endpoint = EtcdEndpoint(url="https://e1:2379", healthy=True, version=version, said="")
+    for name in ("cp1", "cp2"):
+        facts = with_host(facts, name, external_etcd=(endpoint,))
+    assert [finding.level.value for finding in findings_of(facts, "etcd-minimum")] == levels
