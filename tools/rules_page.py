@@ -47,6 +47,8 @@ def _needs(rules: Rules) -> Iterator[str]:
         reasons = "".join(f" {line.why}." for line in containerd.lines if line.why)
         recommended = f"or a later patch release is recommended{earlier}"
         yield f"**containerd** {lines} {recommended} ([source]({containerd.source})).{reasons}"
+    if refused := rules.containerd.refused:
+        yield f"The kubelet refuses containerd older than {refused.below.bare} ([source]({refused.source}))."
     if losing := rules.containerd.losing:
         below = losing.below.bare
         yield (

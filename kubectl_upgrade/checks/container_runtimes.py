@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
 from kubectl_upgrade.model.configuration import KubeletSettings
@@ -86,24 +86,38 @@ def _path(socket: str) -> str:
     return socket.removeprefix("unix://").replace("/var/run/", "/run/", 1)
 
 
-@Check(levels=(Level.WARN, Level.INFO), reads=("kubeadm_config", "nodes"))
+@Check(levels=(Level.BLOCKER, Level.WARN, Level.INFO), reads=("kubeadm_config", "nodes"))
 def container_runtime(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """The nodes' container runtimes support the target version.
 
     Only `--containerd` changes the container runtime. containerd 1.x cannot report its cgroup driver to the kubelet,
-    which a later Kubernetes minor requires, so it gets a warning. Other findings are only informational: containerd's
-    maintainers recommend the versions that they test, and others work too. The check add-ons covers CRI-O.
+    which a later Kubernetes minor requires. It gets a warning, and blocks an upgrade to a minor that is known to refuse
+    it. Other findings are only informational: containerd's maintainers recommend the versions that they test, and
+    others work too. The check add-ons covers CRI-O.
     """
     rules = rules_for(context.target)
-    is_patch = context.target.line == facts.kubeadm_config.kubernetes_version.line
+    if rules is not None and context.target.line != facts.kubeadm_config.kubernetes_version.line:
+        yield from runtime_findings(facts.linux, rules, context.containerd)
+
+
+def runtime_findings(nodes: Sequence[NodeObject], rules: Rules, planned: str) -> Iterator[Finding]:
+    """Judge the nodes' runtimes by the rules of one minor. `planned`: the containerd that the plan installs, if any."""
     runtimes: dict[str, list[str]] = {}
-    for node in facts.linux:
-        changes = is_exact(context.containerd) and containerd_version(node.runtime)
-        runtimes.setdefault(f"containerd://{context.containerd}" if changes else node.runtime, []).append(node.name)
+    for node in nodes:
+        # a new kubelet may start before the same plan replaces containerd
+        changes = is_exact(planned) and containerd_version(node.runtime) and not _refusal(node.runtime, rules)
+        runtimes.setdefault(f"containerd://{planned}" if changes else node.runtime, []).append(node.name)
     for runtime, names in runtimes.items():
-        found = None if rules is None or is_patch else _unsuitable(runtime, rules)
-        if found:
+        if found := _refusal(runtime, rules) or _unsuitable(runtime, rules):
             yield finding_on(names, *found)
+
+
+def _refusal(runtime: str, rules: Rules) -> tuple[Level, str, str] | None:
+    running, refused = containerd_version(runtime), rules.containerd.refused
+    if running is None or refused is None or Version.parse(running) >= refused.below:
+        return None
+    message = f"kubelet v{rules.minor} does not start with containerd {running}; it needs {refused.below.bare} or later"
+    return Level.BLOCKER, message, f"replace it in a separate plan first: `{SUGGESTED_PLAN}`; {refused.source}"
 
 
 def _unsuitable(runtime: str, rules: Rules) -> tuple[Level, str, str] | None:

@@ -253,7 +253,7 @@ class RecommendedContainerd:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ContainerdEndOfSupport:
-    """Releases of containerd that work with this minor, but not with a later one."""
+    """Releases of containerd that Kubernetes stops supporting."""
 
     below: Release
     source: Source
@@ -265,6 +265,9 @@ class ContainerdRules:
 
     recommended: RecommendedContainerd | None = None
     losing: ContainerdEndOfSupport | None = None
+    """releases that work with this minor, but not with a later one"""
+    refused: ContainerdEndOfSupport | None = None
+    """releases with which this minor's kubelet does not start"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -6,8 +6,10 @@ from dataclasses import replace
 
 import pytest
 
+from kubectl_upgrade.checks.container_runtimes import runtime_findings
 from kubectl_upgrade.model.configuration import KubeletSettings
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.rules import read_rules
 from tests.support.checks import findings_of, with_host
 from tests.support.sample_facts import sample_facts
 
@@ -98,3 +100,12 @@ def test_an_unsupported_container_runtime_is_reported(target: str, runtime: str,
     found = findings_of(sample_facts(nodes={"w1": {"runtime": runtime}}), "container-runtime", target)
     level = "warn" if "://1." in runtime else "info"
     assert [(f.level.value, f.node, message in f.message) for f in found] == ([(level, "w1", True)] if message else [])
+
+
+@pytest.mark.parametrize("planned", ["", "2.3.8"])
+def test_a_rule_can_make_containerd_1_a_blocker(planned: str) -> None:
+    text = b'minor: "1.99"\ncgroupV1: refused\ncontainerd: {refused: {below: 2.0.0, source: "https://example.org"}}\n'
+    runtimes = {"w1": {"runtime": "containerd://1.7.28"}, "w2": {"runtime": "containerd://2.0.0"}}
+    (finding,) = runtime_findings(sample_facts(nodes=runtimes).linux, read_rules(text, "1.99.yaml"), planned)
+    assert (finding.level.value, finding.node) == ("blocker", "w1")
+    assert "--containerd" in finding.fix
