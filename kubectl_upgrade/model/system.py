@@ -144,6 +144,8 @@ class Packages:
 _REFRESH_COMMANDS = {"apt": "apt-get update", "dnf": "dnf makecache --refresh", "zypper": "zypper refresh"}
 # how apt reports it with gpgv and with sqv
 _KEY_EXPIRED = ("EXPKEYSIG", "Expired on")
+# how sqv, which apt uses since Debian 13, rejects version 3 signatures and SHA-1
+_OUTDATED_SIGNATURE = "is not considered secure"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -191,6 +193,12 @@ class Offers:
             return (enable if self.disabled_source else "") + (
                 f"run `{_REFRESH_COMMANDS[self.cached_by]}` on the nodes, because only their cached package lists "
                 "were read; if the release is still missing, publish it in their repository"
+            )
+        if _OUTDATED_SIGNATURE in self.refused.get(line, ""):
+            return (
+                f"apt in Debian 13 and later rejects the outdated format of the {line} repository's signature or key: "
+                "ask its publisher to sign it again, or use a mirror that signs it with a current key "
+                "(https://github.com/kubernetes/release/issues/3869)"
             )
         if self.key and not self.key.mismatch and any(word in self.refused.get(line, "") for word in _KEY_EXPIRED):
             return f"the repository's signing key has expired: {self.key.how_to_renew}"

@@ -12,7 +12,7 @@ from kubectl_upgrade.model.versions import LATEST_PATCH, RequestedVersion, Versi
 from kubectl_upgrade.planner.choose_target import Choice, choose_target, newest_minor_to_ask_for
 from kubectl_upgrade.rules import known_minors
 from tests.support import golden
-from tests.support.checks import findings_of
+from tests.support.checks import findings_of, with_host
 from tests.support.sample_facts import sample_facts
 
 NEXT_MINOR = ""
@@ -163,3 +163,16 @@ def test_a_requested_minor_without_rules_is_not_blamed_on_the_repository(cluster
         chosen(facts, following, all_offering(f"{cluster}.0"))
     (finding,) = findings_of(facts, "known-minor", f"{following}.0")
     assert (caught.value.message, caught.value.fix) == (finding.message, finding.fix)
+
+
+def test_a_signature_that_debian_13_rejects_is_named_as_the_cause() -> None:
+    error = (
+        "OpenPGP signature verification failed: https://mirror.example/v1.35/deb  InRelease: Sub-process /usr/bin/sqv "
+        "returned an error code (1), error message is: Error: Policy rejected packet type  Caused by:     Signature "
+        "Packet v3 is not considered secure since 2026-02-01T00:00:00Z"
+    )
+    offers = offering("1.34.4", v1_35=error)
+    fix = refused(sample_facts(), "v1.35", all_offering(cp1=offers)).partition("\n-> ")[2]
+    golden.check(fix, "Debian 13", "v1.35")
+    (finding,) = findings_of(with_host(sample_facts(), "cp1", offers=offers), "packages-offered")
+    assert (finding.level.value, finding.fix) == ("blocker", fix)
