@@ -59,11 +59,12 @@ def required_binaries(facts: Facts, _: CheckContext) -> Iterator[Finding]:
 def noexec_mount(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Binaries can be executed in /var/lib/upgrade-cp.
 
-    The new kubeadm and kubelet are unpacked and tested there before they are installed. Some hardening profiles mount
-    /var with noexec, and then both fail with "Permission denied".
+    The new kubeadm, kubelet and containerd are unpacked and tested there before they are installed. Some hardening
+    profiles mount /var with noexec, and then they fail with "Permission denied".
     """
-    if context.same_version:
+    if context.same_version and not context.containerd:
         return
+    binaries = "containerd" if context.same_version else "kubeadm and kubelet"
     alike = defaultdict[str, list[str]](list)
     for node, _, system in systems(facts):
         if system.noexec_mount:
@@ -73,7 +74,7 @@ def noexec_mount(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         yield finding_on(
             nodes,
             Level.BLOCKER,
-            f"{mount} is mounted with noexec, so the new kubeadm and kubelet cannot run in {directory}",
+            f"{mount} is mounted with noexec, so the new {binaries} cannot run in {directory}",
             f"allow execution in that directory only: `mkdir -p -m 700 {directory} && mount --bind {directory} "
             f"{directory} && mount -o remount,bind,exec {directory}`; add it to /etc/fstab if the plan reboots nodes",
         )

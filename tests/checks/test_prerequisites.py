@@ -40,6 +40,7 @@ def test_noexec_blocks_a_change_of_version() -> None:
     facts = with_system(sample_facts(), "w1", noexec_mount="/var")
     golden.check(results_of(facts, "noexec-mount"), "blocker", "w1", "/var")
     assert results_of(facts, "noexec-mount", same_version=True) == []
+    golden.check(results_of(facts, "noexec-mount", same_version=True, containerd="2.3.8"), "blocker", "containerd")
 
 
 @pytest.mark.parametrize("confinement", ["apparmor", "selinux", "unknown"])
