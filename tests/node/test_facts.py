@@ -419,6 +419,14 @@ def test_evidence_has_the_cause_of_a_crash_after_the_container_has_restarted(bar
     assert ("--typo" in found, "long ago" in found) == (True, False)
 
 
+def test_evidence_has_the_logs_in_the_kubelets_own_directory(bare: Machine) -> None:
+    bare.write("/var/lib/kubelet/config.yaml", "podLogsDir: /data/logs\n")
+    bare.write("/kubelet.service", "[Service]\nExecStart=/usr/bin/kubelet --config=/var/lib/kubelet/config.yaml\n")
+    bare.program("systemctl", "#!/bin/sh\ncase $* in *FragmentPath*) echo /kubelet.service ;; esac\n")
+    bare.write("/data/logs/kube-system_etcd-cp1_0123/etcd/0.log", "no space left\n")
+    assert "no space left" in bare.fact("evidence")
+
+
 def test_external_etcd_that_does_not_answer(bare: Machine) -> None:
     assert isinstance(bare.fact("external-etcd"), Unknown)
     servers = "--etcd-servers=https://127.0.0.1:1,https://127.0.0.1:2"

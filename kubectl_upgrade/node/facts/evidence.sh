@@ -1,6 +1,6 @@
 # What an operator needs after a step has failed on this node. Only logs and states: no kubeconfig, no environment, no manifest.
 
-include common
+include common kubelet-config
 
 section() {
     printf '## %s\n' "$1"
@@ -27,9 +27,12 @@ if command -v crictl >/dev/null; then
 else
     echo "(crictl is not installed)"
 fi
+# finding the kubelet's podLogsDir needs a systemd that answers
+pod_logs=
+! timeout "$((5 * SLOWNESS))" systemctl show kubelet --property=Id </dev/null >/dev/null 2>&1 || pod_logs=$(kubelet_setting podLogsDir)
 for component in $all_components; do
     # After a restart or a revert, the cause of the failure is in the log before the newest one.
-    find /var/log/pods -path "*/kube-system_$component-*/$component/*.log" -printf '%T@ %p\n' 2>/dev/null |
+    find -H "${pod_logs:-/var/log/pods}" -path "*/kube-system_$component-*/$component/*.log" -printf '%T@ %p\n' 2>/dev/null |
         sort -n | tail -n 2 | while read -r _ log; do
         section "last lines of $component: $log"
         try tail -n 15 "$log"
