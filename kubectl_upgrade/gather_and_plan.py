@@ -49,6 +49,7 @@ from kubectl_upgrade.planner.inventory import leader_first
 from kubectl_upgrade.planner.maintenance import version_to_stay_at
 from kubectl_upgrade.planner.make_plan import is_reachable, make_plan
 from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.planner.recordable import require_recordable
 from kubectl_upgrade.planner.rollback import make_rollback_plan, newest_apiserver
 from kubectl_upgrade.rules import needed_images, rules_between
 from kubectl_upgrade.steps.hooks import MOMENTS
@@ -221,12 +222,14 @@ class CheckedUpgrade:
 def plan_upgrade(checked: CheckedUpgrade) -> Plan:
     """Create the plan, even if a check found a blocker, so that the user can review all steps.
 
-    Raises PreflightError if an intermediate minor has no installable release, or if facts about a control plane are
-    missing.
+    Raises PreflightError if an intermediate minor has no installable release, if facts about a control plane are
+    missing, or if a blocker is about something that a plan file cannot describe.
     """
     if checked.intermediate_error is not None:
         raise checked.intermediate_error
-    return make_plan(checked.facts, checked.target, checked.check_results, checked.options)
+    plan = make_plan(checked.facts, checked.target, checked.check_results, checked.options)
+    require_recordable(plan)
+    return plan
 
 
 async def _with_hooks(world: World, options: Options) -> Options:
@@ -313,6 +316,7 @@ async def plan_rollback(world: World, options: Options, short_run_id: str = "") 
     facts, context, options = await _with_surge(world, facts, context, options)
     check_results = run_checks(facts, context, options.waived)
     plan = make_rollback_plan(facts, chosen, check_results, options)
+    require_recordable(plan)
     return PlannedRollback(plan, context, check_results, chosen[source])
 
 

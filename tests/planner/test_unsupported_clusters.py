@@ -7,12 +7,16 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.facts import kubelet_config
+from kubectl_upgrade.gather_and_plan import check_gathered, gather_for_upgrade, plan_upgrade
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.machines import Machines, NodeOwner
 from kubectl_upgrade.model.system import Offers, Packages
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import RequestedVersion, Version
+from kubectl_upgrade.planfile.read import load_unchecked
+from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.choose_target import choose_target, offers_of
+from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden
 from tests.support.checks import findings_of, with_host
@@ -74,3 +78,21 @@ def test_a_sysext_image_is_named_although_it_offers_no_versions():
     packages = Packages(family="sysext", repository="none", held=(), installed={})
     facts = with_host(cluster_at("v1.36.3"), "cp1", packages=packages, offers=Unknown("no package manager"))
     golden.check(list(refusal(facts)), "os-supported", "systemd-sysext", "/opt/bin")
+
+
+async def planned_with(node, packages):
+    world, requested = Operator(sample(1, 1)).world(), RequestedVersion.parse("v1.35.4")
+    facts = await gather_for_upgrade(world, requested, Options(), "all")
+    facts = with_host(facts, node, packages=replace(facts.hosts[node].packages, **packages))
+    return plan_upgrade(await check_gathered(world, facts, requested, Options()))
+
+
+@pytest.mark.parametrize(("node", "family"), [("cp1", "sysext"), ("w1", "sysext"), ("w1", "unknown")])
+async def test_no_plan_is_made_that_would_not_match_the_schema(node, family):
+    with golden.raises(PreflightError, family, "os-supported"):
+        await planned_with(node, {"family": family})
+
+
+async def test_other_blocked_plans_are_made_and_can_be_read():
+    plan = await planned_with("w1", {"trouble": "dpkg was interrupted"})
+    assert "blocker" in {entry.result for entry in load_unchecked(write(plan).encode(), "plan.yaml").preflight}
