@@ -20,7 +20,7 @@ import sh
 
 from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError
 from kubectl_upgrade.world import Machine
-from kubectl_upgrade.world.login.root_shell import remote_program, remote_shell
+from kubectl_upgrade.world.login.root_shell import remote_program, remote_shell, sudo_probe
 from kubectl_upgrade.world.login.sudo_password import SudoPassword
 from kubectl_upgrade.world.login.this_machine import LOCAL_SHELL, ThisMachine
 from kubectl_upgrade.world.pending import waiting
@@ -50,7 +50,7 @@ class Ssh:
     def __init__(self, options: SshOptions, password: SudoPassword | None = None) -> None:
         self._options = options
         self._destination = options.destination_of
-        self._sudo = Sudo(password)
+        self._sudo = Sudo(password, probes=options.become == "sudo")
         program = _program()
         self._directory = socket_directory(options.folder)
         arguments = options.arguments(self._directory)
@@ -111,6 +111,7 @@ class Ssh:
             doing,
             lambda password: self._in_thread(machine, partial(request, password)),
             lambda password: self._in_thread(machine, partial(self._ask_session, machine, _do_nothing, password)),
+            lambda: self._in_thread(machine, partial(self._probe_sudo, machine)),
         )
         require_success(machine, doing, answer, limit_seconds, self._options)
         return answer
@@ -178,6 +179,7 @@ class Ssh:
         good = False
         try:
             answer = self._log_in_and_use(session, b"" if idle else password, use)
+            self._kill_waiting_sudo(machine, destination, answer)
             good = not (answer.late or answer.full or answer.cut or demands_password(answer))
             return answer
         finally:
@@ -193,7 +195,33 @@ class Ssh:
         command = remote_program(self._options.become, words, password=bool(password))
         session = self._open_session(machine, destination, command)
         try:
-            return self._log_in_and_use(session, password, use)
+            answer = self._log_in_and_use(session, password, use)
+            self._kill_waiting_sudo(machine, destination, answer)
+            return answer
+        finally:
+            session.kill()
+            session.close()
+
+    def _probe_sudo(self, machine: Machine, destination: str) -> Answer:
+        with self._single_use(machine, destination, sudo_probe()) as session:
+            answer = session.log_in(b"", _OPEN_TIMEOUT_SECONDS)
+            self._kill_waiting_sudo(machine, destination, answer)
+            return answer
+
+    def _kill_waiting_sudo(self, machine: Machine, destination: str, answer: Answer) -> None:
+        """End a sudo at its prompt before its session is closed. PAM would count the end of its input, or any signal
+        that it can catch, as a wrong password (https://github.com/linux-pam/linux-pam/issues/995).
+        """
+        if answer.sudo_pid:
+            with self._single_use(machine, destination, f"kill -KILL {answer.sudo_pid}") as session:
+                session.stream(lambda _: None, _OPEN_TIMEOUT_SECONDS)
+
+    @contextmanager
+    def _single_use(self, machine: Machine, destination: str, command: str) -> Iterator[Session]:
+        session = self._open_session(machine, destination, command)
+        try:
+            with self._killed_on_close(session.kill):
+                yield session
         finally:
             session.kill()
             session.close()

@@ -14,7 +14,7 @@ from secrets import token_hex
 from threading import Event, Lock, Timer
 from typing import Any, BinaryIO, Literal
 
-from kubectl_upgrade.world.login.root_shell import BEGIN, IS_ROOT, SUDO_PROMPT
+from kubectl_upgrade.world.login.root_shell import BEGIN, IS_ROOT, SUDO_PID, SUDO_PROMPT
 
 LONGEST_ANSWER = 8 * 2**20  # bytes: twenty facts at their maximum size, plus error output
 
@@ -32,8 +32,10 @@ class Answer:
     """it printed more than LONGEST_ANSWER bytes"""
     cut: bool = False
     """ssh ended before the answer was complete; the exit code is ssh's own"""
-    sudo: Literal["", "accepted", "rejected", "denied"] = ""
-    """what became of the password; `denied`: sudo has refused for another reason"""
+    sudo: Literal["", "accepted", "rejected", "denied", "prompted"] = ""
+    """what became of the password; `denied`: sudo has refused for another reason; `prompted`: none was given"""
+    sudo_pid: int = 0
+    """the process on the node, if it may still be waiting at a prompt"""
 
 
 class ErrorOutput(BytesIO):
@@ -80,6 +82,12 @@ _EXIT_TIMEOUT_SECONDS = 5
 _KILL_NOTICE_SECONDS = 0.5
 # what sudo and sudo-rs print if they do not prompt again
 _WRONG_PASSWORD = re.compile("incorrect (password|authentication) attempt|Authentication failed")
+_SUDO_PID = re.compile(rf"{SUDO_PID} ([1-9][0-9]{{0,8}})\n")
+
+
+def _sudo_pid(stderr: str) -> int:
+    found = _SUDO_PID.search(stderr)
+    return int(found[1]) if found else 0
 
 
 class Session:
@@ -101,21 +109,26 @@ class Session:
         os.set_blocking(self._err, False)
 
     def log_in(self, password: bytes, limit_seconds: float) -> Answer:
-        """Answer sudo's first prompt, and wait for the root shell. Use the session only if sudo has accepted."""
+        """Answer sudo's first prompt, and wait for the root shell. Use the session only if sudo has accepted.
+
+        Without a password, stop at that prompt.
+        """
         err, sent = _Stream(self._err), False
         end = time.monotonic() + limit_seconds
         while IS_ROOT not in (text := err.text()):
             if text.count(SUDO_PROMPT) > 1 or (sent and _WRONG_PASSWORD.search(text)):
-                return Answer(1, b"", "", cut=True, sudo="rejected")
+                return Answer(1, b"", "", cut=True, sudo="rejected", sudo_pid=_sudo_pid(text))
+            if SUDO_PROMPT in text and not password:
+                return Answer(1, b"", "", cut=True, sudo="prompted", sudo_pid=_sudo_pid(text))
             if SUDO_PROMPT in text and not sent:
                 self._send(password)
                 sent = True
             if err.ended:
                 ended = self._cut(_Stream(self._out), err)
-                reason = ended.stderr.rpartition(SUDO_PROMPT)[2]
+                reason = _SUDO_PID.sub("", ended.stderr.rpartition(SUDO_PROMPT)[2])
                 return replace(ended, stderr=reason, sudo="denied" if ended.exit_code == 1 else "")
             if err.full or not self._wait([self._err], [], end):
-                return Answer(0, b"", text, late=not err.full, full=err.full)
+                return Answer(0, b"", _SUDO_PID.sub("", text), late=not err.full, full=err.full)
             err.read()
         self._send(f"\n{BEGIN}\n".encode())
         return Answer(0, b"", "", sudo="accepted")

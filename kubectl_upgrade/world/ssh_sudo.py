@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable
 
 from kubectl_upgrade.world import Machine
 from kubectl_upgrade.world.login.sudo_password import Status, SudoPassword
-from kubectl_upgrade.world.ssh_errors import password_missing, password_rejected
+from kubectl_upgrade.world.ssh_errors import SSH_FAILED, password_missing, password_rejected
 from kubectl_upgrade.world.ssh_session import Answer
 
 # what `sudo -n` and sudo-rs print
@@ -23,9 +23,11 @@ def demands_password(answer: Answer) -> bool:
 class Sudo:
     """Remembers how sudo has answered on each node of a cluster."""
 
-    def __init__(self, password: SudoPassword | None) -> None:
-        """With None, a node that demands a password is an error."""
+    def __init__(self, password: SudoPassword | None, *, probes: bool) -> None:
+        """With None, a node that demands a password is an error. `probes` is False if nodes use doas instead."""
         self._password = password
+        self._probes = probes
+        self._without_prompt: set[Machine] = set()
         self._accepted: dict[Machine, bool] = {}
         self._first_attempt = defaultdict[Machine, asyncio.Lock](asyncio.Lock)
 
@@ -35,17 +37,18 @@ class Sudo:
         doing: str,
         request: Callable[[bytes], Awaitable[Answer]],
         log_in: Callable[[bytes], Awaitable[Answer]],
+        probe: Callable[[], Awaitable[Answer]],
     ) -> Answer:
         """Send a request, with the password if the node needs it. `log_in` tries the password, and runs nothing.
 
-        Both functions take the line for sudo, which is empty for `sudo -n`.
+        Both functions take the line for sudo, which is empty for `sudo -n`. `probe` shows whether sudo prompts.
         """
         password = self._password
         if password is None:
             return await request(b"")
         if machine not in self._accepted:
-            answer = await request(b"")
-            if not demands_password(answer):
+            answer = await self._probed(password, machine, probe) or await request(b"")
+            if not (answer.sudo == "prompted" or demands_password(answer)):
                 return answer
             if failure := await self._try_once(password, machine, doing, log_in):
                 return failure
@@ -55,6 +58,22 @@ class Sudo:
                 return answer
             self._accepted[machine] = False
         raise password_rejected(machine, doing, accepted_before=password.status is Status.ACCEPTED)
+
+    async def _probed(
+        self, password: SudoPassword, machine: Machine, probe: Callable[[], Awaitable[Answer]]
+    ) -> Answer | None:
+        """The probe's answer if sudo has prompted or ssh has failed; None if `sudo -n` is to be used.
+
+        With sudo 1.9.9 and sudo-rs up to 0.2.8, a refused `sudo -n` counts as a wrong password. Together with a typo
+        and the next attempt, that would lock the account.
+        """
+        if not (self._probes and password.is_obtainable) or machine in self._without_prompt:
+            return None
+        answer = await probe()
+        if answer.sudo == "prompted" or answer.late or answer.full or answer.exit_code == SSH_FAILED:
+            return answer
+        self._without_prompt.add(machine)
+        return None
 
     async def _try_once(
         self, password: SudoPassword, machine: Machine, doing: str, log_in: Callable[[bytes], Awaitable[Answer]]

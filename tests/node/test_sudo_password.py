@@ -5,6 +5,7 @@ import sys
 
 import pytest
 
+from kubectl_upgrade.world.login.sudo_password import SudoPassword
 from tests.support.local_node import stub
 from tests.support.prompts import answer_on_a_terminal
 from tests.support.sudo_client import client
@@ -136,3 +137,58 @@ def test_the_processes_of_a_fleet_share_one_prompt_and_one_first_attempt(node, t
     assert (code, shown.count(PROMPT.decode()), shown.count(result)) == (0, 1, 3), shown
     assert typed not in shown
     assert len(attempts(node)) == tried
+
+
+FAILLOCK = """auth required pam_faillock.so preauth silent nodelay
+auth sufficient pam_unix.so nodelay
+auth required pam_faillock.so authfail nodelay
+auth required pam_deny.so
+account required pam_faillock.so
+account required pam_unix.so
+session required pam_permit.so
+"""
+
+
+@pytest.fixture(params=["this sudo", "sudo 1.9.9"])
+def locking(node, request):
+    """A node that locks an account after three failures. Older sudos also call PAM for `sudo -n`."""
+    node.must("rm -rf /run/faillock; mkdir /run/faillock")
+    node.write("/etc/pam.d/sudo", FAILLOCK, 0o644)
+    if request.param == "sudo 1.9.9":
+        node.must("echo 'Defaults noninteractive_auth' >>/etc/sudoers")
+    return node
+
+
+def failures(node):
+    node.must("while pgrep -x -r R,S,D sudo; do sleep 0.1; done")
+    return sum(node.must(f"faillock --user {name}").count(" V\n") for name in NODES)
+
+
+def entered(password):
+    async def ask(_):
+        return password.encode()
+
+    return SudoPassword(ask=ask)
+
+
+@pytest.mark.parametrize("given", [str, entered])
+def test_each_typo_counts_once_towards_a_lockout(locking, given):
+    for typos in (1, 2):
+        with client(given("mistyped")) as run:
+            assert all("rejected" in cause for cause in run("cp1", "cp1", "cp1") + run("w1", "w2"))
+        assert failures(locking) == typos
+    with client(given(PASSWORD)) as run:
+        assert run(*NODES) == ["root"] * 3
+
+
+def test_a_password_that_changes_during_a_run_counts_once(locking):
+    with client(PASSWORD) as run:
+        assert run("cp1", script="echo cp1:other | chpasswd; id -un") == ["root"]
+        assert "rejected" in run("cp1", script="/dev/null", take=lambda output: output.read())[0]
+    assert failures(locking) == 1
+
+
+def test_nobody_is_asked_for_a_password_that_no_node_needs(node):
+    node.must("echo 'w2 ALL=(ALL) NOPASSWD: ALL' >>/etc/sudoers")
+    with client(SudoPassword(ask=pytest.fail)) as run:
+        assert run("w2", "root") == ["root"] * 2

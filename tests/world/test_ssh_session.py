@@ -14,7 +14,7 @@ import pytest
 
 from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError
 from kubectl_upgrade.world import Machine
-from kubectl_upgrade.world.login.root_shell import remote_program, remote_shell
+from kubectl_upgrade.world.login.root_shell import remote_program, remote_shell, sudo_probe
 from kubectl_upgrade.world.ssh import Ssh
 from kubectl_upgrade.world.ssh_options import SshOptions
 from kubectl_upgrade.world.ssh_session import IdleSessions, Session
@@ -109,12 +109,13 @@ def test_the_command_works_with_every_login_shell() -> None:
     for command in (
         remote_shell("sudo"),
         remote_shell("sudo", password=True),
+        sudo_probe(),
         remote_program("doas", "/a/helper.sh present"),
     ):
         quoted = command.partition("/bin/sh -c '")[2]
         assert "\n" not in command
         assert not {"\\\\", "\\'", "!"} & {quoted[at : at + size] for at in range(len(quoted)) for size in (1, 2)}
-        assert quoted.count("'") == 1
+        assert all(script.count("'") == 1 for script in quoted.split("/bin/sh -c '"))
 
 
 async def test_a_login_that_ends_at_once_is_an_error(stub: Stub) -> None:

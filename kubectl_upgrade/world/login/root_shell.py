@@ -5,6 +5,7 @@ from __future__ import annotations
 SUDO_PROMPT = "upgrade-cp-sudo-prompt"
 IS_ROOT = "upgrade-cp-is-root"
 BEGIN = "upgrade-cp-begin"
+SUDO_PID = "upgrade-cp-sudo-pid"
 
 # Each command is one constant line, quoted so that any login shell passes it on unchanged. The login may have exported
 # variables with these names, so they are unset. sudo's messages are recognized only in English.
@@ -14,8 +15,9 @@ _COMMAND = _START + """become="{become} -n --"; if [ "$(id -u)" = 0 ]; then beco
 # With a password, sudo runs once, and the whole session is root. The client sends the password only after sudo's
 # prompt, and nothing else before IS_ROOT, so sudo cannot take a script for further attempts. The shell discards all
 # input up to BEGIN, in case sudo has prompted without reading. IS_ROOT is printed in two parts, because sudo quotes a
-# command that it denies.
+# command that it denies. The first shell prints the PID that sudo will have; root needs no sudo.
 _WITH_PASSWORD = (
+    f"""/bin/sh -c '[ "$(id -u)" = 0 ] && exit 0; echo {SUDO_PID} $$ >&2; exec "$@"' upgrade-cp """
     f"env LC_ALL=C sudo -S -p {SUDO_PROMPT} -- {_START}"
     f'printf %s {IS_ROOT[:7]} {IS_ROOT[7:]} >&2; until [ "$mark" = {BEGIN} ]; do read -r mark || exit; done; '
     "{then}' upgrade-cp"
@@ -39,6 +41,11 @@ def remote_shell(become: str, *, password: bool = False) -> str:
     one does nothing, because bundle.py wraps it in braces.
     """
     return (_WITH_PASSWORD if password else _COMMAND).format(become=become, then=_EACH_REQUEST)
+
+
+def sudo_probe() -> str:
+    """The command that shows whether sudo prompts for a password. It runs nothing as root."""
+    return _WITH_PASSWORD.format(then=":")
 
 
 def remote_program(become: str, words: str, *, password: bool = False) -> str:

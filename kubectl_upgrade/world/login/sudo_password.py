@@ -49,6 +49,11 @@ class SudoPassword:
         return Status(self._memory[0])
 
     @property
+    def is_obtainable(self) -> bool:
+        """Whether the user has given a password, or can still be asked for one."""
+        return self._ask is not None if self.status is Status.NOT_ASKED else self.status is not Status.MISSING
+
+    @property
     def line(self) -> bytes:
         """The password as sudo reads it."""
         return self._memory[1 : self._memory.find(b"\n", 1) + 1]
