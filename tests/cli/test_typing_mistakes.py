@@ -39,6 +39,8 @@ def parse(line):
         ("plan --out p.yaml", "--output"),
         ("plan -output p.yaml", "--output"),
         ("plan -no-trial", "--no-trial"),
+        ("plan -var-file=upgrade.yaml", "-f FILE"),
+        ("plan -force", "--force"),
         ("plan -no-color", "NO_COLOR"),
         ("plan -state=terraform.tfstate", "--help"),
         ("plan -ssh-key id_rsa", "IdentityFile"),
@@ -63,7 +65,7 @@ def parse(line):
         ("runs delete", "ACTION"),
         ("resume", "apply PLAN"),
         ("upgrade apply v1.35.4", "plan -o"),
-        ("logs", "runs"),
+        ("logs", "runs output"),
         ("frobnicate", "--help"),
         ("--", "COMMAND"),
     ],
@@ -116,6 +118,11 @@ def test_short_flags_keep_their_meaning(line, name, value, capsys):
 def test_an_ambiguous_word_is_a_short_flag_with_a_warning(capsys):
     assert str(parse("plan -overwrite").params["output"]) == "verwrite"
     golden.check(capsys.readouterr().err, "-o verwrite")
+
+
+def test_the_command_that_is_suggested_for_logs_exists():
+    suggested = run_program("logs").stderr.rpartition("kubectl upgrade-cp ")[2]
+    assert parse(suggested).info_name == "runs"
 
 
 def test_the_value_of_a_wrong_flag_is_not_printed():

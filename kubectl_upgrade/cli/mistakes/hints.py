@@ -17,7 +17,7 @@ _COMMANDS = {
     ("resume", "continue", "retry"): "to continue a stopped run, apply its plan again: kubectl upgrade-cp apply PLAN",
     ("upgrade", "update", "run", "start"): "write a plan with `kubectl upgrade-cp plan -o p.yaml`, review it, and run "
     "it with `kubectl upgrade-cp apply p.yaml`",
-    ("logs", "log"): "to find the output of a run's steps, run: kubectl upgrade-cp runs show",
+    ("logs", "log"): "to print the output of the step that failed, run: kubectl upgrade-cp runs output",
     ("cancel", "stop", "unlock", "force-unlock"): "Ctrl-C stops `apply` after the running step; to end a stopped run "
     "and release its lock, run: kubectl upgrade-cp abort",
     ("undo", "revert", "downgrade"): "to plan a rollback, run: kubectl upgrade-cp rollback -o rollback.yaml",
@@ -36,6 +36,7 @@ _FLAGS = {
     ("--ssh-key", "--ssh-identity", "--identity-file", "--private-key", "-i"): "load the key with ssh-add; or set "
     f"IdentityFile {_SSH_CONFIG}",
     ("--ssh-port", "--port"): f"set Port {_SSH_CONFIG}",
+    ("--var-file", "--values"): "`plan -f FILE` takes its choices from a policy file",
     ("--no-color",): "set the environment variable NO_COLOR=1",
 }
 _FOR_COMMAND = {name: hint for names, hint in _COMMANDS.items() for name in names}
