@@ -61,7 +61,7 @@ def test_a_dash_is_stdin(command):
         (("apply", "p.yaml", "--canary", "1"), "--canary"),
         (("apply", "-v", "p.yaml"), "--verbose"),
         (("plan", "v1.35", "--to", "v1.36"), "--to"),
-        (("plan", "p.yaml"), "neither"),
+        (("plan", "p.yaml"), "-f FILE"),
         (("plan", "-o", "yaml"), "-o"),
         (("plan", "-o", "/nowhere/p.yaml"), "written"),
     ],
