@@ -122,7 +122,7 @@ hops:
     steps:
     - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
     - {do: wait-add-ons, with: {version: v1.37.3, timeoutSeconds: 765}}
-  # Pool workers, 1 node: install kubeadm; prepare the new kubelet and its configuration; cordon and drain; replace the kubelet; test the node with a pod; install kubelet and kubectl.
+  # Pool workers, 1 node: install kubeadm; prepare the new kubelet and its configuration; cordon and drain; replace the kubelet; install kubelet and kubectl; test the node with a pod.
   # A node whose drain times out is uncordoned and skipped. Skipped nodes are listed at the end.
   # No more nodes start once the drains of one `apply` have taken 7200 s.
   # A node starts only if it is expected to finish within the window mon,tue,wed,thu 22:00-04:00 Europe/Berlin.
@@ -139,12 +139,12 @@ hops:
     - {do: prepare-kubelet, with: {version: v1.37.3}}
     - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: skip-node, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-kubelet, with: {version: v1.37.3}}
-    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
-    - {do: uncordon-node}
     - {do: install-kubelet, with: {version: v1.37.3}}
+    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
+    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true, final: true}}
+    - {do: uncordon-node}
     - {do: unmark-node}
-  # Pool workers, 7 nodes, at most 25% at a time: install kubeadm; prepare the new kubelet and its configuration; cordon and drain; replace the kubelet; test the node with a pod; install kubelet and kubectl.
+  # Pool workers, 7 nodes, at most 25% at a time: install kubeadm; prepare the new kubelet and its configuration; cordon and drain; replace the kubelet; install kubelet and kubectl; test the node with a pod.
   # No more nodes start once more than 1 have failed. After any failure, `apply` exits with code 5. A failed node that is still cordoned or not Ready counts against maxUnavailable.
   # A node whose drain times out is uncordoned and skipped. Skipped nodes are listed at the end.
   # Meanwhile, the next nodes run the steps up to prepare-kubelet and stay in service.
@@ -163,10 +163,10 @@ hops:
     - {do: prepare-kubelet, with: {version: v1.37.3}}
     - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: skip-node, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-kubelet, with: {version: v1.37.3}}
-    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
-    - {do: uncordon-node}
     - {do: install-kubelet, with: {version: v1.37.3}}
+    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
+    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true, final: true}}
+    - {do: uncordon-node}
     - {do: unmark-node}
 # The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
 clusterConfiguration: {controlPlaneEndpoint: 192.0.2.1:6443, imageRepository: registry.k8s.io, etcd: stacked, etcdImageTag: none}
@@ -237,7 +237,7 @@ pools:
 # targets/wait_control_plane=3 targets/wait_etcd=3 targets/unmark_node=11 targets/install_kubeadm=11
 # targets/kubeadm_preflight=1 targets/drain_node=11 targets/replace_control_plane=3 targets/wait_node=11
 # targets/uncordon_node=11 targets/kubeadm_apply=1 targets/kubeadm_node=2 targets/wait_kubelet_config_access=1
-# targets/wait_add_ons=1 targets/prepare_kubelet=8 targets/replace_kubelet=8 targets/try_pod=8 targets/install_kubelet=8
+# targets/wait_add_ons=1 targets/prepare_kubelet=8 targets/replace_kubelet=8 targets/install_kubelet=8 targets/try_pod=8
 # targets/canary=1 targets/drainLimitSeconds=8 targets/pause=1 targets/soakSeconds=1 was/parallel/dHJ1ZQ=1
 # was/at_once/Mg=1 was/pull_etcd.tag/IjMuNi4xMS0wIg=1
 # was/window/eyJkYXlzIjpbIm1vbiIsInR1ZSIsIndlZCIsInRodSJdLCJmcm9tIjoiMjI6MDAiLCJ0byI6IjA0OjAwIiwiem9uZSI6IkV1cm9wZS9CZXJsaW4ifQ=1
@@ -246,9 +246,9 @@ pools:
 # was/prepare_ahead/dHJ1ZQ=1 was/wait_add_ons.timeout_seconds/NzY1=1
 # was/targets/eyJwb29sIjoid29ya2VycyIsImNvdW50IjoxfQ=1 was/drain_limit_seconds/NzIwMA=1 was/after.soak_seconds/NjAw=1
 # was/after.pause/dHJ1ZQ=1 was/drain_node.on_timeout/InNraXAtbm9kZSI=1 was/try_pod.every_worker/dHJ1ZQ=1
-# was/max_unavailable/IjI1JSI=1 was/max_failures/MQ=1 all=8f60fd9b
+# was/try_pod.final/dHJ1ZQ=1 was/max_unavailable/IjI1JSI=1 was/max_failures/MQ=1 all=24ce2b6e
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
 # pools=e53b4322 preflight=9a279a6e v1.37.3/prepare=1d83d346 v1.37.3/prepare-etcd=074aa39a v1.37.3/backup=339bf74f
 # v1.37.3/trial=b3d761a6 v1.37.3/forecast=6c7a9fdc v1.37.3/etcd-members=49f44995 v1.37.3/first-control-plane=dd64294a
-# v1.37.3/other-control-planes=d3827936 v1.37.3/add-ons=bf02b1ca v1.37.3/canary=ec57dbd9 v1.37.3/workers=c4763a35
+# v1.37.3/other-control-planes=d3827936 v1.37.3/add-ons=bf02b1ca v1.37.3/canary=b532af6f v1.37.3/workers=f8816cd2

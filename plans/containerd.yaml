@@ -67,7 +67,7 @@ hops:
     - {do: install-containerd, with: {containerd: 2.3.8}}
     - {do: reboot-node, with: {when: needed, timeoutSeconds: 900}}
     - {do: wait-machine, with: {timeoutSeconds: 300, maxTimeoutSeconds: 1800, containerd: 2.3.8}}
-    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
+    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true, final: true}}
     - {do: uncordon-node}
     - {do: unmark-node}
 # The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
@@ -137,8 +137,8 @@ pools:
 # was/keep_open_file_limit.containerd/IjIuMy44Ig=1 was/install_containerd.containerd/IjIuMy44Ig=1
 # was/reboot_node.when/Im5lZWRlZCI=1 was/wait_machine.max_timeout_seconds/MTgwMA=1
 # was/wait_machine.containerd/IjIuMy44Ig=1 was/wait_etcd.members/Mw=1 was/max_unavailable/IjEwJSI=1
-# was/try_pod.every_worker/dHJ1ZQ=1 all=6500a141
+# was/try_pod.every_worker/dHJ1ZQ=1 was/try_pod.final/dHJ1ZQ=1 all=423468ab
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=02262c9c clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
 # pools=62f0a99a preflight=6841d9bf v1.36.3/prepare-containerd=ad2907fc v1.36.3/backup=16ff9e66
-# v1.36.3/control-planes=440d3116 v1.36.3/workers=9c0200ef
+# v1.36.3/control-planes=440d3116 v1.36.3/workers=a7cce35e

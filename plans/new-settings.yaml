@@ -68,7 +68,7 @@ hops:
     - {do: mark-node}
     - {do: reconfigure-node}
     - {do: wait-node, with: {timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
+    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true, final: true}}
     - {do: unmark-node}
 # The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
 clusterConfiguration: {controlPlaneEndpoint: 192.0.2.1:6443, imageRepository: registry.k8s.io, etcd: stacked, etcdImageTag: none}
@@ -134,8 +134,8 @@ pools:
 # targets/backup_etcd=3 targets/try_control_plane=3 targets/mark_node=5 targets/reconfigure_node=5 targets/wait_node=5
 # targets/wait_control_plane=3 targets/wait_etcd=3 targets/unmark_node=5 targets/try_pod=2 was/parallel/dHJ1ZQ=1
 # was/at_once/Mg=1 was/try_control_plane.add_ons/ZmFsc2U=1 was/wait_etcd.members/Mw=1 was/max_unavailable/IjEwJSI=1
-# was/try_pod.every_worker/dHJ1ZQ=1 all=67ef015e
+# was/try_pod.every_worker/dHJ1ZQ=1 was/try_pod.final/dHJ1ZQ=1 all=2880eb87
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # cluster=02262c9c clusterConfiguration=9cf5ef50 controlPlanes=d7c4a1c8 madeBy=5a4747fc pools=e8241fa5
 # preflight=d57a5c9a reviewedConfiguration=97eb0f7b v1.36.3/prepare=aeee5967 v1.36.3/backup=16ff9e66
-# v1.36.3/trial=113d980d v1.36.3/control-planes=740e6636 v1.36.3/workers=cd0441ff
+# v1.36.3/trial=113d980d v1.36.3/control-planes=740e6636 v1.36.3/workers=9b953945

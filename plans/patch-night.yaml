@@ -61,7 +61,7 @@ hops:
     - {do: install-updates, with: {take: security}}
     - {do: reboot-node, with: {when: needed, timeoutSeconds: 900}}
     - {do: wait-machine, with: {timeoutSeconds: 300, maxTimeoutSeconds: 1800}}
-    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
+    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true, final: true}}
     - {do: uncordon-node}
     - {do: unmark-node}
 # The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
@@ -128,8 +128,8 @@ pools:
 # was/drain_node.max_timeout_seconds/NzIwMA=1 was/drain_node.unfinished_work/IndhaXQi=1
 # was/drain_node.keep_majority/dHJ1ZQ=1 was/install_updates.take/InNlY3VyaXR5Ig=1 was/reboot_node.when/Im5lZWRlZCI=1
 # was/wait_machine.max_timeout_seconds/MTgwMA=1 was/wait_etcd.members/Mw=1 was/max_unavailable/IjEwJSI=1
-# was/try_pod.every_worker/dHJ1ZQ=1 all=d2cd385f
+# was/try_pod.every_worker/dHJ1ZQ=1 was/try_pod.final/dHJ1ZQ=1 all=34179945
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=02262c9c clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
 # pools=62f0a99a preflight=07c9c86f v1.36.3/prepare-updates=e5d4c0a2 v1.36.3/backup=16ff9e66
-# v1.36.3/control-planes=33997e81 v1.36.3/workers=348f51aa
+# v1.36.3/control-planes=33997e81 v1.36.3/workers=80c63db9

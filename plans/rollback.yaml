@@ -59,7 +59,7 @@ hops:
     targets: cluster
     steps:
     - {do: wait-add-ons, with: {version: v1.36.3, timeoutSeconds: 690}}
-  # Pool workers, 3 nodes, at most 10% at a time: install kubeadm; prepare the new kubelet and its configuration; cordon and drain; replace the kubelet; test the node with a pod; install kubelet and kubectl.
+  # Pool workers, 3 nodes, at most 10% at a time: install kubeadm; prepare the new kubelet and its configuration; cordon and drain; replace the kubelet; install kubelet and kubectl; test the node with a pod.
   # Meanwhile, the next nodes run the steps up to prepare-kubelet and stay in service.
   - stage: workers
     targets: {pool: workers}
@@ -71,10 +71,10 @@ hops:
     - {do: prepare-kubelet, with: {version: v1.36.3}}
     - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
     - {do: replace-kubelet, with: {version: v1.36.3}}
-    - {do: wait-node, with: {version: v1.36.3, timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
-    - {do: uncordon-node}
     - {do: install-kubelet, with: {version: v1.36.3, back: true}}
+    - {do: wait-node, with: {version: v1.36.3, timeoutSeconds: 300}}
+    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true, final: true}}
+    - {do: uncordon-node}
     - {do: unmark-node}
   # cp1: test the new control plane on a copy of the data.
   - stage: last-trial
@@ -183,18 +183,18 @@ pools:
 # controlPlanes/cp3=be1717aa pools/w1=4e407796 pools/w2=15108c32 pools/w3=951ce985 targets/fetch_packages=6
 # targets/pull_images=6 targets/take_pod_baseline=6 targets/pull_etcd=3 targets/backup_etcd=3
 # targets/try_control_plane=3 targets/mark_node=6 targets/restore_objects=1 targets/unmark_node=6 targets/wait_add_ons=1
-# targets/install_kubeadm=6 targets/prepare_kubelet=3 targets/drain_node=6 targets/replace_kubelet=3 targets/wait_node=6
-# targets/try_pod=3 targets/uncordon_node=6 targets/install_kubelet=3 targets/allow_etcd_downgrade=1
+# targets/install_kubeadm=6 targets/prepare_kubelet=3 targets/drain_node=6 targets/replace_kubelet=3
+# targets/install_kubelet=3 targets/wait_node=6 targets/try_pod=3 targets/uncordon_node=6 targets/allow_etcd_downgrade=1
 # targets/restore_control_plane=3 targets/wait_control_plane=3 targets/wait_etcd=3 targets/wait_kubelet_config_access=1
 # was/parallel/dHJ1ZQ=1 was/at_once/Mg=1 was/fetch_packages.back/dHJ1ZQ=1 was/pull_etcd.tag/IjMuNi4xMS0wIg=1
 # was/wait_add_ons.timeout_seconds/Njkw=1 was/max_unavailable/IjEwJSI=1 was/prepare_ahead/dHJ1ZQ=1
 # was/install_kubeadm.back/dHJ1ZQ=1 was/drain_node.max_timeout_seconds/NzIwMA=1
-# was/drain_node.unfinished_work/IndhaXQi=1 was/drain_node.keep_majority/dHJ1ZQ=1 was/try_pod.every_worker/dHJ1ZQ=1
-# was/install_kubelet.back/dHJ1ZQ=1 was/allow_etcd_downgrade.line/IjMuNiI=1
-# was/restore_control_plane.etcd_tag/IjMuNi4xMS0wIg=1 was/wait_etcd.members/Mw=1 all=2309ca42
+# was/drain_node.unfinished_work/IndhaXQi=1 was/drain_node.keep_majority/dHJ1ZQ=1 was/install_kubelet.back/dHJ1ZQ=1
+# was/try_pod.every_worker/dHJ1ZQ=1 was/try_pod.final/dHJ1ZQ=1 was/allow_etcd_downgrade.line/IjMuNiI=1
+# was/restore_control_plane.etcd_tag/IjMuNi4xMS0wIg=1 was/wait_etcd.members/Mw=1 all=7298cba8
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=e61e7641 clusterConfiguration=9cf5ef50 controlPlanes=f8052ca9 madeBy=5a4747fc
 # pools=e2bbee70 preflight=89c7e625 replacedObjects=e5178bce v1.36.3/prepare=44cddf7d v1.36.3/prepare-etcd=074aa39a
 # v1.36.3/backup=16ff9e66 v1.36.3/trial=6e0a70c1 v1.36.3/configuration=fd7e8023 v1.36.3/restored-add-ons=ffbf9c8a
-# v1.36.3/workers=b380bf9f v1.36.3/last-trial=49b366ac v1.36.3/etcd-downgrade=e84c85e6 v1.36.3/control-planes=836d92f4
+# v1.36.3/workers=fa3b7c62 v1.36.3/last-trial=49b366ac v1.36.3/etcd-downgrade=e84c85e6 v1.36.3/control-planes=836d92f4
 # v1.36.3/etcd-members=f02d8b0c v1.36.3/add-ons=7533e946

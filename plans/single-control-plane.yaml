@@ -70,7 +70,7 @@ hops:
     steps:
     - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
     - {do: wait-add-ons, with: {version: v1.36.8, timeoutSeconds: 630}}
-  # Pool workers, 1 node: install kubeadm; prepare the new kubelet and its configuration; replace the kubelet; test the node with a pod; install kubelet and kubectl.
+  # Pool workers, 1 node: install kubeadm; prepare the new kubelet and its configuration; replace the kubelet; install kubelet and kubectl; test the node with a pod.
   - stage: workers
     targets: {pool: workers}
     maxUnavailable: 10%
@@ -79,9 +79,9 @@ hops:
     - {do: install-kubeadm, with: {version: v1.36.8}}
     - {do: prepare-kubelet, with: {version: v1.36.8}}
     - {do: replace-kubelet, with: {version: v1.36.8}}
-    - {do: wait-node, with: {version: v1.36.8, timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true}}
     - {do: install-kubelet, with: {version: v1.36.8}}
+    - {do: wait-node, with: {version: v1.36.8, timeoutSeconds: 300}}
+    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true, final: true}}
     - {do: unmark-node}
 # The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
 clusterConfiguration: {controlPlaneEndpoint: 192.0.2.1:6443, imageRepository: registry.k8s.io, etcd: stacked, etcdImageTag: none}
@@ -114,11 +114,11 @@ pools:
 # targets/backup_etcd=1 targets/try_control_plane=1 targets/mark_node=2 targets/install_kubeadm=2
 # targets/kubeadm_preflight=1 targets/replace_control_plane=1 targets/wait_node=2 targets/wait_control_plane=1
 # targets/wait_etcd=1 targets/kubeadm_apply=1 targets/unmark_node=2 targets/wait_kubelet_config_access=1
-# targets/wait_add_ons=1 targets/prepare_kubelet=1 targets/replace_kubelet=1 targets/try_pod=1 targets/install_kubelet=1
+# targets/wait_add_ons=1 targets/prepare_kubelet=1 targets/replace_kubelet=1 targets/install_kubelet=1 targets/try_pod=1
 # was/parallel/dHJ1ZQ=1 was/at_once/Mg=1 was/replace_control_plane.hold_connections/dHJ1ZQ=1 was/wait_etcd.members/MQ=1
 # was/kubeadm_apply.preflight/ZmFsc2U=1 was/wait_add_ons.timeout_seconds/NjMw=1 was/max_unavailable/IjEwJSI=1
-# was/try_pod.every_worker/dHJ1ZQ=1 all=d828e861
+# was/try_pod.every_worker/dHJ1ZQ=1 was/try_pod.final/dHJ1ZQ=1 all=a418c2f0
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=7a54376f clusterConfiguration=9cf5ef50 controlPlanes=0037d15a madeBy=5a4747fc
 # pools=2c56401e preflight=c3c77f9c v1.36.8/prepare=8a971954 v1.36.8/backup=7308a5c1 v1.36.8/trial=060fc8e8
-# v1.36.8/first-control-plane=7ffe5b2a v1.36.8/add-ons=300eb161 v1.36.8/workers=c9a9a003
+# v1.36.8/first-control-plane=7ffe5b2a v1.36.8/add-ons=300eb161 v1.36.8/workers=0b2ab1f7

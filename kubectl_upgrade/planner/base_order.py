@@ -179,16 +179,20 @@ class BaseOrder:
         if self.from_ == self.to or ({*kubelets_of(pool)} == {self.to} and pool.programs is None):
             return self._drained((), self.pool_options.on_drain_timeout)
         left = flags_left(pool.kubelet, self.to)
-        replace: tuple[Step, ...] = (ReplaceKubelet(version=self.to), WaitNode(version=self.to))
+        replace: tuple[Step, ...] = (
+            ReplaceKubelet(version=self.to),
+            # before the test pod, because the package may upgrade the CNI plugins
+            InstallKubelet(version=self.to, back=self._is_rollback),
+            WaitNode(version=self.to),
+        )
         if self.drains_all or needs_drain(pool.kubelet, self.to) or self._shrinks(pool.nodes):
             replace = self._drained(replace, self.pool_options.on_drain_timeout)
-        # everything that does not disrupt the node runs before or after its drain
+        # everything that does not disrupt the node runs before its drain
         return (
             InstallKubeadm(version=self.to, back=self._is_rollback),
             *((CleanKubeletFlags(flags=left),) if left else ()),
             PrepareKubelet(version=self.to, ignore_preflight_errors=self._ignored(pool.nodes)),
             *replace,
-            InstallKubelet(version=self.to, back=self._is_rollback),
         )
 
     def _kubelet(self) -> tuple[Step, ...]:

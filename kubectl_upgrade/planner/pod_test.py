@@ -12,6 +12,7 @@ from kubectl_upgrade.steps.pod_test import TakePodBaseline, TryPod
 from kubectl_upgrade.steps.waits import WaitNode
 
 _BASELINE = planned(TakePodBaseline())
+_TEST = planned(TryPod(every_worker=True, final=True))
 
 
 def with_pod_test(hops: tuple[Hop, ...], nodes: int) -> tuple[Hop, ...]:
@@ -28,7 +29,7 @@ def _tested(stage: Stage) -> Stage:
     if not stage.works_on_pool or not stage.steps_of(WaitNode, WaitMachine):
         return stage
     index = kinds.index(UncordonNode) if UncordonNode in kinds else kinds.index(WaitNode) + 1
-    return replace(stage, steps=(*stage.steps[:index], *planned(TryPod(every_worker=True)), *stage.steps[index:]))
+    return replace(stage, steps=(*stage.steps[:index], *_TEST, *stage.steps[index:]))
 
 
 def _with_baseline(stages: tuple[Stage, ...], nodes: int) -> tuple[Stage, ...]:

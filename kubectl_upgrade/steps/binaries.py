@@ -76,7 +76,8 @@ class InstallKubeadm(Step):
 class InstallKubelet(Step):
     """Install the new kubelet, after checking that it supports every flag that this node passes to it.
 
-    The old kubelet keeps running until restart-kubelet.
+    The step restarts nothing. An old kubelet keeps running until restart-kubelet. After replace-kubelet, the running
+    kubelet keeps its file, so that tools such as needrestart have no reason to restart it later.
     """
 
     version: Version

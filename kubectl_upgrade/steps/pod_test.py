@@ -39,6 +39,8 @@ class TryPod(Step):
     """test every worker, with a second pod if the first one fails. Otherwise, each `apply` only tests the workers of a
     pool until one has passed
     """
+    final: bool = False
+    """the plan is rejected if a later step of the hop changes the worker's software"""
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action | None:
         if not isinstance(target, Worker):

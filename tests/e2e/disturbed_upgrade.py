@@ -68,7 +68,16 @@ def assert_upgraded(lab: Lab, *, installed_bundle: bool = False) -> None:
     images = {pod["spec"]["containers"][0]["image"].rpartition(":")[2] for pod in pods}
     assert images == {TO, ETCD}
     assert {packages(lab, node.name)["kubelet"] for node in lab.nodes} == {PACKAGE}
+    assert_kubelets_run_from_their_files(lab)
     assert_clean(lab, installed_bundle=installed_bundle)
+
+
+def assert_kubelets_run_from_their_files(lab: Lab) -> None:
+    """needrestart would restart a kubelet whose file was deleted or replaced."""
+    for node in lab.nodes:
+        running = lab.run(node.name, "readlink /proc/$(systemctl show kubelet --property=MainPID --value)/exe").out
+        assert running.strip().endswith("/kubelet"), f"{node.name}: {running}"
+        assert ".upgrade-cp" not in running, f"{node.name}: {running}"
 
 
 def assert_clean(lab: Lab, *, installed_bundle: bool = False) -> None:

@@ -9,7 +9,7 @@ import pytest
 from bench.upgrade import workload
 from tests.e2e.cluster_state import assert_restored, state
 from tests.e2e.clusters import OWN_SOURCES, new_cluster
-from tests.e2e.disturbed_upgrade import assert_clean
+from tests.e2e.disturbed_upgrade import assert_clean, assert_kubelets_run_from_their_files
 from tests.e2e.operator import WAIVER, Operator
 from tests.lab import conda_forge, minors
 from tests.support.output import lines_with
@@ -43,6 +43,7 @@ def etcd_version(lab):
 def assert_upgraded(cluster, new, upgraded):
     assert lines_with(upgraded, "All workloads", "healthy"), upgraded
     assert versions(cluster) == {str(new)}
+    assert_kubelets_run_from_their_files(cluster)
     wanted = cluster.run("cp1", f"kubeadm config images list --kubernetes-version {new}").out
     assert f"/etcd:{etcd_version(cluster)}-" in wanted
     cluster.api.must("POST", MARKER, {"metadata": {"name": "since"}, "data": {"written": "after the upgrade"}})
@@ -51,6 +52,7 @@ def assert_upgraded(cluster, new, upgraded):
 def assert_rolled_back(cluster, old, output, before, etcd_before):
     assert lines_with(output, "All workloads", "healthy")
     assert versions(cluster) == {str(old)}
+    assert_kubelets_run_from_their_files(cluster)
     assert etcd_version(cluster) == etcd_before
     assert_restored(cluster, before)
     assert cluster.api.get(f"{MARKER}/since")["data"] == {"written": "after the upgrade"}

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+
 import pytest
 
 from kubectl_upgrade.engine.run_state.run import Limits
@@ -50,7 +52,8 @@ async def test_a_kubelet_was_installed_and_not_started():
 
 
 async def test_a_workers_package_manager_has_not_learnt_of_its_kubelet():
-    operator = await stopped(node="w1", step="uncordon-node", control_planes=1)
+    operator = await stopped(node="w1", step="replace-kubelet", control_planes=1)
+    await asyncio.sleep(10)  # until the Node shows the new version
     notes = await operator.abort()
     golden.check_lines(notes, "w1", "v1.36.3")
     assert notes[-2:] == [FINISH, ROLL_BACK]

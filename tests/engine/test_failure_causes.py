@@ -11,6 +11,7 @@ from kubectl_upgrade.model.awaited import Awaited, AwaitedPod
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.planner.options import Maintenance, Options
 from kubectl_upgrade.simulation.sample import sample
+from kubectl_upgrade.simulation.store import DAEMON_SETS
 from kubectl_upgrade.world import Machine
 from tests.support import golden
 from tests.support.drains import add_budget
@@ -87,7 +88,9 @@ async def test_the_health_gate_names_the_warning_once(operator):
 
     def restart_without_network():
         break_cni(model, "w1")
-        model.workloads.end(pods_of(model, "log-agent", "w1")[0])
+        (pod,) = pods_of(model, "log-agent", "w1")
+        model.workloads.forget(pod)
+        model.workloads.start(model.store.find(DAEMON_SETS, "log-agent", "monitoring"), "w1")
 
     plan = await operator.plan()
     when_step_ends(operator, "w1", "uncordon-node", restart_without_network)

@@ -66,7 +66,7 @@ async def test_a_worker_that_cannot_prepare_leaves_no_other_one_drained():
 
 async def test_after_a_failure_a_prepared_worker_stays_in_service_and_abort_frees_it():
     operator = small()
-    operator.model.faults.add(Fault(kind="action-fails", node="w1", action="apt-install-kubelet", text="no luck"))
+    operator.model.faults.add(Fault(kind="action-fails", node="w1", action="try-pod", times=2))
     await apply_error(operator, await operator.plan(options=options()), StepError)
     assert (_began(operator, "prepare-kubelet"), _began(operator, "drain-node")) == (["w1", "w2"], ["w1"])
     await operator.abort()

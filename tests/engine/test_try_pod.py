@@ -13,7 +13,6 @@ from kubectl_upgrade.engine.run_state.run import Limits, Stop
 from kubectl_upgrade.model.errors import StepError, StoppedError
 from kubectl_upgrade.model.names import TEST_POD_LABEL, TEST_POD_NAMESPACE
 from kubectl_upgrade.planfile.read import load_unchecked
-from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions
 from kubectl_upgrade.report.skipped_trials import skipped_trials
 from kubectl_upgrade.simulation.admission import Webhook
@@ -23,7 +22,15 @@ from kubectl_upgrade.simulation.restarts import leave
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.store import NAMESPACES, PODS
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.support.operator import Operator, assert_upgraded, leftovers, when_stage_begins, when_step_begins
+from tests.support.late_package import with_late_package
+from tests.support.operator import (
+    Operator,
+    assert_upgraded,
+    leftovers,
+    when_stage_begins,
+    when_step_begins,
+    when_step_ends,
+)
 
 NO_PLUGIN = 'failed to find plugin "bridge" in path [/opt/cni/bin]'
 WORKERS = ["w1", "w2", "w3", "w4", "w5"]
@@ -55,7 +62,7 @@ def break_workers(operator: Operator, part: str = "pod", why: str = NO_PLUGIN) -
 
 def as_released(plan):
     """Plans of earlier releases only test workers until one has passed."""
-    return load_unchecked(write(plan).replace(", everyWorker: true", "").encode(), "plan")
+    return load_unchecked(with_late_package(plan).replace(", everyWorker: true, final: true", "").encode(), "plan")
 
 
 def repair(operator: Operator) -> None:
@@ -82,6 +89,16 @@ async def test_a_regression_stops_at_the_first_worker_until_it_is_repaired(opera
     assert ran(operator) == ["w1", "w1", *WORKERS]
     assert_upgraded(operator.model)
     assert await leftovers(operator.model) == []
+
+
+@pytest.mark.parametrize("to", ["v1.34.9", "v1.35.4"])
+async def test_a_package_that_breaks_the_cni_is_found_on_the_first_worker(operator, to):
+    faults = operator.model.nodes["w1"].pod_network_faults
+    when_step_ends(operator, "w1", "install-kubelet", lambda: faults.update(pod=NO_PLUGIN))
+    with pytest.raises(StepError, match=r"(?s)try-pod on w1.*failed to find plugin"):
+        await operator.apply(await operator.plan(to))
+    assert ran(operator, "replace-kubelet") == ["w1"]
+    assert cordoned(operator) == (["w1"] if to == "v1.35.4" else [])
 
 
 async def test_max_failures_does_not_let_further_workers_start() -> None:

@@ -99,10 +99,10 @@ def test_static_pods_come_first_then_kubelets_then_workers() -> None:
         "prepare-kubelet",
         "drain-node",
         "replace-kubelet",
+        "install-kubelet",
         "wait-node",
         "try-pod",
         "uncordon-node",
-        "install-kubelet",
         "unmark-node",
     ]
 

@@ -9,10 +9,11 @@ import pytest
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.invariants import check
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.read import load_checked
+from kubectl_upgrade.planfile.read import load_checked, load_unchecked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions
+from tests.support.late_package import with_late_package
 from tests.support.sample_facts import sample_facts
 
 FACTS = sample_facts()
@@ -28,9 +29,9 @@ def stages_with(plan: Plan, step: str) -> list[str]:
 @pytest.mark.parametrize(
     ("to", "options", "baseline", "before", "after"),
     [
-        (MINOR, Options(), "prepare", "wait-node", "uncordon-node"),
+        (MINOR, Options(), "prepare", "install-kubelet wait-node", "uncordon-node"),
         (MINOR, Options(hooks={"before-uncordon": f"sha256:{'0' * 64}"}), "prepare", "wait-node", "before-uncordon"),
-        (PATCH, Options(), "prepare", "wait-node", "install-kubelet"),
+        (PATCH, Options(), "prepare", "install-kubelet wait-node", "unmark-node"),
         (AT, REBOOT, "pod-baseline", "wait-machine", "uncordon-node"),
     ],
 )
@@ -67,3 +68,10 @@ def test_both_steps_may_be_deleted() -> None:
     kept = [line for line in lines if "do: try-pod" not in line and "do: take-pod-baseline" not in line]
     assert len(lines) - len(kept) == 2
     assert stages_with(load_checked("".join(kept).encode(), "p.yaml"), "try-pod") == []
+
+
+@pytest.mark.parametrize("final", [True, False])
+def test_only_plans_of_earlier_releases_may_install_the_package_after_the_test(final):
+    text = with_late_package(make_plan(FACTS, MINOR, (), Options()))
+    problems = check(load_unchecked((text if final else text.replace(", final: true", "")).encode(), "p.yaml"))
+    assert [problem.message.split()[0] for problem in problems] == (["install-kubelet"] if final else [])

@@ -79,7 +79,7 @@ def test_a_renamed_stage_is_shown_with_all_its_steps():
     removed, added = departures(load_checked(text.replace("timeoutSeconds: 180", "timeoutSeconds: 7").encode(), "p"))
     assert str(removed).startswith("- stage workers: ")
     assert str(added).startswith("+ stage others: targets: {pool: workers}")
-    assert "try-pod (timeoutSeconds: 7, everyWorker: true)" in added.what
+    assert "try-pod (timeoutSeconds: 7, everyWorker: true, final: true)" in added.what
 
 
 def test_checksums_survive_another_encoding():

@@ -1,6 +1,6 @@
 # Install kubeadm or the kubelet with any package manager.
 
-include repository-switch
+include repository-switch running-kubelet-file
 
 # The packages overwrite the kubelet's unit files with mode 644, where hardened nodes have 600. The record of an interrupted
 # attempt is kept.
@@ -58,6 +58,7 @@ install_kubelet() {
     set_direction "${2-}"
     record_holds
     record_unit_modes
+    restore_kubelet_file
     recover_transaction
     revision=$(installed_revision kubelet)
     case $revision in
@@ -75,7 +76,10 @@ install_kubelet() {
         [ -z "$revision" ] || wanted="$wanted kubectl=$revision"
     fi
     # shellcheck disable=SC2086 # a list of words
-    [ -z "$wanted" ] || install_only $wanted
+    case $wanted in
+        kubelet=*) keeping_kubelet_file "$1" install_only $wanted ;;
+        ?*) install_only $wanted ;;
+    esac
     restore_unit_modes
     verify_installation kubelet "Kubernetes v$1" --version
     rm -f "$UPGRADE_CP_KEEP/stepped-back" "$UPGRADE_CP_KEEP/kubelet-$1-"*

@@ -171,21 +171,24 @@ unpack_binary() {
         fail "cannot unpack $(package_file "$1=$2")" "$fix_disk_space"
 }
 
-# Print the newest downloaded rpm of cri-tools and of kubernetes-cni, unless the node has that version or a newer one.
+# dependency_files FILE…: print the newest downloaded rpm of cri-tools and of kubernetes-cni, unless the node has that version or a
+# newer one. Pods depend on kubernetes-cni, so it waits for a package that requires it: kubeadm is installed before the drain.
 dependency_files() {
-    local package newest
-    for package in cri-tools kubernetes-cni; do
+    local package newest cni
+    cni=$(query_files '[%{REQUIRENAME}\n]' "$@" | grep -Fx -m 1 kubernetes-cni)
+    for package in cri-tools $cni; do
         newest=$(query_files '%{VERSION}-%{RELEASE}\n' "$run_sandbox/packages/$package"-*.rpm | rpm_newest)
         [ -z "$newest" ] || has_at_least "$package" "$newest" || package_file "$package=$newest"
     done
 }
 
 install_only() {
-    local spec current
+    local spec current files
     info "installing $*"
     all_downloaded "$@" || download_packages "$@"
-    # shellcheck disable=SC2046 # lists of words
-    install_file $(dependency_files) $(for spec; do package_file "$spec"; done)
+    files=$(for spec; do package_file "$spec"; done)
+    # shellcheck disable=SC2046,SC2086 # lists of words
+    install_file $(dependency_files $files) $files
     # dnf and zypper can exit with 0 without installing anything
     for spec; do
         current=$(installed_revision "${spec%%=*}")

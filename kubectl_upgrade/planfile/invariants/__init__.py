@@ -39,6 +39,7 @@ from kubectl_upgrade.planfile.invariants.pairs import (
     pairs_are_closed,
     steps_have_their_waits,
 )
+from kubectl_upgrade.planfile.invariants.pod_test import nothing_changes_after_the_test_pod
 from kubectl_upgrade.planfile.invariants.resolved_plan import resolve_plan
 from kubectl_upgrade.planfile.invariants.rollback import (
     etcd_is_told_before_it_goes_back,
@@ -102,6 +103,7 @@ _ALWAYS = (
     pairs_are_closed,
     nodes_are_marked,
     kubelets_change_on_drained_nodes,
+    nothing_changes_after_the_test_pod,
     hooks_run_at_their_moment,
     hooks_have_one_file,
     nodes_are_maintained_while_drained,

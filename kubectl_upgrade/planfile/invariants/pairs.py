@@ -103,7 +103,7 @@ def kubelets_change_on_drained_nodes(resolved: ResolvedPlan) -> Iterator[Problem
 
 
 def _runs_already(stage: ResolvedStage, index: int) -> bool:
-    """Whether the new kubelet already runs before this install-kubelet, which then only updates package records."""
+    """Whether the new kubelet already runs before this install-kubelet, which then needs no restart."""
     installs = isinstance(stage.stage.steps[index].step, InstallKubelet)
     return installs and any(place < index for place, _ in stage.steps(ReplaceKubelet))
 

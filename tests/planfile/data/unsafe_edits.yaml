@@ -498,6 +498,16 @@ replaced_kubelets_are_installed:
         - {do: replace-kubelet, with: {version: v1.35.4}}
         - {do: install-kubelet, with: {version: v1.35.4}}
 
+nothing_changes_after_the_test_pod:
+- message: install-kubelet changes w2 after its test pod
+  line: '- {do: install-kubelet'
+  stage: workers
+  old: |2
+        - {do: install-kubelet, with: {version: v1.35.4}}
+  new: |2
+        - {do: try-pod, with: {final: true}}
+        - {do: install-kubelet, with: {version: v1.35.4}}
+
 steps_have_their_waits:
 - message: wait-node without a version would not wait for the kubelet of this hop
   line: '- {do: wait-node'
