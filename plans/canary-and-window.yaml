@@ -36,7 +36,7 @@ hops:
     - {do: fetch-packages, with: {version: v1.37.3}}
     - {do: try-kubelet, with: {version: v1.37.3}}
     - {do: pull-images, with: {version: v1.37.3}}
-    - {do: take-pod-baseline}
+    - {do: take-pod-baseline, with: {required: true}}
   # cp1, cp2, cp3, one at a time (`parallel` only applies to workers): pull etcd's image.
   - stage: prepare-etcd
     targets: [cp1, cp2, cp3]
@@ -239,16 +239,16 @@ pools:
 # targets/uncordon_node=11 targets/kubeadm_apply=1 targets/kubeadm_node=2 targets/wait_kubelet_config_access=1
 # targets/wait_add_ons=1 targets/prepare_kubelet=8 targets/replace_kubelet=8 targets/install_kubelet=8 targets/try_pod=8
 # targets/canary=1 targets/drainLimitSeconds=8 targets/pause=1 targets/soakSeconds=1 was/parallel/dHJ1ZQ=1
-# was/at_once/Mg=1 was/pull_etcd.tag/IjMuNi4xMS0wIg=1
+# was/at_once/Mg=1 was/take_pod_baseline.required/dHJ1ZQ=1 was/pull_etcd.tag/IjMuNi4xMS0wIg=1
 # was/window/eyJkYXlzIjpbIm1vbiIsInR1ZSIsIndlZCIsInRodSJdLCJmcm9tIjoiMjI6MDAiLCJ0byI6IjA0OjAwIiwiem9uZSI6IkV1cm9wZS9CZXJsaW4ifQ=1
 # was/replace_etcd.tag/IjMuNi4xMS0wIg=1 was/wait_etcd.members/Mw=1 was/drain_node.max_timeout_seconds/NzIwMA=1
 # was/drain_node.unfinished_work/IndhaXQi=1 was/drain_node.keep_majority/dHJ1ZQ=1 was/kubeadm_apply.preflight/ZmFsc2U=1
 # was/prepare_ahead/dHJ1ZQ=1 was/wait_add_ons.timeout_seconds/NzY1=1
 # was/targets/eyJwb29sIjoid29ya2VycyIsImNvdW50IjoxfQ=1 was/drain_limit_seconds/NzIwMA=1 was/after.soak_seconds/NjAw=1
 # was/after.pause/dHJ1ZQ=1 was/drain_node.on_timeout/InNraXAtbm9kZSI=1 was/try_pod.every_worker/dHJ1ZQ=1
-# was/try_pod.final/dHJ1ZQ=1 was/max_unavailable/IjI1JSI=1 was/max_failures/MQ=1 all=24ce2b6e
+# was/try_pod.final/dHJ1ZQ=1 was/max_unavailable/IjI1JSI=1 was/max_failures/MQ=1 all=656253b0
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
-# pools=e53b4322 preflight=9a279a6e v1.37.3/prepare=1d83d346 v1.37.3/prepare-etcd=074aa39a v1.37.3/backup=339bf74f
+# pools=e53b4322 preflight=9a279a6e v1.37.3/prepare=824e3c9e v1.37.3/prepare-etcd=074aa39a v1.37.3/backup=339bf74f
 # v1.37.3/trial=b3d761a6 v1.37.3/forecast=6c7a9fdc v1.37.3/etcd-members=49f44995 v1.37.3/first-control-plane=dd64294a
 # v1.37.3/other-control-planes=d3827936 v1.37.3/add-ons=bf02b1ca v1.37.3/canary=b532af6f v1.37.3/workers=f8816cd2

@@ -38,7 +38,7 @@ hops:
     atOnce: 2
     steps:
     - {do: try-kubelet, with: {version: v1.36.3}}
-    - {do: take-pod-baseline}
+    - {do: take-pod-baseline, with: {required: true}}
   # cp1, cp2, cp3, one at a time: back up etcd and /etc/kubernetes.
   - stage: backup
     targets: [cp1, cp2, cp3]
@@ -133,9 +133,10 @@ pools:
 # controlPlanes/cp3=6a4d6461 pools/w1=392faee3 pools/w2=4af8d7bc targets/try_kubelet=5 targets/take_pod_baseline=5
 # targets/backup_etcd=3 targets/try_control_plane=3 targets/mark_node=5 targets/reconfigure_node=5 targets/wait_node=5
 # targets/wait_control_plane=3 targets/wait_etcd=3 targets/unmark_node=5 targets/try_pod=2 was/parallel/dHJ1ZQ=1
-# was/at_once/Mg=1 was/try_control_plane.add_ons/ZmFsc2U=1 was/wait_etcd.members/Mw=1 was/max_unavailable/IjEwJSI=1
-# was/try_pod.every_worker/dHJ1ZQ=1 was/try_pod.final/dHJ1ZQ=1 all=2880eb87
+# was/at_once/Mg=1 was/take_pod_baseline.required/dHJ1ZQ=1 was/try_control_plane.add_ons/ZmFsc2U=1
+# was/wait_etcd.members/Mw=1 was/max_unavailable/IjEwJSI=1 was/try_pod.every_worker/dHJ1ZQ=1 was/try_pod.final/dHJ1ZQ=1
+# all=544bc68a
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # cluster=02262c9c clusterConfiguration=9cf5ef50 controlPlanes=d7c4a1c8 madeBy=5a4747fc pools=e8241fa5
-# preflight=d57a5c9a reviewedConfiguration=97eb0f7b v1.36.3/prepare=aeee5967 v1.36.3/backup=16ff9e66
+# preflight=d57a5c9a reviewedConfiguration=97eb0f7b v1.36.3/prepare=169cf229 v1.36.3/backup=16ff9e66
 # v1.36.3/trial=113d980d v1.36.3/control-planes=740e6636 v1.36.3/workers=9b953945

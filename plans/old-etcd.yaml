@@ -36,7 +36,7 @@ hops:
     - {do: fetch-packages, with: {version: v1.34.4}}
     - {do: try-kubelet, with: {version: v1.34.4}}
     - {do: pull-images, with: {version: v1.34.4}}
-    - {do: take-pod-baseline}
+    - {do: take-pod-baseline, with: {required: true}}
   # cp1, cp2, cp3, one at a time (`parallel` only applies to workers): pull etcd's image.
   - stage: prepare-etcd
     targets: [cp1, cp2, cp3]
@@ -189,13 +189,13 @@ pools:
 # targets/kubeadm_preflight=1 targets/drain_node=6 targets/replace_control_plane=3 targets/wait_node=6
 # targets/uncordon_node=6 targets/kubeadm_apply=1 targets/kubeadm_node=2 targets/wait_kubelet_config_access=1
 # targets/wait_add_ons=1 targets/prepare_kubelet=3 targets/replace_kubelet=3 targets/install_kubelet=3 targets/try_pod=3
-# was/parallel/dHJ1ZQ=1 was/at_once/Mg=1 was/pull_etcd.tag/IjMuNS4zMi0wIg=1 was/replace_etcd.tag/IjMuNS4zMi0wIg=1
-# was/wait_etcd.members/Mw=1 was/drain_node.max_timeout_seconds/NzIwMA=1 was/drain_node.unfinished_work/IndhaXQi=1
-# was/drain_node.keep_majority/dHJ1ZQ=1 was/kubeadm_apply.preflight/ZmFsc2U=1 was/prepare_ahead/dHJ1ZQ=1
-# was/wait_add_ons.timeout_seconds/Njkw=1 was/max_unavailable/IjEwJSI=1 was/try_pod.every_worker/dHJ1ZQ=1
-# was/try_pod.final/dHJ1ZQ=1 all=452b0f90
+# was/parallel/dHJ1ZQ=1 was/at_once/Mg=1 was/take_pod_baseline.required/dHJ1ZQ=1 was/pull_etcd.tag/IjMuNS4zMi0wIg=1
+# was/replace_etcd.tag/IjMuNS4zMi0wIg=1 was/wait_etcd.members/Mw=1 was/drain_node.max_timeout_seconds/NzIwMA=1
+# was/drain_node.unfinished_work/IndhaXQi=1 was/drain_node.keep_majority/dHJ1ZQ=1 was/kubeadm_apply.preflight/ZmFsc2U=1
+# was/prepare_ahead/dHJ1ZQ=1 was/wait_add_ons.timeout_seconds/Njkw=1 was/max_unavailable/IjEwJSI=1
+# was/try_pod.every_worker/dHJ1ZQ=1 was/try_pod.final/dHJ1ZQ=1 all=70d627ba
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=f482bd00 clusterConfiguration=9cf5ef50 controlPlanes=399ecd8d madeBy=5a4747fc
-# pools=4369aa2a preflight=d6b71310 v1.34.4/prepare=31db90ad v1.34.4/prepare-etcd=514facf3 v1.34.4/backup=572561a2
+# pools=4369aa2a preflight=d6b71310 v1.34.4/prepare=88f679fa v1.34.4/prepare-etcd=514facf3 v1.34.4/backup=572561a2
 # v1.34.4/trial=32052251 v1.34.4/forecast=77496a6d v1.34.4/etcd-members=fcce7040 v1.34.4/first-control-plane=135df7d7
 # v1.34.4/other-control-planes=4f6bc111 v1.34.4/add-ons=757ed5b4 v1.34.4/workers=b282a4fc

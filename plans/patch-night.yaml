@@ -30,7 +30,7 @@ hops:
     atOnce: 2
     steps:
     - {do: fetch-updates, with: {take: security}}
-    - {do: take-pod-baseline}
+    - {do: take-pod-baseline, with: {required: true}}
   # cp1, cp2, cp3, one at a time: back up etcd and /etc/kubernetes.
   - stage: backup
     targets: [cp1, cp2, cp3]
@@ -125,11 +125,12 @@ pools:
 # targets/take_pod_baseline=6 targets/backup_etcd=3 targets/mark_node=6 targets/drain_node=6 targets/install_updates=6
 # targets/reboot_node=6 targets/wait_machine=6 targets/wait_control_plane=3 targets/wait_etcd=3 targets/uncordon_node=6
 # targets/unmark_node=6 targets/try_pod=3 was/parallel/dHJ1ZQ=1 was/at_once/Mg=1 was/fetch_updates.take/InNlY3VyaXR5Ig=1
-# was/drain_node.max_timeout_seconds/NzIwMA=1 was/drain_node.unfinished_work/IndhaXQi=1
-# was/drain_node.keep_majority/dHJ1ZQ=1 was/install_updates.take/InNlY3VyaXR5Ig=1 was/reboot_node.when/Im5lZWRlZCI=1
+# was/take_pod_baseline.required/dHJ1ZQ=1 was/drain_node.max_timeout_seconds/NzIwMA=1
+# was/drain_node.unfinished_work/IndhaXQi=1 was/drain_node.keep_majority/dHJ1ZQ=1
+# was/install_updates.take/InNlY3VyaXR5Ig=1 was/reboot_node.when/Im5lZWRlZCI=1
 # was/wait_machine.max_timeout_seconds/MTgwMA=1 was/wait_etcd.members/Mw=1 was/max_unavailable/IjEwJSI=1
-# was/try_pod.every_worker/dHJ1ZQ=1 was/try_pod.final/dHJ1ZQ=1 all=34179945
+# was/try_pod.every_worker/dHJ1ZQ=1 was/try_pod.final/dHJ1ZQ=1 all=1e55433b
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=02262c9c clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
-# pools=62f0a99a preflight=07c9c86f v1.36.3/prepare-updates=e5d4c0a2 v1.36.3/backup=16ff9e66
+# pools=62f0a99a preflight=07c9c86f v1.36.3/prepare-updates=de4393dc v1.36.3/backup=16ff9e66
 # v1.36.3/control-planes=33997e81 v1.36.3/workers=80c63db9

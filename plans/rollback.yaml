@@ -30,7 +30,7 @@ hops:
     steps:
     - {do: fetch-packages, with: {version: v1.36.3, back: true}}
     - {do: pull-images, with: {version: v1.36.3}}
-    - {do: take-pod-baseline}
+    - {do: take-pod-baseline, with: {required: true}}
   # cp1, cp2, cp3, one at a time (`parallel` only applies to workers): pull etcd's image.
   - stage: prepare-etcd
     targets: [cp1, cp2, cp3]
@@ -186,15 +186,15 @@ pools:
 # targets/install_kubeadm=6 targets/prepare_kubelet=3 targets/drain_node=6 targets/replace_kubelet=3
 # targets/install_kubelet=3 targets/wait_node=6 targets/try_pod=3 targets/uncordon_node=6 targets/allow_etcd_downgrade=1
 # targets/restore_control_plane=3 targets/wait_control_plane=3 targets/wait_etcd=3 targets/wait_kubelet_config_access=1
-# was/parallel/dHJ1ZQ=1 was/at_once/Mg=1 was/fetch_packages.back/dHJ1ZQ=1 was/pull_etcd.tag/IjMuNi4xMS0wIg=1
-# was/wait_add_ons.timeout_seconds/Njkw=1 was/max_unavailable/IjEwJSI=1 was/prepare_ahead/dHJ1ZQ=1
-# was/install_kubeadm.back/dHJ1ZQ=1 was/drain_node.max_timeout_seconds/NzIwMA=1
+# was/parallel/dHJ1ZQ=1 was/at_once/Mg=1 was/fetch_packages.back/dHJ1ZQ=1 was/take_pod_baseline.required/dHJ1ZQ=1
+# was/pull_etcd.tag/IjMuNi4xMS0wIg=1 was/wait_add_ons.timeout_seconds/Njkw=1 was/max_unavailable/IjEwJSI=1
+# was/prepare_ahead/dHJ1ZQ=1 was/install_kubeadm.back/dHJ1ZQ=1 was/drain_node.max_timeout_seconds/NzIwMA=1
 # was/drain_node.unfinished_work/IndhaXQi=1 was/drain_node.keep_majority/dHJ1ZQ=1 was/install_kubelet.back/dHJ1ZQ=1
 # was/try_pod.every_worker/dHJ1ZQ=1 was/try_pod.final/dHJ1ZQ=1 was/allow_etcd_downgrade.line/IjMuNiI=1
-# was/restore_control_plane.etcd_tag/IjMuNi4xMS0wIg=1 was/wait_etcd.members/Mw=1 all=7298cba8
+# was/restore_control_plane.etcd_tag/IjMuNi4xMS0wIg=1 was/wait_etcd.members/Mw=1 all=6abf6bcb
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=e61e7641 clusterConfiguration=9cf5ef50 controlPlanes=f8052ca9 madeBy=5a4747fc
-# pools=e2bbee70 preflight=89c7e625 replacedObjects=e5178bce v1.36.3/prepare=44cddf7d v1.36.3/prepare-etcd=074aa39a
+# pools=e2bbee70 preflight=89c7e625 replacedObjects=e5178bce v1.36.3/prepare=9950f781 v1.36.3/prepare-etcd=074aa39a
 # v1.36.3/backup=16ff9e66 v1.36.3/trial=6e0a70c1 v1.36.3/configuration=fd7e8023 v1.36.3/restored-add-ons=ffbf9c8a
 # v1.36.3/workers=fa3b7c62 v1.36.3/last-trial=49b366ac v1.36.3/etcd-downgrade=e84c85e6 v1.36.3/control-planes=836d92f4
 # v1.36.3/etcd-members=f02d8b0c v1.36.3/add-ons=7533e946

@@ -36,7 +36,7 @@ hops:
     - {do: fetch-packages, with: {version: v1.36.8}}
     - {do: try-kubelet, with: {version: v1.36.8}}
     - {do: pull-images, with: {version: v1.36.8}}
-    - {do: take-pod-baseline}
+    - {do: take-pod-baseline, with: {required: true}}
   # cp1: back up etcd and /etc/kubernetes.
   # As long as these backups exist, `kubectl upgrade-cp rollback` can undo this hop. Data written after the upgrade is kept.
   - stage: backup
@@ -115,10 +115,11 @@ pools:
 # targets/kubeadm_preflight=1 targets/replace_control_plane=1 targets/wait_node=2 targets/wait_control_plane=1
 # targets/wait_etcd=1 targets/kubeadm_apply=1 targets/unmark_node=2 targets/wait_kubelet_config_access=1
 # targets/wait_add_ons=1 targets/prepare_kubelet=1 targets/replace_kubelet=1 targets/install_kubelet=1 targets/try_pod=1
-# was/parallel/dHJ1ZQ=1 was/at_once/Mg=1 was/replace_control_plane.hold_connections/dHJ1ZQ=1 was/wait_etcd.members/MQ=1
-# was/kubeadm_apply.preflight/ZmFsc2U=1 was/wait_add_ons.timeout_seconds/NjMw=1 was/max_unavailable/IjEwJSI=1
-# was/try_pod.every_worker/dHJ1ZQ=1 was/try_pod.final/dHJ1ZQ=1 all=a418c2f0
+# was/parallel/dHJ1ZQ=1 was/at_once/Mg=1 was/take_pod_baseline.required/dHJ1ZQ=1
+# was/replace_control_plane.hold_connections/dHJ1ZQ=1 was/wait_etcd.members/MQ=1 was/kubeadm_apply.preflight/ZmFsc2U=1
+# was/wait_add_ons.timeout_seconds/NjMw=1 was/max_unavailable/IjEwJSI=1 was/try_pod.every_worker/dHJ1ZQ=1
+# was/try_pod.final/dHJ1ZQ=1 all=7ce82c78
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=7a54376f clusterConfiguration=9cf5ef50 controlPlanes=0037d15a madeBy=5a4747fc
-# pools=2c56401e preflight=c3c77f9c v1.36.8/prepare=8a971954 v1.36.8/backup=7308a5c1 v1.36.8/trial=060fc8e8
+# pools=2c56401e preflight=c3c77f9c v1.36.8/prepare=33c0275d v1.36.8/backup=7308a5c1 v1.36.8/trial=060fc8e8
 # v1.36.8/first-control-plane=7ffe5b2a v1.36.8/add-ons=300eb161 v1.36.8/workers=0b2ab1f7

@@ -34,7 +34,7 @@ hops:
     parallel: true
     atOnce: 2
     steps:
-    - {do: take-pod-baseline}
+    - {do: take-pod-baseline, with: {required: true}}
   # cp1, cp2, cp3, one at a time (`parallel` only applies to workers): download packages; test that the new kubelet starts; pull images.
   - stage: prepare
     targets: [cp1, cp2, cp3]
@@ -264,14 +264,14 @@ pools:
 # targets/wait_etcd=6 targets/uncordon_node=9 targets/kubeadm_apply=2 targets/unmark_node=9 targets/kubeadm_node=4
 # targets/wait_kubelet_config_access=2 targets/wait_add_ons=2 targets/pull_etcd=3 targets/replace_etcd=3
 # targets/prepare_kubelet=3 targets/replace_kubelet=3 targets/install_kubelet=3 targets/try_pod=3 was/parallel/dHJ1ZQ=1
-# was/at_once/Mg=1 was/drain_node.max_timeout_seconds/NzIwMA=1 was/drain_node.unfinished_work/IndhaXQi=1
-# was/drain_node.keep_majority/dHJ1ZQ=1 was/wait_etcd.members/Mw=1 was/kubeadm_apply.preflight/ZmFsc2U=1
-# was/prepare_ahead/dHJ1ZQ=1 was/wait_add_ons.timeout_seconds/Njkw=1 was/pull_etcd.tag/IjMuNi4xMS0wIg=1
-# was/replace_etcd.tag/IjMuNi4xMS0wIg=1 was/max_unavailable/IjEwJSI=1 was/try_pod.every_worker/dHJ1ZQ=1
-# was/try_pod.final/dHJ1ZQ=1 all=cb61cb3a
+# was/at_once/Mg=1 was/take_pod_baseline.required/dHJ1ZQ=1 was/drain_node.max_timeout_seconds/NzIwMA=1
+# was/drain_node.unfinished_work/IndhaXQi=1 was/drain_node.keep_majority/dHJ1ZQ=1 was/wait_etcd.members/Mw=1
+# was/kubeadm_apply.preflight/ZmFsc2U=1 was/prepare_ahead/dHJ1ZQ=1 was/wait_add_ons.timeout_seconds/Njkw=1
+# was/pull_etcd.tag/IjMuNi4xMS0wIg=1 was/replace_etcd.tag/IjMuNi4xMS0wIg=1 was/max_unavailable/IjEwJSI=1
+# was/try_pod.every_worker/dHJ1ZQ=1 was/try_pod.final/dHJ1ZQ=1 all=8f722a40
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=975eec22 clusterConfiguration=9cf5ef50 controlPlanes=e7937699 madeBy=5a4747fc
-# pools=fe2c6676 preflight=0ac73226 v1.36.8/pod-baseline=9bfb46e6 v1.36.8/prepare=a5274b3e v1.36.8/backup=b5654271
+# pools=fe2c6676 preflight=0ac73226 v1.36.8/pod-baseline=ad1fe7a8 v1.36.8/prepare=a5274b3e v1.36.8/backup=b5654271
 # v1.36.8/trial=e57293d2 v1.36.8/forecast=0fde37f5 v1.36.8/first-control-plane=7840f7fe
 # v1.36.8/other-control-planes=efdbd11a v1.36.8/add-ons=3cfe1919 v1.37.3/prepare=4662e0cd v1.37.3/prepare-etcd=9c7fc0b6
 # v1.37.3/backup=f2dc35f0 v1.37.3/trial=2c3eb8d3 v1.37.3/forecast=50167aab v1.37.3/etcd-members=229d6ece

@@ -36,7 +36,7 @@ hops:
     - {do: fetch-packages, with: {version: v1.37.3}}
     - {do: try-kubelet, with: {version: v1.37.3}}
     - {do: pull-images, with: {version: v1.37.3}}
-    - {do: take-pod-baseline}
+    - {do: take-pod-baseline, with: {required: true}}
   # cp1, cp2, cp3, one at a time (`parallel` only applies to workers): pull etcd's image.
   - stage: prepare-etcd
     targets: [cp1, cp2, cp3]
@@ -216,17 +216,17 @@ pools:
 # targets/kubeadm_node=2 targets/pause=2 targets/end_emulation=1 targets/drain_node=6 targets/replace_control_plane=3
 # targets/wait_node=6 targets/uncordon_node=6 targets/upgrade_add_ons=1 targets/wait_kubelet_config_access=1
 # targets/wait_add_ons=1 targets/prepare_kubelet=3 targets/replace_kubelet=3 targets/install_kubelet=3 targets/try_pod=3
-# was/parallel/dHJ1ZQ=1 was/at_once/Mg=1 was/pull_etcd.tag/IjMuNi4xMS0wIg=1 was/try_first_step.emulated/InYxLjM2Ig=1
-# was/replace_etcd.tag/IjMuNi4xMS0wIg=1 was/wait_etcd.members/Mw=1 was/emulate_version.line/InYxLjM2Ig=1
-# was/replace_static_pods.emulated/InYxLjM2Ig=1 was/kubeadm_apply.emulated/InYxLjM2Ig=1
-# was/kubeadm_apply.preflight/ZmFsc2U=1 was/prepare_ahead/dHJ1ZQ=1 was/after.pause/dHJ1ZQ=1
-# was/kubeadm_node.emulated/InYxLjM2Ig=1 was/drain_node.max_timeout_seconds/NzIwMA=1
+# was/parallel/dHJ1ZQ=1 was/at_once/Mg=1 was/take_pod_baseline.required/dHJ1ZQ=1 was/pull_etcd.tag/IjMuNi4xMS0wIg=1
+# was/try_first_step.emulated/InYxLjM2Ig=1 was/replace_etcd.tag/IjMuNi4xMS0wIg=1 was/wait_etcd.members/Mw=1
+# was/emulate_version.line/InYxLjM2Ig=1 was/replace_static_pods.emulated/InYxLjM2Ig=1
+# was/kubeadm_apply.emulated/InYxLjM2Ig=1 was/kubeadm_apply.preflight/ZmFsc2U=1 was/prepare_ahead/dHJ1ZQ=1
+# was/after.pause/dHJ1ZQ=1 was/kubeadm_node.emulated/InYxLjM2Ig=1 was/drain_node.max_timeout_seconds/NzIwMA=1
 # was/drain_node.unfinished_work/IndhaXQi=1 was/drain_node.keep_majority/dHJ1ZQ=1
 # was/wait_add_ons.timeout_seconds/Njkw=1 was/max_unavailable/IjEwJSI=1 was/try_pod.every_worker/dHJ1ZQ=1
-# was/try_pod.final/dHJ1ZQ=1 all=f875cbe0
+# was/try_pod.final/dHJ1ZQ=1 all=c3e7e07d
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
-# pools=62f0a99a preflight=9a279a6e v1.37.3/prepare=1d83d346 v1.37.3/prepare-etcd=074aa39a v1.37.3/backup=f2dc35f0
+# pools=62f0a99a preflight=9a279a6e v1.37.3/prepare=824e3c9e v1.37.3/prepare-etcd=074aa39a v1.37.3/backup=f2dc35f0
 # v1.37.3/trial=337e4b5e v1.37.3/forecast=50167aab v1.37.3/etcd-members=83b41218 v1.37.3/emulate-version=b1407a8b
 # v1.37.3/first-control-plane=75a97cfc v1.37.3/other-control-planes=cddff412 v1.37.3/end-emulation=b58f277d
 # v1.37.3/final-control-planes=488734bb v1.37.3/upgrade-add-ons=62645cc1 v1.37.3/add-ons=8d51ad36

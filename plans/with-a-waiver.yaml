@@ -43,7 +43,7 @@ hops:
     - {do: fetch-packages, with: {version: v1.37.3}}
     - {do: try-kubelet, with: {version: v1.37.3}}
     - {do: pull-images, with: {version: v1.37.3}}
-    - {do: take-pod-baseline}
+    - {do: take-pod-baseline, with: {required: true}}
   # cp1, cp2, cp3, one at a time (`parallel` only applies to workers): pull etcd's image.
   - stage: prepare-etcd
     targets: [cp1, cp2, cp3]
@@ -196,14 +196,14 @@ pools:
 # targets/kubeadm_preflight=1 targets/drain_node=6 targets/replace_control_plane=3 targets/wait_node=6
 # targets/uncordon_node=6 targets/kubeadm_apply=1 targets/kubeadm_node=2 targets/wait_kubelet_config_access=1
 # targets/wait_add_ons=1 targets/prepare_kubelet=3 targets/replace_kubelet=3 targets/install_kubelet=3 targets/try_pod=3
-# was/parallel/dHJ1ZQ=1 was/at_once/Mg=1 was/pull_etcd.tag/IjMuNi4xMS0wIg=1 was/replace_etcd.tag/IjMuNi4xMS0wIg=1
-# was/wait_etcd.members/Mw=1 was/drain_node.max_timeout_seconds/NzIwMA=1 was/drain_node.unfinished_work/IndhaXQi=1
-# was/drain_node.keep_majority/dHJ1ZQ=1 was/kubeadm_apply.preflight/ZmFsc2U=1 was/prepare_ahead/dHJ1ZQ=1
-# was/wait_add_ons.timeout_seconds/Njkw=1 was/max_unavailable/IjEwJSI=1 was/try_pod.every_worker/dHJ1ZQ=1
-# was/try_pod.final/dHJ1ZQ=1 all=659ea0cc
+# was/parallel/dHJ1ZQ=1 was/at_once/Mg=1 was/take_pod_baseline.required/dHJ1ZQ=1 was/pull_etcd.tag/IjMuNi4xMS0wIg=1
+# was/replace_etcd.tag/IjMuNi4xMS0wIg=1 was/wait_etcd.members/Mw=1 was/drain_node.max_timeout_seconds/NzIwMA=1
+# was/drain_node.unfinished_work/IndhaXQi=1 was/drain_node.keep_majority/dHJ1ZQ=1 was/kubeadm_apply.preflight/ZmFsc2U=1
+# was/prepare_ahead/dHJ1ZQ=1 was/wait_add_ons.timeout_seconds/Njkw=1 was/max_unavailable/IjEwJSI=1
+# was/try_pod.every_worker/dHJ1ZQ=1 was/try_pod.final/dHJ1ZQ=1 all=4418b8da
 # Checksums of this plan as it was generated. `show` uses them to list the parts that were edited.
 # availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d madeBy=5a4747fc
-# pools=62f0a99a preflight=3b939cd8 waivers=7306c7fc v1.37.3/prepare=1d83d346 v1.37.3/prepare-etcd=074aa39a
+# pools=62f0a99a preflight=3b939cd8 waivers=7306c7fc v1.37.3/prepare=824e3c9e v1.37.3/prepare-etcd=074aa39a
 # v1.37.3/backup=f2dc35f0 v1.37.3/trial=2c3eb8d3 v1.37.3/forecast=50167aab v1.37.3/etcd-members=83b41218
 # v1.37.3/first-control-plane=5052b669 v1.37.3/other-control-planes=6dc5e728 v1.37.3/add-ons=8d51ad36
 # v1.37.3/workers=0d49e66b

@@ -22,6 +22,7 @@ from kubectl_upgrade.engine.on_nodes.hooks import has_run, returning_to_service,
 from kubectl_upgrade.engine.on_nodes.own_reboot import announce_own_reboot
 from kubectl_upgrade.engine.on_nodes.step_call import StepCall
 from kubectl_upgrade.engine.pod_test.in_run import run_pod_baseline, run_pod_test, skips_pod_baseline, skips_pod_test
+from kubectl_upgrade.engine.pod_test.precondition import require_pods_to_start
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.steps.base import Step
@@ -67,7 +68,7 @@ class Handling(Generic[S]):
 STEP_TABLE: tuple[Handling[Any], ...] = (
     Handling(BackupEtcd, after_stage=fetch_backups),
     Handling(ForecastDrains, run=run_forecast),
-    Handling(TakePodBaseline, skip=skips_pod_baseline, run=run_pod_baseline),
+    Handling(TakePodBaseline, skip=skips_pod_baseline, run=run_pod_baseline, after_stage=require_pods_to_start),
     Handling(
         TryPod, skip=skips_pod_test, run=lambda call: run_pod_test(call, recorded_taints(call.run, call.target.name))
     ),

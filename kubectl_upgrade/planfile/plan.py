@@ -47,6 +47,7 @@ from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.emulation import EmulateVersion, EndEmulation, UpgradeAddOns
 from kubectl_upgrade.steps.hooks import AfterDrain, AfterHop, BeforeDrain, BeforeUncordon, Hook
 from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
+from kubectl_upgrade.steps.pod_test import TakePodBaseline
 from kubectl_upgrade.steps.renewal import ReconfigureNode, RenewCertificates
 from kubectl_upgrade.steps.restart import OneRestart
 
@@ -196,7 +197,7 @@ class PreflightEntry:
 class Waiver:
     """Accepts the findings of one check, with a reason and an expiry date."""
 
-    check: Annotated[str, OneOf((*CHECKS, *RETIRED, DRAIN))]
+    check: Annotated[str, OneOf((*CHECKS, *RETIRED, DRAIN, TakePodBaseline.NAME))]
     kubeadm_errors: tuple[KubeadmError, ...] = ()
     """preflight errors of kubeadm that steps may ignore because of this waiver"""
     reason: Text

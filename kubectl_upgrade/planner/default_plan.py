@@ -36,6 +36,7 @@ from kubectl_upgrade.steps.control_plane import ReplaceControlPlane, ReplaceStat
 from kubectl_upgrade.steps.emulation import EmulateVersion, UpgradeAddOns
 from kubectl_upgrade.steps.etcd import AllowEtcdDowngrade
 from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
+from kubectl_upgrade.steps.pod_test import TakePodBaseline
 from kubectl_upgrade.steps.renewal import ReconfigureNode
 
 _DEFAULTS = Options()
@@ -63,7 +64,10 @@ def default_plan(plan: Plan) -> DefaultPlan:
     if maintenance is not None:
         members = len(plan.control_planes) if plan.cluster_configuration.etcd == "stacked" else 0
         hops = tuple(with_maintenance(hops, maintenance, node_count(plan), members))
-    made = replace(plan, availability=PROBE, surge=(), hops=with_pod_test(hops, node_count(plan)))
+    # a plan does not pin whether it has left out workers, and earlier releases did not test control planes
+    only_control_planes = not plan.pools and bool(plan.steps_of(TakePodBaseline))
+    hops = with_pod_test(hops, node_count(plan), only_control_planes=only_control_planes)
+    made = replace(plan, availability=PROBE, surge=(), hops=hops)
     return DefaultPlan(with_connection_hold(made), tuple(_variants(plan)))
 
 

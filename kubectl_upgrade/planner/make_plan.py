@@ -161,6 +161,7 @@ def _maintained(basis: Basis, target: Version, hops: tuple[Hop, ...]) -> tuple[H
 def assembled(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, ...]) -> Plan:
     """Put a plan together from its parts. `way`: the versions at its start and its end."""
     facts, options, config = basis.facts, basis.options, basis.facts.kubeadm_config
+    tested = with_pod_test(hops, len(facts.linux), only_control_planes=len(facts.linux) == len(basis.control_planes))
     plan = Plan(
         made_by=MADE_BY,
         cluster=PlanCluster(
@@ -187,7 +188,7 @@ def assembled(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, ...])
         availability=PROBE if options.availability_probe and hops else None,
         surge=options.surged if any(hop.steps_of(DrainNode) for hop in hops) else (),
         hops=with_window(
-            with_hooks(with_key_refresh(with_pod_test(hops, len(facts.linux)), facts), options.hooks or {}),
+            with_hooks(with_key_refresh(tested, facts), options.hooks or {}),
             options.pool_options.window,
             basis.control_planes,
         ),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 # in the order of an upgrade, then the others
 STAGES = {
-    "pod-baseline": "Every worker runs a test pod, to record what works before the first change.",
+    "pod-baseline": "Nodes run a test pod, to record what works before the first change.",
     "prepare-updates": "Every node downloads operating system updates. Nothing changes yet.",
     "prepare-containerd": "Every node downloads containerd, and tests it with its configuration. Nothing changes yet.",
     "prepare": "Every node downloads packages and pulls images. Nothing changes yet.",

@@ -18,7 +18,13 @@ _SPARE_SECONDS = 300
 class TakePodBaseline(Step):
     """Before anything changes, run the test pod of try-pod on each worker, and record on the node which parts of the
     test pass. A part that already fails, for example because of a NetworkPolicy, is skipped later and does not stop the
-    run. Control planes skip this step.
+    run. Control planes record nothing.
+    """
+
+    required: bool = False
+    """stop before the first change if the plan drains, and the pod was scheduled but did not start on every node that
+    would receive evicted pods. Control planes among those nodes run the pod if no worker has started it. Without this
+    field, or with `--waive 'take-pod-baseline=REASON@until=YYYY-MM-DD'`, the run only warns
     """
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action | None:

@@ -29,6 +29,8 @@ RPMS = (
     ("surprise", "1.36.0", REVISION, ""),
     ("kubeadm", "1.37.0", REVISION, "cri-tools >= 1.37"),
     ("cri-tools", "1.37.0", REVISION, ""),
+    ("kubelet", "1.37.0", REVISION, "kubernetes-cni"),
+    ("kubernetes-cni", "1.37.0", REVISION, ""),
 )
 SPEC = """\
 Name: %{n}

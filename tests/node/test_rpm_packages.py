@@ -140,6 +140,15 @@ def test_a_package_that_cannot_be_installed_changes_nothing(node: Node, version:
     assert node.revisions("kubeadm") == [OLD]
 
 
+def test_the_cni_plugins_are_installed_with_the_kubelet_and_not_before_the_drain(node: Node) -> None:
+    assert node.act(f"{node.family}-fetch-packages", "1.37.0", "v1.37").code == 0
+    assert node.install("kubeadm", "1.37.0").code == 0
+    assert node.run("rpm -q kubernetes-cni").code == 1
+    done = node.install("kubelet", "1.37.0")
+    assert done.code == 0, done.text
+    assert node.revisions("kubernetes-cni") == [f"1.37.0-{REVISION}"]
+
+
 def test_allows_a_newer_dependency_of_kubernetes(node: Node) -> None:
     done = node.install("kubeadm", "1.37.0")
     assert done.code == 0, done.text

@@ -58,9 +58,16 @@ def test_the_stage_after_a_canary_has_the_step_too() -> None:
 
 def test_a_plan_that_restarts_no_worker_starts_no_pod() -> None:
     renewal = make_plan(FACTS, AT, (), Options(same_version=True, renew_certificates=True))
-    for plan in (renewal, make_plan(sample_facts(workers=0), MINOR, (), Options())):
+    for plan in (renewal, make_plan(sample_facts(workers=0), PATCH, (), Options())):
         assert plan.hops
         assert stages_with(plan, "take-pod-baseline") == stages_with(plan, "try-pod") == []
+
+
+@pytest.mark.parametrize(("to", "options", "stage"), [(MINOR, Options(), "prepare"), (AT, REBOOT, "pod-baseline")])
+def test_a_cluster_without_workers_has_the_baseline_if_it_is_drained(to, options, stage):
+    plan = make_plan(sample_facts(workers=0), to, (), options)
+    assert check(plan) == []
+    assert stages_with(plan, "take-pod-baseline") == [f"{to}/{stage}"]
 
 
 def test_both_steps_may_be_deleted() -> None:

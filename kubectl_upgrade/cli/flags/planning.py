@@ -142,7 +142,10 @@ def waivers_of(words: list[str] | None, until: str, *, force: bool, only: str = 
 def _require_waivable(name: str) -> None:
     from kubectl_upgrade.checks import CHECKS
     from kubectl_upgrade.planfile.plan import DRAIN, DRAIN_WAIVER
+    from kubectl_upgrade.steps.pod_test import TakePodBaseline
 
+    if name == TakePodBaseline.NAME:
+        return
     if name == DRAIN:
         raise UsageError(
             f"--waive {DRAIN} would have no effect, because `plan` always drains a node for a minor upgrade",

@@ -9,6 +9,7 @@ from functools import partial
 
 from kubectl_upgrade.engine.on_nodes.actions import ActionRunner
 from kubectl_upgrade.engine.on_nodes.step_call import StepCall, action_runner
+from kubectl_upgrade.engine.pod_test.pod_start import PodStarts
 from kubectl_upgrade.engine.pod_test.runner import PodTestRunner
 from kubectl_upgrade.engine.pod_test.scheduling import PodScheduling
 from kubectl_upgrade.engine.run_state.run import step_context
@@ -117,6 +118,7 @@ async def _run_with_pod(
         act=runner,
         last=runner.last,
         warn=run.notify_once,
+        on_start=lambda start: run.state(PodStarts).by_node.update({call.target.name: start}),
         earlier_taints=earlier_taints,
     )
     context = step_context(run, call.target, call.id, partial(pod_test.run, call.step, action), call.recorded.append)

@@ -12,20 +12,25 @@ from dataclasses import dataclass, replace
 
 from kubectl_upgrade.engine.on_nodes.actions import Attempt
 from kubectl_upgrade.engine.pod_test.manifest import blocking_taints, pod_manifest, taint_id, taint_name
-from kubectl_upgrade.engine.pod_test.scheduling import NoPodError, PodScheduling, UnschedulableError
+from kubectl_upgrade.engine.pod_test.pod_start import PodStart, read_start
+from kubectl_upgrade.engine.pod_test.scheduling import (
+    BASELINE_SCHEDULING_SECONDS,
+    NoPodError,
+    PodScheduling,
+    UnschedulableError,
+)
 from kubectl_upgrade.engine.run_state.retry import retry_ssh
 from kubectl_upgrade.facts.hosts.pod_test import pod_test
 from kubectl_upgrade.model.awaited import Awaited, AwaitedPod
 from kubectl_upgrade.model.errors import StepError, awaiting
 from kubectl_upgrade.model.pod_test import PodTest
+from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.text import visible
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.steps.pod_test import TakePodBaseline, TryPod
 from kubectl_upgrade.world import Json, Machine, Nodes
 
-# a pod that fits is scheduled within a second, unless the scheduler's queue is long
-_BASELINE_SCHEDULING_SECONDS = 20
 # node/helper.sh accepts fewer than 100 arguments
 _MOST_WORDS = 80
 
@@ -43,6 +48,8 @@ class PodTestRunner:
     """if this attempt is still running, it keeps its pod"""
     warn: Callable[[str], None] = lambda _: None
     """receives the reason why the baseline has no pod"""
+    on_start: Callable[[PodStart], None] = lambda _: None
+    """receives whether the pod of the baseline has started"""
     earlier_taints: Collection[str] = ()
     """the keys of the taints that the node had at the start of its turn, which may be days after the baseline"""
 
@@ -57,6 +64,8 @@ class PodTestRunner:
         try:
             if self.last is not None and self.last.state == "running":
                 output = await self.act(replace(action, args=self.last.action[1:]))
+                if isinstance(step, TakePodBaseline):
+                    await self._report_start(output, namespace)
             elif isinstance(step, TryPod):
                 output = await self._try_pod(step, action, found)
             else:
@@ -71,18 +80,29 @@ class PodTestRunner:
 
     async def _take_baseline(self, action: Action, found: Maybe[PodTest], namespace: str) -> str:
         if isinstance(found, Unknown):
-            return await self._skip_baseline(action, found.reason)
+            return await self._skip_baseline(action, found.reason, PodStart("untested"))
         taints = blocking_taints(await self.scheduling.read_node())
         manifest = self._manifest(action, found, namespace, taints)
         try:
-            uid = await self.scheduling.schedule(manifest, _BASELINE_SCHEDULING_SECONDS)
+            uid = await self.scheduling.schedule(manifest, BASELINE_SCHEDULING_SECONDS)
         except NoPodError as error:
-            return await self._skip_baseline(action, str(error))
+            return await self._skip_baseline(action, str(error), PodStart.prevented_by(error))
         except UnschedulableError as error:
-            return await self._skip_baseline(action, f"kube-scheduler does not place it: {error}")
-        return await self._act(action, "pod", uid, namespace, *map(taint_id, taints[:_MOST_WORDS]))
+            why = f"kube-scheduler does not place it: {error}"
+            return await self._skip_baseline(action, why, PodStart.prevented_by(error))
+        output = await self._act(action, "pod", uid, namespace, *map(taint_id, taints[:_MOST_WORDS]))
+        await self._report_start(output, namespace)
+        return output
 
-    async def _skip_baseline(self, action: Action, why: str) -> str:
+    async def _report_start(self, output: str, namespace: str) -> None:
+        lines = output.splitlines()
+        if Tag.TRIED.texts(lines):
+            self.on_start(PodStart("started"))
+        else:
+            self.on_start(await read_start(self.scheduling, namespace, "; ".join(Tag.NOT_TRIED.texts(lines))))
+
+    async def _skip_baseline(self, action: Action, why: str, start: PodStart) -> str:
+        self.on_start(start)
         self.warn(f"warning: try-pod will skip the workers on which no test pod can start: {visible(why)}")
         return await self._act(action, "skipped", *_words(why))
 

@@ -21,11 +21,17 @@ T = TypeVar("T")
 # for the test pod, and two more for pods that are being scheduled
 _FREE_SLOTS = 3
 _POLL_SECONDS = 0.5
+# a pod that fits is scheduled within a second, unless the scheduler's queue is long
+BASELINE_SCHEDULING_SECONDS = 20
 _ZERO = re.compile(r"0*\.?0*[A-Za-z]*")
 
 
 class NoPodError(Exception):
     """The test cannot run, for a reason that says nothing about the node's health."""
+
+
+class NodeFullError(NoPodError):
+    """The node has no free slots for pods."""
 
 
 class UnschedulableError(Exception):
@@ -86,6 +92,9 @@ class PodScheduling:
             raise UnschedulableError(last or error.message) from error
         return str(created["metadata"]["uid"])
 
+    async def read_pod(self, namespace: str) -> Json:
+        return await retry_api(self.clock, lambda: self.cluster.get(self._path(namespace)))
+
     async def kubelet_rejection(self, namespace: str) -> str:
         """Why the kubelet has rejected or evicted the pod; empty if it has not."""
         with suppress(ApiError):
@@ -127,7 +136,7 @@ class PodScheduling:
         pods = [pod for pod in found if not is_test_pod(pod)]
         competes = any(must_move(pod) or _priority(pod) < _priority(admitted) for pod in pods)
         if competes and 0 < slots < len(pods) + _FREE_SLOTS:
-            raise NoPodError("the node is at or near its maximum number of pods")
+            raise NodeFullError("the node is at or near its maximum number of pods")
 
     async def _unless_refused(self, request: Callable[[], Awaitable[T]]) -> T:
         """Raise NoPodError if RBAC or admission refuses the request. A webhook's pod may be waiting for this node."""
