@@ -89,7 +89,7 @@ crash-matrix: dev  ## Interrupt every simulated step in every way, and check tha
 chaos: dev  ## Simulate 10,000 random sequences of faults and operator actions
 	$(BIN)/python -m tests.resilience.chaos
 
-busy: dev  ## Simulate 100 healthy and 100 harmful upgrades of a busy cluster
+busy: dev  ## Simulate 100 harmless and 100 harmful upgrades of messy, busy clusters, and judge each result
 	$(BIN)/python -m tests.resilience.busy $(ARGS)
 
 lives: dev  ## Simulate an upgrade and a rollback that stop after each step, then 10,000 random cluster life cycles

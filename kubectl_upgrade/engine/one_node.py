@@ -9,7 +9,8 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
 from kubectl_upgrade.engine.cleanup.clean_up import remove_marks_of_skipped
-from kubectl_upgrade.engine.cleanup.unfinished_nodes import reason_to_leave_out, skip_node
+from kubectl_upgrade.engine.cleanup.unfinished_nodes import LEFT, REPLACED, reason_to_leave_out, skip_node
+from kubectl_upgrade.engine.gates.departures import require_harmless_departure
 from kubectl_upgrade.engine.gates.gate import pass_gate
 from kubectl_upgrade.engine.gates.node_gate import require_node_recovered
 from kubectl_upgrade.engine.gates.record_node import record_node
@@ -25,7 +26,7 @@ async def work_on(run: Run, stage_target: StageTarget, turn: Turn | None = None)
     """Run the remaining steps of a stage on one target. A worker of a pool has a `turn`.
 
     A stop request raises StoppedError before the next step. A worker is skipped if it cannot be drained, or if it
-    leaves the cluster in the meantime. A worker counts towards maxUnavailable until it has recovered.
+    leaves the cluster for other reasons. A worker counts towards maxUnavailable until it has recovered.
     """
     if str(stage_target) in run.history.targets_done:
         return
@@ -71,8 +72,11 @@ async def _skipping_if_necessary(run: Run, visit: Visit) -> AsyncIterator[None]:
         await skip_node(run, visit.past, skipped)
     except UpgradeError:
         gone = await reason_to_leave_out(run, stage_target.target)
-        if not gone:
+        # a gate that has stopped the whole run did not fail because of this worker
+        if not gone or run.stop.reason:
             raise
-        run.note(f"{stage_target.target.name} {gone}: skipped")
         await remove_marks_of_skipped(run, stage_target.target)
         await run.history.record("target-done", stage_target, between=0, left=True)
+        if gone in {LEFT, REPLACED}:
+            await require_harmless_departure(run, stage_target.target.name, replaced=gone == REPLACED)
+        run.note(f"{stage_target.target.name} {gone}: skipped")

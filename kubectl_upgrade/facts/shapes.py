@@ -119,6 +119,7 @@ class _Cause(TypedDict, total=False):
     status: str
     reason: str
     message: str
+    lastTransitionTime: str | None
 
 
 class _NodeHealth(TypedDict, total=False):
@@ -174,17 +175,21 @@ class ReplicaShape(TypedDict, total=False):
 
 class _OwnerSpec(TypedDict, total=False):
     replicas: int
+    strategy: dict[str, Any] | None
+    updateStrategy: dict[str, Any] | None
 
 
 class _OwnerStatus(TypedDict, total=False):
     desiredNumberScheduled: int
     currentNumberScheduled: int
+    updatedNumberScheduled: int
+    currentRevision: str
     updateRevision: str
     conditions: list[_Cause] | None
 
 
 class OwnerShape(TypedDict, total=False):
-    """The fields of a ReplicaSet, StatefulSet or DaemonSet."""
+    """The fields of a Deployment, ReplicaSet, StatefulSet or DaemonSet."""
 
     metadata: _Metadata
     spec: _OwnerSpec

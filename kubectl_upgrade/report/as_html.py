@@ -13,6 +13,7 @@ from kubectl_upgrade import __version__
 from kubectl_upgrade.model.text import duration, several
 from kubectl_upgrade.report.availability import api_availability, missing_figures
 from kubectl_upgrade.report.elements import document, tag
+from kubectl_upgrade.report.excuses import excuse_lines
 from kubectl_upgrade.report.figures import (
     REHEARSAL,
     at_work,
@@ -48,9 +49,10 @@ def html_of(report: RunReport) -> str:
         tag("title", f"{cluster.name}: {' to '.join(map(str, report.plan.version_path))}"),
         _style(style),
     )
+    top = _rehearsal(report), _header(report), _figures(report), _trouble(report), _workloads(report)
     body = tag(
         "body",
-        tag("main", _rehearsal(report), _header(report), _figures(report), _trouble(report), *_sections(report)),
+        tag("main", *top, *_sections(report)),
         tag("footer", f"kubectl upgrade-cp {__version__} · run {report.run} · all times are UTC"),
     )
     return document(tag("html", head, body, lang="en"))
@@ -131,6 +133,14 @@ def _trouble(report: RunReport) -> Element | None:
             part for part in (None if already_shown else _message(last.message), _fix(last.fix)) if part is not None
         ]
     return tag("section", tag("h2", "Needs attention"), *parts, class_="trouble") if parts else None
+
+
+def _workloads(report: RunReport) -> Element | None:
+    """The result of the last health check, with each exception."""
+    if not report.health:
+        return None
+    items = [tag("li", line) for line in excuse_lines(report.excuses)]
+    return tag("section", tag("h2", "Workloads"), tag("p", report.health), tag("ul", *items) if items else None)
 
 
 def _problem(target: TargetReport) -> Element:

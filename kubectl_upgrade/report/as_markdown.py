@@ -9,6 +9,7 @@ from shlex import quote
 
 from kubectl_upgrade.model.text import duration, escape_for_terminal, some_of
 from kubectl_upgrade.report.availability import api_availability, missing_figures
+from kubectl_upgrade.report.excuses import excuse_lines
 from kubectl_upgrade.report.figures import (
     REHEARSAL,
     begun,
@@ -67,6 +68,9 @@ def _lines(report: RunReport) -> Iterator[str]:
     yield f"- {' to '.join(map(str, report.plan.version_path))}, run `{report.run[:8]}`, plan `{report.digest}`"
     yield f"- {done} of {planned} nodes done, run time {duration(report.seconds)}"
     yield f"- API: {'; '.join(filter(None, (api_availability(report), missing_figures(report))))}"
+    if report.health:
+        yield f"- {report.health}"
+        yield from (f"    - {plain(line)}" for line in excuse_lines(report.excuses))
     for target in needing_attention(report):
         yield f"- **{plain(target.name)} {target.result}**: {plain(target.why)}"
     yield from (f"- **Warning**: {plain(str(skipped))}" for skipped in report.skipped)

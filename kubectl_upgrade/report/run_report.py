@@ -12,6 +12,7 @@ from kubectl_upgrade.engine.on_nodes.backups import kept_backups
 from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.engine.run_state.measurements import Measured, Outage, Unmeasured
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
+from kubectl_upgrade.model.excuse import Excuse
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.text import redacted
 from kubectl_upgrade.planfile.ids import StepId, TargetId
@@ -20,6 +21,7 @@ from kubectl_upgrade.planfile.targets import stage_targets, stages_of
 from kubectl_upgrade.repair.order import targets_of
 from kubectl_upgrade.repair.plan import HOP, RepairPlan
 from kubectl_upgrade.repair.plan_file import load_any
+from kubectl_upgrade.report.excuses import health_excuses, health_verdict, skipped_test_excuses
 from kubectl_upgrade.report.skipped_trials import SkippedTrial, skipped_trials
 from kubectl_upgrade.steps.base import Target, Worker
 from kubectl_upgrade.world import Json
@@ -123,6 +125,10 @@ class RunReport:
 
     skipped: list[SkippedTrial] = field(default_factory=list)
     """trials, forecasts and parts of the pod test that were skipped"""
+    health: str = ""
+    """the result of the last comparison of the workloads; empty if this journal has none"""
+    excuses: list[Excuse] = field(default_factory=list)
+    """the losses that did not stop the run, and whatever it has not compared or tested"""
     backups: list[str] = field(default_factory=list)
     """lines that say where the backups are"""
     neighbours: UnmanagedAddOns | None = None
@@ -156,6 +162,8 @@ def run_report_of(run: str, entries: Sequence[Json]) -> RunReport | None:
     report.measured, report.unmeasured = past.availability.measured, past.availability.unmeasured
     report.outages = past.availability.outages
     report.skipped = skipped_trials(past.not_tried)
+    report.health = health_verdict(past.health) if past.health else ""
+    report.excuses = [*health_excuses(past.health), *skipped_test_excuses(report.skipped)]
     if plan.cluster_configuration.etcd == "stacked":
         report.etcd = list(_etcd(plan, report))
     return report

@@ -7,6 +7,7 @@ import asyncio
 from kubectl_upgrade.simulation import identity
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.node import Node
+from kubectl_upgrade.simulation.node_events import record_removal
 from kubectl_upgrade.simulation.store import DAEMON_SETS, NODES, Location
 
 # seconds
@@ -107,6 +108,7 @@ def join(cluster: ModelCluster, node: Node) -> None:
 
 def leave(cluster: ModelCluster, node: Node) -> None:
     """Permanently remove a worker, with its Node and pods, as an autoscaler does."""
+    record_removal(cluster, node)
     node.up = False
     node.cuts += 1
     work, node.work = node.work, []

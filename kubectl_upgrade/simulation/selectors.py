@@ -18,11 +18,12 @@ _EXISTS = re.compile(rf"(?P<absent>!?){_KEY}")
 _FIELD = re.compile(r"(?P<key>[A-Za-z.]+)(?P<op>!=|==|=)(?P<value>[A-Za-z0-9._/-]*)")
 # the fields that the API server can select by; for others it answers 400
 _POD_FIELDS = frozenset({"metadata.name", "metadata.namespace", "spec.nodeName", "status.phase"})
+_INVOLVED_OBJECT = ("involvedObject.uid", "involvedObject.kind", "involvedObject.name")
 _FIELDS = {
     "Pod": _POD_FIELDS,
     "Node": frozenset({"metadata.name", "spec.unschedulable"}),
     "ResourceSlice": frozenset({"metadata.name", "spec.nodeName", "spec.driver"}),
-    "Event": frozenset({"metadata.name", "metadata.namespace", "involvedObject.uid", "type"}),
+    "Event": frozenset({"metadata.name", "metadata.namespace", "type", *_INVOLVED_OBJECT}),
     "CertificateSigningRequest": frozenset({"metadata.name", "spec.signerName"}),
 }
 _OTHER_FIELDS = frozenset({"metadata.name", "metadata.namespace"})

@@ -8,6 +8,8 @@ from typing import cast
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.controllers import update_revision
+from kubectl_upgrade.simulation.node import Node
+from kubectl_upgrade.simulation.node_events import not_ready_since
 from kubectl_upgrade.simulation.selectors import matches_labels
 from kubectl_upgrade.simulation.store import (
     BUDGETS,
@@ -55,7 +57,7 @@ def _node(cluster: ModelCluster, obj: Json) -> Json:
             pressures.get(kind) or {"type": kind, "status": "False" if ready else "Unknown"}
             for kind in ("MemoryPressure", "DiskPressure", "PIDPressure")
         ]
-        + [{"type": "Ready", "status": "True" if ready else "Unknown"}],
+        + [{"type": "Ready", "status": "True"} if ready else _not_ready(cluster, node)],
         "allocatable": {"pods": str(node.max_pods), **obj.get("status", {}).get("allocatable", {})},
         "nodeInfo": {
             "architecture": "amd64",
@@ -70,6 +72,10 @@ def _node(cluster: ModelCluster, obj: Json) -> Json:
             "systemUUID": node.machine_id,
         },
     }
+
+
+def _not_ready(cluster: ModelCluster, node: Node) -> Json:
+    return {"type": "Ready", "status": "Unknown", "lastTransitionTime": not_ready_since(cluster, node)}
 
 
 def _is_on_silent_node(cluster: ModelCluster, pod: Json) -> bool:

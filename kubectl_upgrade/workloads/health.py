@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from kubectl_upgrade.model.awaited import AwaitedPod
+from kubectl_upgrade.model.excuse import Excuse
 
 # kinds of workloads that are not the owner of a pod
 STATIC_POD = "static pod"
@@ -17,6 +18,7 @@ DRA_DRIVER = "DRA driver"
 DEVICE = "device"
 CONDITION = "condition"
 NODE = "Node"
+POD = "Pod"
 DAEMON_SET = "DaemonSet"
 DEPLOYMENT = "Deployment"
 STATEFUL_SET = "StatefulSet"
@@ -86,6 +88,8 @@ class Replica(NamedTuple):
     crash_looping: bool = False
     created: float = 0
     """by the API server's clock, in seconds since 1970"""
+    failed_at: float = 0
+    """when it last stopped being Ready, in seconds since 1970; 0 if it is Ready or does not say"""
     of_rollout: bool = False
     """it belongs to an Argo Rollout, which may send all traffic to one of its revisions"""
 
@@ -129,6 +133,8 @@ class Owner:
     """the template from which a StatefulSet may recreate a pod, even if it has not rolled it out"""
     by_revision: Mapping[str, int] = field(default_factory=dict, compare=False)
     """the replicas of each of its ReplicaSets"""
+    rolled_out: bool = False
+    """its controller has replaced all old pods, which it only does if the new ones become Ready"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -144,6 +150,7 @@ class Health:
     """nodes that this run has cordoned"""
     in_process: frozenset[str] = frozenset()
     """nodes that have this run's label"""
+    node_uids: frozenset[str] = frozenset()
     tallies: dict[Workload, Tally] = field(default_factory=dict, compare=False, repr=False)
     """the cache of `tally`"""
 
@@ -175,60 +182,92 @@ class Health:
         owner = self.owners.get(workload)
         return self.tally(workload).revisions | (owner.revisions if owner else frozenset())
 
+    def guarded_revisions(self, workload: Workload) -> frozenset[str]:
+        """The templates that a run answers for if it finds the workload in this state.
+
+        A ReplicaSet recreates a pod from the same template, so only those that work count. Other controllers may use
+        their newest template, and a drain would then spread one that is broken.
+        """
+        if workload.kind == DEPLOYMENT:
+            return _revisions(one for one in self.live(workload) if one.ready)
+        owner = self.owners.get(workload)
+        return self.tally(workload).revisions | ({owner.update_revision} if owner and owner.update_revision else set())
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BaselineEntry:
-    """A workload's health before the run."""
+    """A workload's health before the run. It has neither replicas nor nodes if it was unhealthy."""
 
     replicas: int = 0
     """its number of Ready replicas, unless it is checked on each node"""
     nodes: frozenset[str] = frozenset()
     """otherwise, the nodes on which it was Ready"""
     revisions: frozenset[str] = frozenset()
-    """the templates that the run answers for. Any other one is somebody else's release"""
+    """the templates that the run answers for. Any other one may be somebody else's release"""
     moved_after: float | None = None
     """pods created after this time may replace those that the run has evicted. None if it has evicted none"""
     unrelated: int = 0
-    """how many of the replicas have failed where the run had touched nothing"""
+    """how many of the replicas have failed for reasons that are unrelated to the run"""
+    unrelated_pods: frozenset[str] = frozenset()
+    """their uids. Such a pod passes its excuse on to its replacement, but loses it when it becomes Ready"""
+
+    @classmethod
+    def of(cls, workload: Workload, health: Health, now: float) -> BaselineEntry:
+        """The entry of a workload in this state. `now`: seconds since 1970."""
+        ready = [one for one in health.live(workload) if one.is_stable(now)]
+        if workload.is_per_node:
+            return cls(nodes=frozenset(one.node for one in ready), revisions=health.guarded_revisions(workload))
+        return cls(replicas=len(ready), revisions=health.guarded_revisions(workload))
+
+    @property
+    def was_healthy(self) -> bool:
+        return bool(self.replicas or self.nodes)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Baseline:
-    """The workloads that were healthy before the run's first change."""
+    """The workloads before the run's first change, and what the run has learned about them since."""
 
     served: Mapping[Workload, BaselineEntry]
     ignored: frozenset[str] = frozenset()
     """names of workloads and namespaces whose failure the operator has chosen to ignore"""
+    taken_at: float = 0
+    """in seconds since 1970"""
+    settled_after: str = ""
+    """`hop/stage` of the last change of the control plane that workers have followed"""
+    settled_at: float = 0
+    """that change may have caused any failure that began before this time"""
+    failing: frozenset[Workload] = frozenset()
+    """workloads that the run has seen broken while it answered for them, and that have not recovered"""
+    excuses: frozenset[Excuse] = frozenset()
+    """those that were used, and that a later comparison cannot find again"""
 
     @classmethod
     def of(cls, health: Health, now: float) -> Baseline:
         """The baseline of a cluster in this state. `now`: seconds since 1970."""
-        served = {}
-        for workload in health.instances:
-            ready = [one for one in health.live(workload) if one.is_stable(now)]
-            if ready and workload.is_per_node:
-                served[workload] = BaselineEntry(
-                    nodes=frozenset(one.node for one in ready), revisions=_revisions(ready)
-                )
-            elif ready:
-                served[workload] = BaselineEntry(replicas=len(ready), revisions=_revisions(ready))
-        return cls(served=served)
+        return cls(served={one: BaselineEntry.of(one, health, now) for one in health.instances}, taken_at=now)
 
-    def is_redeployed(self, workload: Workload, health: Health) -> bool:
-        """Whether the workload has been updated to a template that is not known to work."""
-        served = self.served.get(workload)
-        return served is not None and not health.revisions(workload) <= served.revisions
+    @property
+    def healthy(self) -> list[Workload]:
+        """The workloads that are compared."""
+        return [workload for workload, served in self.served.items() if served.was_healthy]
 
-    def with_finished_rollouts(self, health: Health) -> Baseline:
-        """Add the new templates whose pods are all Ready, so that their workloads are guarded again."""
-        finished = {
-            workload: replace(served, revisions=served.revisions | health.revisions(workload))
-            for workload, served in self.served.items()
-            if self.is_redeployed(workload, health)
-            and all(one.ready for one in health.live(workload))
-            and health.revisions(workload) == health.tally(workload).revisions
-        }
-        return self.updated(finished)
+    def with_improvements(self, health: Health, now: float) -> Baseline:
+        """Also guard what has become healthy since: new templates whose pods are all Ready, and what was unhealthy."""
+        improved = {}
+        for workload, served in self.served.items():
+            tally, entry = health.tally(workload), served
+            if not tally.unready and not tally.revisions <= served.revisions:
+                entry = replace(entry, revisions=served.revisions | tally.revisions)
+            if workload.is_per_node:
+                new = {one.node for one in tally.live if one.node not in served.nodes and one.is_stable(now)}
+                new = {name for name in new if Workload(NODE, name) in self.served}
+                entry = replace(entry, nodes=served.nodes | new) if new else entry
+            elif not served.replicas and tally.ready:
+                entry = replace(entry, replicas=sum(one.is_stable(now) for one in tally.live))
+            if entry is not served:
+                improved[workload] = entry
+        return self.updated(improved)
 
     def updated(self, entries: Mapping[Workload, BaselineEntry]) -> Baseline:
         """The baseline with these entries. It is the same object if they change nothing."""

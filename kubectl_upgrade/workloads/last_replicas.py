@@ -15,7 +15,9 @@ from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model.awaited import AwaitedPod
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
-from kubectl_upgrade.workloads.health import Baseline, Health, Replica, Workload, is_ignored
+from kubectl_upgrade.workloads.excuses.rollouts import replicas_outside, untried_revisions
+from kubectl_upgrade.workloads.excuses.scope import Scope
+from kubectl_upgrade.workloads.health import DEPLOYMENT, Baseline, Health, Replica, Workload, is_ignored
 from kubectl_upgrade.workloads.holds import Hold, majority, minimum_ready
 from kubectl_upgrade.workloads.read_health import HealthReader
 from kubectl_upgrade.workloads.regressions import why_not_ready
@@ -192,10 +194,12 @@ class LastReplicas:
             health = replace(health, owners=await self.health.owners([workload]))
         owner = health.owners.get(workload) if is_split else None
         desired = owner.by_revision.get(pod.revision, 0) if owner else self._wanted(workload, health)
+        if (untried := self._untried_revisions(workload, health)) and workload.kind == DEPLOYMENT:
+            desired = min(desired, replicas_outside(workload, untried, health))
         healthy = min(expected, desired)
         needed = minimum_ready(desired=desired, healthy=healthy, keep_majority=is_member)
         # without evictions in this apply, the others may have been evicted by an earlier one
-        ours = count.evicted_at is not None or not (self.baseline and self.baseline.is_redeployed(workload, health))
+        ours = count.evicted_at is not None or workload.kind == DEPLOYMENT or not untried
         if others >= needed or not ours:
             if is_member and ours and others + 1 == majority(desired):
                 self.health.notify(
@@ -285,6 +289,12 @@ class LastReplicas:
 
     def _serving(self, workload: Workload, health: Health) -> list[Replica]:
         return [one for one in health.live(workload) if one.ready and one.uid not in self._claimed]
+
+    def _untried_revisions(self, workload: Workload, health: Health) -> frozenset[str]:
+        """The templates of somebody else's rollout, whose pods may never become Ready."""
+        if self.baseline is None or workload not in self.baseline.served:
+            return frozenset()
+        return untried_revisions(workload, self.baseline.served[workload], health, Scope(baseline=self.baseline))
 
     def _before(self, workload: Workload) -> int:
         served = self.baseline.served.get(workload) if self.baseline else None

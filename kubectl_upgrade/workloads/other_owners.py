@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field
-from typing import NamedTuple
+from typing import Literal, NamedTuple, TypeAlias
 
 from kubectl_upgrade.facts.forbidden import if_there, unless_forbidden
 from kubectl_upgrade.model.unknown import Maybe, Unknown
@@ -14,8 +14,8 @@ from kubectl_upgrade.world import Cluster, Json
 # these become part of a request's path, and come from owner references or from a Node's annotation
 _API_VERSION = re.compile(r"[a-z0-9][a-z0-9.-]*/[a-z0-9]+")
 _NAME = re.compile(r"[a-z0-9][a-z0-9.-]*")
-# the conditions after which the Job controller creates no more pods
-_JOB_ENDS = frozenset({"Complete", "SuccessCriteriaMet", "Failed", "FailureTarget"})
+
+JobState: TypeAlias = Literal["active", "ended", "failed", "unreadable"]
 
 
 class CustomOwner(NamedTuple):
@@ -42,21 +42,22 @@ class OtherOwners:
         return CustomOwner(api_version, None if isinstance(found, Unknown) else found["metadata"].get("generation"))
 
     async def replicas_wanted(self, workload: Workload, before: CustomOwner, replicas: int) -> int:
-        """How many of its former `replicas` the owner is known to want. Its spec is opaque, so none if that changed."""
+        """How many of its former `replicas` the owner wants. Without `spec.replicas`, any edit may be a scale-down."""
         found = await self._get(workload, before.api_version)
         if isinstance(found, Unknown):  # its conversion webhook may be among the evicted pods
             return replicas
-        if found is None or found["metadata"].get("generation") != before.generation:
+        if found is None:
             return 0
         # a rollout may have had a surge pod when the replicas were counted
-        stated = spec.get("replicas") if isinstance(spec := found.get("spec"), dict) else None
-        return min(replicas, stated) if isinstance(stated, int) else replicas
+        if isinstance(spec := found.get("spec"), dict) and isinstance(stated := spec.get("replicas"), int):
+            return min(replicas, stated)
+        return replicas if found["metadata"].get("generation") == before.generation else 0
 
-    async def job_wants_pods(self, job: Workload) -> bool:
-        """Whether the Job is neither finished nor suspended. False if it cannot be read."""
+    async def job_state(self, job: Workload) -> JobState:
+        """Whether the Job still creates pods. One that is suspended or deleted counts as ended."""
         path, name = f"/apis/batch/v1/namespaces/{job.namespace}/jobs", job.name.partition("/")[2]
         found = await unless_forbidden(self.cluster.list(path, fields=f"metadata.name={name}"), "list jobs.batch")
-        return not isinstance(found, Unknown) and any(map(_wants_pods, found))
+        return "unreadable" if isinstance(found, Unknown) else _state(found[0]) if found else "ended"
 
     async def _get(self, workload: Workload, api_version: str) -> Maybe[Json] | None:
         name, kind = workload.name.partition("/")[2], workload.kind.partition(".")[0]
@@ -77,8 +78,10 @@ class OtherOwners:
         return None
 
 
-def _wants_pods(job: Json) -> bool:
+def _state(job: Json) -> JobState:
     spec, conditions = job["spec"], job.get("status", {}).get("conditions") or ()
-    has_ended = any(one["type"] in _JOB_ENDS and one["status"] == "True" for one in conditions)
+    true = {one["type"] for one in conditions if one["status"] == "True"}
+    if true & {"Failed", "FailureTarget"}:
+        return "failed"
     is_stopped = spec.get("suspend") or spec.get("parallelism") == 0 or job["metadata"].get("deletionTimestamp")
-    return not (has_ended or is_stopped)
+    return "ended" if is_stopped or true & {"Complete", "SuccessCriteriaMet"} else "active"

@@ -31,6 +31,7 @@ from kubectl_upgrade.workloads.health import (
     DRA_DRIVER,
     ENDPOINT,
     NODE,
+    POD,
     STATIC_POD,
     Baseline,
     BaselineEntry,
@@ -47,6 +48,8 @@ from kubectl_upgrade.workloads.replicas import (
     owner_of,
     reason_and_message,
     replica,
+    transition_time,
+    with_deployment,
 )
 from kubectl_upgrade.world import Json, Machine, World
 
@@ -61,20 +64,21 @@ _MOST_NAMESPACES = 120
 _LISTS_AT_ONCE = 8
 # the conditions from which the node lifecycle controller derives NoSchedule taints
 _CONDITIONS = frozenset({"DiskPressure", "MemoryPressure", "PIDPressure", "NetworkUnavailable"})
-_WITHOUT_PODS = frozenset({NODE, CONDITION, DEVICE, CSI_DRIVER, API_SERVICE, ENDPOINT.kind})
+_WITHOUT_PODS = frozenset({NODE, CONDITION, DEVICE, CSI_DRIVER, DRA_DRIVER, API_SERVICE, ENDPOINT.kind})
 # what cannot be compared without the permission to list each resource
 _NEEDED_FOR = {
     "pods": "pods",
     "apiservices": "APIServices",
     "csinodes": "CSI drivers",
     "resourceslices": "DRA drivers",
-    "deployments": "the progressDeadlineSeconds of Deployments",
+    "deployments": "the rollouts of Deployments",
     **{resource: f"pods that {resource} fail to create" for resource in OWNER_RESOURCES.values()},
 }
 
 
 class _Node(NamedTuple):
     name: str
+    uid: str
     instances: tuple[Replica, ...]
     cordoned_by: str
     labelled_by: str
@@ -92,19 +96,23 @@ class HealthReader:
 
     async def cluster(self, baseline: Baseline | None = None) -> Health:
         """The whole cluster. Owners are read where pods of the baseline are missing."""
-        nodes, pods, drivers, services, endpoint = await _all(
+        has_dra = baseline is None or any(one.kind == DRA_DRIVER for one in baseline.served)
+        nodes, pods, drivers, slices, services, endpoint = await _all(
             self.world.cluster.list_mapped("/api/v1/nodes", _node, shape=NodeHealthShape),
             self._pods(_PODS),
             self._list(_CSI_NODES, _drivers),
+            self._dra_drivers() if has_dra else _nothing(),
             self._list(_API_SERVICES, _api_service),
             self._endpoint(),
         )
-        unread = {kind for kind, found in ((CSI_DRIVER, drivers), (API_SERVICE, services)) if found is None}
+        lists = {POD: pods, CSI_DRIVER: drivers, DRA_DRIVER: slices, API_SERVICE: services}
+        unread = {kind for kind, found in lists.items() if found is None}
         if pods is None and baseline is not None:
             unread |= {workload.kind for workload in baseline.served} - _WITHOUT_PODS
         of_nodes = chain.from_iterable(chain((one.instances for one in nodes), drivers or ()))
         health = Health(
-            instances=_grouped(chain(of_nodes, pods or (), services or (), endpoint)),
+            instances=_grouped(chain(of_nodes, pods or (), slices or (), services or (), endpoint)),
+            node_uids=frozenset(one.uid for one in nodes),
             unread=frozenset(unread),
             cordoned=frozenset(one.name for one in nodes if one.cordoned_by == self.short_run_id),
             in_process=frozenset(one.name for one in nodes if one.labelled_by == self.short_run_id),
@@ -122,8 +130,8 @@ class HealthReader:
                 self._list(_PODS, lambda pod: pod, fields=f"spec.nodeName={name}"),
                 self._list(_CSI_NODES, _drivers, fields=f"metadata.name={name}")
                 if CSI_DRIVER in drivers_of
-                else _none(),
-                self._dra_drivers(name) if DRA_DRIVER in drivers_of else _none(),
+                else _nothing(),
+                self._dra_drivers(f"spec.nodeName={name}") if DRA_DRIVER in drivers_of else _nothing(),
             )
         except NotFoundError:
             return None
@@ -148,19 +156,31 @@ class HealthReader:
     async def with_owners(
         self, health: Health, served: Mapping[Workload, BaselineEntry], nodes: Iterable[str] = ()
     ) -> Health:
-        """Add the owners of workloads that lack pods: they were scaled down, or their pods cannot be created."""
+        """Add the owners of workloads that may have been scaled down or redeployed, or that cannot create pods."""
         existing = frozenset(nodes)
-        lacking = [
-            workload
-            for workload, entry in served.items()
-            if workload.kind in OWNER_RESOURCES
-            and workload.kind not in health.unread
-            and (
-                len(health.live(workload)) < entry.replicas
-                or (entry.nodes and (entry.nodes & existing) - {one.node for one in health.live(workload)})
-            )
-        ]
-        return replace(health, owners=await self.owners(lacking))
+
+        def needs_owner(workload: Workload, entry: BaselineEntry) -> bool:
+            tally = health.tally(workload)
+            if entry.nodes:
+                lacks_pods = bool((entry.nodes & existing) - {one.node for one in tally.live})
+                return lacks_pods or any(one.revision and one.revision not in entry.revisions for one in tally.unready)
+            is_rolling_out = len(tally.revisions) > 1 or not tally.revisions <= entry.revisions
+            return (tally.ready if is_rolling_out else len(tally.live)) < entry.replicas
+
+        readable = (one for one in served if one.kind in OWNER_RESOURCES and one.kind not in health.unread)
+        owners = await self.owners([one for one in readable if needs_owner(one, served[one])])
+        for workload, owner in owners.items():
+            is_rolling_out = len(owner.revisions) > 1 or not owner.revisions <= served[workload].revisions
+            # an Argo Rollout may take its template from a Deployment of the same name, which has no replicas
+            if is_rolling_out and not any(one.of_rollout for one in health.live(workload)):
+                owners[workload] = await self._with_deployment(workload, owner)
+        return replace(health, owners=owners)
+
+    async def _with_deployment(self, workload: Workload, owner: Owner) -> Owner:
+        namespace, _, name = workload.name.partition("/")
+        path, keep = f"/apis/apps/v1/namespaces/{namespace}/deployments", partial(with_deployment, owner)
+        found = await self._list(path, keep, shape=OwnerShape, fields=f"metadata.name={name}")
+        return found[0] if found else owner
 
     async def is_replaced(self, pod: Json) -> bool:
         """Whether the pod's owner has a newer pod that is Ready or has succeeded."""
@@ -215,11 +235,11 @@ class HealthReader:
         keep = partial(replica, now=self.world.clock.now().timestamp())
         return await self._list(path, keep, shape=ReplicaShape, fields=UNFINISHED)
 
-    async def _dra_drivers(self, node: str) -> tuple[Replica, ...] | None:
+    async def _dra_drivers(self, fields: str = "") -> tuple[Replica, ...] | None:
         for path in _RESOURCE_SLICES:
             with suppress(NotFoundError):
-                return await self._list(path, _dra_driver, fields=f"spec.nodeName={node}")
-        return None
+                return await self._list(path, _dra_driver, fields=fields)
+        return ()
 
     async def _list(
         self, path: str, keep: Callable[[Json], T | None], *, shape: type[Any] = dict, fields: str = ""
@@ -256,8 +276,9 @@ async def _all(*requests: Awaitable[Any]) -> list[Any]:
     return answers
 
 
-async def _none() -> None:
+async def _nothing() -> tuple[()]:
     """Takes the place of a request that is not needed."""
+    return ()
 
 
 def _grouped(instances: Iterable[Replica]) -> Mapping[Workload, Sequence[Replica]]:
@@ -280,8 +301,9 @@ def _node(raw: Json) -> _Node:
     cordoned = raw.get("spec", {}).get("unschedulable")
     return _Node(
         name=name,
+        uid=metadata["uid"],
         instances=(
-            Replica(Workload(NODE, name), name, ready, reason),
+            Replica(Workload(NODE, name), name, ready, reason, failed_at=0 if ready else transition_time(condition)),
             *(Replica(Workload(DEVICE, device), name, ready=True) for device in devices),
             *(_pressure(name, one) for one in conditions if one["type"] in _CONDITIONS),
         ),
@@ -292,7 +314,8 @@ def _node(raw: Json) -> _Node:
 
 def _pressure(node: str, condition: Json) -> Replica:
     reason = (reason_and_message(condition) or "True") if condition["status"] == "True" else ""
-    return Replica(Workload(CONDITION, condition["type"]), node, not reason, reason)
+    failed_at = transition_time(condition) if reason else 0
+    return Replica(Workload(CONDITION, condition["type"]), node, not reason, reason, failed_at=failed_at)
 
 
 def _drivers(csi_node: Json) -> tuple[Replica, ...]:
@@ -302,7 +325,8 @@ def _drivers(csi_node: Json) -> tuple[Replica, ...]:
 
 def _dra_driver(resource_slice: Json) -> Replica | None:
     spec = resource_slice["spec"]
-    return Replica(Workload(DRA_DRIVER, spec["driver"]), spec["nodeName"], ready=True) if spec.get("devices") else None
+    is_local = spec.get("devices") and spec.get("nodeName")
+    return Replica(Workload(DRA_DRIVER, spec["driver"]), spec["nodeName"], ready=True) if is_local else None
 
 
 def _api_service(raw: Json) -> Replica | None:

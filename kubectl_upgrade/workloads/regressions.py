@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Container, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
+from kubectl_upgrade.model.excuse import Excuse
+from kubectl_upgrade.workloads.excuses.rollouts import redeployed, replicas_outside, untried_revisions
+from kubectl_upgrade.workloads.excuses.scope import Scope, ignored, unrelated
 from kubectl_upgrade.workloads.health import (
-    ADD_ONS,
     API_SERVICE,
     CONDITION,
     CSI_DRIVER,
@@ -46,8 +48,11 @@ class Regression:
     """set for a workload that is checked on each node"""
     missing: int = 1
     """how many replicas it lacks"""
+    redeployed: int = 0
+    """how many of those somebody else's rollout explains"""
     unrelated: int = 0
-    """how many of those have failed where the run had touched nothing"""
+    """how many of the others have failed for reasons that are unrelated to the run"""
+    ignored: bool = False
     state: str
     """such as `has 1 of 4 replicas Ready`"""
     reason: str
@@ -56,6 +61,8 @@ class Regression:
     """a pod that is not Ready, whose events may say more"""
     suspects: frozenset[str] = frozenset()
     """uids of the pods that are not Ready and that the run answers for"""
+    unrelated_pods: frozenset[str] = frozenset()
+    """uids of the others"""
     lacks_pods: bool = False
     """its controller has yet to create some pods"""
     seconds: int = 0
@@ -67,40 +74,28 @@ class Regression:
         return self.workload, self.node
 
     @property
+    def owed(self) -> int:
+        """How many of the missing replicas the run answers for."""
+        return self.missing - self.redeployed - self.unrelated
+
+    @property
     def is_ours(self) -> bool:
-        """Whether the run answers for it."""
-        return self.missing > self.unrelated
+        """Whether it has no excuse."""
+        return self.owed > 0 and not self.ignored
+
+    @property
+    def excuse(self) -> Excuse | None:
+        """Why it does not stop the run; None if it does."""
+        if self.ignored:
+            return ignored(self.workload)
+        return None if self.owed else unrelated(self.workload) if self.unrelated else redeployed(self.workload)
 
     def __str__(self) -> str:
         return f"{self.workload} {self.state}: {self.reason}"
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Scope:
-    """What a comparison covers, and what the run answers for. By default, that is everything."""
-
-    touched: Container[str] | None = None
-    """the run answers only for these nodes and for the pods that it has moved"""
-    in_progress: frozenset[str] = frozenset()
-    """nodes that are compared when the run has finished them"""
-    moving: Container[Workload] = frozenset()
-    """workloads that had pods on those nodes, and are compared together with them"""
-    may_be_down: frozenset[str] = frozenset()
-    """nodes that may be NotReady, because maxUnavailable and maxFailures limit those"""
-    between_nodes: bool = False
-    """more nodes follow. Nodes with the run's label are not checked yet, and control plane components need not have
-    passed their startup probes, because wait-control-plane has queried them directly
-    """
-    only_prepared: frozenset[str] = frozenset()
-    """nodes that are checked despite the run's label, because their turn has not come"""
-
-    def covers(self, workload: Workload, node: str) -> bool:
-        """Whether the run answers for what this workload runs on this node. An APIService has no node of its own."""
-        return self.touched is None or node in self.touched or workload in ADD_ONS or workload.kind == API_SERVICE
-
-
 def regressions(baseline: Baseline, health: Health, scope: Scope) -> Iterator[Regression]:
-    """Every workload that is less healthy than before, including those that are ignored or being redeployed."""
+    """Every workload that is less healthy than before, including those that have an excuse."""
     nodes = {one.node: one.ready for workload, (one, *_) in health.instances.items() if workload.kind == NODE}
     down = {name for name, ready in nodes.items() if not ready}
     left_out = scope.in_progress | (down & scope.may_be_down)
@@ -111,9 +106,8 @@ def regressions(baseline: Baseline, health: Health, scope: Scope) -> Iterator[Re
         if workload.kind in health.unread:
             continue
         if workload.is_per_node:
-            yield from _on_nodes(
-                workload, served.nodes & (judged if workload.kind == NODE else judged_and_up), health, scope
-            )
+            among = judged if workload.kind == NODE else judged_and_up
+            yield from _on_nodes(workload, replace(served, nodes=served.nodes & among), health, scope)
         elif workload not in scope.moving and (found := lost_replicas(workload, served, health, scope, left_out)):
             yield found
 
@@ -125,22 +119,26 @@ def is_widespread(found: Collection[Regression], baseline: Baseline) -> bool:
         return count >= _WIDESPREAD_COUNT and count > _WIDESPREAD_SHARE * total
 
     replicated = {one.workload for one in found if not one.node}
-    kinds = Counter(workload.kind if workload.is_per_node else "" for workload in baseline.served)
+    kinds = Counter(workload.kind if workload.is_per_node else "" for workload in baseline.healthy)
     in_namespaces = len({workload.namespace for workload in replicated}) > 1 and many(len(replicated), kinds[""])
     return in_namespaces or many(len({one.node for one in found if one.node}), kinds[NODE])
 
 
-def _on_nodes(workload: Workload, nodes: frozenset[str], health: Health, scope: Scope) -> Iterator[Regression]:
+def _on_nodes(workload: Workload, served: BaselineEntry, health: Health, scope: Scope) -> Iterator[Regression]:
     live = health.live(workload)
     serving = {one.node for one in live if one.ready or (scope.between_nodes and one.starting)}
     unready = {one.node: one for one in live if one.node not in serving}
-    for node in sorted(nodes - serving):
+    untried = untried_revisions(workload, served, health, scope) if unready else ()
+    for node in sorted(served.nodes - serving):
         pod = unready.get(node)
+        is_redeployed = pod is not None and pod.revision in untried
         if pod or _should_be_there(workload, health):
             yield Regression(
                 workload=workload,
                 node=node,
-                unrelated=not scope.covers(workload, node),
+                redeployed=is_redeployed,
+                unrelated=not (is_redeployed or scope.covers(workload, node, pod)),
+                ignored=scope.ignores(workload),
                 state=_STATES.get(workload.kind, "is not Ready on {}").format(node),
                 reason=pod.reason if pod else _MISSING[workload.kind],
                 pod=pod,
@@ -162,32 +160,46 @@ def lost_replicas(
     tally, desired = health.tally(workload), health.replicas_wanted(workload)
     wanted = min(served.replicas, desired)
     unready = [one for one in tally.unready if one.node not in left_out]
-    missing = wanted - (len(tally.live) - len(unready))
+    ready = len(tally.live) - len(unready)
+    missing = wanted - ready
     if missing <= 0:
         return None
     # a StatefulSet creates a pod only when the old one is gone, and those before it are Ready
     if not unready and any(one.node in left_out for one in health.instances.get(workload, ()) if not one.ready):
         return None
-    moved_after = served.moved_after
+    untried = untried_revisions(workload, served, health, scope)
+    unexplained = max(min(wanted, replicas_outside(workload, untried, health)) - ready, 0) if untried else missing
+    failed, moved_after = [one for one in unready if one.revision not in untried], served.moved_after
     suspects = [
         one
-        for one in unready
-        if scope.covers(workload, one.node) or (moved_after is not None and one.created > moved_after)
+        for one in failed
+        if scope.covers(workload, one.node, one) or (moved_after is not None and one.created > moved_after)
     ]
     not_created = max(desired - len(tally.live), 0) if moved_after is not None or scope.covers(workload, "") else 0
-    ours = max(min(missing - served.unrelated, len(suspects) + not_created), 0)
+    recovered = sum(one.ready and one.uid in served.unrelated_pods for one in tally.live) if served.unrelated else 0
+    ours = max(min(unexplained - max(served.unrelated - recovered, 0), len(suspects) + not_created), 0)
     pod = min(suspects or unready, key=lambda one: one.pod, default=None)
     is_service = workload.kind == API_SERVICE
     return Regression(
         workload=workload,
         missing=missing,
-        unrelated=missing - ours,
+        redeployed=missing - unexplained,
+        unrelated=unexplained - ours,
+        ignored=scope.ignores(workload),
         state="is not Available" if is_service else f"has {tally.ready} of {wanted} replicas Ready",
         reason=unready[0].reason if is_service else why_not_ready(workload, pod, health),
         pod=pod,
         suspects=frozenset(one.uid for one in suspects),
+        unrelated_pods=frozenset(one.uid for one in failed if not ours or one not in suspects),
         lacks_pods=not_created > 0,
     )
+
+
+def with_unrelated(served: BaselineEntry, lost: Regression | None) -> BaselineEntry:
+    """Remember the unrelated part of a loss, because the run may move those pods later."""
+    if lost and lost.unrelated:
+        return replace(served, unrelated=lost.unrelated, unrelated_pods=lost.unrelated_pods)
+    return replace(served, unrelated=0, unrelated_pods=frozenset()) if served.unrelated else served
 
 
 def why_not_ready(workload: Workload, pod: Replica | None, health: Health) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from datetime import datetime
 from functools import lru_cache
 from math import inf
@@ -16,6 +17,7 @@ from kubectl_upgrade.workloads.health import (
     ADD_ONS,
     DAEMON_SET,
     DEPLOYMENT,
+    POD,
     STATEFUL_SET,
     STATIC_POD,
     UNSTABLE_SECONDS,
@@ -96,14 +98,23 @@ def instance(pod: Json, now: float) -> Replica | None:
         crashed_at=max((crash.at for crash in crashes), default=0),
         crash_looping=not ready and _is_crash_looping(pod, crashes, now),
         created=created_at(pod),
+        failed_at=0 if ready else transition_time(_condition(pod, "Ready") or _condition(pod, "PodScheduled")),
         of_rollout=_ROLLOUT_HASH in (metadata.get("labels") or {}),
     )
 
 
 def created_at(pod: Json) -> float:
     """When the pod was created, in seconds since 1970."""
-    text = pod["metadata"].get("creationTimestamp")
-    return datetime.fromisoformat(text).timestamp() if text else 0
+    return _seconds(pod["metadata"].get("creationTimestamp"))
+
+
+def transition_time(condition: Json) -> float:
+    """When a condition last changed its status, in seconds since 1970; 0 if it does not say."""
+    return _seconds(condition.get("lastTransitionTime"))
+
+
+def _seconds(timestamp: str | None) -> float:
+    return datetime.fromisoformat(timestamp).timestamp() if timestamp else 0
 
 
 def _is_crash_looping(pod: Json, crashes: Iterable[_Crash], now: float) -> bool:
@@ -122,7 +133,7 @@ def identity(pod: Json) -> tuple[Workload, str]:
         name = metadata["name"].removesuffix(f"-{pod['spec'].get('nodeName', '')}")
         return _workload(STATIC_POD, f"{namespace}/{name}"), ""
     if owner is None:
-        return _workload("Pod", f"{namespace}/{metadata['name']}"), ""
+        return _workload(POD, f"{namespace}/{metadata['name']}"), ""
     if owner["kind"] == "ReplicaSet":
         return _of_replica_set(namespace, owner["name"], labels)
     # other projects have kinds of the same names, which the built-in resources do not list
@@ -190,11 +201,15 @@ def owner_of(resource: str, obj: Json) -> tuple[Workload, Owner]:
     metadata, status = obj["metadata"], obj.get("status", {})
     name = f"{metadata['namespace']}/{metadata['name']}"
     if resource == "daemonsets":
-        lacking = status.get("desiredNumberScheduled", 0) - status.get("currentNumberScheduled", 0)
-        return Workload(DAEMON_SET, name), Owner(replicas=max(lacking, 0))
+        desired = status.get("desiredNumberScheduled", 0)
+        lacking = max(desired - status.get("currentNumberScheduled", 0), 0)
+        rolled_out = status.get("updatedNumberScheduled") == desired > max(_max_unavailable(obj, desired, 1), 1)
+        return Workload(DAEMON_SET, name), Owner(replicas=lacking, rolled_out=rolled_out)
     replicas = 0 if metadata.get("deletionTimestamp") else obj["spec"].get("replicas", 1)
     if resource == "statefulsets":
-        return Workload(STATEFUL_SET, name), Owner(replicas=replicas, update_revision=status.get("updateRevision", ""))
+        update = status.get("updateRevision", "")
+        rolled_out = status.get("currentRevision") == update
+        return Workload(STATEFUL_SET, name), Owner(replicas=replicas, update_revision=update, rolled_out=rolled_out)
     workload, revision = _of_replica_set(metadata["namespace"], metadata["name"], metadata.get("labels") or {})
     revisions = frozenset({revision} if replicas and revision and workload not in ADD_ONS else ())
     return workload, Owner(
@@ -211,4 +226,24 @@ def combined(owners: Iterable[Owner]) -> Owner:
         failure=next((part.failure for part in parts if part.failure), ""),
         update_revision=next((part.update_revision for part in parts), ""),
         by_revision={revision: part.replicas for part in parts for revision in part.revisions},
+        rolled_out=any(part.rolled_out for part in parts),
     )
+
+
+def with_deployment(owner: Owner, deployment: Json) -> Owner:
+    """Add what only the Deployment says. During a rollout, its ReplicaSets together want more pods than it does."""
+    replicas = deployment["spec"].get("replicas", 1)
+    has_finished = _condition(deployment, "Progressing").get("reason") == "NewReplicaSetAvailable"
+    rolled_out = len(owner.revisions) == 1 and (
+        has_finished or _max_unavailable(deployment, replicas, "25%") < replicas
+    )
+    return replace(owner, replicas=min(owner.replicas, replicas), rolled_out=rolled_out)
+
+
+def _max_unavailable(obj: Json, replicas: int, default: int | str) -> float:
+    """How many old pods the controller of a Deployment or DaemonSet removes before a new one has to be Ready."""
+    strategy = obj.get("spec", {}).get("strategy") or obj.get("spec", {}).get("updateStrategy") or {}
+    if strategy.get("type", "RollingUpdate") != "RollingUpdate":
+        return replicas
+    limit = (strategy.get("rollingUpdate") or {}).get("maxUnavailable", default)
+    return limit if isinstance(limit, int) else replicas * int(limit.removesuffix("%")) / 100

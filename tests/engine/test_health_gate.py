@@ -71,7 +71,7 @@ async def test_an_ignored_workload_stays_ignored_and_is_named_at_the_end(operato
     await operator.plan_and_crash(Fault(kind="client-kill", node="w1", action="replace-kubelet"), plan)
     assert lines_with(notes(operator), "--ignore-workload shop/typo", "no workload")
     summary = await finish(operator.successor(), plan, await operator.run_id())
-    assert summary.endswith("except:\n  ReplicaSet shop/kafka-operator (ignored)")
+    assert lines_with(summary, "ignored:", "shop/kafka-operator")
 
 
 async def test_the_baseline_survives_a_lost_journal_and_a_deleted_lease(operator):
@@ -252,6 +252,7 @@ def _redeploy(model, image):
     """Replace all pods of shop/web at once, as the strategy Recreate does."""
     deployment = model.store.find(DEPLOYMENTS, "web", "shop")
     model.workloads.replica_set(deployment)["spec"]["replicas"] = 0
+    deployment["spec"]["strategy"] = {"type": "Recreate"}
     deployment["spec"]["template"]["spec"]["containers"][0]["image"] = image
     for pod in pods_of(model, "web"):
         delete(model, PODS, pod)
@@ -267,7 +268,7 @@ async def test_a_failing_rollout_during_the_run_is_only_reported():
         crash(operator.model, "web")
 
     when_stage_begins(operator, "workers", deploy_a_bug)
-    assert (await finish(operator, plan)).endswith("Deployment shop/web (redeployed during the run)")
+    assert lines_with(await finish(operator, plan), "redeployed:", "Deployment shop/web")
 
 
 async def test_a_workload_is_guarded_again_after_its_rollout():
@@ -302,7 +303,7 @@ async def test_a_scale_down_is_no_regression(replicas):
 
     plan = await operator.plan(options=options())
     when_stage_begins(operator, "workers", scale_down)
-    assert "All workloads are as healthy" in await finish(operator, plan)
+    assert lines_with(await finish(operator, plan), "scaled down:", "Deployment shop/web")
 
 
 async def test_pods_that_wait_for_a_failed_node_do_not_stop_the_other_workers():

@@ -61,7 +61,7 @@ async def test_the_last_replica_of_an_ignored_workload_is_evicted():
     operator = small()
     plan, _ = await queue_that_starts_nowhere_else(operator)
     operator.ignored = frozenset({"shop/queue"})
-    assert (await finish(operator, plan)).endswith("ReplicaSet shop/queue (ignored)")
+    assert "ignored: ReplicaSet shop/queue" in (await finish(operator, plan))
     assert ready(operator.model, "queue") == 0
 
 

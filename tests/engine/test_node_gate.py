@@ -15,7 +15,7 @@ from kubectl_upgrade.simulation.store import RESOURCE_SLICES, RESOURCE_SLICES_BE
 from tests.support import harm
 from tests.support.drains import notes, options, small, upgraded_workers
 from tests.support.health_gate import crash, finish, place, pods_of, repair, stop
-from tests.support.operator import leftovers, when_noted, when_stage_begins, when_step_begins, when_step_ends
+from tests.support.operator import leftovers, when_noted, when_stage_begins, when_step_ends
 from tests.support.windows import EVENING, set_clock
 from tests.support.workloads import add_job, ready
 
@@ -254,7 +254,9 @@ async def test_a_failure_on_an_untouched_worker_stops_the_run_only_if_it_is_wide
     for name in names:
         harm.deploy(operator.model, name, "w3", space=name)
     plan = await operator.plan(options=options())
-    when_step_begins(operator, "w1", "drain-node", lambda: [crash(operator.model, name) for name in names])
+    harm.deploy(operator.model, "search", "w1")  # so the control plane has settled when w1 is done
+    harm.start_slowly(operator.model, {"search": 200})
+    when_step_ends(operator, "w1", "unmark-node", lambda: [crash(operator.model, name) for name in names])
     if finishes:
         await operator.plan_and_crash(Fault(kind="client-kill", node="w3", action="replace-kubelet"), plan)
         assert "app0/app0" in notes(operator)

@@ -17,8 +17,10 @@ from tests.support.output import lines_with
 from tests.support.workloads import add_job, add_pod, add_replica, ready
 
 
-async def test_an_operator_that_does_not_recreate_a_pod_stops_the_run_also_after_a_takeover():
+@pytest.mark.parametrize("denied", [(), ("get kafka",)])
+async def test_an_operator_that_does_not_recreate_a_pod_stops_the_run_also_after_a_takeover(denied):
     operator = small()
+    operator.model.denied.update(denied)
     harm.idle_operator(operator.model, ("w1", "w2", "w3"))
     plan = await operator.plan(options=options())
     assert "StrimziPodSet shop/kafka has 2 of 3" in (await stop(operator, plan)).message
@@ -57,7 +59,7 @@ async def test_an_operator_that_may_want_fewer_pods_does_not_stop_the_run(change
     else:
         model.denied.add("get kafka")
     await finish(operator, await operator.plan(options=options()))
-    assert bool(lines_with(notes(operator), "shop/kafka", "scaled down")) == (change == "forbidden")
+    assert bool(lines_with(notes(operator), "shop/kafka", "not readable")) == (change == "forbidden")
 
 
 @pytest.mark.parametrize(

@@ -22,6 +22,7 @@ from kubectl_upgrade.simulation.restarts import leave
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.store import NAMESPACES, PODS
 from kubectl_upgrade.simulation.world import simulated_world
+from tests.support.autoscaler import scale_down
 from tests.support.late_package import with_late_package
 from tests.support.operator import (
     Operator,
@@ -368,10 +369,10 @@ async def test_a_taint_from_between_the_baseline_and_the_workers_turn_is_tolerat
     assert passed(operator) == WORKERS
 
 
-async def test_a_worker_that_is_deleted_during_its_test_stops_nothing(operator):
+async def test_a_worker_that_an_autoscaler_removes_during_its_test_stops_nothing(operator):
     def delete_soon():
         taint(operator, "w1", "shutting-down")
-        operator.model.later(20, lambda: leave(operator.model, operator.model.nodes["w1"]))
+        operator.model.later(20, lambda: scale_down(operator.model, "w1"))
 
     when_step_begins(operator, "w1", "try-pod", delete_soon)
     await operator.apply(await operator.plan())

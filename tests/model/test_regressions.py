@@ -11,8 +11,9 @@ import pytest
 
 from kubectl_upgrade.engine.gates.baseline_store import decoded, encoded
 from kubectl_upgrade.facts.shapes import ReplicaShape
+from kubectl_upgrade.workloads.excuses.scope import Scope
 from kubectl_upgrade.workloads.health import ENDPOINT, Baseline, BaselineEntry, Health, Owner, Replica, Workload
-from kubectl_upgrade.workloads.regressions import Scope, regressions
+from kubectl_upgrade.workloads.regressions import regressions
 from kubectl_upgrade.workloads.replicas import replica
 from kubectl_upgrade.world.list_page import shaped
 
@@ -95,12 +96,30 @@ def test_a_crash_loop_is_a_regression_also_while_its_container_runs():
     assert lost(before, health(pod("db-0", status=restarting(ran=20, running_for=50)))) == []
 
 
-def test_a_rollout_that_was_failing_before_counts_as_a_redeployment():
-    before = health(
-        pod("db-0", labels={"controller-revision-hash": "old"}),
-        pod("db-1", labels={"controller-revision-hash": "new"}, ready=False),
+def test_a_rollout_that_was_failing_before_excuses_no_further_pod():
+    old, new = ({"labels": {"controller-revision-hash": revision}} for revision in ("old", "new"))
+    before = health(pod("db-0", **old), pod("db-1", ready=False, **new))
+    after = health(pod("db-0", ready=False, **new), pod("db-1", ready=False, **new))
+    assert [one.is_ours for one in regressions(Baseline.of(before, NOW), after, Scope())] == [True]
+
+
+def test_an_unrelated_failure_that_has_ended_excuses_no_other_pod():
+    entry = BaselineEntry(replicas=2, unrelated=1, unrelated_pods=frozenset({"db-0"}))
+    for broken, ours in (("db-0", False), ("db-1", True)):
+        after = health(*(pod(name, ready=name != broken) for name in ("db-0", "db-1")))
+        assert [one.is_ours for one in regressions(Baseline(served={DB: entry}), after, Scope())] == [ours]
+
+
+@pytest.mark.parametrize(("seconds_ago", "ours"), [(2000, False), (950, True), (500, False)])
+def test_a_failure_just_after_the_control_plane_counts_however_late_it_is_seen(seconds_ago, ours):
+    baseline = Baseline(served={DB: BaselineEntry(replicas=1)}, taken_at=NOW - 1500, settled_at=NOW - 900)
+    since = datetime.fromtimestamp(NOW - seconds_ago, UTC).isoformat()
+    after = health(
+        pod("db-0", status={"conditions": [{"type": "Ready", "status": "False", "lastTransitionTime": since}]})
     )
-    assert Baseline.of(before, NOW).is_redeployed(DB, before)
+    assert [one.is_ours for one in regressions(baseline, after, Scope(touched=(), baseline=baseline, now=NOW))] == [
+        ours
+    ]
 
 
 def test_a_workload_that_is_being_moved_is_compared_when_its_node_is_finished():

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import inspect
 import json
+import re
+import sys
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
@@ -12,6 +15,7 @@ from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.faults import Fault
 from tests.resilience import busy, chaos, crash_matrix, journal, lives, races
 from tests.resilience.branches import CAN_BRANCH
+from tests.resilience.busy import judge
 from tests.resilience.world import cluster, difference
 from tests.support.operator import Operator
 
@@ -35,17 +39,13 @@ COMMANDS: dict[str, Command] = {
         ("races", "--seeds 1"),
         ("journal", "--flips 50 --every 1000 --cuts 1000"),
         ("lives", "--seeds 2"),
-        ("busy", "--seeds 2"),
-        # an app that was already broken is moved to a node in progress
-        ("busy", "--only healthy --first 21 --seeds 1"),
-        # another drain moves a slow pod that is still starting
-        ("busy", "--only healthy --first 51 --seeds 1"),
+        ("busy", "--seeds 6"),
         pytest.param("crash matrix", "--every 19", marks=pytest.mark.slow),
         pytest.param("chaos", "--seeds 125", marks=pytest.mark.slow),
         pytest.param("races", "--seeds 30", marks=pytest.mark.slow),
         pytest.param("journal", "--flips 2000 --every 10", marks=pytest.mark.slow),
         pytest.param("lives", "--seeds 100", marks=pytest.mark.slow),
-        pytest.param("busy", "--seeds 14", marks=pytest.mark.slow),
+        pytest.param("busy", "--first 6 --seeds 50", marks=pytest.mark.slow),
     ],
 )
 def test_the_command_finds_no_error(name: str, words: str, capsys: pytest.CaptureFixture[str]) -> None:
@@ -103,3 +103,26 @@ def test_a_forked_case_reports_its_own_result() -> None:
     *_, good = (case for case in crash_matrix.cases(1) if case.how == "ssh-cut")
     bad = replace(good, node="missing")
     assert crash_matrix.run_together([bad, good]) == {bad: "KeyError: 'missing'", good: ""}
+
+
+def test_the_judge_of_busy_clusters_imports_nothing_but_the_standard_library():
+    imports = re.findall(r"^(?:from|import) (\w+)", inspect.getsource(judge), re.MULTILINE)
+    assert set(imports) <= sys.stdlib_module_names
+
+
+@pytest.mark.parametrize(
+    ("changes", "exit_code", "output", "expected"),
+    [
+        ({"damage": (judge.Damage("a/b"),)}, 0, "a/b was redeployed", ["false-success"]),
+        ({"damage": (judge.Damage("a/b"),)}, 5, "timed out", ["unexplained-stop"]),
+        ({"damage": (judge.Damage("a/b", undecidable=True),)}, 0, "done", ["unnamed-excuse"]),
+        ({"changed_by_others": ("w1",)}, 0, "All workloads are as healthy", ["false-claim"]),
+        ({"harmless": True}, 5, "timed out", ["needless-stop"]),
+        ({"damaged_nodes": 4, "vanished_nodes": 4}, 5, "w1", ["spread"]),
+        ({"damage": (judge.Damage("a/b"),), "damaged_nodes": 2}, 5, "a/b", []),
+    ],
+)
+def test_the_judge_of_busy_clusters_finds_each_fault(changes, exit_code, output, expected):
+    quiet = {"damage": (), "changed_by_others": (), "unreadable": False, "damaged_nodes": 0, "vanished_nodes": 0}
+    truth = judge.Truth(**{**quiet, "harmless": False, "limit": 2, **changes})
+    assert list(judge.faults(truth, exit_code, output)) == expected

@@ -19,6 +19,8 @@ if TYPE_CHECKING:
 
 # how many nodes the table of times lists, the slowest first
 _LISTED_NODES = 8
+# how many workloads are named for each excuse; the report has all of them
+_LISTED_EXCUSES = 10
 _COLUMNS = ("total", "prepare", "kubeadm", "drain", "waits", "rest")
 _CELL = 8
 
@@ -58,21 +60,24 @@ def print_rehearsal_result(plan: Plan, history: History) -> None:
 
 
 def result_lines(plan: Plan, history: History, *, rehearsal: bool = False) -> Iterator[str]:
-    """The end of a summary: the trials that were skipped, and the outcome. The last line names those trials too."""
+    """The end of a summary: skipped trials, excuses, and the outcome. The last line refers to the first two."""
+    from kubectl_upgrade.report.excuses import excuse_lines, health_excuses, health_verdict
     from kubectl_upgrade.report.skipped_trials import in_rehearsal, skipped_trials
 
     skipped = skipped_trials(history.not_tried)
     if rehearsal:
         skipped = in_rehearsal(skipped)
     yield from (f"warning: {one}" for one in skipped)
-    *lines, last = _outcome_lines(plan, history)
+    if excuses := health_excuses(history.health):
+        yield "Exceptions, which did not stop the run:"
+        yield from (f"  {line}" for line in excuse_lines(excuses, _LISTED_EXCUSES))
     steps = ", ".join(dict.fromkeys(one.step for one in skipped))
-    yield from lines
-    yield f"{last.removesuffix('.')}. Skipped: {steps} (see above)." if skipped else last
+    outcome = f"{_work_done(plan, history)} {health_verdict(history.health)}"
+    yield f"{outcome} Skipped: {steps} (see above)." if skipped else outcome
 
 
-def _outcome_lines(plan: Plan, history: History) -> Iterator[str]:
-    """The number of nodes, the duration, and the health of the workloads."""
+def _work_done(plan: Plan, history: History) -> str:
+    """The number of nodes, and the duration."""
     from kubectl_upgrade.planfile.targets import node_targets
 
     verb = {"upgrade": "Upgraded", "rollback": "Rolled back", "maintenance": "Maintained"}[plan.purpose]
@@ -82,16 +87,7 @@ def _outcome_lines(plan: Plan, history: History) -> Iterator[str]:
     rollouts = _finished_rollouts(plan, history)
     took = duration(history.total_seconds)
     took = f"; this client took the run over and worked for {took}" if history.shared else f" in {took}"
-    done = f"{verb} {nodes}{rollouts}{took}."
-    if history.health is None:
-        yield f"{done} The final health check of the workloads was done by another client."
-    elif history.health["not_healthy"]:
-        yield f"{done} Workloads are as healthy as before, except:"
-        yield f"  {some_of(history.health['not_healthy'], 10)}"
-    elif history.health["workloads"]:
-        yield f"{done} All workloads are as healthy as before ({history.health['workloads']} compared)."
-    else:
-        yield f"{done} No workloads were compared."
+    return f"{verb} {nodes}{rollouts}{took}."
 
 
 def _finished_rollouts(plan: Plan, history: History) -> str:

@@ -12,6 +12,7 @@ from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.steps.base import Target, Worker
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode, UnmarkNode
 
+LEFT, REPLACED = "has left the cluster", "was replaced after the plan was created"
 # how long to retry when asking the API whether a failed worker still exists
 _LEFT_SECONDS = 30
 
@@ -41,11 +42,11 @@ async def reason_to_leave_out(run: Run, target: Target) -> str:
     try:
         node = node_object(await run.api(lambda: run.world.cluster.get(path), _LEFT_SECONDS))
     except NotFoundError:
-        return "has left the cluster"
+        return LEFT
     except (AccessError, KeyError, ValueError):
         return ""  # the first error matters more
     if node.uid != target.uid:
-        return "was replaced after the plan was created"
+        return REPLACED
     if node.kubelet > run.plan.highest:
         return f"is now at {node.kubelet}, which is newer than the target version"
     return ""

@@ -17,8 +17,10 @@ from kubectl_upgrade.engine.run_state.retry import unanswered
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.forbidden import FORBIDDEN
 from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError
+from kubectl_upgrade.model.excuse import Excuse
 from kubectl_upgrade.model.names import BASELINE_NAME, BASELINE_PATH, LOCK_COLLECTION, LOCK_NAME
 from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.workloads.excuses.uncounted import SHORTENED_BASELINE
 from kubectl_upgrade.workloads.health import Baseline, BaselineEntry, Workload
 
 _RUN, _BASELINE = "upgrade-cp/run", "upgrade-cp/baseline"
@@ -38,12 +40,18 @@ class _Entry(msgspec.Struct, array_like=True):
     moved_after: float | None = -1
     """earlier releases did not record which pods they moved, so their runs answer for all"""
     unrelated: int = 0
+    unrelated_pods: list[str] = []
 
 
-class _Stored(msgspec.Struct):
+class _Stored(msgspec.Struct, rename="camel", omit_defaults=True):
     nodes: list[str]
     workloads: list[_Entry]
     ignored: list[str]
+    taken_at: float = 0
+    settled_after: str = ""
+    settled_at: float = 0
+    failing: list[Workload] = []
+    excuses: list[Excuse] = []
 
 
 def encoded(baseline: Baseline) -> str:
@@ -54,12 +62,20 @@ def encoded(baseline: Baseline) -> str:
     for workload, served in sorted(baseline.served.items()):
         positions = sorted(position[node] for node in served.nodes)
         distances = [one - before for before, one in zip([0, *positions], positions, strict=False)]
-        entries.append(
-            _Entry(
-                *workload, served.replicas, sorted(served.revisions), distances, served.moved_after, served.unrelated
-            )
-        )
-    return b64encode(zlib.compress(msgspec.json.encode(_Stored(nodes, entries, sorted(baseline.ignored))))).decode()
+        entry = _Entry(*workload, served.replicas, sorted(served.revisions), distances, served.moved_after)
+        entry.unrelated, entry.unrelated_pods = served.unrelated, sorted(served.unrelated_pods)
+        entries.append(entry)
+    stored = _Stored(
+        nodes=nodes,
+        workloads=entries,
+        ignored=sorted(baseline.ignored),
+        taken_at=baseline.taken_at,
+        settled_after=baseline.settled_after,
+        settled_at=baseline.settled_at,
+        failing=sorted(baseline.failing),
+        excuses=sorted(baseline.excuses),
+    )
+    return b64encode(zlib.compress(msgspec.json.encode(stored))).decode()
 
 
 def decoded(text: str) -> Baseline | None:
@@ -74,12 +90,21 @@ def decoded(text: str) -> Baseline | None:
                 revisions=frozenset(entry.revisions),
                 moved_after=entry.moved_after,
                 unrelated=entry.unrelated,
+                unrelated_pods=frozenset(entry.unrelated_pods),
             )
             for entry in stored.workloads
         }
     except (ValueError, IndexError, zlib.error, msgspec.MsgspecError):
         return None
-    return Baseline(served=served, ignored=frozenset(map(visible, stored.ignored)))
+    return Baseline(
+        served=served,
+        ignored=frozenset(map(visible, stored.ignored)),
+        taken_at=stored.taken_at,
+        settled_after=stored.settled_after,
+        settled_at=stored.settled_at,
+        failing=frozenset(stored.failing).intersection(served),
+        excuses=frozenset(Excuse(one.kind, visible(one.subject), visible(one.evidence)) for one in stored.excuses),
+    )
 
 
 async def load(run: Run) -> Baseline | None:
@@ -102,9 +127,10 @@ async def save(run: Run, baseline: Baseline) -> None:
     if text != run.history.baseline:
         await run.history.record("baseline", "", baseline=text)
     shared = baseline
-    while len(text) > _LONGEST:
+    while len(text) > _LONGEST and shared.served:
         largest = sorted(shared.served.items(), key=lambda one: -one[1].replicas - len(one[1].nodes))
-        shared = replace(shared, served=dict(largest[: len(largest) * 3 // 4]))
+        kept = dict(largest[: len(largest) * 3 // 4])
+        shared = replace(shared, served=kept, excuses=shared.excuses | {SHORTENED_BASELINE})
         text = encoded(shared)
     if shared is not baseline:
         run.notify_once(

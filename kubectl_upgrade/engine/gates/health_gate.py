@@ -2,19 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Collection, Sequence
+from dataclasses import asdict, dataclass, field, replace
 
 from kubectl_upgrade.engine.gates import baseline_store
+from kubectl_upgrade.engine.gates.departures import require_no_lost_workers
+from kubectl_upgrade.engine.gates.excused import report_excuse, scope_of
 from kubectl_upgrade.engine.gates.node_gate import is_changing_workers, require_nodes_recovered
 from kubectl_upgrade.engine.gates.node_records import NodeRecords, load_records
-from kubectl_upgrade.engine.gates.recovery import Key, Recovery, accepted
+from kubectl_upgrade.engine.gates.recovery import Key, Recovery
 from kubectl_upgrade.engine.on_nodes.evidence import prepared_among
 from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.model.excuse import Excuse, Kind
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.steps.base import Target, Worker
+from kubectl_upgrade.workloads.excuses.scope import SETTLE_SECONDS, Scope
+from kubectl_upgrade.workloads.excuses.uncounted import NO_BASELINE, too_recent, uncounted, unread_kinds
 from kubectl_upgrade.workloads.health import DAEMON_SET, Baseline, Health, Workload, is_ignored
-from kubectl_upgrade.workloads.regressions import Regression, Scope, is_widespread, regressions
+from kubectl_upgrade.workloads.regressions import Regression, is_widespread, regressions, with_unrelated
 
 # on a busy cluster some pod is always restarting, so the final comparison cannot be repeated until it is clean
 _LAST_ROUNDS = 5
@@ -55,15 +60,17 @@ async def ensure_baseline(run: Run) -> Baseline:
     if baseline is None:
         health = await run.api(run.health.cluster)
         baseline = Baseline.of(health, run.world.clock.now().timestamp())
+        baseline = replace(baseline, excuses=frozenset(unread_kinds(health)))
         run.replicas.observe(health)
         if history.changed_nodes(run.plan):
+            baseline = replace(baseline, excuses=baseline.excuses | {NO_BASELINE})
             run.note(
                 "this run has no health baseline yet, so the health gate cannot detect regressions that it has "
                 "already caused"
             )
         else:
             run.state(HealthGate).baseline_is_fresh = True
-        run.note(f"health baseline: {several(_count(baseline.served), 'workload')} with Ready pods")
+        run.note(f"health baseline: {several(_count(baseline), 'workload')} with Ready pods")
     for name in sorted(run.ignored_workloads):
         if not any(is_ignored(workload.name, {name}) for workload in baseline.served):
             run.note(
@@ -80,6 +87,10 @@ async def require_health_before(run: Run, target: Target) -> None:
     if not run.state(HealthGate).baseline_is_fresh:
         comparison = _Comparison(run, between_nodes=True, workers_may_be_down=isinstance(target, Worker))
         await comparison.wait("not starting the next node")
+        if isinstance(target, Worker) and (stage := _unsettled_stage(run)):
+            settled_at = comparison.began + SETTLE_SECONDS
+            run.replicas.baseline = replace(await ensure_baseline(run), settled_after=stage, settled_at=settled_at)
+            await baseline_store.save(run, run.replicas.baseline)
 
 
 async def require_healthy_nodes(run: Run) -> None:
@@ -107,21 +118,29 @@ async def require_health_at_end(run: Run) -> None:
         if clean == _CLEAN_ROUNDS:
             break
     baseline = await ensure_baseline(run)
-    left = {**{one.workload: "just became unhealthy" for one in found}, **comparison.tolerated}
-    not_healthy = [f"{workload} ({why})" for workload, why in sorted(left.items())]
-    await run.history.record("health", "", workloads=_count(baseline.served), not_healthy=not_healthy)
+    excuses = {*baseline.excuses, *comparison.excuses, *(too_recent(one.workload) for one in found)}
+    named = {one.subject for one in excuses}
+    excuses.update(one for one in uncounted(baseline, comparison.health) if one.subject not in named)
+    await run.history.record("health", "", workloads=_count(baseline), excuses=[*map(asdict, sorted(excuses))])
 
 
-def _count(workloads: Iterable[Workload]) -> int:
+def _count(baseline: Baseline) -> int:
     """Count the workloads in the usual sense, without the static pods, Nodes, drivers and APIServices."""
-    return sum("/" in one.name and (one.kind == DAEMON_SET or not one.is_per_node) for one in workloads)
+    return sum("/" in one.name and (one.kind == DAEMON_SET or not one.is_per_node) for one in baseline.healthy)
 
 
-def _answers_for_everything(run: Run) -> bool:
-    """Whether the last change could affect any workload. Only that of a worker in a pool cannot."""
-    stages = [(hop, stage) for hop in run.plan.hops for stage in hop.stages if not stage.is_harmless]
-    done = [stage for hop, stage in stages if run.history.done_in[f"{hop.to}/{stage.stage}"] and not stage.follows_hop]
-    return not done or not done[-1].works_on_pool
+def _unsettled_stage(run: Run) -> str | None:
+    """The run's last change, as `hop/stage`, if it could affect any workload and no worker has followed it.
+
+    Empty before the first change. None once the run has moved on to workers, each of which only affects its own pods.
+    """
+    stages = [(str(hop.id_of(stage)), stage) for hop in run.plan.hops for stage in hop.stages if not stage.is_harmless]
+    done = [(name, stage) for name, stage in stages if run.history.done_in[name] and not stage.follows_hop]
+    if not done:
+        return ""
+    name, stage = done[-1]
+    is_settled = run.replicas.baseline and run.replicas.baseline.settled_after == name
+    return None if stage.works_on_pool or is_settled else name
 
 
 @dataclass(slots=True)
@@ -132,16 +151,21 @@ class _Comparison:
     between_nodes: bool = False
     workers_may_be_down: bool = False
     only_nodes: bool = False
-    tolerated: dict[Workload, str] = field(default_factory=dict)
-    """workloads that have regressed but do not stop the run, with the reason"""
+    began: float = 0
+    """in seconds since 1970"""
+    health: Health = field(default_factory=lambda: Health(instances={}))
+    excuses: set[Excuse] = field(default_factory=set)
+    """for the regressions in `health` that do not stop the run"""
 
     async def wait(self, consequence: str) -> Sequence[Regression]:
         """Wait for the nodes that an earlier apply left unfinished, then for the cluster. Returns newer regressions."""
         run = self.run
+        self.began = run.world.clock.now().timestamp()
         await ensure_baseline(run)
         await require_nodes_recovered(run, sorted(run.state(NodeRecords).inherited))
         recovery = Recovery(run, self._compare, consequence, lambda _: is_changing_workers(run))
         await recovery.wait()
+        await require_no_lost_workers(run, self.health, self._scope(self.health))
         # this also stores which workloads the run has moved since the last comparison
         baseline = await ensure_baseline(run)
         if baseline_store.encoded(baseline) != run.history.baseline:
@@ -152,10 +176,12 @@ class _Comparison:
         run, records = self.run, self.run.state(NodeRecords)
         in_progress = health.cordoned | run.working_on | run.failed if self.between_nodes else frozenset()
         workers = (node.name for pool in run.plan.pools for node in pool.nodes if self.workers_may_be_down)
-        everything = _answers_for_everything(run)
+        changed = records.touched if self.between_nodes else records.touched | records.unfinished.keys()
         recorded = {name: record.subject for name, record in records.unfinished.items()}
-        return Scope(
-            touched=None if everything else records.touched,
+        return scope_of(
+            run,
+            touched=changed if _unsettled_stage(run) is None else None,
+            now=self.began,
             only_prepared=prepared_among(run, health.in_process, recorded),
             in_progress=in_progress,
             moving={one for name in in_progress & records.unfinished.keys() for one in records.unfinished[name].local},
@@ -166,43 +192,39 @@ class _Comparison:
     async def _compare(self, _: Collection[Key] | None) -> list[Regression]:
         run, clock = self.run, self.run.world.clock
         began = clock.monotonic()
-        health = await run.health.cluster(await ensure_baseline(run))
+        health = self.health = await run.health.cluster(await ensure_baseline(run))
         run.state(HealthGate).rested_at = began + max(_SHORTEST_PAUSE, _PAUSE_FACTOR * (clock.monotonic() - began))
         run.replicas.observe(health)
         before = await ensure_baseline(run)
-        baseline = run.replicas.baseline = before.with_finished_rollouts(health)
-        scope, found, self.tolerated = self._scope(health), [], {}
-        for one in regressions(baseline, health, scope):
-            if why := accepted(run, one.workload, baseline, health):
-                self.tolerated[one.workload] = why
-            else:
-                found.append(one)
-        if not is_widespread([one for one in found if not one.is_ours], baseline):
-            self._note_unrelated(baseline, health, found, scope)
-            found = [one for one in found if one.is_ours]
+        baseline = run.replicas.baseline = before.with_improvements(health, clock.now().timestamp())
+        scope = self._scope(health)
+        found = list(regressions(baseline, health, scope))
+        unrelated = [one for one in found if one.excuse and one.excuse.kind is Kind.UNRELATED]
+        widespread = unrelated if is_widespread(unrelated, baseline) else []
+        self.excuses = {one.excuse for one in found if one.excuse} - {one.excuse for one in widespread}
+        for excuse in sorted(self.excuses):
+            report_excuse(run, excuse)
+        if not widespread:
+            run.replicas.baseline = _with_findings(baseline, health, found, scope)
         if baseline is not before:
             await baseline_store.save(run, await ensure_baseline(run))
-        return [one for one in found if one.node or not self.only_nodes]
+        ours = [*(one for one in found if one.is_ours), *widespread]
+        return [one for one in ours if one.node or not self.only_nodes]
 
-    def _note_unrelated(self, baseline: Baseline, health: Health, found: Sequence[Regression], scope: Scope) -> None:
-        """Report the failures that the run has not caused, and remember them for when it moves their pods."""
-        for one in found:
-            if not one.is_ours:
-                self.tolerated[one.workload] = "failed where the run had changed nothing"
-                self.run.notify_once(
-                    f"{one.workload} has failed where the run has changed nothing, so it does not stop the run"
-                )
-        counts = {one.workload: one.unrelated for one in found if not one.node}
 
-        def is_compared(workload: Workload) -> bool:
-            """A failed pod on a node in progress is not counted, but it has not recovered either."""
-            unready = health.tally(workload).unready
-            return workload not in scope.moving and not any(pod.node in scope.in_progress for pod in unready)
+def _with_findings(baseline: Baseline, health: Health, found: Sequence[Regression], scope: Scope) -> Baseline:
+    """Remember the unrelated failures for when the run moves their pods, and forget those that have recovered."""
 
-        self.run.replicas.baseline = baseline.updated(
-            {
-                workload: replace(entry, unrelated=counts.get(workload, 0))
-                for workload, entry in baseline.served.items()
-                if entry.unrelated != counts.get(workload, 0) and is_compared(workload)
-            }
-        )
+    def is_compared(workload: Workload) -> bool:
+        """A failed pod on a node in progress is not counted, but it has not recovered either."""
+        unready = health.tally(workload).unready
+        return workload not in scope.moving and not any(pod.node in scope.in_progress for pod in unready)
+
+    losses = {one.workload: one for one in found if not one.node}
+    entries = {
+        workload: with_unrelated(entry, losses.get(workload))
+        for workload, entry in baseline.served.items()
+        if (entry.unrelated or workload in losses) and is_compared(workload)
+    }
+    recovered = set(filter(is_compared, baseline.failing)) - {one.workload for one in found if one.owed}
+    return replace(baseline.updated(entries), failing=baseline.failing - recovered)

@@ -6,8 +6,10 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import chain
 
+from kubectl_upgrade.engine.gates.departures import require_harmless_departure
+from kubectl_upgrade.engine.gates.excused import note_excuse, report_excuse, scope_of
 from kubectl_upgrade.engine.gates.node_records import NodeRecords, remove_record
-from kubectl_upgrade.engine.gates.recovery import Key, Recovery, accepted
+from kubectl_upgrade.engine.gates.recovery import Key, Recovery
 from kubectl_upgrade.engine.gates.shared_reads import other_owners, pods_of
 from kubectl_upgrade.engine.on_nodes.step_call import StepCall
 from kubectl_upgrade.engine.run_state.run import Run
@@ -17,10 +19,12 @@ from kubectl_upgrade.model.wait_limit import WaitLimit
 from kubectl_upgrade.model.workloads import JOB
 from kubectl_upgrade.planfile.targets import StageTarget
 from kubectl_upgrade.steps.maintenance import WaitMachine
+from kubectl_upgrade.workloads.excuses.scope import ignored
+from kubectl_upgrade.workloads.excuses.uncounted import unread_custom_owner, unreplaced_job
 from kubectl_upgrade.workloads.health import Baseline, Health, Owner, Workload
 from kubectl_upgrade.workloads.node_labels import lost_labels
 from kubectl_upgrade.workloads.node_record import NodeRecord, NodeState, has_finished
-from kubectl_upgrade.workloads.regressions import Regression, Scope, lost_replicas, regressions, why_not_ready
+from kubectl_upgrade.workloads.regressions import Regression, lost_replicas, regressions, why_not_ready
 
 # how long a rebooted node stays cordoned while other pods are pending for it; its own pods may depend on those
 _AWAITED_NODE_SECONDS = 60
@@ -28,7 +32,7 @@ _AWAITED_NODE_SECONDS = 60
 _STATUS_SYNC_SECONDS = 10
 # a wait is repeated for what has failed on the node meanwhile, but something on it may always be restarting
 _WAITS = 3
-# how long to expect a replacement from an operator whose custom resource cannot be read
+# how long to expect a replacement from an operator whose custom resource cannot be read, and which has no other pod
 _RECREATE_SECONDS = 60
 # the Job controller's longest back-off before it replaces a pod
 _JOB_BACK_OFF_SECONDS = 600
@@ -41,16 +45,20 @@ class _NodeComparison:
     run: Run
     name: str
     record: NodeRecord
+    is_gone: bool = False
+    """the last comparison found no Node"""
     _awaited_pods: dict[Workload, frozenset[str]] = field(default_factory=dict)
     _synced: bool = False
     _first_compared: float = float("inf")
 
     async def _state(self) -> NodeState | None:
-        return await self.run.health.node(self.name, {one.kind for one in self.record.baseline.served})
+        state = await self.run.health.node(self.name, {one.kind for one in self.record.baseline.served})
+        self.is_gone = state is None
+        return state
 
     async def own(self, _: Collection[Key] | None = None) -> list[Regression]:
         """Only the node's own pods, drivers and devices."""
-        return await self._own(await self._state())
+        return await self._without_excused(await self._own(await self._state()))
 
     async def everything(self, awaited: Collection[Key] | None) -> list[Regression]:
         """Also what the scheduler needs of the node, and the workloads that had pods on it."""
@@ -63,12 +71,8 @@ class _NodeComparison:
         found = await self._own(state)
         if state and state.is_ready:
             killed = [one for pod, one in record.killed_pods(state) if not await run.health.is_replaced(pod)]
-            others = (
-                *record.scheduling_regressions(state),
-                *await lost_labels(run.world.cluster, record, state),
-                *killed,
-            )
-            found += [one for one in others if not run.replicas.is_ignored(one.workload.name)]
+            labels = await lost_labels(run.world.cluster, record, state)
+            found += [*record.scheduling_regressions(state), *labels, *killed]
         moved = [
             workload
             for workload, count in record.local.items()
@@ -76,19 +80,29 @@ class _NodeComparison:
             and not (state and state.health.tally(workload).ready >= count)
         ]
         removed = [
-            owner
-            for owner in sorted(record.owners_of_removed_pods(state))
-            if (awaited is None or (owner, "") in awaited) and not run.replicas.is_ignored(owner.name)
+            one for one in sorted(record.owners_of_removed_pods(state)) if awaited is None or (one, "") in awaited
         ]
-        return found + await self._moved(moved) + await self._not_restarted(removed)
+        return await self._without_excused(found + await self._moved(moved) + await self._not_restarted(removed))
+
+    async def _without_excused(self, found: Iterable[Regression]) -> list[Regression]:
+        """Leave out what has an excuse. The last comparison of the cluster names that, if it covers the workload."""
+        scope, ours = scope_of(self.run), []
+        for one in found:
+            excuse = ignored(one.workload) if scope.ignores(one.workload) else one.excuse
+            if excuse is None:
+                ours.append(one)
+            elif one.workload in scope.baseline.served:
+                report_excuse(self.run, excuse)
+            else:
+                await note_excuse(self.run, excuse)
+        return ours
 
     async def _own(self, state: NodeState | None) -> list[Regression]:
         if state is None:
             return []
         own = Baseline(served={one: entry for one, entry in self.record.baseline.served.items() if one.is_per_node})
         health = await self.run.health.with_owners(state.health, own.served, {self.name})
-        found = regressions(own, health, Scope(between_nodes=True))
-        return [one for one in found if not accepted(self.run, one.workload, own, health)]
+        return list(regressions(own, health, scope_of(self.run, touched=None, between_nodes=True)))
 
     async def _moved(self, workloads: Sequence[Workload]) -> list[Regression]:
         run, before, records = self.run, self.record.baseline, self.run.state(NodeRecords)
@@ -97,10 +111,9 @@ class _NodeComparison:
             return []
         health = await run.health.with_owners(health, {one: before.served[one] for one in workloads})
         health = replace(health, owners={**health.owners, **await self._custom_owners(workloads, health)})
-        scope, others = Scope(touched=records.touched), records.unfinished.keys() - records.recovering - {self.name}
+        scope, others = scope_of(run), records.unfinished.keys() - records.recovering - {self.name}
         losses = (lost_replicas(one, before.served[one], health, scope, others & run.failed) for one in workloads)
-        ours = [one for one in losses if one and one.is_ours and self._is_awaited(one, health)]
-        return [one for one in ours if not accepted(run, one.workload, before, health)]
+        return [one for one in losses if one and (one.excuse or self._is_awaited(one, health))]
 
     async def _custom_owners(self, workloads: Iterable[Workload], health: Health) -> dict[Workload, Owner]:
         """The desired state of the operators' workloads that lack pods."""
@@ -113,13 +126,11 @@ class _NodeComparison:
             if owner.generation is not None:
                 wanted = await other_owners(self.run).replicas_wanted(workload, owner, before)
                 found[workload] = Owner(replicas=max(wanted, live))
-            elif waited < _RECREATE_SECONDS:
+            elif live or waited < _RECREATE_SECONDS:  # an owner that still has other pods has not been deleted
                 found[workload] = Owner(replicas=before)
             else:
-                self.run.notify_once(
-                    f"{workload} has not replaced its pods from {self.name}; the health gate assumes that it was "
-                    f"scaled down, because it could not get that {workload.kind}"
-                )
+                report_excuse(self.run, unread_custom_owner(workload))
+                await note_excuse(self.run, unread_custom_owner(workload))
         return found
 
     async def _not_restarted(self, owners: Sequence[Workload]) -> list[Regression]:
@@ -134,7 +145,10 @@ class _NodeComparison:
                 continue
             live, state = health.live(owner), f"has not replaced its pod from {self.name}"
             pod = next((one for one in live if one.node), None)
-            if pod or (not live and owner.kind == JOB and await other_owners(self.run).job_wants_pods(owner)):
+            job = await other_owners(self.run).job_state(owner) if not live and owner.kind == JOB else ""
+            if job in {"failed", "unreadable"}:
+                await note_excuse(self.run, unreplaced_job(owner, is_readable=job == "failed"))
+            elif pod or job == "active":
                 reason = why_not_ready(owner, pod, health)
                 found.append(
                     Regression(workload=owner, state=state, reason=reason, pod=pod, seconds=_JOB_BACK_OFF_SECONDS)
@@ -185,6 +199,9 @@ async def require_nodes_recovered(run: Run, names: Iterable[str]) -> None:
             break
     for node in nodes:
         await remove_record(run, node.name)
+    for node in nodes:
+        if node.is_gone:
+            await require_harmless_departure(run, node.name, replaced=False)
 
 
 def is_changing_workers(run: Run) -> bool:

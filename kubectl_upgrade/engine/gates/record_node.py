@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from kubectl_upgrade.engine.gates import baseline_store
+from kubectl_upgrade.engine.gates.excused import scope_of
 from kubectl_upgrade.engine.gates.node_records import NodeRecords, save_record
 from kubectl_upgrade.engine.gates.shared_reads import other_owners, pods_of
 from kubectl_upgrade.engine.on_nodes.phase import Phase
@@ -15,8 +16,10 @@ from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.planfile.targets import StageTarget
 from kubectl_upgrade.steps.base import Worker
 from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.workloads.excuses.scope import unrelated
 from kubectl_upgrade.workloads.health import (
     CONDITION,
+    DAEMON_SET,
     ENDPOINT,
     NODE,
     STATEFUL_SET,
@@ -27,7 +30,7 @@ from kubectl_upgrade.workloads.health import (
 )
 from kubectl_upgrade.workloads.node_record import NodeRecord, NodeState
 from kubectl_upgrade.workloads.other_owners import CustomOwner
-from kubectl_upgrade.workloads.regressions import Scope, lost_replicas
+from kubectl_upgrade.workloads.regressions import lost_replicas, with_unrelated
 from kubectl_upgrade.workloads.replicas import OWNER_RESOURCES
 
 
@@ -51,7 +54,7 @@ async def record_node(run: Run, stage_target: StageTarget, phase: Phase) -> None
     records.recovering.discard(name)
     records.inherited.discard(name)
     now = run.world.clock.now().timestamp()
-    here = Baseline.of(state.health, now).served
+    here = {one: entry for one, entry in Baseline.of(state.health, now).served.items() if entry.was_healthy}
     replicated = [workload for workload in state.health.instances if not workload.is_per_node]
     health = await run.api(lambda: pods_of(run, replicated)) or Health(instances={})
     stateful_sets = [workload for workload in replicated if workload.kind == STATEFUL_SET]
@@ -101,26 +104,28 @@ def _expected_on(run: Run, node: str) -> dict[Workload, BaselineEntry]:
 
 def _note_earlier_failures(run: Run, state: NodeState, health: Health, replicated: Iterable[Workload]) -> bool:
     """Take what has already failed on an untouched node out of the baseline. Returns whether there is any."""
-    baseline, scope = _baseline(run), Scope(touched=run.state(NodeRecords).touched)
+    baseline, scope = _baseline(run), scope_of(run)
     entries = {
         workload: replace(entry, nodes=entry.nodes - {state.name})
         for workload, entry in _expected_on(run, state.name).items()
         if not state.health.tally(workload).ready
         and workload.kind not in state.health.unread
-        and not scope.covers(workload, state.name)
+        and not scope.covers(workload, state.name, next(iter(state.health.live(workload)), None))
     }
     present = (one for one in entries if state.health.live(one))
     failed = [f"{one} is {'true' if one.kind == CONDITION else 'not Ready'} on {state.name}" for one in present]
     has_failures = bool(entries)
+    # the last comparison names what is unhealthy, but can no longer tell that these are missing
+    missing = {unrelated(one) for one in entries if not state.health.live(one) and one.kind != DAEMON_SET}
     for workload in replicated:
         if entry := baseline.served.get(workload):
             lost = lost_replicas(workload, entry, health, scope)
-            entries[workload] = replace(entry, unrelated=lost.unrelated if lost else 0)
+            entries[workload] = with_unrelated(entry, lost)
             if lost and lost.unrelated > entry.unrelated and state.health.tally(workload).unready:
                 failed.append(str(lost))
     for line in failed:
         run.note(f"this failed before the run changed {state.name}, so it does not stop the run: {line}")
-    run.replicas.baseline = baseline.updated(entries)
+    run.replicas.baseline = replace(baseline.updated(entries), excuses=baseline.excuses | missing)
     return has_failures or bool(failed)
 
 
@@ -128,7 +133,7 @@ def _own_workloads(run: Run, node: str, here: Mapping[Workload, BaselineEntry]) 
     """What belongs to the node and is Ready now, or was when the run first changed the node."""
     found = {workload: entry for workload, entry in here.items() if workload.is_per_node}
     for workload, entry in _expected_on(run, node).items():
-        revisions = found[workload].revisions if workload in found else entry.revisions
+        revisions = entry.revisions | (found[workload].revisions if workload in found else frozenset())
         found[workload] = BaselineEntry(nodes=frozenset({node}), revisions=revisions)
     return found
 
@@ -138,24 +143,24 @@ def _owed(run: Run, workload: Workload, health: Health, now: float) -> BaselineE
     records, baseline, tally = run.state(NodeRecords), _baseline(run), health.tally(workload)
     others = (record.baseline.served.get(workload) for record in records.unfinished.values())
     earlier = (baseline.served.get(workload), max(filter(None, others), key=lambda one: one.replicas, default=None))
-    losses = (
-        lost_replicas(workload, entry, health, Scope(touched=records.touched))
-        for entry in earlier
-        if entry and tally.revisions <= entry.revisions and not baseline.is_redeployed(workload, health)
-    )
-    moving = max((lost.missing - lost.unrelated for lost in losses if lost), default=0)
-    owner = health.owners.get(workload)
+    losses = (lost_replicas(workload, entry, health, scope_of(run)) for entry in earlier if entry)
+    moving = max((lost.owed for lost in losses if lost), default=0)
     return BaselineEntry(
         replicas=tally.ready - sum(not one.is_stable(now) for one in tally.crashed) + moving,
-        revisions=tally.revisions | ({owner.update_revision} if owner and owner.update_revision else set()),
+        revisions=health.guarded_revisions(workload).union(*(entry.revisions for entry in earlier if entry)),
         moved_after=tally.newest,
     )
 
 
 def _note_moves(run: Run, health: Health, workloads: Iterable[Workload]) -> None:
-    """From now on, the run answers for the new pods of these workloads."""
-    baseline = _baseline(run)
-    entries = {one: entry for one in workloads if (entry := baseline.served.get(one)) and entry.moved_after is None}
-    run.replicas.baseline = baseline.updated(
-        {one: replace(entry, moved_after=health.tally(one).newest) for one, entry in entries.items()}
-    )
+    """From now on, the run answers for the new pods of these workloads, and for templates that only a drain uses."""
+    baseline, entries = _baseline(run), {}
+    for workload in workloads:
+        if entry := baseline.served.get(workload):
+            tally = health.tally(workload)
+            entries[workload] = replace(
+                entry,
+                moved_after=tally.newest if entry.moved_after is None else entry.moved_after,
+                revisions=entry.revisions | (health.guarded_revisions(workload) - tally.revisions),
+            )
+    run.replicas.baseline = baseline.updated(entries)

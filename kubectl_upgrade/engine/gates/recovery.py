@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from itertools import takewhile
 
+from kubectl_upgrade.engine.gates.excused import note_failures
 from kubectl_upgrade.engine.gates.node_records import NodeRecords
 from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, until
 from kubectl_upgrade.engine.run_state.run import Run
@@ -14,7 +15,7 @@ from kubectl_upgrade.model.awaited import Awaited
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.wait_limit import WaitLimit
-from kubectl_upgrade.workloads.health import STATIC_POD, Baseline, Health, Workload, is_ignored
+from kubectl_upgrade.workloads.health import STATIC_POD, Workload
 from kubectl_upgrade.workloads.regressions import Regression
 
 # how long anything may take to recover, counted from the last progress. A pod that is starting may ask for more
@@ -32,17 +33,6 @@ _PAUSE_SHARE, _LONGEST_PAUSE = 0.1, 15.0
 _EXPLAINED = 10
 
 Key = tuple[Workload, str]
-
-
-def accepted(run: Run, workload: Workload, before: Baseline, health: Health) -> str:
-    """Why somebody else has taken responsibility for a workload's failure; empty if nobody has."""
-    if run.replicas.baseline and is_ignored(workload.name, run.replicas.baseline.ignored):
-        return "ignored"
-    # a restart by `surge` also changes the template
-    if before.is_redeployed(workload, health) and workload.name not in run.plan.surge:
-        run.notify_once(f"{workload} is being redeployed, so it does not stop the run")
-        return "redeployed during the run"
-    return ""
 
 
 def _may_need_other_node(lost: Regression) -> bool:
@@ -101,6 +91,7 @@ class Recovery:
                 return
             # a pod that another drain has moved starts all over
             pods, earlier, left = self._pods(), pods, self._left()
+            await note_failures(run, (one for one in left if one.pod and one.pod.crash_looping))
             cordoned -= run.state(NodeRecords).recovering  # two of these waits must never extend each other
             limit.count(
                 seconds,
@@ -110,6 +101,7 @@ class Recovery:
             )
             if self._answered and left and await limit.has_expired(self._declared_seconds):
                 at_ceiling = limit.is_at_cap and limit.renews_cap
+                await note_failures(run, left)
                 raise await self._error(clock.monotonic() - self._since, at_ceiling=at_ceiling)
 
     def _condition(self, quiet_until: float) -> Callable[[], Awaitable[str | None]]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
+from datetime import datetime
 from functools import cached_property
 
 import msgspec
@@ -90,7 +91,7 @@ class Traces:
             health_recorded=self.health_records.get(name) == subject,
             step_in_turn=any(one in stage.steps_in_turn for one in started),
             cordoned=drained or (name in self.cordoned and not stage.is_harmless),
-            disruptive_action=any(self._is_disruptive_action(stage_target, one.step) for one in started),
+            disruptive_action=any(self.is_disruptive_action(stage_target, one.step) for one in started),
             incomplete=name in self.unreadable and not self.journal_is_complete,
             done=subject in journal.targets_done,
         )
@@ -119,7 +120,8 @@ class Traces:
             if self.journal.has_step(str(step_id)) or (units and unit_stem(self.run, step_id) in units)
         ]
 
-    def _is_disruptive_action(self, stage_target: StageTarget, step: Step) -> bool:
+    def is_disruptive_action(self, stage_target: StageTarget, step: Step) -> bool:
+        """Whether the step runs something on the node that may take it out of service."""
         target = stage_target.target
         if isinstance(target, WholeCluster) or _keeps_in_service(type(step)):
             return False
@@ -152,6 +154,19 @@ async def read_current_phase(run: Run, target: NodeTarget) -> Phase:
 async def _read_traces(run: Run, target: NodeTarget) -> Traces:
     node = await run.api(lambda: read_node(run.world.cluster, target.name))
     return Traces.of(run).add([node] if node else (), {target.name: HostFacts(run=await run_record(run, target))})
+
+
+def disrupted_since(run: Run, name: str) -> datetime | None:
+    """When the run began a disruptive action on a node that it has not finished, according to the journal."""
+    traces, history = Traces.of(run), run.history
+    began = (
+        history.steps_begun.get(str(one.id_of(planned)))
+        for one in stage_targets(run.plan)
+        if one.target.name == name and (str(one) not in history.targets_done or str(one) in history.left)
+        for planned in one.stage.steps
+        if traces.is_disruptive_action(one, planned.step)
+    )
+    return min(filter(None, began), default=None)
 
 
 def prepared_among(run: Run, labelled: Collection[str], health_records: dict[str, str]) -> frozenset[str]:

@@ -208,7 +208,9 @@ async def _probe_changed_workers(world: World, plan: Plan, facts: Facts, changed
         Machine(worker.name, worker.address)
         for pool in plan.pools
         for worker in pool.nodes
-        if worker.name not in known and (plan.is_maintenance or kubelets.get(worker.name, pool.kubelet) != pool.kubelet)
+        if worker.name in kubelets
+        and worker.name not in known
+        and (plan.is_maintenance or kubelets[worker.name] != pool.kubelet)
     ]
     return replace(facts, hosts={**facts.hosts, **await probe_hosts(world.nodes, suspects, ("run",))})
 

@@ -23,6 +23,8 @@ class JournalState:
     steps_done: set[str] = field(default_factory=set)
     steps_open: dict[str, datetime] = field(default_factory=dict)
     """id of a step that has started but not ended → its start time"""
+    steps_begun: dict[str, datetime] = field(default_factory=dict)
+    """id of a step → when it first started"""
     steps_failed: set[str] = field(default_factory=set)
     """ids of steps that have failed at least once"""
     targets_done: set[str] = field(default_factory=set)
@@ -54,6 +56,8 @@ class JournalState:
     """target → why it could not be drained and was skipped"""
     not_tried: dict[str, list[str]] = field(default_factory=dict)
     """id of a finished step → why it skipped its trial or forecast; empty if it did not"""
+    failures: dict[str, datetime] = field(default_factory=dict)
+    """the error with which an earlier apply has failed → when"""
     baseline: str = ""
     """the health baseline, as baseline_store.py encodes it"""
     health: Json | None = None
@@ -98,6 +102,7 @@ class JournalState:
         self.availability.take(entry)
         if entry["event"] == "step-begins":
             self.steps_open[entry["subject"]] = datetime.fromisoformat(entry["at"])
+            self.steps_begun.setdefault(entry["subject"], self.steps_open[entry["subject"]])
         if entry["event"] in {"step-done", "step-failed"}:
             self.steps_open.pop(entry["subject"], None)
         if entry["event"] == "step-done":
@@ -131,6 +136,8 @@ class JournalState:
                 # each apply of a campaign raises the epoch by one, also on the same machine
                 self.shared |= self._applies <= 1 or int(entry["subject"]) > self.epoch + 1
                 self.epoch = max(self.epoch, int(entry["subject"]))
+            case "apply-ends" if entry["subject"] == "failed":
+                self.failures[entry["message"]] = at
             case "run-ending":
                 self.ending = entry["subject"]
             case "baseline":

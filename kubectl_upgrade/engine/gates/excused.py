@@ -1,0 +1,52 @@
+"""Gives the rules of `workloads/excuses` the state of the run, and keeps their results in the run's baseline."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+from typing import Any
+
+from kubectl_upgrade.engine.gates import baseline_store
+from kubectl_upgrade.engine.gates.node_records import NodeRecords
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.model.excuse import Excuse
+from kubectl_upgrade.workloads.excuses.scope import Scope
+from kubectl_upgrade.workloads.health import STATIC_POD, Baseline
+from kubectl_upgrade.workloads.regressions import Regression
+
+
+def scope_of(run: Run, **changes: Any) -> Scope:
+    """What the run answers for at this moment, with these other fields of `Scope`."""
+    scope = Scope(
+        touched=run.state(NodeRecords).touched,
+        baseline=run.replicas.baseline or Baseline(served={}),
+        now=run.world.clock.now().timestamp(),
+        surged=run.plan.surge,
+    )
+    return replace(scope, **changes)
+
+
+def report_excuse(run: Run, excuse: Excuse) -> None:
+    """Tell the operator once."""
+    run.notify_once(f"{excuse.subject} does not stop the run ({excuse.kind}): {excuse.evidence}")
+
+
+async def note_excuse(run: Run, excuse: Excuse) -> None:
+    """Keep an excuse for the summary that the last comparison could not find again."""
+    if (baseline := run.replicas.baseline) and excuse not in baseline.excuses:
+        await _store(run, replace(baseline, excuses=baseline.excuses | {excuse}))
+
+
+async def note_failures(run: Run, found: Iterable[Regression]) -> None:
+    """Remember that the run answers for these workloads until they recover, whatever others do to them meanwhile."""
+    # control plane components exit whenever their API server restarts, and are never excused
+    failing = {one.workload for one in found if one.is_ours and one.workload.kind != STATIC_POD}
+    if baseline := run.replicas.baseline:
+        failing &= baseline.served.keys()
+        if not failing <= baseline.failing:
+            await _store(run, replace(baseline, failing=baseline.failing | failing))
+
+
+async def _store(run: Run, baseline: Baseline) -> None:
+    run.replicas.baseline = baseline
+    await baseline_store.save(run, baseline)

@@ -1,0 +1,32 @@
+"""A loss that does not count against a run, or something that the run has not compared."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import StrEnum
+
+
+class Kind(StrEnum):
+    """Every kind of excuse. The package `workloads/excuses` has the evidence that each one needs."""
+
+    LEFT = "left"
+    REPLACED = "replaced"
+    REDEPLOYED = "redeployed"
+    SCALED_DOWN = "scaled down"
+    EVICTED = "evicted"
+    UNSTABLE = "unstable before"
+    UNRELATED = "unrelated"
+    IGNORED = "ignored"
+    NOT_READABLE = "not readable"
+    NOT_COMPARED = "not compared"
+    TEST_SKIPPED = "test skipped"
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class Excuse:
+    """One use of an excuse. The names of the fields are keys of `report -o json`."""
+
+    kind: Kind
+    subject: str
+    """such as `Deployment shop/web` or `Node w1`"""
+    evidence: str

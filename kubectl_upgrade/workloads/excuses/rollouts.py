@@ -1,0 +1,32 @@
+"""Which losses somebody else's rollout explains: only those of a template that has never been seen to work."""
+
+from __future__ import annotations
+
+from kubectl_upgrade.model.excuse import Excuse, Kind
+from kubectl_upgrade.workloads.excuses.scope import Scope
+from kubectl_upgrade.workloads.health import BaselineEntry, Health, Workload
+
+
+def untried_revisions(workload: Workload, served: BaselineEntry, health: Health, scope: Scope) -> frozenset[str]:
+    """The workload's new templates that have no Ready pod, and whose rollout has not got through.
+
+    There are none if the run had broken the workload first: restarting it must not shift the blame.
+    """
+    owner = health.owners.get(workload)
+    if workload in scope.baseline.failing or workload.name in scope.surged or (owner and owner.rolled_out):
+        return frozenset()
+    new = health.revisions(workload) - served.revisions
+    return new and new - {one.revision for one in health.live(workload) if one.ready}
+
+
+def replicas_outside(workload: Workload, revisions: frozenset[str], health: Health) -> int:
+    """How many replicas the workload still wants from its other templates. The rollout does not excuse those."""
+    owner = health.owners.get(workload)
+    if owner and owner.by_revision:
+        return sum(replicas for revision, replicas in owner.by_revision.items() if revision not in revisions)
+    return health.replicas_wanted(workload) - sum(one.revision in revisions for one in health.live(workload))
+
+
+def redeployed(workload: Workload) -> Excuse:
+    """For a loss that is confined to `untried_revisions`."""
+    return Excuse(Kind.REDEPLOYED, str(workload), "somebody else's rollout has not become Ready")

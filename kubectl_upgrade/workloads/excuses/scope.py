@@ -1,0 +1,60 @@
+"""Which failures a run answers for: those on its nodes, and those that follow a change of the control plane."""
+
+from __future__ import annotations
+
+from collections.abc import Container
+from dataclasses import dataclass, field
+
+from kubectl_upgrade.model.excuse import Excuse, Kind
+from kubectl_upgrade.workloads.health import ADD_ONS, API_SERVICE, Baseline, Replica, Workload, is_ignored
+
+# A new control plane takes a while to show its effects: by default, a readiness probe fails three times in 30 s, and
+# a Node becomes NotReady 50 s after its last heartbeat.
+SETTLE_SECONDS = 120
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Scope:
+    """What a comparison covers, and what the run answers for. By default, that is everything."""
+
+    touched: Container[str] | None = None
+    """the run answers for these nodes and for the pods that it has moved. None: for all nodes"""
+    baseline: Baseline = field(default_factory=lambda: Baseline(served={}))
+    """that of the whole run, also if a node is compared with its own record"""
+    now: float = 0
+    """when the comparison began, in seconds since 1970"""
+    surged: Container[str] = frozenset()
+    """Deployments whose template the run changes itself"""
+    in_progress: frozenset[str] = frozenset()
+    """nodes that are compared when the run has finished them"""
+    moving: Container[Workload] = frozenset()
+    """workloads that had pods on those nodes, and are compared together with them"""
+    may_be_down: frozenset[str] = frozenset()
+    """nodes that may be NotReady, because maxUnavailable and maxFailures limit those"""
+    between_nodes: bool = False
+    """more nodes follow. Nodes with the run's label are not checked yet, and control plane components need not have
+    passed their startup probes, because wait-control-plane has queried them directly
+    """
+    only_prepared: frozenset[str] = frozenset()
+    """nodes that are checked despite the run's label, because their turn has not come"""
+
+    def covers(self, workload: Workload, node: str, failed: Replica | None = None) -> bool:
+        """Whether the run answers for a failure of this workload on this node. An APIService has no node of its own."""
+        if self.touched is None or node in self.touched or workload in ADD_ONS or workload.kind == API_SERVICE:
+            return True
+        began = (failed and failed.failed_at) or self.now
+        return workload in self.baseline.failing or self.baseline.taken_at < began < self.baseline.settled_at
+
+    def ignores(self, workload: Workload) -> bool:
+        return is_ignored(workload.name, self.baseline.ignored)
+
+
+def unrelated(workload: Workload) -> Excuse:
+    """For a failure that `Scope.covers` rejects."""
+    evidence = "it failed on a node that the run had not changed, and not just after a change of the control plane"
+    return Excuse(Kind.UNRELATED, str(workload), evidence)
+
+
+def ignored(workload: Workload) -> Excuse:
+    """For a failure that `Scope.ignores`."""
+    return Excuse(Kind.IGNORED, str(workload), "--ignore-workload")

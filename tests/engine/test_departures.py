@@ -1,0 +1,115 @@
+"""A worker whose Node is deleted stops the run, unless there is evidence that the run has not broken it."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from kubectl_upgrade.engine.run_state.events import StepBegins
+from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.restarts import leave
+from tests.support import golden
+from tests.support.add_ons import REBOOTS
+from tests.support.autoscaler import scale_down
+from tests.support.drains import add_budget, add_workload, delete_budget, options, small, upgraded_workers
+from tests.support.health_gate import finish, stop
+from tests.support.operator import when_step_begins, when_step_ends
+from tests.support.output import lines_with
+
+
+def lose_at_reboot(operator, *names):
+    """These workers do not boot, and the cloud deletes their Nodes three minutes later. Returns those it has hit."""
+    model, lost = operator.model, []
+
+    def on_event(event):
+        if isinstance(event, StepBegins) and event.id.step == "reboot-node" and (name := event.id.target) in names:
+            lost.append(name)
+            model.nodes[name].boot_seconds = 10**6
+            model.later(180, lambda: leave(model, model.nodes[name]))
+
+    operator.on_event = on_event
+    return lost
+
+
+def fail_and_delete(model, name, seconds):
+    """Stop the kubelet, and delete the Node this much later."""
+    node = model.nodes[name]
+    node.kubelet.active = False
+    model.settle(node)
+    model.later(seconds, lambda: leave(model, node))
+
+
+async def test_a_worker_that_is_lost_in_its_reboot_stops_the_run_once():
+    operator = small()
+    lost = lose_at_reboot(operator, "w1", "w2", "w3")
+    plan = await operator.plan("", REBOOTS)
+    error = await stop(operator, plan)
+    golden.check([error.message, error.fix], "w1")
+    assert lost == ["w1"]
+    summary = await finish(operator.successor(), plan, await operator.run_id())
+    assert lines_with(summary, "left:", "Node w1")
+    assert "All workloads" not in summary
+
+
+async def test_without_events_the_second_lost_worker_stops_the_run():
+    operator = small(workers=4)
+    operator.model.denied.add("list events")
+    lost = lose_at_reboot(operator, "w1", "w2", "w3", "w4")
+    assert "w2" in (await stop(operator, await operator.plan("", REBOOTS))).message
+    assert lost == ["w1", "w2"]
+
+
+async def test_an_earlier_error_about_a_worker_does_not_excuse_its_loss():
+    operator = small()
+    add_workload(operator.model, "queue", "w1")
+    add_budget(operator.model, "queue", 0)
+    plan = await operator.plan("", options(same_version=True, maintenance=REBOOTS.maintenance))
+    assert "w1" in (await stop(operator, plan)).message
+    delete_budget(operator.model, "queue")
+    lose_at_reboot(operator, "w1")
+    assert "Node w1" in (await stop(operator, plan)).message
+
+
+@pytest.mark.parametrize("has_journal", [True, False])
+async def test_a_worker_that_is_lost_while_no_client_runs_stops_the_next_one(has_journal):
+    operator = small()
+    kill = Fault(kind="client-kill", call="nodes.start", node="w1", action="replace-kubelet", moment="after")
+    plan = await operator.plan_and_crash(kill, await operator.plan(options=options()))
+    await asyncio.sleep(300)
+    fail_and_delete(operator.model, "w1", 300)
+    await asyncio.sleep(400)
+    heir, run = (operator, "") if has_journal else (operator.successor(), await operator.run_id())
+    assert "Node w1" in (await stop(heir, plan, run)).message
+    assert upgraded_workers(operator) == set()
+
+
+@pytest.mark.parametrize(("seconds", "was_broken"), [(45, False), (200, True)])
+async def test_a_finished_worker_counts_as_lost_if_it_was_broken_before_it_was_deleted(seconds, was_broken):
+    operator = small()
+    plan = await operator.plan(options=options())
+
+    def fail_and_wait():
+        fail_and_delete(operator.model, "w1", seconds)
+        operator.model.nodes["w2"].cut_until = operator.model.now + 50
+
+    when_step_begins(operator, "w2", "replace-kubelet", fail_and_wait)
+    if was_broken:
+        assert "Node w1" in (await stop(operator, plan)).message
+        assert upgraded_workers(operator) == {"w2"}
+    else:
+        assert lines_with(await finish(operator, plan), "left:", "Node w1")
+
+
+@pytest.mark.parametrize("step", ["drain-node", "replace-kubelet", "uncordon-node"])
+async def test_an_autoscaler_may_remove_a_drained_worker_at_any_time(step):
+    operator = small()
+    when_step_ends(operator, "w1", step, lambda: scale_down(operator.model, "w1"))
+    summary = await finish(operator, await operator.plan(options=options()))
+    assert lines_with(summary, "left:", "Node w1", "autoscaler")
+
+
+async def test_anybody_may_delete_a_drained_worker_that_the_run_has_not_changed_yet():
+    operator = small()
+    when_step_ends(operator, "w1", "drain-node", lambda: leave(operator.model, operator.model.nodes["w1"]))
+    assert lines_with(await finish(operator, await operator.plan(options=options())), "left:", "Node w1")

@@ -1,0 +1,160 @@
+"""A loss needs evidence to be excused, and the summary and the report name every excuse."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+
+import pytest
+
+from kubectl_upgrade.engine.run_state.history import JournalState
+from kubectl_upgrade.report.as_html import html_of
+from kubectl_upgrade.report.as_json import json_of
+from kubectl_upgrade.report.as_markdown import markdown_of
+from kubectl_upgrade.report.excuses import health_excuses
+from kubectl_upgrade.report.run_report import run_report_of
+from kubectl_upgrade.simulation import objects
+from tests.support import golden, harm
+from tests.support.apps import App
+from tests.support.drains import options, small, upgraded_workers
+from tests.support.health_gate import crash, finish, repair, stop
+from tests.support.operator import when_stage_begins, when_step_begins, when_step_ends
+from tests.support.output import lines_with
+from tests.support.workloads import add_job, add_pod
+
+
+def shop(operator, *nodes):
+    return App(operator.model, "cart", *nodes, space="shop")
+
+
+def release_a_bug(model, app):
+    run = model.workloads.run_pod
+
+    def run_or_crash(pod):
+        run(pod)
+        if pod["spec"]["containers"][0]["image"].endswith("-bug"):
+            objects.set_crash_looping(pod)
+
+    model.workloads.run_pod = run_or_crash
+    app.release("-bug")
+
+
+@pytest.mark.parametrize("when", ["before the run", "during the run"])
+async def test_a_stuck_rollout_does_not_excuse_the_pods_that_still_served(when):
+    operator = small(workers=2)
+    app = shop(operator, "w1", "w2")
+
+    def break_with_control_plane():
+        when_step_ends(operator, "cp1", "replace-control-plane", lambda: crash(operator.model, "cart"))
+
+    if when == "before the run":
+        release_a_bug(operator.model, app)
+        break_with_control_plane()
+    else:
+        when_step_ends(
+            operator, "cp1", "mark-node", lambda: (release_a_bug(operator.model, app), break_with_control_plane())
+        )
+    assert "shop/cart has 0 of 2" in (await stop(operator, await operator.plan(options=options()))).message
+    assert upgraded_workers(operator) == set()
+
+
+async def test_a_stuck_rollout_that_is_scaled_down_stops_neither_a_drain_nor_the_gate():
+    operator = small(workers=2)
+    app = shop(operator, "w1", "w2")
+    release_a_bug(operator.model, app)
+    when_stage_begins(operator, "workers", lambda: app.scale(1))
+    assert lines_with(await finish(operator, await operator.plan(options=options())), "scaled down:", "shop/cart")
+
+
+async def test_a_release_that_worked_between_two_comparisons_is_guarded():
+    operator = small(workers=2)
+    app = shop(operator, "w1")
+
+    def release():
+        app.release("-next")
+        when_step_ends(operator, "cp1", "unmark-node", lambda: crash(operator.model, "cart"))
+
+    when_step_ends(operator, "cp1", "mark-node", release)
+    assert "shop/cart" in (await stop(operator, await operator.plan(options=options()))).fix
+    assert not app.is_rolling_out
+
+
+async def test_restarting_what_the_run_has_broken_does_not_excuse_it():
+    operator = small(workers=1)
+    app, plan = shop(operator, "w1"), await operator.plan(options=options())
+    when_step_ends(operator, "cp1", "replace-control-plane", lambda: crash(operator.model, "cart"))
+    await stop(operator, plan)
+    app.release("-restarted", recreate=True)
+    await asyncio.sleep(60)
+    successor = operator.successor()
+    assert "shop/cart" in (await stop(successor, plan, await operator.run_id())).fix
+    repair(operator.model, "cart")
+    assert "All workloads" in await finish(successor, plan)
+
+
+async def test_what_the_control_plane_breaks_a_little_later_is_not_unrelated():
+    operator = small()
+    shop(operator, "w3")
+    when_step_begins(operator, "w1", "drain-node", lambda: crash(operator.model, "cart"))
+    assert "shop/cart" in (await stop(operator, await operator.plan(options=options()))).fix
+    assert upgraded_workers(operator) == {"w1"}
+
+
+async def test_what_was_unhealthy_at_first_is_guarded_once_it_has_recovered():
+    operator = small()
+    shop(operator, "w3")
+    crash(operator.model, "cart")
+
+    def recover():
+        repair(operator.model, "cart")
+        when_step_begins(operator, "w1", "drain-node", lambda: crash(operator.model, "cart"))
+
+    when_step_ends(operator, "cp1", "mark-node", recover)
+    assert "shop/cart" in (await stop(operator, await operator.plan(options=options()))).fix
+
+
+async def test_an_ignored_taint_is_named_also_after_a_takeover():
+    operator = small(workers=2)
+    damage = {"w1": harm.taint(operator.model, ()), "w2": lambda name: crash(operator.model, "log-agent", name)}
+    harm.after_new_kubelet(operator, lambda name: damage[name](name))
+    operator.ignored = frozenset({"node.kubernetes.io/disk-pressure"})
+    plan = await operator.plan(options=options())
+    await stop(operator, plan)
+    repair(operator.model, "log-agent")
+    assert lines_with(await finish(operator.successor(), plan, await operator.run_id()), "ignored:", "disk-pressure")
+
+
+async def test_the_summary_and_every_report_name_each_exception():
+    operator = small(workers=2)
+    model = operator.model
+    shop(operator, "w1")
+    crash(model, "cart")
+    add_pod(model, "debug", "w1")
+    job = add_job(model, "import", "w2")
+    model.denied.add("list apiservices")
+    model.nodes["w2"].pod_network_faults = {"dns": "no answer"}
+    plan = await operator.plan(options=options())
+    job["spec"]["backoffLimit"], start = 1, model.workloads.start
+    failed = {"conditions": [{"type": "Failed", "status": "True"}]}
+    model.workloads.start = lambda of, *rest, **how: (
+        job["status"].update(failed) if of is job else start(of, *rest, **how)
+    )
+    names = ("shop/cart", "shop/debug", "shop/import", "APIService")
+    golden.check(await finish(operator, plan), *names)
+
+    (stored,) = model.folder.runs[plan.cluster.uid]
+    report = run_report_of(stored.run, [*map(json.loads, stored.entries)])
+    kinds = {one["kind"] for one in json.loads(json_of(report))["excuses"]}
+    assert kinds == {"unstable before", "evicted", "not readable", "test skipped"}
+    for text in (markdown_of(report), html_of(report)):
+        assert [name for name in (*names, "4 exceptions") if name not in text] == []
+
+
+def test_the_excuses_in_the_journal_of_an_earlier_release_are_read():
+    entry = {
+        "at": "2026-01-01T00:00:00Z",
+        "event": "health",
+        "not_healthy": ["Deployment a/b (redeployed during the run)"],
+    }
+    (excuse,) = health_excuses(JournalState.of([entry | {"subject": ""}]).health)
+    assert (excuse.kind, excuse.subject) == ("redeployed", "Deployment a/b")

@@ -1,0 +1,162 @@
+"""A simulated cluster with many applications, which remembers who has broken what."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from kubectl_upgrade.simulation import objects
+from kubectl_upgrade.simulation.sample import sample
+from tests.resilience.busy.judge import Damage, Truth
+from tests.support import add_ons, harm
+from tests.support.apps import App, fail, image_of
+
+BUGGY = "-buggy"
+# what changes this shortly before the exit may not have reached the API in time for the last comparison
+_TOO_RECENT_SECONDS = 30
+
+
+@dataclass(frozen=True)
+class Setup:
+    workers: int
+    add_ons: bool
+
+
+@dataclass(frozen=True)
+class Harm:
+    """Something that the run has done. It is damage for as long as `lasts` says so."""
+
+    name: str
+    lasts: Callable[[], bool]
+    visible_at: float
+    node: str = ""
+    undecidable: bool = False
+    before_finish: bool = False
+    """it showed on `node` before the run had finished that node"""
+
+
+class BusyCluster:
+    """The cluster, and the settings of the upgrade that the generator has chosen so far."""
+
+    def __init__(self, seed, setup):
+        self.setup, self.workers = setup, tuple(f"w{number + 1}" for number in range(setup.workers))
+        self.random = random.Random(seed)  # noqa: S311 - reproducible, no secret
+        self.model = sample(3 if self.chance(0.1) else 1, len(self.workers), seed=seed, pods_per_worker=1)
+        self.max_unavailable = max(self.random.choice((1, 2, 2)), setup.workers // 10)
+        self.max_failures = int(self.chance(0.2))
+        self.drains, self.reboots, self.excluded = setup.add_ons or self.chance(0.9), setup.add_ons, ()
+        sizes = [self.random.choice((1, 1, 2, 3, 4)) for _ in range(8)]
+        self.apps = [App(self.model, f"app{n}", *[""] * size, space=f"team{n % 4}") for n, size in enumerate(sizes)]
+        self.victim = self.random.choice(self.apps)
+        """the app that any harm to an app hits. The mess and the others prefer it, too"""
+        self.harms, self.story, self.removed, self.ready_before = [], [], {}, {}
+        self.failing = [lambda pod: BUGGY in image_of(pod)]
+        """a pod that matches one of these crash-loops"""
+        self.broken_by_others = set()
+        """uids of pods that have failed for good by themselves"""
+        self.listeners = []
+        self.runners, self.outages = [], []
+        self._slow_down_pods()
+        if setup.add_ons:
+            self._install_add_ons()
+
+    def _slow_down_pods(self):
+        model, run = self.model, self.model.workloads.run_pod
+
+        def run_or_fail(pod):
+            run(pod)
+            if objects.is_ready(pod) and self.is_failing(pod):
+                fail(model, pod)
+
+        model.workloads.run_pod = run_or_fail
+        seconds, probe = {app.label: self.random.uniform(5, 40) for app in self.apps}, {}
+        if self.setup.add_ons or self.chance(0.2):
+            # a slow starter, which says so with a startup probe if it needs more than the default progress deadline
+            harm.deploy(model, "search", self.random.choice(self.workers))
+            seconds["search"] = self.random.uniform(300, 840)
+            probe = {"startupProbe": {"failureThreshold": 90}} if seconds["search"] > 550 else {}
+        harm.start_slowly(model, seconds, {"search": probe})
+
+    def _install_add_ons(self):
+        model, between = self.model, self.random.uniform
+
+        def neighbours(count):
+            """Workers that are likely to be in one batch."""
+            first = self.random.randrange(len(self.workers) - count + 1)
+            return self.workers[first : first + count]
+
+        for name in self.workers:
+            model.nodes[name].boot_seconds = between(300, 660) if self.random.random() < 0.1 else between(30, 90)
+        add_ons.longhorn(model, neighbours(5))
+        add_ons.rook(model, neighbours(4), self.random.randint(1, 2), between(30, 180))
+        add_ons.gitlab_manager(model, *neighbours(1), between(600, 3500))
+        add_ons.gpu_driver(model, *neighbours(1), between(180, 1200))
+        add_ons.precompiled_driver(model, *neighbours(1))
+        add_ons.airflow_worker(model, *neighbours(1))
+        add_ons.database_client(model, *self.random.choices(neighbours(2), k=2))
+        add_ons.github_runner(model, *neighbours(1))
+        self.runners = [add_ons.github_runner(model, name, between(60, 840)) for name in neighbours(2)]
+        self.outages = add_ons.blue_green_rollout(model, *self.random.choices(self.workers, k=2))
+
+    def chance(self, probability):
+        return self.random.random() < probability
+
+    def some_app(self):
+        return self.victim if self.chance(0.4) else self.random.choice(self.apps)
+
+    def is_failing(self, pod):
+        return any(matches(pod) for matches in self.failing)
+
+    def every(self, seconds, action):
+        """Call `action` at random intervals with this mean."""
+        self.model.later(self.random.expovariate(1 / seconds), lambda: (action(), self.every(seconds, action)))
+
+    def at_step(self, step, nodes, action, *, ended=True):
+        """Call `action` with the name of each of these nodes, the first time that this step ends or begins there."""
+        left = set(nodes)
+
+        def listen(name, node, has_ended):
+            if (name, has_ended) == (step, ended) and node in left and node in self.model.nodes:
+                left.remove(node)
+                action(node)
+
+        self.listeners.append(listen)
+
+    def at_first_step(self, step, nodes, action, *, ended=True):
+        """The same for only the first of the nodes."""
+        once = [action]
+        self.at_step(step, nodes, lambda node: once and once.pop()(node), ended=ended)
+
+    def count_ready(self, *, again):
+        """Note the state before the run. With `again`, keep the lower count."""
+        for app in self.apps:
+            self.ready_before[app] = min(app.ready, self.ready_before[app]) if again else app.ready
+
+    def has_lost_replicas(self, app):
+        return app.ready < min(self.ready_before[app], app.desired)
+
+    def truth(self, *, harmless):
+        """What is known at this moment, for the judge."""
+        settled = self.model.now - _TOO_RECENT_SECONDS
+        lasting = [one for one in self.harms if one.visible_at <= settled and one.lasts()]
+        damaged = {one.node for one in self.harms if one.before_finish}
+        changed = [app.name for app in self.apps if app.changed_at <= settled and self._is_reduced_by_others(app)]
+        return Truth(
+            harmless=harmless,
+            damage=tuple(Damage(one.name, one.node, one.undecidable) for one in lasting),
+            changed_by_others=(*changed, *(name for name, at in self.removed.items() if at <= settled)),
+            unreadable=not self.model.denied.isdisjoint({"list apiservices", "list csinodes"}),
+            damaged_nodes=len(damaged),
+            vanished_nodes=len(damaged - self.model.nodes.keys()),
+            limit=self.max_unavailable + self.max_failures,
+        )
+
+    def _is_reduced_by_others(self, app):
+        pods = app.pods
+        broken = [pod for pod in pods if BUGGY in image_of(pod) or pod["metadata"]["uid"] in self.broken_by_others]
+        return min(app.desired, len(pods) - len(broken)) < self.ready_before.get(app, 0) and app is not self.harmed_app
+
+    @property
+    def harmed_app(self):
+        return self.victim if any(one.name == self.victim.name for one in self.harms) else None
