@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import subprocess
 import sys
+from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
@@ -222,3 +223,19 @@ def test_a_required_webhook_on_the_only_worker_blocks_the_plan_and_has_a_way_out
     assert kubelet_versions(lab) == {"cp1": NEW, "w1": NEW}
     assert not is_cordoned(lab, "w1")
     assert not is_locked(lab)
+
+
+def test_the_events_by_which_a_deleted_worker_is_judged_outlive_its_node(lab):
+    """The simulation records the same ones."""
+    lab.api.ask("DELETE", f"{WEBHOOK}/policy")
+    lab.run("w1", "systemctl stop kubelet")
+
+    def lacks(reason):
+        events = lab.api.get(f"{DEFAULT}/events?fieldSelector=involvedObject.kind%3DNode,involvedObject.name%3Dw1")
+        found = [one for one in events["items"] if one["reason"] == reason and one["lastTimestamp"] >= stopped]
+        return "" if found else f"no {reason}"
+
+    stopped = f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}"
+    until("w1 to be NotReady", workload.LIMIT, lambda: lacks("NodeNotReady"))
+    lab.api.must("DELETE", "/api/v1/nodes/w1")
+    until("the node controller", 60, lambda: lacks("RemovingNode") or lacks("NodeNotReady"))
