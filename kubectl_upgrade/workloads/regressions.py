@@ -128,9 +128,11 @@ def _on_nodes(workload: Workload, served: BaselineEntry, health: Health, scope: 
     live = health.live(workload)
     serving = {one.node for one in live if one.ready or (scope.between_nodes and one.starting)}
     unready = {one.node: one for one in live if one.node not in serving}
+    terminating = {one.node: one for one in health.instances.get(workload, ()) if one.terminating}
     untried = untried_revisions(workload, served, health, scope) if unready else ()
     for node in sorted(served.nodes - serving):
-        pod = unready.get(node)
+        # a DaemonSet counts a terminating pod as scheduled, so its status cannot tell yet whether it wants another
+        pod = unready.get(node) or terminating.get(node)
         is_redeployed = pod is not None and pod.revision in untried
         if pod or _should_be_there(workload, health):
             yield Regression(

@@ -153,6 +153,11 @@ def test_a_missing_daemon_set_pod_counts_only_if_the_daemon_set_still_wants_it(l
     assert len(lost(before, health(pod("a", owner=AGENT), owners={AGENT: Owner(replicas=lacking)}))) == count
 
 
+def test_a_terminating_daemon_set_pod_is_awaited():
+    before, after = health(pod("a", owner=AGENT)), pod("a", owner=AGENT, ready=False, deletionTimestamp="soon")
+    assert len(lost(before, health(after, owners={AGENT: Owner(replicas=0)}))) == 1
+
+
 def test_a_running_control_plane_component_has_until_the_end_to_become_ready():
     mirror = {"annotations": {"kubernetes.io/config.mirror": "1"}, "labels": {"component": "etcd"}}
     running = {"containerStatuses": [{"state": {"running": {}}}]}
