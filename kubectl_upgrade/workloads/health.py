@@ -89,7 +89,7 @@ class Replica(NamedTuple):
     created: float = 0
     """by the API server's clock, in seconds since 1970"""
     failed_at: float = 0
-    """when it last stopped being Ready, in seconds since 1970; 0 if it is Ready or does not say"""
+    """since when it has been failing, in seconds since 1970; 0 if it is Ready or does not say"""
     of_rollout: bool = False
     """it belongs to an Argo Rollout, which may send all traffic to one of its revisions"""
 
@@ -202,6 +202,8 @@ class BaselineEntry:
     """its number of Ready replicas, unless it is checked on each node"""
     nodes: frozenset[str] = frozenset()
     """otherwise, the nodes on which it was Ready"""
+    everywhere: bool = False
+    """those were all nodes on which it ran"""
     revisions: frozenset[str] = frozenset()
     """the templates that the run answers for. Any other one may be somebody else's release"""
     moved_after: float | None = None
@@ -216,7 +218,8 @@ class BaselineEntry:
         """The entry of a workload in this state. `now`: seconds since 1970."""
         ready = [one for one in health.live(workload) if one.is_stable(now)]
         if workload.is_per_node:
-            return cls(nodes=frozenset(one.node for one in ready), revisions=health.guarded_revisions(workload))
+            nodes, everywhere = frozenset(one.node for one in ready), len(ready) == len(health.live(workload))
+            return cls(nodes=nodes, everywhere=everywhere, revisions=health.guarded_revisions(workload))
         return cls(replicas=len(ready), revisions=health.guarded_revisions(workload))
 
     @property
@@ -268,6 +271,17 @@ class Baseline:
             if entry is not served:
                 improved[workload] = entry
         return self.updated(improved)
+
+    def with_new_nodes(self, health: Health) -> Baseline:
+        """Expect each DaemonSet that worked on all its nodes to work on those that have joined since, too."""
+        nodes = (one for one in health.instances if one.kind == NODE and one not in self.served)
+        new = {one.name for one in nodes if health.tally(one).ready}
+        entries = {
+            workload: replace(served, nodes=served.nodes | (new & {one.node for one in health.live(workload)}))
+            for workload, served in self.served.items()
+            if new and workload.kind == DAEMON_SET and served.everywhere
+        }
+        return self.updated(entries)
 
     def updated(self, entries: Mapping[Workload, BaselineEntry]) -> Baseline:
         """The baseline with these entries. It is the same object if they change nothing."""

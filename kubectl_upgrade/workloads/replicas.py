@@ -51,6 +51,14 @@ class _Crash(NamedTuple):
     at: float
     after_seconds: float
     restarted_at: float
+    restarts: int
+
+    @property
+    def first_at(self) -> float:
+        """When the crash loop began, if all restarts belong to it. The back-off doubles from 10 s up to 300 s."""
+        doubled = min(self.restarts - 1, 5)
+        back_offs = sum(10 << step for step in range(doubled)) + 300 * (self.restarts - 1 - doubled)
+        return self.at - self.restarts * self.after_seconds - back_offs
 
     def may_recur(self, now: float) -> bool:
         """A crash-looping container without a readiness probe is Ready whenever it runs."""
@@ -98,9 +106,15 @@ def instance(pod: Json, now: float) -> Replica | None:
         crashed_at=max((crash.at for crash in crashes), default=0),
         crash_looping=not ready and _is_crash_looping(pod, crashes, now),
         created=created_at(pod),
-        failed_at=0 if ready else transition_time(_condition(pod, "Ready") or _condition(pod, "PodScheduled")),
+        failed_at=0 if ready else _failed_at(pod, crashes),
         of_rollout=_ROLLOUT_HASH in (metadata.get("labels") or {}),
     )
+
+
+def _failed_at(pod: Json, crashes: Iterable[_Crash]) -> float:
+    """A container without a readiness probe is Ready whenever it runs, so each crash renews the pod's condition."""
+    changed = transition_time(_condition(pod, "Ready") or _condition(pod, "PodScheduled"))
+    return min(filter(None, (changed, *(max(one.first_at, created_at(pod)) for one in crashes))), default=0)
 
 
 def created_at(pod: Json) -> float:
@@ -193,7 +207,7 @@ def _crashes(pod: Json) -> Iterator[_Crash]:
             datetime.fromisoformat(text).timestamp() for text in (last["startedAt"], last["finishedAt"], restarted)
         )
         if ended - began < UNSTABLE_SECONDS:
-            yield _Crash(ended, ended - began, again)
+            yield _Crash(ended, ended - began, again, container["restartCount"])
 
 
 def owner_of(resource: str, obj: Json) -> tuple[Workload, Owner]:

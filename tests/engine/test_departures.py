@@ -7,18 +7,21 @@ import asyncio
 import pytest
 
 from kubectl_upgrade.engine.run_state.events import StepBegins
+from kubectl_upgrade.engine.run_state.run import Limits
+from kubectl_upgrade.model.errors import StoppedError
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.restarts import leave
-from tests.support import golden
+from kubectl_upgrade.simulation.store import EVENTS
+from tests.support import golden, harm
 from tests.support.add_ons import REBOOTS
 from tests.support.autoscaler import scale_down
 from tests.support.drains import add_budget, add_workload, delete_budget, options, small, upgraded_workers
-from tests.support.health_gate import finish, stop
+from tests.support.health_gate import crash, finish, stop
 from tests.support.operator import when_step_begins, when_step_ends
 from tests.support.output import lines_with
 
 
-def lose_at_reboot(operator, *names):
+def lose_at_reboot(operator, *names, remove=lambda model, name: leave(model, model.nodes[name])):
     """These workers do not boot, and the cloud deletes their Nodes three minutes later. Returns those it has hit."""
     model, lost = operator.model, []
 
@@ -26,7 +29,7 @@ def lose_at_reboot(operator, *names):
         if isinstance(event, StepBegins) and event.id.step == "reboot-node" and (name := event.id.target) in names:
             lost.append(name)
             model.nodes[name].boot_seconds = 10**6
-            model.later(180, lambda: leave(model, model.nodes[name]))
+            model.later(180, lambda: remove(model, name))
 
     operator.on_event = on_event
     return lost
@@ -113,3 +116,47 @@ async def test_anybody_may_delete_a_drained_worker_that_the_run_has_not_changed_
     operator = small()
     when_step_ends(operator, "w1", "drain-node", lambda: leave(operator.model, operator.model.nodes["w1"]))
     assert lines_with(await finish(operator, await operator.plan(options=options())), "left:", "Node w1")
+
+
+async def test_a_worker_that_is_deleted_while_its_pods_have_not_recovered_stops_the_run():
+    operator = small()
+    model = operator.model
+
+    def break_and_delete(name):
+        crash(model, "log-agent", name)
+        model.later(120, lambda: leave(model, model.nodes[name]))
+
+    harm.after_new_kubelet(operator, break_and_delete)
+    assert "Node w1" in (await stop(operator, await operator.plan(options=options()))).message
+    assert upgraded_workers(operator) == set()
+
+
+async def test_an_autoscaler_excuses_only_one_worker_that_was_already_down():
+    operator = small()
+    lost = lose_at_reboot(operator, "w1", "w2", "w3", remove=scale_down)
+    assert "Node w2" in (await stop(operator, await operator.plan("", REBOOTS))).message
+    assert lost == ["w1", "w2"]
+
+
+async def test_a_worker_that_died_before_the_run_stops_nothing():
+    operator = small()
+    plan = await operator.plan(options=options())
+    fail_and_delete(operator.model, "w3", 300)
+    await asyncio.sleep(600)
+    assert lines_with(await finish(operator, plan), "left:", "Node w3")
+
+
+async def test_expired_events_are_no_evidence_that_a_worker_was_healthy():
+    operator = small()
+    model, plan, operator.limits = (
+        operator.model,
+        await operator.plan(options=options()),
+        Limits(only=frozenset({"w1"})),
+    )
+    with pytest.raises(StoppedError):
+        await operator.apply(plan)
+    leave(model, model.nodes["w1"])
+    for event in list(model.store.within(EVENTS)):
+        harm.delete(model, EVENTS, event)
+    operator.limits = Limits()
+    assert lines_with(await finish(operator, plan), "not readable:", "Node w1")

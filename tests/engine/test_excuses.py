@@ -14,11 +14,11 @@ from kubectl_upgrade.report.as_markdown import markdown_of
 from kubectl_upgrade.report.excuses import health_excuses
 from kubectl_upgrade.report.run_report import run_report_of
 from kubectl_upgrade.simulation import objects
-from tests.support import golden, harm
-from tests.support.apps import App
+from tests.support import golden, harm, machine_deployments
+from tests.support.apps import App, fail
 from tests.support.drains import options, small, upgraded_workers
 from tests.support.health_gate import crash, finish, repair, stop
-from tests.support.operator import when_stage_begins, when_step_begins, when_step_ends
+from tests.support.operator import Operator, when_stage_begins, when_step_begins, when_step_ends
 from tests.support.output import lines_with
 from tests.support.workloads import add_job, add_pod
 
@@ -90,6 +90,32 @@ async def test_restarting_what_the_run_has_broken_does_not_excuse_it():
     assert "shop/cart" in (await stop(successor, plan, await operator.run_id())).fix
     repair(operator.model, "cart")
     assert "All workloads" in await finish(successor, plan)
+
+
+async def test_a_restart_during_the_wait_does_not_excuse_a_failing_probe():
+    operator = small(workers=1)
+    model, app = operator.model, shop(operator, "w1")
+
+    def break_and_restart():
+        fail(model, app.pods[0], crashes=False)
+        harm.start_slowly(model, {"cart": 10**6})
+        model.later(200, lambda: app.release("-restarted", recreate=True))
+
+    when_step_ends(operator, "cp1", "unmark-node", break_and_restart)
+    assert "shop/cart" in (await stop(operator, await operator.plan(options=options()))).fix
+
+
+async def test_a_daemon_set_has_to_work_on_the_new_nodes_of_a_machine_deployment():
+    model = machine_deployments.cluster(machine_deployments.pool(), control_planes=1, workers=1)
+    operator, old, run = Operator(model), set(model.nodes), model.workloads.run_pod
+
+    def crash_on_new_nodes(pod):
+        run(pod)
+        if pod["metadata"]["labels"].get("k8s-app") == "log-agent" and pod["spec"]["nodeName"] not in old:
+            objects.set_crash_looping(pod)
+
+    model.workloads.run_pod = crash_on_new_nodes
+    assert "monitoring/log-agent" in (await stop(operator, await operator.plan(machine_deployments.TO))).fix
 
 
 async def test_what_the_control_plane_breaks_a_little_later_is_not_unrelated():

@@ -122,6 +122,18 @@ def test_a_failure_just_after_the_control_plane_counts_however_late_it_is_seen(s
     ]
 
 
+def test_a_crash_loop_dates_from_its_first_crash():
+    """Five runs of 20 s, and the back-offs between them, preceded the last crash."""
+    status = restarting(ran=20, running_for=15)
+    renewed = {
+        "type": "Ready",
+        "status": "True",
+        "lastTransitionTime": datetime.fromtimestamp(NOW - 15, UTC).isoformat(),
+    }
+    (one,) = health(pod("db-0", status={**status, "conditions": [renewed]})).live(DB)
+    assert NOW - one.failed_at == 55 + 5 * 20 + (10 + 20 + 40 + 80)
+
+
 def test_a_workload_that_is_being_moved_is_compared_when_its_node_is_finished():
     before = health(pod("db-0"), pod("db-1"), pod("db-2", "w2"))
     after = health(pod("db-0", "", status=UNSCHEDULABLE), pod("db-2", "w2"), owners={DB: Owner(replicas=3)})

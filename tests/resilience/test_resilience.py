@@ -118,11 +118,12 @@ def test_the_judge_of_busy_clusters_imports_nothing_but_the_standard_library():
         ({"damage": (judge.Damage("a/b", undecidable=True),)}, 0, "done", ["unnamed-excuse"]),
         ({"changed_by_others": ("w1",)}, 0, "All workloads are as healthy", ["false-claim"]),
         ({"harmless": True}, 5, "timed out", ["needless-stop"]),
+        ({"harmless": True}, 8, "stopped", ["needless-stop"]),
         ({"damaged_nodes": 4, "vanished_nodes": 4}, 5, "w1", ["spread"]),
         ({"damage": (judge.Damage("a/b"),), "damaged_nodes": 2}, 5, "a/b", []),
     ],
 )
 def test_the_judge_of_busy_clusters_finds_each_fault(changes, exit_code, output, expected):
     quiet = {"damage": (), "changed_by_others": (), "unreadable": False, "damaged_nodes": 0, "vanished_nodes": 0}
-    truth = judge.Truth(**{**quiet, "harmless": False, "limit": 2, **changes})
+    truth = judge.Truth(**{**quiet, "harmless": False, "pauses": False, "limit": 2, **changes})
     assert list(judge.faults(truth, exit_code, output)) == expected

@@ -41,6 +41,7 @@ class _Entry(msgspec.Struct, array_like=True):
     """earlier releases did not record which pods they moved, so their runs answer for all"""
     unrelated: int = 0
     unrelated_pods: list[str] = []
+    everywhere: bool = False
 
 
 class _Stored(msgspec.Struct, rename="camel", omit_defaults=True):
@@ -64,6 +65,7 @@ def encoded(baseline: Baseline) -> str:
         distances = [one - before for before, one in zip([0, *positions], positions, strict=False)]
         entry = _Entry(*workload, served.replicas, sorted(served.revisions), distances, served.moved_after)
         entry.unrelated, entry.unrelated_pods = served.unrelated, sorted(served.unrelated_pods)
+        entry.everywhere = served.everywhere
         entries.append(entry)
     stored = _Stored(
         nodes=nodes,
@@ -90,6 +92,7 @@ def decoded(text: str) -> Baseline | None:
                 revisions=frozenset(entry.revisions),
                 moved_after=entry.moved_after,
                 unrelated=entry.unrelated,
+                everywhere=entry.everywhere,
                 unrelated_pods=frozenset(entry.unrelated_pods),
             )
             for entry in stored.workloads

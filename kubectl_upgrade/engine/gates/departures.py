@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
+from dataclasses import replace
 from datetime import datetime
 from math import inf
 
-from kubectl_upgrade.engine.gates.excused import note_excuse, scope_of
+from kubectl_upgrade.engine.gates.excused import note_excuses, scope_of
 from kubectl_upgrade.engine.on_nodes.evidence import disrupted_since
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.excuse import Excuse
+from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.workloads.excuses.departures import Departure, after_stop, judge_departure
@@ -30,35 +33,50 @@ async def require_no_lost_workers(run: Run, health: Health, scope: Scope) -> Non
         before = (one for one, served in scope.baseline.served.items() if one.kind == NODE and served.nodes)
         gone |= {one.name for one in before if one not in health.instances}
     judged = {one.subject for one in scope.baseline.excuses}
-    for name in sorted(gone - run.working_on - run.failed):
-        if str(node := Workload(NODE, name)) not in judged:
-            await require_harmless_departure(run, name, replaced=node in health.instances, scope=scope)
+    names = sorted(name for name in gone - run.working_on - run.failed if str(Workload(NODE, name)) not in judged)
+    departures = [await _departure(run, name, replaced=Workload(NODE, name) in health.instances) for name in names]
+    await _require_excuses(run, departures, scope)
 
 
-async def require_harmless_departure(run: Run, name: str, *, replaced: bool, scope: Scope | None = None) -> None:
-    """Record the excuse for a worker that is gone. Without one, raise StepError; the next apply then continues."""
+async def require_harmless_departure(run: Run, name: str, *, replaced: bool, has_recovered: bool = True) -> None:
+    """The same for a worker in progress. Without `has_recovered`, it does not help that its steps are done."""
     baseline, subject = run.replicas.baseline, str(Workload(NODE, name))
-    if baseline is None or any(one.subject == subject for one in baseline.excuses):
-        return
-    since = disrupted_since(run, name)
-    gone = Departure(
+    if baseline and not any(one.subject == subject for one in baseline.excuses):
+        gone = await _departure(run, name, replaced=replaced, has_recovered=has_recovered)
+        await _require_excuses(run, [gone], scope_of(run))
+
+
+async def _require_excuses(run: Run, departures: Sequence[Departure], scope: Scope) -> None:
+    """Record the excuses. Raise StepError for the workers that have none; the next apply continues without them."""
+    excuses: list[Excuse] = []
+    lost = {}
+    for gone in departures:
+        known = (run.replicas.baseline or scope.baseline).excuses.union(excuses)
+        verdict = judge_departure(gone, replace(scope, baseline=replace(scope.baseline, excuses=known)))
+        excuses.append(verdict if isinstance(verdict, Excuse) else after_stop(gone))
+        if isinstance(verdict, str):
+            how = "replaced" if gone.replaced else "deleted"
+            lost[gone.name] = f"the Node {gone.name} was {how}, and the run may have broken it: {verdict}"
+    await note_excuses(run, *excuses)
+    if lost:
+        raise StepError(
+            "\n".join(lost.values()),
+            fix="find out what happened, because other workers get the same change: see the machine's console and "
+            f"`kubectl get events --field-selector involvedObject.name={min(lost)}`; then run apply again to continue "
+            f"without {some_of(list(lost))}",
+        )
+
+
+async def _departure(run: Run, name: str, *, replaced: bool, has_recovered: bool = True) -> Departure:
+    history, since = run.history, disrupted_since(run, name, also_if_done=not has_recovered)
+    return Departure(
         name=name,
         replaced=replaced,
         disrupted_at=since.timestamp() if since else inf,
         reported_at=_reported_at(run, name),
+        journal_is_partial=bool(history.shared or history.adopted or history.journal.damaged),
         events=await _events_of(run, name),
     )
-    # without the whole journal, any worker may have been in progress
-    scope = (scope or scope_of(run)) if run.history.is_complete else scope_of(run, touched=None)
-    verdict = judge_departure(gone, scope)
-    await note_excuse(run, verdict if isinstance(verdict, Excuse) else after_stop(gone))
-    if isinstance(verdict, str):
-        raise StepError(
-            f"the Node {name} was {'replaced' if replaced else 'deleted'}, and the run may have broken it: {verdict}",
-            fix=f"find out what happened to it, because other workers get the same change: see `kubectl get events "
-            f"--field-selector involvedObject.name={name}` and the machine's console; then run apply again to "
-            "continue without it",
-        )
 
 
 def _reported_at(run: Run, name: str) -> float:

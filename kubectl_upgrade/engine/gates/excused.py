@@ -31,10 +31,10 @@ def report_excuse(run: Run, excuse: Excuse) -> None:
     run.notify_once(f"{excuse.subject} does not stop the run ({excuse.kind}): {excuse.evidence}")
 
 
-async def note_excuse(run: Run, excuse: Excuse) -> None:
-    """Keep an excuse for the summary that the last comparison could not find again."""
-    if (baseline := run.replicas.baseline) and excuse not in baseline.excuses:
-        await _store(run, replace(baseline, excuses=baseline.excuses | {excuse}))
+async def note_excuses(run: Run, *excuses: Excuse) -> None:
+    """Keep excuses for the summary that the last comparison could not find again."""
+    if (baseline := run.replicas.baseline) and not baseline.excuses.issuperset(excuses):
+        await _store(run, replace(baseline, excuses=baseline.excuses.union(excuses)))
 
 
 async def note_failures(run: Run, found: Iterable[Regression]) -> None:

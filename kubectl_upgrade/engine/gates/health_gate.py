@@ -15,7 +15,7 @@ from kubectl_upgrade.engine.on_nodes.evidence import prepared_among
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.excuse import Excuse, Kind
 from kubectl_upgrade.model.text import several
-from kubectl_upgrade.steps.base import Target, Worker
+from kubectl_upgrade.steps.base import Managed, Target, Worker
 from kubectl_upgrade.workloads.excuses.scope import SETTLE_SECONDS, Scope
 from kubectl_upgrade.workloads.excuses.uncounted import NO_BASELINE, too_recent, uncounted, unread_kinds
 from kubectl_upgrade.workloads.health import DAEMON_SET, Baseline, Health, Workload, is_ignored
@@ -129,6 +129,12 @@ def _count(baseline: Baseline) -> int:
     return sum("/" in one.name and (one.kind == DAEMON_SET or not one.is_per_node) for one in baseline.healthy)
 
 
+def _has_replaced_machines(run: Run) -> bool:
+    """Whether new Nodes may be the run's own work."""
+    names = {Managed.of(entry).name for entry in run.plan.managed}
+    return bool(names and names & run.history.changed_nodes(run.plan))
+
+
 def _unsettled_stage(run: Run) -> str | None:
     """The run's last change, as `hop/stage`, if it could affect any workload and no worker has followed it.
 
@@ -196,7 +202,8 @@ class _Comparison:
         run.state(HealthGate).rested_at = began + max(_SHORTEST_PAUSE, _PAUSE_FACTOR * (clock.monotonic() - began))
         run.replicas.observe(health)
         before = await ensure_baseline(run)
-        baseline = run.replicas.baseline = before.with_improvements(health, clock.now().timestamp())
+        baseline = before.with_improvements(health, clock.now().timestamp())
+        baseline = run.replicas.baseline = baseline.with_new_nodes(health) if _has_replaced_machines(run) else baseline
         scope = self._scope(health)
         found = list(regressions(baseline, health, scope))
         unrelated = [one for one in found if one.excuse and one.excuse.kind is Kind.UNRELATED]

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from itertools import chain
 
 from kubectl_upgrade.engine.gates.departures import require_harmless_departure
-from kubectl_upgrade.engine.gates.excused import note_excuse, report_excuse, scope_of
+from kubectl_upgrade.engine.gates.excused import note_excuses, report_excuse, scope_of
 from kubectl_upgrade.engine.gates.node_records import NodeRecords, remove_record
 from kubectl_upgrade.engine.gates.recovery import Key, Recovery
 from kubectl_upgrade.engine.gates.shared_reads import other_owners, pods_of
@@ -47,6 +47,8 @@ class _NodeComparison:
     record: NodeRecord
     is_gone: bool = False
     """the last comparison found no Node"""
+    has_recovered: bool = True
+    """nothing was wrong with the node itself when it was last seen Ready"""
     _awaited_pods: dict[Workload, frozenset[str]] = field(default_factory=dict)
     _synced: bool = False
     _first_compared: float = float("inf")
@@ -73,6 +75,7 @@ class _NodeComparison:
             killed = [one for pod, one in record.killed_pods(state) if not await run.health.is_replaced(pod)]
             labels = await lost_labels(run.world.cluster, record, state)
             found += [*record.scheduling_regressions(state), *labels, *killed]
+            self.has_recovered = not any(one.is_ours for one in found)
         moved = [
             workload
             for workload, count in record.local.items()
@@ -94,7 +97,7 @@ class _NodeComparison:
             elif one.workload in scope.baseline.served:
                 report_excuse(self.run, excuse)
             else:
-                await note_excuse(self.run, excuse)
+                await note_excuses(self.run, excuse)
         return ours
 
     async def _own(self, state: NodeState | None) -> list[Regression]:
@@ -130,7 +133,7 @@ class _NodeComparison:
                 found[workload] = Owner(replicas=before)
             else:
                 report_excuse(self.run, unread_custom_owner(workload))
-                await note_excuse(self.run, unread_custom_owner(workload))
+                await note_excuses(self.run, unread_custom_owner(workload))
         return found
 
     async def _not_restarted(self, owners: Sequence[Workload]) -> list[Regression]:
@@ -147,7 +150,7 @@ class _NodeComparison:
             pod = next((one for one in live if one.node), None)
             job = await other_owners(self.run).job_state(owner) if not live and owner.kind == JOB else ""
             if job in {"failed", "unreadable"}:
-                await note_excuse(self.run, unreplaced_job(owner, is_readable=job == "failed"))
+                await note_excuses(self.run, unreplaced_job(owner, is_readable=job == "failed"))
             elif pod or job == "active":
                 reason = why_not_ready(owner, pod, health)
                 found.append(
@@ -201,7 +204,7 @@ async def require_nodes_recovered(run: Run, names: Iterable[str]) -> None:
         await remove_record(run, node.name)
     for node in nodes:
         if node.is_gone:
-            await require_harmless_departure(run, node.name, replaced=False)
+            await require_harmless_departure(run, node.name, replaced=False, has_recovered=node.has_recovered)
 
 
 def is_changing_workers(run: Run) -> bool:

@@ -91,7 +91,7 @@ class Recovery:
                 return
             # a pod that another drain has moved starts all over
             pods, earlier, left = self._pods(), pods, self._left()
-            await note_failures(run, (one for one in left if one.pod and one.pod.crash_looping))
+            await note_failures(run, filter(self._is_broken, left))
             cordoned -= run.state(NodeRecords).recovering  # two of these waits must never extend each other
             limit.count(
                 seconds,
@@ -120,6 +120,12 @@ class Recovery:
             return str(left[0]) if left else None
 
         return problem
+
+    def _is_broken(self, lost: Regression) -> bool:
+        """Whether its pod is not merely starting: it backs off, or it already ran before the run."""
+        pod, baseline = lost.pod, self.run.replicas.baseline
+        is_old = bool(pod and baseline and pod.pod and pod.created < baseline.taken_at)
+        return is_old or bool(pod and (pod.crash_looping or "BackOff" in pod.reason))
 
     def _left(self) -> list[Regression]:
         return [one for one in self.found if one.key in (self._awaited or ())]

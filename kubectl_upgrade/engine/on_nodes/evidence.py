@@ -156,13 +156,14 @@ async def _read_traces(run: Run, target: NodeTarget) -> Traces:
     return Traces.of(run).add([node] if node else (), {target.name: HostFacts(run=await run_record(run, target))})
 
 
-def disrupted_since(run: Run, name: str) -> datetime | None:
+def disrupted_since(run: Run, name: str, *, also_if_done: bool = False) -> datetime | None:
     """When the run began a disruptive action on a node that it has not finished, according to the journal."""
     traces, history = Traces.of(run), run.history
     began = (
         history.steps_begun.get(str(one.id_of(planned)))
         for one in stage_targets(run.plan)
-        if one.target.name == name and (str(one) not in history.targets_done or str(one) in history.left)
+        if one.target.name == name
+        and (also_if_done or str(one) not in history.targets_done or str(one) in history.left)
         for planned in one.stage.steps
         if traces.is_disruptive_action(one, planned.step)
     )

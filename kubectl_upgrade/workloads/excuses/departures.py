@@ -12,12 +12,12 @@ from kubectl_upgrade.workloads.health import NODE, Replica, Workload
 
 # the Events with which the cluster autoscaler and Karpenter announce that they remove a node
 _ANNOUNCEMENTS = ("ScaleDown", "DisruptionTerminating", "SpotInterrupted")
-# a reboot takes less. The cluster autoscaler removes a Node for being NotReady only after 20 minutes
-_REBOOT_SECONDS = 900
 # A cloud controller deletes the Node of a terminated machine within seconds of its becoming NotReady. Whatever replaces
 # a machine for being broken waits for minutes.
 _BROKEN_SECONDS = 60
+# Each of these excuses one worker of a run. An autoscaler may remove a drained node, but a second one is a pattern.
 _UNREADABLE = "it was deleted during its upgrade, and you may not list the Events that would say why"
+_ANNOUNCED_LATE = "an autoscaler removed it while it was NotReady"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -31,6 +31,8 @@ class Departure:
     """when the run began to change its software or to reboot it, unless it has finished the node since"""
     reported_at: float = 0
     """when an earlier apply stopped with an error about this node"""
+    journal_is_partial: bool = False
+    """another client may have changed the node"""
     events: Mapping[str, float] | None
     """reason → when the Node last had such an Event. None if they may not be listed"""
 
@@ -44,37 +46,43 @@ class Departure:
 
 def judge_departure(gone: Departure, scope: Scope) -> Excuse | str:
     """The excuse for the departure; or, if there is none, what points to the run."""
-    if gone.reported_at > (gone.events or {}).get("NodeNotReady", 0):
-        return after_stop(gone)
-    return _without_events(gone, scope) if gone.events is None else _by_events(gone, gone.events, scope)
-
-
-def _by_events(gone: Departure, events: Mapping[str, float], scope: Scope) -> Excuse | str:
-    removed = events.get("RemovingNode", scope.now)
-    failed = events.get("NodeNotReady", inf)
+    events, is_disrupted = gone.events or {}, gone.disrupted_at < inf
+    removed, failed = events.get("RemovingNode", scope.now), events.get("NodeNotReady", inf)
     if failed < events.get("NodeReady", 0) <= removed:
         failed = inf
-    if any(events.get(reason, inf) < failed + _REBOOT_SECONDS for reason in _ANNOUNCEMENTS):
+    if gone.reported_at and (is_disrupted or failed < gone.reported_at):
+        return after_stop(gone)
+    if gone.events is None and not is_disrupted:
+        return Excuse(Kind.NOT_READABLE, gone.subject, "it was deleted, and you may not list its Events")
+    announced = min(events.get(reason, inf) for reason in _ANNOUNCEMENTS)
+    if announced < inf and announced <= failed:
         return gone.excuse("an autoscaler removed it")
+    if not (suspicion := _suspicion(gone, scope, failed, removed)):
+        return _without_suspicion(gone, failed, removed)
+    once = Excuse(Kind.NOT_READABLE, gone.subject, _UNREADABLE) if gone.events is None else gone.excuse(_ANNOUNCED_LATE)
+    is_used = any(one.evidence in {_UNREADABLE, _ANNOUNCED_LATE} for one in scope.baseline.excuses)
+    return once if (gone.events is None or announced < inf) and not is_used else suspicion
+
+
+def _suspicion(gone: Departure, scope: Scope, failed: float, removed: float) -> str:
     if gone.disrupted_at < removed:
         return "the run had changed it, and it had not recovered yet"
-    if removed - failed < _BROKEN_SECONDS:
-        return gone.excuse("somebody else deleted it while it was healthy")
-    node = Workload(NODE, gone.name)
+    if removed - failed < _BROKEN_SECONDS or failed < scope.baseline.taken_at:
+        return ""
+    node, down = Workload(NODE, gone.name), f"it was NotReady for {removed - failed:.0f} s"
     if scope.covers(node, gone.name, Replica(node, gone.name, ready=False, failed_at=failed)):
-        return f"it became NotReady after a change by this run, and stayed so for {removed - failed:.0f} s"
-    return gone.excuse("it had failed, but the run had not changed it")
+        return f"{down} after a change by this run"
+    return f"{down}, and another client of this run may have changed it" if gone.journal_is_partial else ""
+
+
+def _without_suspicion(gone: Departure, failed: float, removed: float) -> Excuse:
+    if removed - failed >= _BROKEN_SECONDS:
+        return gone.excuse("it had failed, but the run had not changed it")
+    if "RemovingNode" in (gone.events or {}):
+        return gone.excuse("somebody else deleted it, and no Event shows that it had failed first")
+    return Excuse(Kind.NOT_READABLE, gone.subject, "it was deleted, and no Event says why; they expire after an hour")
 
 
 def after_stop(gone: Departure) -> Excuse:
     """For a lost worker, once a stop has told the operator about it."""
     return gone.excuse("a stop reported its loss, and the run was continued without it")
-
-
-def _without_events(gone: Departure, scope: Scope) -> Excuse | str:
-    """An autoscaler may have removed one drained node, but a second one is a pattern."""
-    if gone.disrupted_at == inf:
-        return Excuse(Kind.NOT_READABLE, gone.subject, "it was deleted, and you may not list its Events")
-    if any(one.evidence == _UNREADABLE for one in scope.baseline.excuses):
-        return "it is the second worker that the run had changed, and that had not recovered yet"
-    return Excuse(Kind.NOT_READABLE, gone.subject, _UNREADABLE)

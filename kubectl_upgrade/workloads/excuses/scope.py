@@ -43,7 +43,9 @@ class Scope:
         if self.touched is None or node in self.touched or workload in ADD_ONS or workload.kind == API_SERVICE:
             return True
         began = (failed and failed.failed_at) or self.now
-        return workload in self.baseline.failing or self.baseline.taken_at < began < self.baseline.settled_at
+        # the start of a crash loop is estimated too early if the container has also restarted long ago
+        is_new = began > self.baseline.taken_at or bool(failed and failed.crash_looping)
+        return workload in self.baseline.failing or (is_new and began < self.baseline.settled_at)
 
     def ignores(self, workload: Workload) -> bool:
         return is_ignored(workload.name, self.baseline.ignored)

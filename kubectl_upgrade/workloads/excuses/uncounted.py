@@ -77,20 +77,16 @@ def _gone_from_nodes(workload: Workload, nodes: frozenset[str], health: Health) 
 
 
 def _not_in_baseline(workload: Workload, baseline: Baseline, health: Health, down: set[str]) -> Iterator[Excuse]:
-    """A Node that is not Ready stands for its own pods. New nodes are not the run's concern."""
+    """A Node that is not Ready stands for its own pods. One that is still joining is not worth a line."""
     served, tally = baseline.served.get(workload), health.tally(workload)
     unhealthy = [*tally.unready, *tally.crashed]
-    if workload.is_per_node:
-        unhealthy = [
-            one
-            for one in unhealthy
-            if not (served and one.node in served.nodes)
-            and Workload(NODE, one.node) in baseline.served
-            and (workload.kind == NODE or one.node not in down)
-        ]
+    if unhealthy and workload.is_per_node:
+        ignored = (served.nodes if served else frozenset()) | (set() if served and workload.kind == NODE else down)
+        unhealthy = [one for one in unhealthy if one.node not in ignored]
     elif served and served.replicas:
         return
-    if unhealthy and served:
+    on_new_nodes = workload.is_per_node and not any(Workload(NODE, one.node) in baseline.served for one in unhealthy)
+    if unhealthy and served and not on_new_nodes:
         yield Excuse(Kind.UNSTABLE, str(workload), "it was already unhealthy before the run could affect it")
     elif unhealthy:
         yield Excuse(Kind.NOT_COMPARED, str(workload), "it is not Ready, and is not in the baseline")

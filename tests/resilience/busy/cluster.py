@@ -55,7 +55,9 @@ class BusyCluster:
         """a pod that matches one of these crash-loops"""
         self.broken_by_others = set()
         """uids of pods that have failed for good by themselves"""
-        self.listeners = []
+        self.listeners, self.on_note = [], lambda _: None
+        self.repairs_are_announced = False
+        """whatever deletes broken Nodes records the same Event as for a scale-down"""
         self.runners, self.outages = [], []
         self._slow_down_pods()
         if setup.add_ons:
@@ -136,14 +138,15 @@ class BusyCluster:
     def has_lost_replicas(self, app):
         return app.ready < min(self.ready_before[app], app.desired)
 
-    def truth(self, *, harmless):
+    def truth(self, *, pauses):
         """What is known at this moment, for the judge."""
         settled = self.model.now - _TOO_RECENT_SECONDS
         lasting = [one for one in self.harms if one.visible_at <= settled and one.lasts()]
         damaged = {one.node for one in self.harms if one.before_finish}
         changed = [app.name for app in self.apps if app.changed_at <= settled and self._is_reduced_by_others(app)]
         return Truth(
-            harmless=harmless,
+            harmless=not self.harms,
+            pauses=pauses,
             damage=tuple(Damage(one.name, one.node, one.undecidable) for one in lasting),
             changed_by_others=(*changed, *(name for name, at in self.removed.items() if at <= settled)),
             unreadable=not self.model.denied.isdisjoint({"list apiservices", "list csinodes"}),

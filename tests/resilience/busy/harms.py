@@ -6,6 +6,7 @@ from functools import partial
 
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.cluster import NOT_READY_AFTER
+from kubectl_upgrade.simulation.restarts import leave
 from kubectl_upgrade.simulation.store import API_SERVICES, CSI_NODES, PODS
 from tests.resilience.busy.cluster import BUGGY, Harm
 from tests.support import harm
@@ -51,7 +52,18 @@ def api_breaks_app(busy):
         for pod in filter(lambda pod: pod["status"]["phase"] == "Running", app.pods):
             fail(busy.model, pod, crashes=crashes)
 
+    def restart():
+        if app.desired and not app.is_rolling_out:
+            app.release("-restarted", recreate=True)
+
+    def read_log(line):
+        if busy.harms and app.name in line and "waiting for workloads" in line:
+            busy.on_note = lambda _: None
+            busy.model.later(busy.random.uniform(60, 240), restart)
+
     _after_control_plane(busy, break_app)
+    if busy.chance(0.5):
+        busy.on_note = read_log
 
 
 def api_breaks_daemon_set(busy):
@@ -80,6 +92,11 @@ def api_breaks_api_service(busy):
     _after_control_plane(busy, break_service)
 
 
+def _hides_lost_nodes(busy):
+    """Whether a broken Node that is deleted looks like one that an autoscaler did not need."""
+    return "list events" in busy.model.denied or busy.repairs_are_announced
+
+
 def _silence(busy, name, **more):
     """The worker's kubelet stops reporting. Deleting the Node does not undo the harm."""
     model = busy.model
@@ -87,12 +104,11 @@ def _silence(busy, name, **more):
         node = model.nodes[name]
         node.kubelet.active = False
         model.settle(node)
-        unreadable = "list events" in model.denied and not more.get("before_finish")
 
         def lasts():
             return name not in busy.removed and not node.kubelet.active
 
-        _record(busy, name, lasts, visible_in=NOT_READY_AFTER, node=name, undecidable=unreadable, **more)
+        _record(busy, name, lasts, visible_in=NOT_READY_AFTER, node=name, undecidable=_hides_lost_nodes(busy), **more)
 
 
 def api_cuts_off_worker(busy):
@@ -137,6 +153,25 @@ def kubelet_breaks_daemon_set(busy):
     busy.at_step("unmark-node", _victims(busy), lambda name: busy.model.later(delay, lambda: crash(name)))
 
 
+def kubelet_breaks_node_that_is_deleted(busy):
+    """A controller deletes Nodes whose agent fails, although they are Ready."""
+    model = busy.model
+
+    def break_node(name):
+        agents = [pod for pod in live(model, "log-agent") if pod["spec"]["nodeName"] == name and objects.is_ready(pod)]
+        if agents and name not in busy.removed:
+            fail(model, agents[0])
+            hidden = "list events" in model.denied
+
+            def lasts():
+                return name not in busy.removed and (name not in model.nodes or model.store.holds(PODS, agents[0]))
+
+            _record(busy, name, lasts, node=name, before_finish=True, undecidable=hidden)
+            model.later(120, lambda: name in model.nodes and lasts() and leave(model, model.nodes[name]))
+
+    busy.at_step("unmark-node", _victims(busy), break_node)
+
+
 def _on_each_worker(prepare, name, *, may_be_late=False):
     """Turn a harm of tests/support/harm.py into one of the new kubelet."""
 
@@ -162,7 +197,14 @@ def reboot_fails(busy):
     def stay_down(name):
         node = busy.model.nodes[name]
         node.boot_seconds = 10**6
-        _record(busy, name, lambda: name not in busy.removed and not node.up, node=name, before_finish=True)
+        _record(
+            busy,
+            name,
+            lambda: name not in busy.removed and not node.up,
+            node=name,
+            before_finish=True,
+            undecidable=_hides_lost_nodes(busy),
+        )
 
     busy.reboots = True
     busy.at_step("reboot-node", _victims(busy), stay_down, ended=False)
@@ -252,12 +294,13 @@ HARMS = (
     kubelet_dies_later,
     kubelet_breaks_pod_network,
     *[kubelet_breaks_daemon_set] * 2,
+    kubelet_breaks_node_that_is_deleted,
     _on_each_worker(harm.taint, "disk-pressure"),
     _on_each_worker(harm.pressure, "DiskPressure", may_be_late=True),
     _on_each_worker(harm.hugepages, "hugepages-2Mi", may_be_late=True),
     _on_each_worker(harm.dra_driver, "gpu.example.org", may_be_late=True),
     _on_each_worker(harm.label, "example.org/storage"),
-    _on_each_worker(harm.max_pods, "pods"),
+    _on_each_worker(harm.max_pods, "resource pods"),
     _on_each_worker(harm.fewer_gpus, "example.org/gpu"),
     _on_each_worker(harm.virtual_machine, "shop/vm"),
     *[reboot_fails] * 2,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 
 FINISHED, FAILED, PAUSED = 0, 5, 8
@@ -22,6 +23,8 @@ class Truth:
     """What the generator knows about one run."""
 
     harmless: bool
+    pauses: bool
+    """the operator has asked for a pause"""
     damage: tuple[Damage, ...]
     changed_by_others: tuple[str, ...]
     """workloads and Nodes that have fewer Ready instances than before, through no fault of the run"""
@@ -37,7 +40,7 @@ class Truth:
 
 def faults(truth, exit_code, output):
     """What was wrong with a run that ended with this exit code, and this summary or error."""
-    if exit_code in {FINISHED, PAUSED}:
+    if exit_code == FINISHED or (exit_code == PAUSED and truth.pauses):
         if not all(one.undecidable for one in truth.damage):
             yield "false-success"
     elif truth.harmless:
@@ -48,11 +51,15 @@ def faults(truth, exit_code, output):
         excused = [*truth.changed_by_others, *(one.name for one in truth.damage if one.undecidable)]
         if "All workloads are as healthy" in output and (excused or truth.unreadable):
             yield "false-claim"
-        elif not all(name in output for name in excused):
+        elif not all(_mentions(output, name) for name in excused):
             yield "unnamed-excuse"
     if truth.damaged_nodes > truth.limit + min(truth.vanished_nodes, 1):
         yield "spread"
 
 
 def _is_named(damage, output):
-    return damage.name in output or bool(damage.node and damage.node in output)
+    return _mentions(output, damage.name) or bool(damage.node and _mentions(output, damage.node))
+
+
+def _mentions(output, name):
+    return bool(re.search(rf"\b{re.escape(name)}\b", output))

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import asyncio
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from kubectl_upgrade.cli.terminal.summary import result_lines
-from kubectl_upgrade.engine.run_state.events import StageBegins, StepBegins, StepEnds
+from kubectl_upgrade.engine.run_state.events import Note, StageBegins, StepBegins, StepEnds
 from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions, Selection
@@ -58,13 +58,16 @@ class Run:
             history = await self.operator.go_on(plan)
         except ClientKilled:
             await asyncio.sleep(self.busy.random.uniform(0, 600))
-            self.operator = self.operator.successor() if self.busy.chance(0.5) else self.operator
+            if self.busy.chance(0.5):
+                self.operator = replace(self.operator.successor(), limits=self.operator.limits)
             return await self.apply(plan)
         except UpgradeError as error:
             return error.exit_code, str(error)
         return 0, "\n".join(result_lines(plan, history, rehearsal=True))
 
     def _on_event(self, event):
+        if isinstance(event, Note):
+            self.busy.on_note(event.line)
         if isinstance(event, StageBegins) and not self.has_begun:
             self.busy.count_ready(again=False)
         if isinstance(event, StepBegins) or (isinstance(event, StepEnds) and event.how != "failed"):
@@ -99,7 +102,8 @@ async def one_run(seed, setup):
     run = Run(busy)
     plan = await run.plan()
     _add(busy, OTHERS)
-    if not harmless and busy.chance(0.15):  # the run would stop with exit code 8 after these
+    pauses = not harmless and busy.chance(0.15)
+    if pauses:
         run.operator.limits = Limits(only=frozenset(busy.workers[: busy.random.randint(1, 4)]))
     code, output = await run.apply(plan)
     app = busy.harmed_app
@@ -108,7 +112,7 @@ async def one_run(seed, setup):
         app.release("-restarted", recreate=True)
         await asyncio.sleep(120)
         code, output = await run.apply(plan)
-    truth = busy.truth(harmless=harmless)
+    truth = busy.truth(pauses=pauses)
     faults = list(judge.faults(truth, code, output))
     if harmless and (busy.outages or any(map(was_evicted, busy.runners))):
         faults.append("lost-work")

@@ -6,6 +6,7 @@ from kubectl_upgrade.model.names import RUN_LABEL
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.node import new_node
+from kubectl_upgrade.simulation.node_events import record_node_event
 from kubectl_upgrade.simulation.restarts import join, leave
 from kubectl_upgrade.simulation.store import PODS
 from tests.resilience.busy.cluster import BUGGY
@@ -142,10 +143,13 @@ def spot_interruption(busy):
 def node_repair(busy):
     """A controller deletes each worker that has been NotReady for some minutes, and starts a new machine."""
     model, patience = busy.model, busy.random.uniform(150, 400)
+    busy.repairs_are_announced = busy.chance(0.3)
 
     def replace_broken_workers():
         for node in [*model.nodes.values()]:
             if not node.control_plane and node.heartbeat_lost and model.now - node.heartbeat_lost > patience:
+                if busy.repairs_are_announced:
+                    record_node_event(model, node.name, "ScaleDown")
                 leave(model, node)
                 old, number = node.kubelet.reported, int(node.name[1:]) + 100
                 join(model, new_node(model.seed, f"w{number}", f"198.18.1.{number % 250}", old, old))
