@@ -30,6 +30,7 @@ markdown_extensions:
 nav:
 - Getting started:
   - index.md
+  - How do I …: how-do-i.md
   - Your first upgrade: first-upgrade.md
   - Installation, access, settings: access.md
   - Coming from another tool: coming-from.md
