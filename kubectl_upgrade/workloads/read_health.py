@@ -168,19 +168,20 @@ class HealthReader:
             return (tally.ready if is_rolling_out else len(tally.live)) < entry.replicas
 
         readable = (one for one in served if one.kind in OWNER_RESOURCES and one.kind not in health.unread)
-        owners = await self.owners([one for one in readable if needs_owner(one, served[one])])
-        for workload, owner in owners.items():
+        needed = [one for one in readable if needs_owner(one, served[one])]
+        owners = await self.owners(needed)
+        for workload in needed:
+            tally = health.tally(workload)
+            # without the permission to list ReplicaSets, the pods stand for them
+            owner = owners.get(workload) or Owner(replicas=len(tally.live), revisions=tally.revisions)
             is_rolling_out = len(owner.revisions) > 1 or not owner.revisions <= served[workload].revisions
             # an Argo Rollout may take its template from a Deployment of the same name, which has no replicas
-            if is_rolling_out and not any(one.of_rollout for one in health.live(workload)):
-                owners[workload] = await self._with_deployment(workload, owner)
+            if workload.kind == DEPLOYMENT and is_rolling_out and not any(one.of_rollout for one in tally.live):
+                path = f"/apis/apps/v1/namespaces/{workload.namespace}/deployments"
+                fields = f"metadata.name={workload.name.partition('/')[2]}"
+                found = await self._list(path, partial(with_deployment, owner), shape=OwnerShape, fields=fields)
+                owners |= {workload: found[0]} if found else {}
         return replace(health, owners=owners)
-
-    async def _with_deployment(self, workload: Workload, owner: Owner) -> Owner:
-        namespace, _, name = workload.name.partition("/")
-        path, keep = f"/apis/apps/v1/namespaces/{namespace}/deployments", partial(with_deployment, owner)
-        found = await self._list(path, keep, shape=OwnerShape, fields=f"metadata.name={name}")
-        return found[0] if found else owner
 
     async def is_replaced(self, pod: Json) -> bool:
         """Whether the pod's owner has a newer pod that is Ready or has succeeded."""

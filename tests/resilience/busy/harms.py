@@ -47,7 +47,8 @@ def api_breaks_app(busy):
     app, crashes = busy.victim, busy.chance(0.5)
 
     def break_app():
-        _harm_victim(busy, lambda: _has_failed_pod(app.pods, bool))
+        hides_rollout = "list deployments" in busy.model.denied and "-next" in str(app.deployment["spec"])
+        _harm_victim(busy, lambda: _has_failed_pod(app.pods, bool), undecidable=hides_rollout)
         busy.failing.append(lambda pod: pod["metadata"]["labels"].get("k8s-app") == app.label)
         for pod in filter(lambda pod: pod["status"]["phase"] == "Running", app.pods):
             fail(busy.model, pod, crashes=crashes)
