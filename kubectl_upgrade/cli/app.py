@@ -173,6 +173,8 @@ _FILE_FLAG = re.compile(r"(?:--filename|-f)(?:=(?P<file>.+))?")
 # https://pkg.go.dev/strconv#ParseBool
 _BOOLEANS = dict.fromkeys(("1", "t", "T", "TRUE", "true", "True"), True)
 _BOOLEANS |= dict.fromkeys(("0", "f", "F", "FALSE", "false", "False"), False)
+# The parser allows no `=` after a switch, so it knows `--surge=false` as a switch of its own, with this suffix.
+_OFF = " false"
 # flags whose value is optional → their value if it is left out
 _BARE = {"--os-updates": "security"}
 # what may follow such a flag without being its value: nothing, another flag, or the argument VERSION
@@ -189,11 +191,18 @@ class Command(TyperCommand):
         shown = (parameter for parameter in self.params if not getattr(parameter, "hidden", False))
         return ["[OPTIONS]", *(piece for parameter in shown for piece in parameter.get_usage_pieces(ctx))]
 
+    def make_parser(self, ctx: Any) -> Any:
+        parser = super().make_parser(ctx)
+        for flag in filter(_is_switch, self.params):
+            parser.add_option(flag, [min(flag.opts) + _OFF], flag.name, action="store_const", const=False)  # type: ignore[arg-type]
+        return parser
+
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         if any(parameter.metavar == "PLAN" for parameter in self.params):
             args = list(without_file_flag(args))
         args = list(as_pflag(args, self.params))
         check_flags(args, ctx)
+        args = list(_with_switches_off(args, self.params))
         with explained(ctx):
             return super().parse_args(ctx, args)
 
@@ -209,10 +218,15 @@ def without_file_flag(words: Sequence[str]) -> Iterator[str]:
 
 
 def as_pflag(words: Sequence[str], flags: Sequence[Any]) -> Iterator[str]:
-    """Accept kubectl's spelling: `--watch=true` → `--watch`, `-v=6` → `-v 6`. The last value of a switch wins. A flag
-    with an optional value gets its default if none follows.
+    """Accept kubectl's spelling: `--watch=true` → `--watch`, `-w=0` → `--watch=false`, `-v=6` → `-v 6`. A flag with
+    an optional value gets its default if none follows.
     """
-    switches = {name: min(flag.opts) for flag in flags if getattr(flag, "is_flag", False) for name in flag.opts}
+    # each spelling of a switch → its long name, and the value that it sets
+    switches = {
+        name: (min(flag.opts), name in flag.opts)
+        for flag in filter(_is_switch, flags)
+        for name in (*flag.opts, *flag.secondary_opts)
+    }
     short = {name for flag in flags for name in flag.opts if re.match("-[^-]", name)}
     wanted: list[str] = []
     for at, word in enumerate(words):
@@ -221,8 +235,8 @@ def as_pflag(words: Sequence[str], flags: Sequence[Any]) -> Iterator[str]:
             break
         name, sign, value = word.partition("=")
         if sign and name in switches and value in _BOOLEANS:
-            wanted = [kept for kept in wanted if switches.get(kept) != switches[name]]
-            wanted += [name] if _BOOLEANS[value] else []
+            switch, sets = switches[name]
+            wanted.append(switch if _BOOLEANS[value] == sets else f"{switch}=false")
         elif sign and name in short:
             wanted += [name, value]
         elif word in _BARE and _NO_VALUE.match("".join(words[at + 1 : at + 2])):
@@ -230,3 +244,15 @@ def as_pflag(words: Sequence[str], flags: Sequence[Any]) -> Iterator[str]:
         else:
             wanted.append(word)
     return iter(wanted)
+
+
+def _is_switch(flag: Any) -> bool:
+    return bool(getattr(flag, "is_flag", False))
+
+
+def _with_switches_off(words: Sequence[str], flags: Sequence[Any]) -> Iterator[str]:
+    """Give each `--switch=false` the name under which the parser knows it."""
+    off = {f"{min(flag.opts)}=false": min(flag.opts) + _OFF for flag in filter(_is_switch, flags)}
+    end = words.index("--") if "--" in words else len(words)
+    yield from (off.get(word, word) for word in words[:end])
+    yield from words[end:]

@@ -25,6 +25,7 @@ from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.names import HOOK_VARIABLES, OFFICIAL_BINARIES_URL, OFFICIAL_CONTAINERD_URL
 
 _COLUMNS = 80
+_CORRECT = "correct the file; it is YAML, such as `ssh: {user: ops}`"
 
 
 class Action(Enum):
@@ -206,17 +207,17 @@ class Settings:
 
     def chosen(self, key: str, flag: str | None = None) -> Chosen:
         """The effective value of a setting. `flag` is its value on the command line, if any."""
-        setting = SETTINGS[key]
-        for text, source, location in (
-            (flag, flag_of(key), flag_of(key)),
-            (os.environ.get(variable_of(key)) or None, f"${variable_of(key)}", f"${variable_of(key)}"),
-            (self._file.get(key), str(self._path), f"{self._path}: {key}"),
+        setting, variable = SETTINGS[key], variable_of(key)
+        for text, source, location, fix in (
+            (flag, flag_of(key), flag_of(key), "correct the flag, or leave it out"),
+            (os.environ.get(variable) or None, f"${variable}", f"${variable}", f"correct it, or run: unset {variable}"),
+            (self._file.get(key), str(self._path), f"{self._path}: {key}", "correct the setting, or remove it"),
         ):
             if text is not None:
                 try:
                     return Chosen(text, setting.read(text), source)
                 except ValueError as error:
-                    raise UsageError(f"{location}: {text!r} is not valid; {error}") from error
+                    raise UsageError(f"{location}: {text!r} is not valid; {error}", fix=fix) from error
         if setting.default is None:
             return Chosen("", None, "ssh's own configuration" if key.startswith("ssh.") else "default")
         text = setting.default if isinstance(setting.default, str) else setting.default()
@@ -268,9 +269,10 @@ def _document(path: Path) -> dict[str, Any]:
         data = read_yaml(read_limited(path), own=True).data
     except DocumentError as error:
         line, column = error.position
-        raise UsageError(f"{path}:{line}:{column}: {error.message}", fix=error.fix) from error
+        raise UsageError(f"{path}:{line}:{column}: {error.message}", fix=error.fix or _CORRECT) from error
     except OSError as error:
-        raise UsageError(f"{path} cannot be read: {error.strerror}") from error
+        fix = "make it a file that you can read, or remove it to use the default settings"
+        raise UsageError(f"{path} cannot be read: {error.strerror}", fix=fix) from error
     if not isinstance(data, dict | None):
         raise UsageError(f"{path} is not a YAML mapping", fix="for example: `ssh: {user: ops}`")
     return data or {}
@@ -286,5 +288,5 @@ def _entries(path: Path) -> Iterator[tuple[str, str]]:
             if key not in SETTINGS:
                 raise UsageError(f"{path}: there is no setting {key!r}", fix=_instead_of(key))
             if isinstance(text, dict | list | None):
-                raise UsageError(f"{path}: {key} has no value")
+                raise UsageError(f"{path}: {key} needs a single value", fix="give it one, or remove the setting")
             yield key, str(text)

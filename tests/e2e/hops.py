@@ -65,7 +65,7 @@ def upgrade_and_roll_back(old, new, directory):
         operator = Operator(cluster, directory / "state")
         before, etcd_before = state(cluster), etcd_version(cluster)
 
-        upgraded = operator.run("apply", str(operator.plan(directory / "upgrade.yaml", *WAIVER)), "--yes").stderr
+        upgraded = operator.run("apply", str(operator.plan(directory / "p.yaml", *WAIVER)), "--yes").stderr
         assert_upgraded(cluster, new, upgraded)
 
         rollback = directory / "rollback.yaml"

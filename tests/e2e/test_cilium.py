@@ -33,7 +33,7 @@ def nodes_with_an_instance(lab):
 
 def test_an_upgrade_with_reboots_loses_no_row(lab, tmp_path):
     operator, writer = Operator(lab, tmp_path / "state"), Writer(lab)
-    plan = str(operator.plan(tmp_path / "upgrade.yaml", "--reboot", "always", *WAIVER, *MOUNTED))
+    plan = str(operator.plan(tmp_path / "p.yaml", "--reboot", "always", *WAIVER, *MOUNTED))
     writer.write()
     with (
         booting_again(lab) as reboots,

@@ -22,7 +22,7 @@ def test_one_plan_covers_all_downloaded_releases(tmp_path):
         workload.deploy(lab, budget=False)
         assert "etcdutl" not in lab.run("cp1", "ls /proc/$(pgrep -xo etcd)/root/usr/local/bin").out
         operator = Operator(lab, tmp_path / "state")
-        client = operator.start("apply", str(operator.plan(tmp_path / "upgrade.yaml", *WAIVER)), "--yes")
+        client = operator.start("apply", str(operator.plan(tmp_path / "p.yaml", *WAIVER)), "--yes")
         # the operator's time limit is too short for five hops, so it only applies to the last one
         await_line(client, f"{later[-1]}/prepare: ")
         operator.end(client)

@@ -42,7 +42,7 @@ def test_edits_and_deletions_survive_an_upgrade(cluster, new, tmp_path):
     cluster.wait_settled()
     operator = Operator(cluster, tmp_path / "state")
 
-    operator.run("apply", str(operator.plan(tmp_path / "upgrade.yaml", *WAIVER)), "--yes")
+    operator.run("apply", str(operator.plan(tmp_path / "p.yaml", *WAIVER)), "--yes")
 
     assert cluster.run("cp1", f"{MANAGER}/exe --version").out.split()[1] == new
     running = cluster.run("cp1", f"cat {MANAGER}/cmdline {MANAGER}/environ | tr '\\0' '\\n'").out.split()

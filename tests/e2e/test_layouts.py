@@ -134,7 +134,7 @@ def test_an_upgrade_and_its_rollback_change_only_what_they_should(cluster, tmp_p
     operator = Operator(cluster, tmp_path / "state")
     before = inventory(cluster)
 
-    output = operator.run("apply", str(operator.plan(tmp_path / "upgrade.yaml", *WAIVER)), "--yes").stderr
+    output = operator.run("apply", str(operator.plan(tmp_path / "p.yaml", *WAIVER)), "--yes").stderr
     assert versions(cluster) == {TO}
     assert lines_with(output, "All workloads", "healthy"), output
     assert lines_with(output, "its version", TO.removeprefix("v")), output

@@ -63,7 +63,7 @@ def test_updates_and_one_reboot_from_a_directory_of_plans(operator, tmp_path):
 def test_two_steps_by_kubeadm_with_released_steps(operator, tmp_path):
     lab = operator.lab
     old, new = lab.spec.versions
-    plan = operator.plan(tmp_path / "upgrade.yaml", "--two-step", "--no-restart-once", *WAIVER)
+    plan = operator.plan(tmp_path / "p.yaml", "--two-step", "--no-restart-once", *WAIVER)
     plan.write_text(write(with_released_steps(load_checked(plan.read_bytes(), str(plan)))))
 
     operator.run("apply", str(plan), "--yes", code=8)

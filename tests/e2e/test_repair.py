@@ -125,7 +125,7 @@ def test_a_stopped_survivor_and_two_power_cuts(repair):
 def test_two_restores_of_a_backup_during_an_unfinished_upgrade(repair, tmp_path):
     lab, before = repair.lab, repair.write()
     lab.wait_settled()
-    upgrade = repair.operator.plan(tmp_path / "upgrade.yaml", "--no-trial", *WAIVER)
+    upgrade = repair.operator.plan(tmp_path / "p.yaml", "--no-trial", *WAIVER)
     repair.operator.run("apply", str(upgrade), "--yes", "--pause-after", "backup", code=8)
     backup = lab.run("cp1", f"ls /var/backups/upgrade-cp | grep {TO}").out.strip()
     for _ in range(2):
@@ -175,7 +175,7 @@ def test_a_control_plane_that_is_gone_is_replaced(repair):
 
 def test_the_repaired_cluster_can_be_upgraded(repair, tmp_path):
     repair.lab.wait_settled()
-    repair.operator.run("apply", str(repair.operator.plan(tmp_path / "upgrade.yaml", *WAIVER)), "--yes")
+    repair.operator.run("apply", str(repair.operator.plan(tmp_path / "p.yaml", *WAIVER)), "--yes")
     nodes = repair.lab.api.get("/api/v1/nodes")["items"]
     assert {node["status"]["nodeInfo"]["kubeletVersion"] for node in nodes} == {TO}
     assert_clean(repair.lab)

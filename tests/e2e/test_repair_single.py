@@ -46,7 +46,7 @@ def test_deleted_data_needs_a_backup(repair):
 def test_an_upgrade_and_then_the_backup_from_before_it(repair, tmp_path):
     lab, last = repair.lab, repair.write()
     lab.wait_settled()
-    repair.operator.run("apply", str(repair.operator.plan(tmp_path / "upgrade.yaml", *WAIVER)), "--yes")
+    repair.operator.run("apply", str(repair.operator.plan(tmp_path / "p.yaml", *WAIVER)), "--yes")
     repair.plan("--restore", lab.run("cp1", f"ls /var/backups/upgrade-cp | grep {NEW}").out.strip())
     repair.apply()
     repair.assert_healthy(last)

@@ -46,7 +46,7 @@ def cluster(old, new):
 def test_nodes_with_half_a_core_are_upgraded(cluster, new, waivers, tmp_path):
     operator = Operator(cluster, tmp_path / "state")
     began = time.monotonic()
-    output = operator.run("apply", str(operator.plan(tmp_path / "upgrade.yaml", *waivers)), "--yes").stderr
+    output = operator.run("apply", str(operator.plan(tmp_path / "p.yaml", *waivers)), "--yes").stderr
     figure("half-a-core-plan-and-apply", round(time.monotonic() - began), "s", "reported")
 
     assert lines_with(output, "All workloads", "healthy"), output

@@ -24,7 +24,7 @@ def lab():
 def test_an_upgrade_with_a_reboot_needs_no_exception(lab, tmp_path):
     assert lab.run("cp1", SYSTEM).out.splitlines() == ["cgroup2fs", "cri-containerd.apparmor.d (enforce)"]
     operator, boot_id = Operator(lab, tmp_path / "state"), machine.boot_id(lab.place, lab.nodes[0])
-    plan = operator.plan(tmp_path / "upgrade.yaml", "--reboot", "always")
+    plan = operator.plan(tmp_path / "p.yaml", "--reboot", "always")
     document = YAML(typ="safe").load(plan.read_text())
     assert not document.get("waivers")
     assert "ignorePreflightErrors" not in str(document["hops"])

@@ -42,7 +42,7 @@ def assert_add_ons_work(lab):
 def test_the_upgrade_disturbs_no_application(lab, tmp_path):
     operator = Operator(lab, tmp_path / "state")
     with applications.long_job(lab):
-        plan = str(operator.plan(tmp_path / "upgrade.yaml", "--surge", *WAIVER))
+        plan = str(operator.plan(tmp_path / "p.yaml", "--surge", *WAIVER))
         prepared = operator.run("prepare", plan)
         print(prepared.stdout)  # noqa: T201 - the forecast, beside the outcome
         assert "default/files" in prepared.stdout + prepared.stderr

@@ -19,7 +19,7 @@ from tests.support.operator import Operator, when_step_begins
 OPTIONS = Options(availability_probe=False)
 BY_KUBEADM = Options(availability_probe=False, one_restart=False)
 TWO_STEPS = Options(availability_probe=False, two_step=True)
-FINISH = "to finish the upgrade: kubectl upgrade-cp plan --to v1.37.3 -o upgrade.yaml"
+FINISH = "to finish the upgrade: kubectl upgrade-cp plan --to v1.37.3 -o p.yaml"
 ROLL_BACK = "to roll back: kubectl upgrade-cp rollback -o rollback.yaml"
 
 

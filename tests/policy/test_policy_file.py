@@ -111,6 +111,20 @@ def test_a_flag_overrides_the_file(text, typed, meant):
     assert policy_choices(text, *typed.split()) == choices_of(*meant.split())
 
 
+@pytest.mark.parametrize(
+    ("typed", "meant"),
+    [
+        ("--restart-once=false", "--no-restart-once"),
+        ("--no-restart-once=true", "--no-restart-once"),
+        ("--no-restart-once=false", ""),
+        ("--restart-once=0 --restart-once", ""),
+        ("--surge --surge=false", ""),
+    ],
+)
+def test_a_switch_takes_a_value_without_a_file_too(typed, meant):
+    assert choices_of(*typed.split()) == choices_of(*meant.split())
+
+
 def test_the_file_overrides_the_settings(monkeypatch):
     monkeypatch.setenv("UPGRADE_CP_OS_UPDATES", "all")
     assert policy_choices("to: v1.37").options.maintenance.updates == "all"

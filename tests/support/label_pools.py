@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import sys
 from pathlib import Path
 
-import pytest
 import typer
 
 from kubectl_upgrade.cli.app import Command
@@ -49,9 +47,7 @@ def choices_of(*words: str) -> Choices:
         with choices_from(flags, policy, invocation) as choices:
             found.append(choices)
 
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(sys, "argv", ["plan", *words])
-        app(list(words), standalone_mode=False)
+    app(list(words), standalone_mode=False)
     return found[0]
 
 

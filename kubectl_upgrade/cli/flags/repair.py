@@ -51,6 +51,8 @@ class RepairFlags:
             return
         for parameter in context.command.params:
             source = context.get_parameter_source(parameter.name or "")
+            if parameter.default is False and not context.params.get(parameter.name or ""):
+                continue  # such as --surge=false
             if parameter.name not in {*_SHARED, *connection} and source and source.name == "COMMANDLINE":
                 raise UsageError(
                     f"{parameter.opts[0]} cannot be combined with --repair",

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -45,7 +44,7 @@ def choices_from(flags: PlanFlags, files: list[Path] | None, invocation: typer.C
     from kubectl_upgrade.cli.policy.merge import Merge
     from kubectl_upgrade.cli.policy.read import read_policy
 
-    merge = Merge(read_policy(files[0]), flags, _typed(invocation), _switched_off(invocation))
+    merge = Merge(read_policy(files[0]), flags, _typed(invocation))
     merged, pools = merge.flags(), merge.pools()
     try:
         yield Choices(merged.requested(), merged.options(pools), merged.probe_workers)
@@ -59,10 +58,3 @@ def _typed(invocation: typer.Context) -> frozenset[str]:
     """The parameters on the command line, even those that have their default value."""
     sources = {name: invocation.get_parameter_source(name) for name in invocation.params}
     return frozenset(name for name, source in sources.items() if source and source.name == "COMMANDLINE")
-
-
-def _switched_off(invocation: typer.Context) -> frozenset[str]:
-    """The switches that were typed like `--surge=false`. Those words are removed before the parser sees them."""
-    assigned = {word.partition("=")[0] for word in sys.argv if "=" in word}
-    switches = (one for one in invocation.command.params if getattr(one, "is_flag", False))
-    return frozenset(str(one.name) for one in switches if assigned.intersection(one.opts)) - _typed(invocation)

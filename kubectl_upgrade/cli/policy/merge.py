@@ -49,7 +49,6 @@ class Merge:
     source: PolicySource
     given: PlanFlags
     typed: frozenset[str]
-    switched_off: frozenset[str]
 
     def flags(self) -> PlanFlags:
         """The flags with the file's values. Raises UsageError for an invalid waiver."""
@@ -76,7 +75,7 @@ class Merge:
 
     @property
     def _overridden(self) -> frozenset[str]:
-        return self.typed | self.switched_off | ({"to"} if "version" in self.typed else set())
+        return self.typed | ({"to"} if "version" in self.typed else set())
 
     def _own(self, section: Limits) -> dict[str, Any]:
         return {name: value for name, value in flag_values(section).items() if name not in self._overridden}
@@ -84,7 +83,7 @@ class Merge:
     def _inherited(self) -> PlanFlags:
         """Excluding one more worker must not upgrade those that the file excludes."""
         policy = self.source.policy
-        values = self._own(policy) | dict.fromkeys(self.switched_off & _FLAGS, False)
+        values = self._own(policy)
         return replace(self.given, **values | {"exclude": [*(policy.exclude or ()), *(self.given.exclude or ())]})
 
     def _of_pool(self, pool: PolicyPool) -> PlanFlags:

@@ -143,7 +143,7 @@ def _next_commands(plan: Plan, seen: _ClusterState, control_planes: Collection[s
     up, back = ("upgrade again", "finish the rollback") if plan.is_rollback else ("finish the upgrade", "roll back")
     newest = max(seen.servers.values())
     if not (seen.uniform and newest == newer):
-        yield f"to {'upgrade' if seen.uniform else up}: kubectl upgrade-cp plan --to {newer} -o upgrade.yaml"
+        yield f"to {'upgrade' if seen.uniform else up}: kubectl upgrade-cp plan --to {newer} -o p.yaml"
     if seen.uniform and newest == older:
         return
     try:
