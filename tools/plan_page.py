@@ -47,6 +47,8 @@ def _section(name: str, definition: dict[str, Any]) -> Iterator[str]:
     required = definition.get("required", ())
     rows = ["| Field | Type | | Meaning |", "|---|---|---|---|"]
     for field, part in definition["properties"].items():
+        if part.get("deprecated"):
+            continue
         default = f"default `{_word(part['default'])}`" if "default" in part else ""
         needed = "required" if field in required else default
         rows.append(f"| `{field}` | {_kind(part)} | {needed} | {_cell(part.get('description', ''))} |")

@@ -18,6 +18,8 @@ from kubectl_upgrade.cli.topics import write_flags
 from kubectl_upgrade.model.errors import UsageError
 
 PROG = "kubectl upgrade-cp"
+# the key in a context's `meta` of the parameters on the command line, with their values as they were typed
+TYPED_VALUES = "typed-values"
 _PROGRAM_FLAGS = {"--version", "--help", "-h"}
 
 # Group → command → its line in `--help`. `plan` is the function `plan` in commands/plan.py.
@@ -204,7 +206,9 @@ class Command(TyperCommand):
         check_flags(args, ctx)
         args = list(_with_switches_off(args, self.params))
         with explained(ctx):
-            return super().parse_args(ctx, args)
+            rest = super().parse_args(ctx, list(args))
+        ctx.meta[TYPED_VALUES] = self.make_parser(ctx).parse_args(args)[0]
+        return rest
 
 
 def without_file_flag(words: Sequence[str]) -> Iterator[str]:

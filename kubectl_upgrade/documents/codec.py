@@ -150,8 +150,9 @@ def _kind(hint: Any) -> type:
 
 
 def _object(cls: Any) -> Decoder:
-    fields = {field.key: (field.name, decoder(field.type)) for field in fields_of(cls)}
-    required = [field.key for field in fields_of(cls) if field.required]
+    fields = {key: (one.name, decoder(one.type)) for one in fields_of(cls) for key in (one.spelling, one.key)}
+    known = [field.spelling for field in fields_of(cls)]
+    required = [field for field in fields_of(cls) if field.required]
 
     def decode(value: object, where: Where, problems: list[Problem]) -> Any:
         if not isinstance(value, Mapping):
@@ -161,10 +162,13 @@ def _object(cls: Any) -> Decoder:
         for key, part in value.items():
             if key in fields:
                 name, decode_part = fields[key]
+                if name in arguments:
+                    both = " and ".join(one for one, (other, _) in fields.items() if other == name)
+                    problems.append(Problem((*where, key), f"{both} are the same field", "keep one", in_key=True))
                 arguments[name] = decode_part(part, (*where, key), problems)
             else:
-                problems.append(Problem((*where, key), f"unknown field {shown(key)}", _meant(key, fields), in_key=True))
-        missing = [key for key in required if key not in value]
+                problems.append(Problem((*where, key), f"unknown field {shown(key)}", _meant(key, known), in_key=True))
+        missing = [field.spelling for field in required if field.name not in arguments]
         if missing:
             problems.append(
                 Problem(where, f"missing required {'field' if len(missing) == 1 else 'fields'}: {', '.join(missing)}")
@@ -193,7 +197,7 @@ def _mapping(value: object, where: Where, problems: list[Problem]) -> Mapping[st
 def encode(value: Any, *, for_review: bool = False) -> Any:
     """Convert to plain data. Fields keep their order, and those with their default are left out.
 
-    `for_review`: include defaults that a reviewer should see.
+    `for_review`: include defaults that a reviewer should see, and use each field's `spelling`.
     """
     if isinstance(value, (str, int)):
         return value
@@ -204,7 +208,7 @@ def encode(value: Any, *, for_review: bool = False) -> Any:
     if is_dataclass(value) and not isinstance(value, type):
         parts = ((field, getattr(value, field.name)) for field in fields_of(type(value)))
         return {
-            field.key: encode(part, for_review=for_review)
+            field.spelling if for_review else field.key: encode(part, for_review=for_review)
             for field, part in parts
             if field.required or part != field.default or (for_review and field.shown)
         }
@@ -219,7 +223,9 @@ class Field:
 
     name: str
     key: str
-    """camelCase, without a trailing underscore"""
+    """camelCase, without a trailing underscore; digests, checksums and JSON use it"""
+    spelling: str
+    """what is written for people to read; `key`, unless the field is `spelled` otherwise"""
     type: Any
     """without None: a field that is None is left out"""
     required: bool
@@ -227,6 +233,11 @@ class Field:
     """MISSING when there is none"""
     shown: bool
     """written even with its default, so that a reviewer sees it"""
+
+
+def spelled(name: str) -> dict[str, str]:
+    """Metadata that gives a released field a clearer name. Documents may use either name, with the same digest."""
+    return {"spelling": name}
 
 
 def camel(name: str) -> str:
@@ -244,7 +255,9 @@ def fields_of(cls: type) -> tuple[Field, ...]:
         default = field.default if field.default_factory is MISSING else field.default_factory()
         hint = _without_none(hints[field.name])
         required = default is MISSING or _is_constant(hint)
-        fields.append(Field(field.name, camel(field.name), hint, required, default, "shown" in field.metadata))
+        key = camel(field.name)
+        spelling = field.metadata.get("spelling", key)
+        fields.append(Field(field.name, key, spelling, hint, required, default, "shown" in field.metadata))
     return tuple(fields)
 
 

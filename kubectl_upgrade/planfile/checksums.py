@@ -6,32 +6,21 @@ a signature: whoever edits a plan can also edit them.
 
 from __future__ import annotations
 
-import hashlib
-import json
-import re
 from collections.abc import Iterator, Mapping
-from textwrap import wrap
 from typing import Any, Literal, NamedTuple, TypeAlias
 
 from kubectl_upgrade.documents.codec import encode
-from kubectl_upgrade.model.text import encoding_of, some_of
+from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.choices import Option, choice_words, read_choices
 from kubectl_upgrade.planfile.plan import Plan, PoolTargets, Stage
 from kubectl_upgrade.planfile.targets import stages_of
+from kubectl_upgrade.planfile.trailer import Trailer, checksum, read_trailer, trailer_lines
 
 How: TypeAlias = Literal["added", "removed", "changed", "reordered"]
 
-_PARTS = "# Checksums of this plan as it was generated. `show` uses them to list the parts that were edited."
-# Older files lack this block. It comes first, because older versions take all that follows _PARTS for parts.
-_DETAILS = "# Checksums of single nodes, fields and findings, and the number of targets of each step."
-_WORD = re.compile(r"(?<= )([\w./-]{1,300})=([0-9a-f]{1,8})\b", re.ASCII)
 _CONSTANT = {"apiVersion", "kind"}
 # steps are spelled with underscores there, so that searching or editing the file by a step's name does not hit them
 _COUNT = "targets"
-# a recorded choice has its value in its name, because older versions accept only hexadecimal digits after the `=`
-_CHOICE = "was"
-# the checksum of the other details: a command such as `sed /w3/d` deletes some of them, too
-_ALL = "all"
 # more workers get no checksums of their own, which would make the file a third larger
 _MOST_WORKERS = 1000
 
@@ -64,17 +53,12 @@ def checksum_comments(plan: Plan) -> Iterator[str]:
     details = {
         f"{part}/{name}": checksum(value) for part in fields for name, value in _entries(part, fields).items()
     } | {f"{_COUNT}/{name.replace('-', '_')}": str(count) for name, count in target_counts(plan).items()}
-    details |= {f"{_CHOICE}/{word}": "1" for word in choice_words(fields)}
-    details[_ALL] = checksum(details)
-    for heading, values in (_DETAILS, details), (_PARTS, _parts(fields)):
-        yield heading
-        words = " ".join(f"{name}={value}" for name, value in values.items())
-        yield from (f"# {line}" for line in wrap(words, 118, break_long_words=False, break_on_hyphens=False))
+    return trailer_lines(Trailer(_parts(fields), details, [*dict.fromkeys(choice_words(fields))]))
 
 
 def edited_parts(plan: Plan, file: bytes) -> list[Edit] | None:
     """The parts that differ from the checksums in the plan's file. None if it has none."""
-    details, was = _stored(file)
+    was, details, _ = read_trailer(file)
     if was is None:
         return None
     fields = encode(plan)
@@ -85,14 +69,14 @@ def edited_parts(plan: Plan, file: bytes) -> list[Edit] | None:
     return edits
 
 
-def generated_parts(file: bytes) -> dict[str, str]:
+def generated_parts(file: bytes) -> Mapping[str, str]:
     """The checksum of each top-level field and each stage, in the order in which they were generated."""
-    return _stored(file)[1] or {}
+    return read_trailer(file).parts or {}
 
 
 def generated_choices(file: bytes) -> dict[Option, list[Any]]:
     """The values that the plan's options were generated with. Empty if the file does not record them."""
-    return read_choices(_under(_CHOICE, _stored(file)[0]))
+    return read_choices(read_trailer(file).values)
 
 
 def stages_by_part(fields: Mapping[str, Any]) -> dict[str, Any]:
@@ -102,7 +86,7 @@ def stages_by_part(fields: Mapping[str, Any]) -> dict[str, Any]:
 
 def generated_target_counts(file: bytes) -> dict[str, int]:
     """`target_counts` of the plan as it was generated. Empty if the file does not record them."""
-    counts = _under(_COUNT, _stored(file)[0])
+    counts = _under(_COUNT, read_trailer(file).details)
     return {name.replace("_", "-"): int(count) for name, count in counts.items() if count.isdigit()}
 
 
@@ -125,16 +109,6 @@ def _brakes(stage: Stage) -> Iterator[str]:
         "soakSeconds": stage.after and stage.after.soak_seconds,
     }
     return (name for name, value in options.items() if value)
-
-
-def _stored(file: bytes) -> tuple[dict[str, str], dict[str, str] | None]:
-    """The details and the checksums of the parts, as the file has them. Damaged details are dropped."""
-    before, found, parts = file.decode(encoding_of(file)).rpartition(_PARTS)
-    if not found:
-        return {}, None
-    details = dict(_WORD.findall(before.partition(_DETAILS)[2]))
-    intact = details.pop(_ALL, "") == checksum(details)
-    return details if intact else {}, dict(_WORD.findall(parts))
 
 
 def _under(part: str, details: Mapping[str, str]) -> dict[str, str]:
@@ -175,8 +149,3 @@ def _parts(fields: Mapping[str, Any]) -> dict[str, str]:
     """One checksum for each top-level field, and one for each stage."""
     parts = {key: fields[key] for key in sorted(fields.keys() - _CONSTANT - {"hops"})} | stages_by_part(fields)
     return {key: checksum(part) for key, part in parts.items()}
-
-
-def checksum(value: object) -> str:
-    """The checksum of plain data."""
-    return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:8]

@@ -1,14 +1,15 @@
 """The values that `plan` chose for a plan's options, recorded among the checksums of its file.
 
 A checksum shows that a stage was edited, but not whether a soak became longer or shorter. With these values, a review
-can restore the stage. They are encoded, so that a search and replace in the file does not change them, too.
+can restore the stage. They are written as JSON with swapped case and separated digits, such as `TRUE` and `6_0_0`: a
+person can read that, but a search and replace in the file does not change it.
 """
 
 from __future__ import annotations
 
 import json
 import re
-from base64 import urlsafe_b64decode, urlsafe_b64encode
+from base64 import urlsafe_b64decode
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any, NamedTuple, TypeAlias
@@ -16,6 +17,7 @@ from typing import Any, NamedTuple, TypeAlias
 # longer values, such as hashes, are not recorded; a window fits
 _LONGEST_TEXT, _LONGEST_WORD = 20, 250
 _MOST_WORDS = 500
+_AFTER_DIGIT, _SEPARATOR = re.compile("(?<=[0-9])(?=[0-9%])"), re.compile("(?<=[0-9])_(?=[0-9%])")
 
 
 class Option(NamedTuple):
@@ -78,28 +80,35 @@ def is_recorded(option: Option, value: object) -> bool:
 
 
 def choice_words(plan: Mapping[str, Any]) -> Iterator[str]:
-    """`OPTION/VALUE` for the recorded values of an encoded plan."""
+    """`OPTION=VALUE` for the recorded values of an encoded plan."""
     numbers = {Option(key): value for key, value in plan.items() if isinstance(value, int)}
     for options in (numbers, *(options_of(stage) for hop in plan["hops"] for stage in hop["stages"])):
         for option, value in options.items():
             if is_recorded(option, value):
-                text = urlsafe_b64encode(json.dumps(value, separators=(",", ":")).encode()).decode().rstrip("=")
-                word = f"{option.word}/{text}"
-                yield from [word] if len(word) <= _LONGEST_WORD else []
+                text = json.dumps(value, separators=(",", ":")).swapcase()
+                word = f"{option.word}={_AFTER_DIGIT.sub('_', text)}"
+                yield from [word] if len(word) <= _LONGEST_WORD and " " not in word else []
 
 
 def read_choices(words: Iterable[str]) -> dict[Option, list[Any]]:
     """The values of each option. Words that cannot be read are ignored."""
     choices: dict[Option, list[Any]] = {}
     for word in list(words)[:_MOST_WORDS]:
-        name, _, text = word.partition("/")
-        step, _, field = ("", "", name) if name.startswith(_AFTER) else name.rpartition(".")
-        option = Option(re.sub("_([a-z])", lambda letter: letter[1].upper(), field), step.replace("_", "-"))
         with suppress(ValueError):
-            value = json.loads(urlsafe_b64decode(f"{text}=="))
+            name, value = _name_and_value(word)
+            step, _, field = ("", "", name) if name.startswith(_AFTER) else name.rpartition(".")
+            option = Option(re.sub("_([a-z])", lambda letter: letter[1].upper(), field), step.replace("_", "-"))
             if option != Option("after") and is_recorded(option, value) and _is_plain(value):
                 choices.setdefault(option, []).append(value)
     return choices
+
+
+def _name_and_value(word: str) -> tuple[str, Any]:
+    name, sign, text = word.partition("=")
+    if sign:
+        return name, json.loads(_SEPARATOR.sub("", text).swapcase())
+    name, _, text = word.partition("/")  # earlier releases wrote OPTION/BASE64
+    return name, json.loads(urlsafe_b64decode(f"{text}=="))
 
 
 def _is_plain(value: object) -> bool:

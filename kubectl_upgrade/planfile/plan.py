@@ -10,7 +10,7 @@ from itertools import takewhile
 from typing import Annotated, Any, Literal, TypeAlias, TypeVar
 
 from kubectl_upgrade.checks import CHECKS, RETIRED, Result
-from kubectl_upgrade.documents.codec import decoder, encode
+from kubectl_upgrade.documents.codec import decoder, encode, spelled
 from kubectl_upgrade.documents.problem import Problem, Where
 from kubectl_upgrade.model.inventory import (
     ClusterConfiguration,
@@ -260,10 +260,10 @@ class Stage:
 
     stage: Slug
     targets: Targets
-    parallel: bool = False
+    parallel: bool = field(default=False, metadata=spelled("workersInParallel"))
     """for non-disruptive steps: workers run them in parallel; control planes still run them one at a time"""
-    at_once: Annotated[int, Range(1, 100)] | None = None
-    """in a parallel stage: how many workers run at a time; 20 by default"""
+    at_once: Annotated[int, Range(1, 100)] | None = field(default=None, metadata=spelled("workersAtOnce"))
+    """with workersInParallel: how many workers run at a time; 20 by default"""
     max_unavailable: Share | None = None
     """for a pool: how many nodes are upgraded at a time; a percentage is rounded down, but to at least 1"""
     prepare_ahead: bool = False

@@ -7,16 +7,18 @@ from collections.abc import Sequence
 from dataclasses import replace
 from itertools import islice
 from shlex import quote
+from typing import Any
 
 from kubectl_upgrade import __version__
-from kubectl_upgrade.documents.codec import decoder
+from kubectl_upgrade.documents.codec import decoder, fields_of
 from kubectl_upgrade.documents.problem import Problem, shown
 from kubectl_upgrade.documents.yaml import Document, DocumentError, read_yaml
 from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.model.names import POLICY_KIND
 from kubectl_upgrade.planfile.findings import expanded
 from kubectl_upgrade.planfile.invariants import check
-from kubectl_upgrade.planfile.plan import API_VERSION, KIND, REPAIR_KIND, Plan
+from kubectl_upgrade.planfile.plan import API_VERSION, KIND, REPAIR_KIND, Plan, Stage
+from kubectl_upgrade.steps import STEPS
 
 # `madeBy` in plans that this version writes. Whether a plan can be read depends on its `apiVersion` alone.
 MADE_BY = __version__.rpartition(".")[0]
@@ -34,8 +36,16 @@ def load_checked(data: bytes, name: str) -> Plan:
 def checked_plan(document: Document, name: str) -> Plan:
     """Convert a document to a plan and check that it is safe. PlanError lists all problems."""
     plan = unchecked_plan(document, name)
-    refuse(check(plan), document, name)
+    refuse([_as_spelled(problem, document) for problem in check(plan)], document, name)
     return plan
+
+
+def _as_spelled(problem: Problem, document: Document) -> Problem:
+    """Invariants name a field by its key, but the file may use its other name."""
+    kinds: list[Any] = [Stage, *STEPS.values()]
+    names = (field.spelling for kind in kinds for field in fields_of(kind) if (field.key,) == problem.where[-1:])
+    places = ((*problem.where[:-1], name) for name in names)
+    return replace(problem, where=next((where for where in places if where in document.positions), problem.where))
 
 
 def load_unchecked(data: bytes, name: str) -> Plan:

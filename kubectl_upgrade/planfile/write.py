@@ -8,7 +8,7 @@ from kubectl_upgrade.documents.codec import encode
 from kubectl_upgrade.documents.yaml_writer import write_yaml
 from kubectl_upgrade.model.inventory import ControlPlane, Pool
 from kubectl_upgrade.model.machines import MachineDeployment
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.text import some_of, visible
 from kubectl_upgrade.planfile.checksums import checksum_comments
 from kubectl_upgrade.planfile.findings import grouped
 from kubectl_upgrade.planfile.invariants.resolved_plan import KUBEADM
@@ -29,8 +29,7 @@ from kubectl_upgrade.steps.renewal import ReconfigureNode, RenewCertificates
 from kubectl_upgrade.steps.waits import WaitControlPlane
 
 _USAGE = """\
-# This summary describes the plan as it was generated. `apply` runs exactly the steps under `hops`, in order.
-# You may edit the plan; `apply` refuses edits that make it unsafe.
+# `apply` runs exactly the steps under `hops`, in order. It refuses unsafe edits. Comments do not reflect your edits.
 #   kubectl upgrade-cp show PLAN                        review it; prints the current summary and the digest
 #   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed"""
 _FINDINGS = "# Findings of the checks. Every check that is not listed here has passed."
@@ -42,17 +41,22 @@ _HOUSEKEEPING = (MarkNode, UnmarkNode, UncordonNode, KubeletViaEndpoint, Kubelet
 _HOP, _STAGE = "- ", "  - "
 
 
-def write(plan: Plan) -> str:
-    """Return the text of the plan file. The same plan always gives the same text. It is valid in YAML 1.1 and 1.2."""
-    return "".join(f"{line}\n" for line in (*_summary(plan), *_fields(plan), *checksum_comments(plan)))
+def write(plan: Plan, origin: str = "") -> str:
+    """Return the text of the plan file. The same plan always gives the same text. It is valid in YAML 1.1 and 1.2.
+
+    `origin`: how the plan was generated, for the header.
+    """
+    return "".join(f"{line}\n" for line in (*_summary(plan, origin), *_fields(plan), *checksum_comments(plan)))
 
 
-def _summary(plan: Plan) -> Iterator[str]:
+def _summary(plan: Plan, origin: str) -> Iterator[str]:
     rows = overview(plan)
     width = max(map(len, rows))
     yield f"# {title(plan)}"
     yield from (f"#   {label:<{width}}  {text}" for label, text in rows.items())
     yield "#"
+    shown = visible(origin) or "by kubectl upgrade-cp."
+    yield f"# Generated {shown}{' ...' if len(shown) < len(origin) else ''}"
     yield _USAGE
 
 
@@ -131,9 +135,7 @@ def _reasons(stage: Stage, *, upgrade: bool) -> list[str]:
             "Service `kubernetes` keeps its endpoint. Set the field to false to restart without that."
         )
     if stage.steps_of(KubeadmPreflight) and any(not step.preflight for step in stage.steps_of(KubeadmApply)):
-        lines.append(
-            "`preflight: false` does not skip any check: kubeadm-preflight runs them before the node is changed."
-        )
+        lines.append("kubeadm-preflight runs kubeadm's checks before the node is changed, so kubeadm-apply need not.")
     if stage.steps_of(KubeletViaEndpoint):
         lines.append(
             "While kubeadm replaces a node's etcd and API server, its kubelet connects to the cluster's endpoint. "
@@ -243,7 +245,7 @@ def _describe_concurrency(stage: Stage, targets: tuple[Target, ...]) -> str:
     if stage.parallel:
         control_planes = sum(isinstance(target, ControlPlane) for target in targets)
         if control_planes == len(targets):
-            return ", one at a time (`parallel` only applies to workers)"
+            return ", one at a time"
         if control_planes:
             return f", control planes one at a time, workers {stage.at_once or PARALLEL} at a time"
         return f", {stage.at_once or PARALLEL} at a time"

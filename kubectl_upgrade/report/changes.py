@@ -138,7 +138,7 @@ def _complete(stage: Stage, version: str) -> Json:
 
 def _all_fields(value: object) -> Json:
     kind: Any = type(value)  # a class is hashable, whatever its instances are
-    return {field.key: encode(getattr(value, field.name)) for field in fields_of(kind)}
+    return {field.spelling: encode(getattr(value, field.name)) for field in fields_of(kind)}
 
 
 def _stages_by_target(stages: Mapping[str, _StageData]) -> dict[str, list[str]]:

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from dataclasses import field
+
+from kubectl_upgrade.documents.codec import spelled
 from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.types import EtcdLine, EtcdTag
@@ -34,7 +37,7 @@ class BackupEtcd(Step):
     are not available, the step warns and saves the rest.
     """
 
-    version: Version
+    version: Version = field(metadata=spelled("before"))
     """the hop's target version, which is part of the backup's name"""
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import field
 from typing import Annotated
 
+from kubectl_upgrade.documents.codec import spelled
 from kubectl_upgrade.model.facts import HostFacts, ManifestFiles
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
 from kubectl_upgrade.model.kept_settings import KEPT, LOST
@@ -35,7 +37,7 @@ class KubeadmApply(Step):
     emulated: MinorLine = "none"
     """the minor version that the new components emulate; if set, upgrade-add-ons upgrades CoreDNS and kube-proxy later
     """
-    preflight: bool = True
+    preflight: bool = field(default=True, metadata=spelled("repeatPreflight"))
     """false if kubeadm-preflight has already run kubeadm's preflight checks"""
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:

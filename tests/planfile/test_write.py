@@ -78,7 +78,7 @@ def test_free_text_stays_readable(three: str) -> None:
 
 
 def test_defaults_are_omitted_except_time_limits(three: str) -> None:
-    assert "parallel" not in three
+    assert "parallel" not in three.lower()
     assert "cordoned" not in three
     golden.check_lines(three, "wait-control-plane", "v1.35.4")
 

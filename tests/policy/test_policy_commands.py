@@ -38,7 +38,30 @@ def test_the_example_makes_a_plan_that_passes_a_strict_validation():
 def test_a_file_without_pools_makes_the_same_plan_as_its_flags():
     piped = run_program("plan", "-f", "-", stdin=HEADER + "to: 1.37\ncanary: 1\n")
     assert piped.returncode == 0, piped.stderr
-    assert piped.stdout == run_program("plan", "--to", "v1.37", "--canary", "1").stdout
+    typed = run_program("plan", "--to", "v1.37", "--canary", "1").stdout
+    assert piped.stdout.replace(origin(piped.stdout), origin(typed)) == typed
+    assert origin(piped.stdout).endswith("plan -f -")
+
+
+def origin(plan):
+    return next(line for line in plan.splitlines() if line.startswith("# Generated "))
+
+
+def test_the_header_names_the_policy_and_the_flags_but_nothing_of_this_machine():
+    write_policy("to: 1.37\nsurge: true")
+    flags = ["--surge=false", "--soak=10m", "--canary=1", "--restart-once=false"]
+    first = run_program("plan", "-f", Path("upgrade.yaml").absolute(), *flags, "--ssh-user=ann", "-o", "p.yaml")
+    assert first.returncode == 0, first.stderr
+    text = Path("p.yaml").read_text()
+    golden.check(origin(text), "-f upgrade.yaml", "--soak 10m", "--surge=false", "--no-restart-once")
+    assert run_program("plan", *reversed(flags), "-f", "upgrade.yaml").stdout == text
+    assert run_program(*origin(text).partition("upgrade-cp ")[2].split()).stdout == text
+
+
+def test_a_file_name_cannot_leave_the_header():
+    Path("a\nsurge: [x]").write_text(HEADER)
+    done = run_program("plan", "-f", "a\nsurge: [x]")
+    assert load_checked(done.stdout.encode(), "p").surge == ()
 
 
 def test_check_takes_the_target_the_waivers_and_the_exclusions(model):

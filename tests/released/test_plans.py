@@ -2,6 +2,7 @@
 
 import json
 from dataclasses import replace
+from datetime import date
 
 import pytest
 from typer.testing import CliRunner
@@ -12,6 +13,7 @@ from kubectl_upgrade.planfile.invariants import check
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.schema import validate
 from kubectl_upgrade.repair.schema import validate_any
+from kubectl_upgrade.report.plan_warnings import warnings_of
 from tests.released.samples import RELEASES
 from tests.support import golden
 
@@ -39,6 +41,21 @@ def test_a_released_plan_can_be_applied(file):
     assert done.exit_code == 0, done.output
     errors = [line for line in done.output.splitlines() if line.startswith("error: ")]
     assert all("the plan pauses after" in line for line in errors), done.output
+
+
+# the releases that did not have `validate --strict`
+BEFORE_STRICT = {"5705a85", "56b25c7", "947b15c", "45908930"}
+
+
+@pytest.mark.parametrize("release", [one.name for one in RELEASES if one.name not in BEFORE_STRICT])
+def test_an_unedited_released_plan_gets_no_new_warning(release):
+    """`validate --strict` fails for any warning. Waivers are the only ones that these plans had at their release."""
+    files = [file for name, (file, _) in PLANS.items() if name.startswith(f"{release}/")]
+    assert files
+    for file in files:
+        plan = validate(file.read_bytes(), str(file))
+        found = warnings_of(plan, file.read_bytes(), date(2027, 1, 1))
+        assert [one.name for one in found if one.kind != "waiver"] == [], file
 
 
 def test_released_repair_plans_are_valid_and_keep_their_digests():

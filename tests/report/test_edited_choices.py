@@ -60,7 +60,8 @@ def with_stage(**fields):
 def assert_edits_warn(kind, plan_with, but=()):
     """A field with a harmless direction must warn in exactly the other one, and any other field in both."""
     fields = {field.key: field for field in fields_of(kind)}
-    assert SCHEMA.get(kind.__name__, {}).get("properties", {}).keys() == fields.keys()
+    spellings = {field.spelling for field in fields.values()}
+    assert SCHEMA.get(kind.__name__, {}).get("properties", {}).keys() == fields.keys() | spellings
     for key in fields.keys() - set(but):
         first, *others = values_of(fields[key].type)
         for was, now in (pair for other in others for pair in ((first, other), (other, first))):
@@ -136,6 +137,26 @@ def test_a_released_plan_is_judged_without_recorded_values():
     assert names(text) == names(with_longer_timeouts(text)) == set()
     assert names(text.replace("keepMajority: true", "keepMajority: false")) == {"edited/keepMajority"}
     assert names(text.replace("soakSeconds: 600", "soakSeconds: 1")) == {"edited/canary"}
+
+
+@pytest.mark.parametrize("directory", [PLANS, RELEASES[0].parent / "e9e9f789" / "plans"], ids=["new", "released"])
+def test_recorded_values_survive_a_search_and_replace(directory):
+    text = (directory / "canary-and-window.yaml").read_text()
+    assert names(text.replace("600", "700").replace("25%", "20%").replace("skip-node", "stop")) == set()
+    assert names(text.replace("22:00", "21:00").replace("Berlin", "Paris")) == {"edited/window"}
+    assert names(text.replace("pause: true", "pause: false").replace("\n", "\r\n")) == {"removed/pause"}
+
+
+def test_damaged_values_are_not_used():
+    text = (PLANS / "canary-and-window.yaml").read_text().replace("soakSeconds: 600", "soakSeconds: 700")
+    assert "no-checksums" in names(text.replace("soak_seconds=6_0_0", "soak_seconds=7_0_0"))
+
+
+def test_a_warning_names_a_field_as_new_plans_do():
+    text = RiskyEdit([("workersAtOnce: 2", "workersAtOnce: 3")], []).text().encode()
+    (warning,) = warnings_of(load_checked(text, "p"), text, date(2027, 1, 1))
+    assert warning.name == "edited/atOnce"
+    assert "workersAtOnce" in warning.text
 
 
 def test_the_manual_lists_every_harmless_edit():

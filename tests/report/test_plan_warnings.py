@@ -146,7 +146,7 @@ def test_a_released_file_without_detailed_checksums_still_shows_a_removed_node()
     assert "edited/pools" in names(load_checked(file, "p"), file)
 
 
-@pytest.mark.parametrize(("lines", "expected"), [(" w3,|/w3=", "edited/pools"), ("window[:=]", "no-checksums")])
+@pytest.mark.parametrize(("lines", "expected"), [(" w3[,=]", "edited/pools"), ("window[:=]", "no-checksums")])
 def test_an_edit_that_also_deletes_checksums_is_still_a_warning(lines, expected):
     file = RiskyEdit([(f".*({lines}).*\n", "")], [], example="canary-and-window").text().encode()
     assert names(load_checked(file, "p"), file)[0] == expected

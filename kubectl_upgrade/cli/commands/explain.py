@@ -210,7 +210,7 @@ def values(step: Any) -> Iterator[Value]:
     described = descriptions_of(step)
     for field in fields_of(step):
         default = "required" if field.required else _describe_default(encode(field.default))
-        yield Value(field.key, default, described.get(field.name, ""))
+        yield Value(field.spelling, default, described.get(field.name, ""))
 
 
 def _describe_default(value: object) -> str:

@@ -14,6 +14,7 @@ from kubectl_upgrade.cli.flags.choices import PlanFlags, PolicyFile
 from kubectl_upgrade.cli.flags.hooks import print_hooks
 from kubectl_upgrade.cli.flags.repair import RepairFlags
 from kubectl_upgrade.cli.plan_file import output_file, print_next_commands, write_text
+from kubectl_upgrade.cli.plan_origin import origin_of
 from kubectl_upgrade.cli.policy.choices import choices_from
 from kubectl_upgrade.cli.terminal.findings import print_check_results
 from kubectl_upgrade.cli.terminal.output import notify
@@ -88,7 +89,8 @@ def plan(
         made = plan_upgrade(checked)
     if chosen.options.reconfigure and not made.hops and not blockers(checked.check_results):
         notify("all nodes already match kubeadm-config and kubelet-config")
-    stops = write_plan(made, output, blockers=len(blockers(checked.check_results)))
+    origin = origin_of(invocation, PlanFlags, policy=policy[0] if policy else None)
+    stops = write_plan(made, output, origin=origin, blockers=len(blockers(checked.check_results)))
     print_hooks(made, checked.options.hooks)
     if stops:
         raise PreflightError(
@@ -112,15 +114,17 @@ def _is_refused(made: Plan, text: str) -> bool:
     return False
 
 
-def write_plan(made: Plan, file: Path | None = None, command: str = "plan", *, blockers: int = 0) -> int:
+def write_plan(
+    made: Plan, file: Path | None = None, command: str = "plan", *, origin: str = "", blockers: int = 0
+) -> int:
     """Write the plan to the file or to stdout, and print the next commands to stderr.
 
-    `command`: the one that made the plan. `blockers`: how many the checks found. Returns that number, or 1 if they
-    found none but the plan is unsafe. `apply` is suggested only if the result is 0.
+    `command`: the one that made the plan. `origin`: its `origin_of`. `blockers`: how many the checks found. Returns
+    that number, or 1 if they found none but the plan is unsafe. `apply` is suggested only if the result is 0.
     """
     from kubectl_upgrade.planfile.write import write
 
-    text = write(made)
+    text = write(made, origin)
     blockers = blockers or int(_is_refused(made, text))
     write_text(text, file)
     print_plan(made)

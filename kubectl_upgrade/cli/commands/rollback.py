@@ -19,6 +19,7 @@ from kubectl_upgrade.cli.flags.choices import Surge
 from kubectl_upgrade.cli.flags.hooks import NoHooks, print_hooks
 from kubectl_upgrade.cli.flags.planning import Force, Waive, WaiveUntil, WorkerFlags, waivers_of
 from kubectl_upgrade.cli.plan_file import STDIN, load_plan, require_directory
+from kubectl_upgrade.cli.plan_origin import origin_of
 from kubectl_upgrade.cli.terminal.findings import print_check_results
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.signals import wait_for
@@ -33,6 +34,8 @@ if TYPE_CHECKING:
 
 # a run's id, or the name of its backup directory: `1a2b3c4d-v1.37.3`
 _RUN = re.compile(r"[0-9a-f]{8}(-v\S+)?|[0-9a-f]{32}")
+# the parameters that the plan's header names, besides those for workers
+_CHOICES = ("waive", "waive_until", "force", "no_trial", "may_lose", "surge", "no_hooks")
 
 
 @connected
@@ -48,6 +51,7 @@ def rollback(
         ),
     ] = "",
     *,
+    invocation: typer.Context,
     connection: Connection,
     workers: WorkerFlags,
     output: Annotated[
@@ -101,7 +105,8 @@ def rollback(
 
     print_check_results(found.check_results)
     notify(found.undoes())
-    stops = write_plan(found.plan, output, "rollback", blockers=len(blockers(found.check_results)))
+    origin = origin_of(invocation, WorkerFlags, _CHOICES)
+    stops = write_plan(found.plan, output, "rollback", origin=origin, blockers=len(blockers(found.check_results)))
     print_hooks(found.plan, {})
     if stops:
         blocked = {result.check for result in blockers(found.check_results)}

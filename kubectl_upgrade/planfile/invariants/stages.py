@@ -84,16 +84,16 @@ def many_at_once_is_safe(resolved: ResolvedPlan) -> Iterator[Problem]:
                 (*where, "maxUnavailable"), "maxUnavailable is only allowed in a stage for a pool", "target a pool"
             )
         if spec.parallel and spec.max_unavailable is not None:
-            yield Problem((*where, "parallel"), "parallel and maxUnavailable cannot be combined", "keep one of them")
+            yield Problem((*where, "parallel"), "a parallel stage cannot have maxUnavailable", "keep one of them")
         if spec.at_once is not None and not spec.parallel:
-            yield Problem((*where, "atOnce"), "atOnce requires parallel: true", "remove it")
+            yield Problem((*where, "atOnce"), "this field requires workersInParallel: true", "remove it")
         disruptive = next((planned.step.NAME for planned in spec.steps if _disrupts(planned.step)), None)
         if disruptive is None:
             continue
         if spec.parallel:
             message = f"running {disruptive} in parallel would make all targets unavailable at once"
             yield Problem(
-                (*where, "parallel"), message, "remove parallel; a stage for a pool can use maxUnavailable instead"
+                (*where, "parallel"), message, "remove this field; a stage for a pool can use maxUnavailable instead"
             )
         if spec.max_failures and stage.control_planes:
             message = f"after {disruptive} has failed on one control plane, the run must not continue with another"

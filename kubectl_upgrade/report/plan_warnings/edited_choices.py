@@ -38,6 +38,8 @@ class _Change(NamedTuple):
     stage: str = ""
     steps: tuple[str, ...] = ()
     """the kinds of steps in that stage"""
+    spelling: str = ""
+    """the field's name in new plans"""
 
 
 def edited_choices(plan: Plan, file: bytes, parts: list[Edit], reported: Collection[str]) -> Iterator[PlanWarning]:
@@ -90,7 +92,8 @@ def _changes(was: Options, now: Options, stage: str) -> Iterator[_Change]:
     for option in was | now:
         if option.step in kinds and was.get(option) != now.get(option):
             default, field = _default(kinds[option.step], option.field), option.field.rpartition(".")[2]
-            yield _Change(field, was.get(option, default), now.get(option, default), stage, names)
+            spelling = next((one.spelling for one in fields_of(kinds[option.step]) if one.key == field), field)
+            yield _Change(field, was.get(option, default), now.get(option, default), stage, names, spelling)
 
 
 def _needs_warning(plan: Plan, change: _Change, reported: Collection[str]) -> bool:
@@ -125,13 +128,14 @@ def _is_removal_reported(stage: dict[str, Any], reported: Collection[str]) -> bo
 
 def _by_field(changes: list[_Change]) -> Iterator[PlanWarning]:
     """One warning for each field, with its values and their stages."""
-    found: dict[str, dict[str, dict[str, None]]] = {}
+    found: dict[tuple[str, str], dict[str, dict[str, None]]] = {}
     for change in changes:
-        stages = found.setdefault(change.field, {}).setdefault(_values(change.was, change.now), {})
+        names = change.field, change.spelling or change.field
+        stages = found.setdefault(names, {}).setdefault(_values(change.was, change.now), {})
         stages.update({change.stage: None} if change.stage else {})
-    for field, values in found.items():
+    for (field, spelling), values in found.items():
         details = (f"{text} in {some_of([*stages], 4)}" if stages else text for text, stages in values.items())
-        yield PlanWarning("edited", f"The field {field} was edited", "; ".join(details), field)
+        yield PlanWarning("edited", f"The field {spelling} was edited", "; ".join(details), field)
 
 
 def _values(was: Any, now: Any) -> str:

@@ -13,7 +13,7 @@ from itertools import combinations, islice, product
 from typing import Any
 
 from kubectl_upgrade.documents.codec import encode
-from kubectl_upgrade.planfile.checksums import checksum, generated_choices, generated_parts, stages_by_part
+from kubectl_upgrade.planfile.checksums import generated_choices, generated_parts, stages_by_part
 from kubectl_upgrade.planfile.choices import (
     NAME,
     STEPS,
@@ -25,6 +25,7 @@ from kubectl_upgrade.planfile.choices import (
     step_name,
 )
 from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.planfile.trailer import checksum
 from kubectl_upgrade.planner.default_plan import default_plan
 
 # limits for one stage, and for the text that is hashed for a whole plan

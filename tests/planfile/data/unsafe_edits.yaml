@@ -286,7 +286,7 @@ many_at_once_is_safe:
         maxUnavailable: 10%
   new: |2
         parallel: true
-- message: atOnce requires parallel
+- message: requires workersInParallel
   line: 'atOnce: 4'
   stage: workers
   old: |2
@@ -294,7 +294,7 @@ many_at_once_is_safe:
   new: |2
         maxUnavailable: 10%
         atOnce: 4
-- message: cannot be combined
+- message: cannot have maxUnavailable
   line: 'parallel: true'
   stage: workers
   old: |2

@@ -1,0 +1,15 @@
+"""The header of a rollback plan says how it was generated."""
+
+from kubectl_upgrade.cli.connecting.connection import Connection
+from kubectl_upgrade.simulation import loop
+from kubectl_upgrade.simulation.world import simulated_world
+from tests.cli.program import run_program
+from tests.support.rollback import upgraded
+
+
+def test_the_header_names_the_flags_except_those_of_the_connection(monkeypatch):
+    operator, _, _ = loop.run(upgraded(1, 1))
+    monkeypatch.setattr(Connection, "world", lambda _: simulated_world(operator.model, operator.folder))
+    done = run_program("rollback", "--no-trial", "--ssh-user=ann", "--max-unavailable=2")
+    assert done.returncode == 0, done.stderr
+    assert "upgrade-cp rollback --no-trial --max-unavailable 2\n" in done.stdout
