@@ -248,7 +248,7 @@ def test_rehearse_shows_what_faults_do(rehearsed: tuple[Path, str]) -> None:
     message = done.stdout
     assert lines_with(message, "killed", "next apply")
     assert "prepare-kubelet on w1 exited 4" in message
-    assert "/var/lib/upgrade-cp/units/" in message
+    assert "    no image\n" in message
     assert lines_with(message, "ended at v1.37.3", "removed")
     assert f"fault {faults[1]}: fired before the kube-apiserver phase of kubeadm-node on cp2" in message
     assert f"fault {faults[3]}: never fired" in message
