@@ -35,8 +35,8 @@ async def _stop_at(operator: Operator, plan: Plan, target: str, step: str) -> No
         await operator.apply(plan)
 
 
-@pytest.mark.parametrize("step", ["mark-node", "drain-node", "wait-node"])
-async def test_a_worker_that_leaves_in_the_middle_is_skipped(operator: Operator, step: str) -> None:
+@pytest.mark.parametrize("step", ["mark-node", "drain-node", "replace-kubelet"])
+async def test_a_worker_that_leaves_before_its_kubelet_is_replaced_is_skipped(operator: Operator, step: str) -> None:
     plan = await operator.plan()
     when_step_begins(operator, "w2", step, lambda: leave(operator.model, operator.model.nodes["w2"]))
     await operator.apply(plan)
