@@ -240,8 +240,10 @@ class Baseline:
     """`hop/stage` of the last change of the control plane that workers have followed"""
     settled_at: float = 0
     """that change may have caused any failure that began before this time"""
-    failing: frozenset[Workload] = frozenset()
-    """workloads that the run has seen broken while it answered for them, and that have not recovered"""
+    failing: Mapping[Workload, frozenset[str]] = field(default_factory=dict)
+    """workloads that the run has seen broken while it answered for them, and that have not recovered. Each has the
+    templates that somebody else was already rolling out by then
+    """
     excuses: frozenset[Excuse] = frozenset()
     """those that were used, and that a later comparison cannot find again"""
 

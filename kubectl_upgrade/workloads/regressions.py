@@ -50,6 +50,8 @@ class Regression:
     """how many replicas it lacks"""
     redeployed: int = 0
     """how many of those somebody else's rollout explains"""
+    untried_revisions: frozenset[str] = frozenset()
+    """the templates of that rollout"""
     unrelated: int = 0
     """how many of the others have failed for reasons that are unrelated to the run"""
     ignored: bool = False
@@ -129,7 +131,7 @@ def _on_nodes(workload: Workload, served: BaselineEntry, health: Health, scope: 
     serving = {one.node for one in live if one.ready or (scope.between_nodes and one.starting)}
     unready = {one.node: one for one in live if one.node not in serving}
     terminating = {one.node: one for one in health.instances.get(workload, ()) if one.terminating}
-    untried = untried_revisions(workload, served, health, scope) if unready else ()
+    untried = untried_revisions(workload, served, health, scope) if unready else frozenset()
     for node in sorted(served.nodes - serving):
         # a DaemonSet counts a terminating pod as scheduled, so its status cannot tell yet whether it wants another
         pod = unready.get(node) or terminating.get(node)
@@ -139,6 +141,7 @@ def _on_nodes(workload: Workload, served: BaselineEntry, health: Health, scope: 
                 workload=workload,
                 node=node,
                 redeployed=is_redeployed,
+                untried_revisions=untried,
                 unrelated=not (is_redeployed or scope.covers(workload, node, pod)),
                 ignored=scope.ignores(workload),
                 state=_STATES.get(workload.kind, "is not Ready on {}").format(node),
@@ -186,6 +189,7 @@ def lost_replicas(
         workload=workload,
         missing=missing,
         redeployed=missing - unexplained,
+        untried_revisions=untried,
         unrelated=unexplained - ours,
         ignored=scope.ignores(workload),
         state="is not Available" if is_service else f"has {tally.ready} of {wanted} replicas Ready",

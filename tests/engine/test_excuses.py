@@ -66,6 +66,19 @@ async def test_a_stuck_rollout_that_is_scaled_down_stops_neither_a_drain_nor_the
     assert lines_with(await finish(operator, await operator.plan(options=options())), "scaled down:", "shop/cart")
 
 
+async def test_a_pod_that_fails_for_a_while_does_not_cost_a_stuck_rollout_its_excuse():
+    operator = small(workers=2)
+    model, app = operator.model, shop(operator, "w1", "w1", "w2", "w2")
+
+    def flap():
+        pod = next(filter(objects.is_ready, app.pods))
+        fail(model, pod, crashes=False)
+        model.later(150, lambda: objects.set_running(pod, running=True))
+
+    when_step_ends(operator, "cp1", "mark-node", lambda: (release_a_bug(model, app), model.later(20, flap)))
+    assert lines_with(await finish(operator, await operator.plan(options=options())), "redeployed:", "shop/cart")
+
+
 async def test_a_release_that_worked_between_two_comparisons_is_guarded():
     operator = small(workers=2)
     app = shop(operator, "w1")

@@ -51,7 +51,7 @@ class _Stored(msgspec.Struct, rename="camel", omit_defaults=True):
     taken_at: float = 0
     settled_after: str = ""
     settled_at: float = 0
-    failing: list[Workload] = []
+    failing: list[tuple[Workload, list[str]]] = []
     excuses: list[Excuse] = []
 
 
@@ -74,7 +74,7 @@ def encoded(baseline: Baseline) -> str:
         taken_at=baseline.taken_at,
         settled_after=baseline.settled_after,
         settled_at=baseline.settled_at,
-        failing=sorted(baseline.failing),
+        failing=sorted((workload, sorted(untried)) for workload, untried in baseline.failing.items()),
         excuses=sorted(baseline.excuses),
     )
     return b64encode(zlib.compress(msgspec.json.encode(stored))).decode()
@@ -105,7 +105,7 @@ def decoded(text: str) -> Baseline | None:
         taken_at=stored.taken_at,
         settled_after=stored.settled_after,
         settled_at=stored.settled_at,
-        failing=frozenset(stored.failing).intersection(served),
+        failing={workload: frozenset(untried) for workload, untried in stored.failing if workload in served},
         excuses=frozenset(Excuse(one.kind, visible(one.subject), visible(one.evidence)) for one in stored.excuses),
     )
 

@@ -39,12 +39,11 @@ async def note_excuses(run: Run, *excuses: Excuse) -> None:
 
 async def note_failures(run: Run, found: Iterable[Regression]) -> None:
     """Remember that the run answers for these workloads until they recover, whatever others do to them meanwhile."""
+    baseline = run.replicas.baseline or Baseline(served={})
     # control plane components exit whenever their API server restarts, and are never excused
-    failing = {one.workload for one in found if one.is_ours and one.workload.kind != STATIC_POD}
-    if baseline := run.replicas.baseline:
-        failing &= baseline.served.keys()
-        if not failing <= baseline.failing:
-            await _store(run, replace(baseline, failing=baseline.failing | failing))
+    ours = (one for one in found if one.is_ours and one.workload.kind != STATIC_POD and one.workload in baseline.served)
+    if new := {one.workload: one.untried_revisions for one in ours if one.workload not in baseline.failing}:
+        await _store(run, replace(baseline, failing={**baseline.failing, **new}))
 
 
 async def _store(run: Run, baseline: Baseline) -> None:

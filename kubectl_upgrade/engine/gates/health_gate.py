@@ -234,4 +234,5 @@ def _with_findings(baseline: Baseline, health: Health, found: Sequence[Regressio
         if (entry.unrelated or workload in losses) and is_compared(workload)
     }
     recovered = set(filter(is_compared, baseline.failing)) - {one.workload for one in found if one.owed}
-    return replace(baseline.updated(entries), failing=baseline.failing - recovered)
+    failing = {workload: untried for workload, untried in baseline.failing.items() if workload not in recovered}
+    return replace(baseline.updated(entries), failing=failing)

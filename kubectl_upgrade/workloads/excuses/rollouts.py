@@ -10,12 +10,13 @@ from kubectl_upgrade.workloads.health import BaselineEntry, Health, Workload
 def untried_revisions(workload: Workload, served: BaselineEntry, health: Health, scope: Scope) -> frozenset[str]:
     """The workload's new templates that have no Ready pod, and whose rollout has not got through.
 
-    There are none if the run had broken the workload first: restarting it must not shift the blame.
+    None counts that has appeared since the run broke the workload: restarting it must not shift the blame.
     """
     owner = health.owners.get(workload)
-    if workload in scope.baseline.failing or workload.name in scope.surged or (owner and owner.rolled_out):
+    if workload.name in scope.surged or (owner and owner.rolled_out):
         return frozenset()
     new = health.revisions(workload) - served.revisions
+    new &= scope.baseline.failing.get(workload, new)
     return new and new - {one.revision for one in health.live(workload) if one.ready}
 
 
