@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from importlib.resources import files
 
 _HERE = files(__name__)
 _INCLUDE = re.compile(r"^include (.+)\n", re.MULTILINE)
+# Actions also include libraries in branches and subshells, and source, run or copy a few by their path.
+_LOADS = re.compile(r"\binclude((?: [a-z0-9-]+)+)|\blib/([a-z0-9-]+)\.sh\b")
+_COMMENT = re.compile(r"^\s*#.*", re.MULTILINE)
 _TIME_LIMIT = re.compile(r"^# Time limit: (\d+) s\.$", re.MULTILINE)
 
 
@@ -44,6 +48,21 @@ def bundle() -> dict[str, bytes]:
         for file in _HERE.joinpath(folder).iterdir():
             found[f"{folder}/{file.name}"] = file.read_bytes()
     return dict(sorted(found.items()))
+
+
+def scripts_for(actions: Iterable[str]) -> dict[str, str]:
+    """The texts of these actions, of helper.sh, which starts them, and of every library that they can load, by path."""
+    texts = {path: content.decode() for path, content in bundle().items()}
+    own = [f"actions/{action}.sh" for action in actions]
+    found: set[str] = set()
+    pending = [*own, "helper.sh"] if own else []
+    while pending:
+        path = pending.pop()
+        if path in texts and path not in found:  # a message may contain the word `include`, too
+            found.add(path)
+            for included, by_path in _LOADS.findall(_COMMENT.sub("", texts[path])):
+                pending += (f"lib/{name}.sh" for name in (included or by_path).split())
+    return {path: texts[path] for path in (*own, *sorted(found.difference(own)))}
 
 
 def lasting_bundle() -> dict[str, bytes]:

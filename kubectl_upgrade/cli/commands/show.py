@@ -215,11 +215,10 @@ def _bundle(details: list[StageReview]) -> None:
     from kubectl_upgrade import node
 
     steps = (step for stage in details for doing, _ in stage.parts for step in doing if step.action)
-    actions = dict.fromkeys(f"actions/{step.action.split()[0]}.sh" for step in steps)
-    if "actions/renew-kubelet-certificate.sh" in actions:  # its other half runs on a control plane
-        actions["actions/issue-kubelet-certificates.sh"] = None
-    if "actions/prepare-etcd-repair.sh" in actions:  # the test of the ports follows it
-        actions["actions/listen-on-etcd-ports.sh"] = None
-    shared = [path for path in node.bundle() if not path.startswith("actions/")]
-    for path in [*actions, *shared]:
-        typer.echo(f"\n===== {path} =====\n{node.bundle()[path].decode()}")
+    actions = [step.action.split()[0] for step in steps]
+    if "renew-kubelet-certificate" in actions:  # its other half runs on a control plane
+        actions.append("issue-kubelet-certificates")
+    if "prepare-etcd-repair" in actions:  # the test of the ports follows it
+        actions.append("listen-on-etcd-ports")
+    for path, script in node.scripts_for(actions).items():
+        typer.echo(f"\n===== {path} =====\n{script}")
