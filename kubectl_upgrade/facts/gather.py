@@ -13,7 +13,7 @@ from kubectl_upgrade.facts.add_ons import kube_proxy_gates, read_add_ons, read_k
 from kubectl_upgrade.facts.admission import read_admission
 from kubectl_upgrade.facts.certificates import CA_PATH, ca_hash, read_unsigned_kubelets
 from kubectl_upgrade.facts.controllers import read_controllers
-from kubectl_upgrade.facts.hosts import FACTS, OF_CONTROL_PLANES, OF_ONE, OF_SINGLE, ON_DEMAND
+from kubectl_upgrade.facts.hosts import FACTS, Asked
 from kubectl_upgrade.facts.hosts.packages import images_question
 from kubectl_upgrade.facts.machines.membership import objects_of_cluster
 from kubectl_upgrade.facts.machines.read import read_machines
@@ -42,7 +42,7 @@ from kubectl_upgrade.world import Cluster, Json, Machine, World
 
 ProbeWorkers: TypeAlias = Literal["auto", "all", "sample", "none"]
 
-ON_CONTROL_PLANES = tuple(name for name in FACTS if name not in ON_DEMAND)
+ON_CONTROL_PLANES = tuple(name for name, fact in FACTS.items() if not fact.on_demand)
 # `auto` probes every worker up to this number, and a sample in larger clusters
 MANY_WORKERS = 200
 SAMPLE = 10
@@ -212,11 +212,11 @@ async def _hosts(
     control_planes = [node for node in objects if node.control_plane]
     chosen = _chosen([node for node in objects if not node.control_plane and not node.windows], workers)
     if len(control_planes) > 1:
-        wanted = _without(wanted, OF_SINGLE)
+        wanted = _asked_on(wanted, "all", "control-planes", "one-control-plane")
     one, others, on_workers = await asyncio.gather(
         probe_nodes(world, control_planes[:1], wanted),
-        probe_nodes(world, control_planes[1:], _without(wanted, OF_ONE)),
-        probe_nodes(world, chosen, _without(wanted, OF_CONTROL_PLANES)),
+        probe_nodes(world, control_planes[1:], _asked_on(wanted, "all", "control-planes")),
+        probe_nodes(world, chosen, _asked_on(wanted, "all")),
     )
     hosts = one | others | on_workers
     not_ready = [node for node in objects if not node.ready and isinstance(hosts.get(node.name), HostFacts)]
@@ -226,8 +226,8 @@ async def _hosts(
     return hosts
 
 
-def _without(facts: Sequence[str], names: frozenset[str]) -> tuple[str, ...]:
-    return tuple(fact for fact in facts if fact.partition(" ")[0] not in names)
+def _asked_on(facts: Sequence[str], *nodes: Asked) -> tuple[str, ...]:
+    return tuple(fact for fact in facts if FACTS[fact.partition(" ")[0]].on in nodes)
 
 
 def _chosen(workers: Sequence[NodeObject], how: ProbeWorkers) -> Sequence[NodeObject]:

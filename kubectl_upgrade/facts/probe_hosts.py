@@ -64,4 +64,4 @@ def host_facts(outputs: Mapping[str, FactOutput], facts: Sequence[str]) -> HostF
 @lru_cache(maxsize=512)
 def _parse(name: str, output: FactOutput) -> object:
     """Facts are immutable, and most of them are the same on many nodes and from one probe to the next."""
-    return FACTS[name](output)
+    return FACTS[name].parse(output)

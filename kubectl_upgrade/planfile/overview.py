@@ -19,7 +19,8 @@ from kubectl_upgrade.steps.containerd import InstallContainerd
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.etcd import BackupEtcd
 from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
-from kubectl_upgrade.steps.renewal import ReconfigureNode, RenewCertificates
+from kubectl_upgrade.steps.renewal import ReconfigureNode, Renewal
+from kubectl_upgrade.steps.traits import restarts_machine, restarts_static_pods
 
 
 def title(plan: Plan) -> str:
@@ -123,7 +124,7 @@ def _maintenance(plan: Plan) -> Iterator[str]:
     if plan.steps_of(ReconfigureNode):
         yield f"rolls out the current kubeadm-config and kubelet-config{_coverage(plan, ReconfigureNode, nodes=nodes)}"
     if plan.renews_certificates:
-        where = _coverage(plan, RenewCertificates, ReconfigureNode, nodes=len(plan.control_planes))
+        where = _coverage(plan, Renewal, nodes=len(plan.control_planes))
         yield f"renews the certificates that kubeadm manages{where}"
 
 
@@ -131,8 +132,7 @@ def _api(plan: Plan) -> str:
     restarts = Counter(
         target.name
         for _, stage, targets in stages_of(plan)
-        if any("etcd" in planned.step.CHANGES or "manifests" in planned.step.CHANGES for planned in stage.steps)
-        or stage.steps_of(RebootNode)
+        if stage.has(restarts_static_pods, restarts_machine)
         for target in targets
         if isinstance(target, ControlPlane)
     )

@@ -46,10 +46,11 @@ from kubectl_upgrade.steps.containerd import InstallContainerd
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.emulation import EmulateVersion, EndEmulation, UpgradeAddOns
 from kubectl_upgrade.steps.hooks import AfterDrain, AfterHop, BeforeDrain, BeforeUncordon, Hook
-from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
+from kubectl_upgrade.steps.maintenance import RebootNode
 from kubectl_upgrade.steps.pod_test import TakePodBaseline
 from kubectl_upgrade.steps.renewal import ReconfigureNode, RenewCertificates
 from kubectl_upgrade.steps.restart import OneRestart
+from kubectl_upgrade.steps.traits import Trait, needs_drain, restarts_machine
 
 API_VERSION = "upgrade-cp/v1"
 KIND = "UpgradePlan"
@@ -125,8 +126,7 @@ class Plan:
         # only `plan` has the facts that show whether new kubelet settings need drains
         for_capacity = any(entry.check == "node-capacity" and entry.result == "info" for entry in self.preflight)
         return any(
-            stage.steps_of(InstallUpdates, RebootNode)
-            or ((for_capacity or stage.steps_of(ReconfigureNode)) and stage.steps_of(DrainNode))
+            stage.has(needs_drain) or ((for_capacity or stage.steps_of(ReconfigureNode)) and stage.steps_of(DrainNode))
             for hop in self.hops
             for stage in hop.stages
         )
@@ -285,7 +285,7 @@ class Stage:
     @property
     def may_reboot(self) -> bool:
         """Whether this stage reboots its nodes, or those that need it."""
-        return bool(self.steps_of(RebootNode))
+        return self.has(restarts_machine)
 
     @property
     def holds_connections(self) -> bool:
@@ -320,6 +320,10 @@ class Stage:
     def steps_of(self, *kinds: type[Kind]) -> tuple[Kind, ...]:
         """Return the steps of these classes."""
         return tuple(planned.step for planned in self.steps if isinstance(planned.step, kinds))
+
+    def has(self, *traits: Trait) -> bool:
+        """Whether a step has any of these traits."""
+        return any(trait(planned.step) for planned in self.steps for trait in traits)
 
     @property
     def longest_seconds(self) -> int:

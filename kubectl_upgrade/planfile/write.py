@@ -11,21 +11,21 @@ from kubectl_upgrade.model.machines import MachineDeployment
 from kubectl_upgrade.model.text import some_of, visible
 from kubectl_upgrade.planfile.checksums import checksum_comments
 from kubectl_upgrade.planfile.findings import grouped
-from kubectl_upgrade.planfile.invariants.resolved_plan import KUBEADM
 from kubectl_upgrade.planfile.overview import overview, title
 from kubectl_upgrade.planfile.plan import PARALLEL, Hop, Plan, PoolTargets, Stage
 from kubectl_upgrade.planfile.targets import staying_pools, targets_of_hop
 from kubectl_upgrade.steps.base import Managed, Step, Target, Worker
 from kubectl_upgrade.steps.binaries import InstallKubelet
-from kubectl_upgrade.steps.control_plane import KubeadmPreflight, ReplaceControlPlane, ReplaceStaticPods
-from kubectl_upgrade.steps.draining.drain import DrainNode, MarkNode, UncordonNode, UnmarkNode
+from kubectl_upgrade.steps.control_plane import KubeadmPreflight
+from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.emulation import EmulateVersion
 from kubectl_upgrade.steps.etcd import BackupEtcd
-from kubectl_upgrade.steps.kubeadm import KUBELETS_GRACE, KubeadmApply
-from kubectl_upgrade.steps.kubelet import CleanKubeletFlags, KubeletViaEndpoint, KubeletViaOwnApiserver
+from kubectl_upgrade.steps.kubeadm import KUBELETS_GRACE, KubeadmApply, KubeadmUpgrade
+from kubectl_upgrade.steps.kubelet import CleanKubeletFlags, KubeletViaEndpoint
 from kubectl_upgrade.steps.maintenance import RebootNode
 from kubectl_upgrade.steps.released import MoveEtcd
-from kubectl_upgrade.steps.renewal import ReconfigureNode, RenewCertificates
+from kubectl_upgrade.steps.renewal import Renewal
+from kubectl_upgrade.steps.traits import upgrades_in_one_restart
 from kubectl_upgrade.steps.waits import WaitControlPlane
 
 _USAGE = """\
@@ -36,7 +36,6 @@ _FINDINGS = "# Findings of the checks. Every check that is not listed here has p
 _PINNED = "# The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since."
 
 _NAMED = 5
-_HOUSEKEEPING = (MarkNode, UnmarkNode, UncordonNode, KubeletViaEndpoint, KubeletViaOwnApiserver)
 # how the first line of a hop and of a stage starts
 _HOP, _STAGE = "- ", "  - "
 
@@ -120,13 +119,13 @@ def _reasons(stage: Stage, *, upgrade: bool) -> list[str]:
     """Explain the steps and fields that are not self-explanatory."""
     lines = []
     on_control_planes = bool(stage.steps_of(WaitControlPlane))
-    renews = on_control_planes and bool(stage.steps_of(ReconfigureNode, RenewCertificates))
-    if renews or stage.steps_of(ReplaceControlPlane, ReplaceStaticPods):
+    renews = on_control_planes and bool(stage.steps_of(Renewal))
+    if renews or stage.has(upgrades_in_one_restart):
         lines.append(
             "kubeadm first writes the new files to a temporary copy. This node's API server is down for a few "
             "seconds while they replace the old ones."
         )
-        if stage.steps_of(*KUBEADM):
+        if stage.steps_of(KubeadmUpgrade):
             lines[-1] += " `kubeadm upgrade` then finds them up to date and runs its remaining phases."
     if stage.holds_connections:
         lines.append(
@@ -153,7 +152,7 @@ def _reasons(stage: Stage, *, upgrade: bool) -> list[str]:
 def _workarounds(stage: Stage) -> list[str]:
     """Explain the steps and fields that work around the behavior of kubeadm, the kubelet or etcd."""
     lines = []
-    kubeadm = stage.steps_of(*KUBEADM)
+    kubeadm = stage.steps_of(KubeadmUpgrade)
     if any(step.apiserver_grace_seconds < KUBELETS_GRACE for step in kubeadm):
         lines.append(
             "Open watches keep the old API server running for 30 s after it has closed its port. To avoid that wait, "
@@ -254,6 +253,6 @@ def _describe_concurrency(stage: Stage, targets: tuple[Target, ...]) -> str:
 
 def step_titles(kinds: Iterable[type[Step]]) -> str:
     """The titles of the steps that change something; if there are none, the titles of the waits."""
-    steps = [kind for kind in kinds if not issubclass(kind, _HOUSEKEEPING)]
+    steps = [kind for kind in kinds if kind.WORK != "housekeeping"]
     titles = [step.TITLE for step in steps if not step.WAITS] or [step.TITLE for step in steps]
     return "; ".join(dict.fromkeys(titles))

@@ -6,24 +6,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
 from kubectl_upgrade.planfile.plan import Hop, PlannedStep, Stage
-from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode, UnmarkNode
-from kubectl_upgrade.steps.hooks import (
-    AfterDrain,
-    AfterHop,
-    AfterUncordon,
-    BeforeDrain,
-    BeforeHop,
-    BeforeUncordon,
-    Hook,
-)
-
-# step → the hooks before it and after it. `after-uncordon` comes last, so that nothing is left half done when it fails
-_AROUND: dict[type[Step], tuple[type[Hook] | None, type[Hook] | None]] = {
-    DrainNode: (BeforeDrain, AfterDrain),
-    UncordonNode: (BeforeUncordon, None),
-    UnmarkNode: (AfterUncordon, None),
-}
+from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.steps.hooks import MOMENTS, AfterHop, BeforeHop, Hook, NodeHook
 
 
 def with_hooks(hops: tuple[Hop, ...], files: Mapping[str, str]) -> tuple[Hop, ...]:
@@ -49,10 +33,10 @@ def _stages(hop: Hop, files: Mapping[str, str]) -> tuple[Stage, ...]:
 
 
 def _hooked(steps: tuple[PlannedStep, ...], files: Mapping[str, str]) -> Iterator[PlannedStep]:
+    hooks = {hook.PLACE: hook for hook in MOMENTS if issubclass(hook, NodeHook) and hook.NAME in files}
     for planned in steps:
-        before, after = _AROUND.get(type(planned.step), (None, None))
-        if before is not None and before.NAME in files:
+        if before := hooks.get(("before", type(planned.step))):
             yield PlannedStep(before(file=files[before.NAME]))
         yield planned
-        if after is not None and after.NAME in files:
+        if after := hooks.get(("after", type(planned.step))):
             yield PlannedStep(after(file=files[after.NAME]))

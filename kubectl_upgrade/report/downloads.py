@@ -15,7 +15,7 @@ from kubectl_upgrade.planfile.targets import stages_of
 from kubectl_upgrade.planner.default_plan import default_plan
 from kubectl_upgrade.rules import OFFICIAL_REGISTRY, needed_images, unknown_images
 from kubectl_upgrade.steps.base import NodeTarget, Step, Worker
-from kubectl_upgrade.steps.binaries import FetchPackages, InstallKubeadm, InstallKubelet, PullImages
+from kubectl_upgrade.steps.binaries import PackageStep, PullImages
 from kubectl_upgrade.steps.containerd import FetchContainerd
 from kubectl_upgrade.steps.etcd import BackupEtcd, PullEtcd
 from kubectl_upgrade.steps.maintenance import InstallUpdates
@@ -105,7 +105,7 @@ def _files(step: Step, family: str, kubelet: Version) -> Iterator[Download]:
         if step.checksums:
             url = OFFICIAL_CONTAINERD_URL.replace("{version}", step.containerd)
             yield Download("tarball", "containerd", step.containerd, url)
-    if not isinstance(step, FetchPackages | InstallKubeadm | InstallKubelet):
+    if not isinstance(step, PackageStep):
         return
     kind, version = FAMILIES[family].file_format, step.version
     if family == BINARY.name:

@@ -15,37 +15,20 @@ from kubectl_upgrade.planfile.targets import left_behind
 from kubectl_upgrade.repair.plan import RepairPlan
 from kubectl_upgrade.repair.summary import repairs
 from kubectl_upgrade.report.run_report import Apply, RunReport, TargetReport
+from kubectl_upgrade.steps import STEPS
 
 REHEARSAL = "REHEARSAL: nothing was changed"
 NOT_UPGRADED = "the network plugin (CNI), storage drivers (CSI) and cloud controller manager"
 
 Kind: TypeAlias = Literal["prepare", "kubeadm", "drain", "waits", "rest"]
 
-_KUBEADM = frozenset(
-    {
-        *("kubeadm-preflight", "kubeadm-apply", "kubeadm-node", "rewrite-manifests", "upgrade-add-ons"),
-        *("replace-control-plane", "replace-static-pods", "replace-etcd", "restore-control-plane", "prepare-kubelet"),
-        *("reconfigure-node", "renew-certificates"),
-    }
-)
-_PREPARE = frozenset(
-    {
-        *("fetch-packages", "fetch-updates", "pull-images", "pull-etcd", "backup-etcd"),
-        *("try-control-plane", "forecast-drains", "try-kubelet", "take-pod-baseline"),
-        *("fetch-containerd", "try-containerd"),
-    }
-)
-
 
 def kind_of(step: str) -> Kind:
-    """The kind of work that a step belongs to."""
-    if step in _PREPARE:
-        return "prepare"
-    if step in _KUBEADM:
-        return "kubeadm"
-    if step == "drain-node":
-        return "drain"
-    return "waits" if step.startswith("wait-") else "rest"
+    """The kind of work that a step belongs to. Repairs and steps that a plan renames with `as` have only a name."""
+    if step not in STEPS:
+        return "waits" if step.startswith("wait-") else "rest"
+    work = STEPS[step].WORK
+    return "rest" if work == "housekeeping" else work
 
 
 @dataclass(slots=True)
@@ -75,7 +58,7 @@ def times_of(past: JournalState) -> dict[str, NodeTimes]:
         node = times.setdefault(step_id.target, NodeTimes())
         kind = kind_of(step_id.step)
         setattr(node, kind, getattr(node, kind) + seconds)
-    preparing = {str(one.target_id) for one in map(StepId.parse, past.seconds) if one.step in _PREPARE}
+    preparing = {str(one.target_id) for one in map(StepId.parse, past.seconds) if kind_of(one.step) == "prepare"}
     for subject, seconds in past.between.items():
         node = times.setdefault(TargetId.parse(subject).target, NodeTimes())
         node.waits += past.gates.get(subject, 0.0)

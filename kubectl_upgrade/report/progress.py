@@ -20,45 +20,10 @@ from kubectl_upgrade.engine.run_state.events import (
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.planfile.plan import PARALLEL, Hop, Plan, PlannedStep, PoolTargets, Stage
 from kubectl_upgrade.planfile.targets import stages_of
+from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Target, Worker
 
-# seconds (on a control plane, elsewhere) that real upgrades of small nodes took
-_LAB = {
-    "fetch-packages": (9, 8),
-    "pull-images": (24, 9),
-    "backup-etcd": (3, 3),
-    "try-control-plane": (10, 10),
-    "forecast-drains": (15, 15),
-    "try-kubelet": (2, 2),
-    "install-kubeadm": (5, 4),
-    "kubelet-via-endpoint": (3, 3),
-    "kubelet-via-own-apiserver": (3, 3),
-    "kubeadm-apply": (38, 38),
-    "kubeadm-node": (36, 1),
-    "rewrite-manifests": (30, 30),
-    "kubeadm-preflight": (5, 5),
-    "replace-control-plane": (15, 15),
-    "replace-etcd": (8, 8),
-    "restore-control-plane": (15, 15),
-    "reconfigure-node": (15, 5),
-    "renew-certificates": (15, 15),
-    "wait-control-plane": (4, 4),
-    "wait-etcd": (3, 3),
-    "wait-add-ons": (30, 30),
-    "drain-node": (4, 6),
-    "fetch-updates": (30, 30),
-    "install-updates": (60, 60),
-    "fetch-containerd": (10, 10),
-    "try-containerd": (5, 5),
-    "keep-open-file-limit": (2, 2),
-    "install-containerd": (20, 20),
-    "reboot-node": (60, 60),
-    "wait-machine": (20, 10),
-    "prepare-kubelet": (3, 3),
-    "replace-kubelet": (3, 3),
-    "install-kubelet": (4, 4),
-    "restart-kubelet": (4, 4),
-}
+# seconds for a step that the plan renames with `as`
 _SHORT = 1.0
 # seconds for a target's gate, fence and lock (on a control plane, elsewhere)
 _OVERHEAD = (3.0, 1.0)
@@ -239,7 +204,7 @@ class DurationEstimate:
         total, count = self._measured.get((step, control_plane), (0.0, 0))
         if count:
             return total / count
-        return float(_LAB[step][not control_plane]) if step in _LAB else _SHORT
+        return float(STEPS[step].SECONDS[not control_plane]) if step in STEPS else _SHORT
 
     def target(self, stage: Stage, target: Target) -> float:
         """Expected seconds for one target of a stage, from its gate to its last step."""

@@ -23,21 +23,14 @@ from kubectl_upgrade.repair.plan import HOP, RepairPlan
 from kubectl_upgrade.repair.plan_file import load_any
 from kubectl_upgrade.report.excuses import health_excuses, health_verdict, skipped_test_excuses
 from kubectl_upgrade.report.skipped_trials import SkippedTrial, skipped_trials
+from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Target, Worker
+from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
+from kubectl_upgrade.steps.restart import OneRestart
 from kubectl_upgrade.world import Json
 
 Role: TypeAlias = Literal["control plane", "worker", "cluster"]
 Result: TypeAlias = Literal["done", "skipped", "failed", "begun", "not begun"]
-
-# steps that stop a control plane's etcd member, or may
-_REPLACES = frozenset(
-    {
-        *("replace-control-plane", "replace-static-pods", "replace-etcd", "restore-control-plane"),
-        *("reconfigure-node", "renew-certificates"),
-    }
-)
-_BY_KUBEADM = frozenset({"kubeadm-apply", "kubeadm-node"})
-_STOPS_ETCD = frozenset({"restart-kubelet", "move-etcd", "reboot-node"}) | _REPLACES | _BY_KUBEADM
 
 
 @dataclass(slots=True, kw_only=True)
@@ -297,13 +290,17 @@ def _etcd(plan: Plan, report: RunReport) -> Iterator[tuple[datetime, int]]:
     members = len(plan.control_planes)
     known = 0
     works = [work for target in report.targets if target.role == "control plane" for work in target.works]
+    at_once = {name for name, step in STEPS.items() if issubclass(step, OneRestart)}
+    by_kubeadm = {name for name, step in STEPS.items() if issubclass(step, KubeadmUpgrade)}
+    # a new kubelet may restart the static pods
+    stopping = {name for name, step in STEPS.items() if step.RESTARTS & {"etcd", "kubelet", "machine"}}
     # after a single restart, kubeadm finds the static pods up to date
-    replaced = {(work.stage, work.target) for work in works if work.step in _REPLACES}
+    replaced = {(work.stage, work.target) for work in works if work.step in at_once}
     for work in sorted(works, key=lambda work: work.began):
-        if work.step in _BY_KUBEADM and (work.stage, work.target) in replaced:
+        if work.step in by_kubeadm and (work.stage, work.target) in replaced:
             continue
         settled = work.ended if work.step == "wait-etcd" and work.how == "done" else None
-        if work.step in _STOPS_ETCD:
+        if work.step in stopping:
             yield work.began, members - 1
             known = members - 1
         elif known != members and (settled is not None or (not known and work.step == "mark-node")):

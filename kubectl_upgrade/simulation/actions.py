@@ -11,6 +11,7 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import cache
 from typing import TypeAlias
 
+from kubectl_upgrade.facts.hosts import RECORDED
 from kubectl_upgrade.model.kept_settings import RESTORABLE
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
@@ -27,7 +28,7 @@ from kubectl_upgrade.simulation import (
 )
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
 from kubectl_upgrade.simulation.cluster import ModelCluster
-from kubectl_upgrade.simulation.facts import RECORDED, observe
+from kubectl_upgrade.simulation.facts import observe
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.helper import Unit
 from kubectl_upgrade.simulation.node import ActionRecord, Node

@@ -285,36 +285,3 @@ FACTS: dict[str, Callable[..., list[str]]] = {
 }
 _WITH_ARGUMENTS = frozenset({"images", "offers", "configured-paths", "saved-config-maps", "updates"})
 _OPTIONAL_ARGUMENTS = frozenset({"containerd"})
-# facts that traces of actions omit: diagnostics, those for a single wait or check, and those about an external etcd
-_NOT_RECORDED = frozenset(
-    {
-        "boot",
-        "flags",
-        "kubelet-config",
-        "identity",
-        "components",
-        "certificates",
-        "deprecated-apis",
-        "external-etcd",
-        "etcd-services",
-        "connection-hold",
-        "last-output",
-        "evidence",
-        "health",
-        "system",
-        "offers",
-        "changed-files",
-        "rendered",
-        "kubeadm-objects",
-        "kubelet-settings",
-        "configured-paths",
-        "images",
-        "backups",
-        "saved-config-maps",
-        "pod-test",
-        "updates",
-        "reboot",
-        "containerd",
-    }
-)
-RECORDED = tuple(name for name in FACTS if name not in _NOT_RECORDED)

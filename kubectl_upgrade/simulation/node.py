@@ -114,7 +114,7 @@ class ActionRecord:
     """None when a reboot interrupted it"""
     output: str
     before: Mapping[str, FactOutput]
-    """every fact of the node by name, if the cluster has `traces_facts` set"""
+    """the recorded facts of the node by name, if the cluster has `traces_facts` set"""
     after: Mapping[str, FactOutput]
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
-from typing import ClassVar, Protocol, TypeAlias, TypeVar, dataclass_transform
+from typing import ClassVar, Literal, Protocol, TypeAlias, TypeVar, dataclass_transform
 
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane, Pool, PoolNode
@@ -182,6 +182,10 @@ class StepContext:
         return self.target
 
 
+Work: TypeAlias = Literal["prepare", "kubeadm", "drain", "waits", "housekeeping", "rest"]
+Restarted: TypeAlias = Literal["etcd", "control-plane", "kubelet", "services", "machine"]
+Software: TypeAlias = Literal["none", "kubelet", "other"]
+
 # metadata of a field that is written into the plan even with its default value
 SHOWN = {"shown": True}
 
@@ -189,7 +193,7 @@ SHOWN = {"shown": True}
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Step:
     """One idempotent change to a target, or a wait. The fields are the step's `with:` in a plan. The `step` decorator
-    sets the upper-case class attributes.
+    sets the upper-case class attributes, and `traits.py` derives from them which safety rules apply to the step.
     """
 
     NAME: ClassVar[str]
@@ -197,6 +201,18 @@ class Step:
     """which kind of target it works on: `node`, `cluster`, `machineDeployments` or `clusterTopologies`"""
     TITLE: ClassVar[str]
     """a short description in the imperative, shown in progress and reviews"""
+    WORK: ClassVar[Work]
+    """the kind of work that reports count its time as. `prepare`: downloads, backups and trials. `kubeadm`: kubeadm,
+    and the restart with its files. `housekeeping`: it only accompanies other steps, so a stage's summary omits it"""
+    SECONDS: ClassVar[tuple[int, int]]
+    """its typical duration on a small control plane, and on any other target; 1 for a short step or a hook"""
+    RESTARTS: ClassVar[frozenset[Restarted]]
+    """what it may restart, so that its stage has to wait for it. `control-plane`: the static pods other than etcd.
+    `services`: system services that pods depend on, such as the container runtime"""
+    SOFTWARE: ClassVar[Software]
+    """`kubelet` if it installs a kubelet, `other` if it changes any other software or configuration that is in use"""
+    REQUIRES: ClassVar[type[Step] | None]
+    """the step that provides the binary that it runs, earlier in the same stage"""
     UNDO: ClassVar[str | None]
     """a description of how it is undone; None if it cannot be, or if there is nothing to undo (WAITS)"""
     WAITS: ClassVar[bool]
@@ -253,6 +269,11 @@ REGISTERED: dict[str, type[Step]] = {}
 def step(  # noqa: PLR0913 - one argument for each attribute of Step
     title: str,
     *,
+    work: Work,
+    seconds: int | tuple[int, int],
+    restarts: Collection[Restarted],
+    software: Software,
+    requires: type[Step] | None,
     on: str = "node",
     undo: str | None = None,
     waits: bool = False,
@@ -266,12 +287,19 @@ def step(  # noqa: PLR0913 - one argument for each attribute of Step
     reads: tuple[str, ...] = (),
     permissions: tuple[Permission, ...] = (),
 ) -> Callable[[type[S]], type[S]]:
-    """Register a step under its class's name, with dashes: WaitEtcd is `wait-etcd`. Step explains the settings."""
+    """Register a step under its class's name, with dashes: WaitEtcd is `wait-etcd`. Step explains the settings.
+
+    Those without a default decide which safety rules and reports cover the step, so they cannot be omitted.
+    """
+    if (waits or non_disruptive) and (restarts or software != "none"):
+        raise TypeError(f"the step {title!r} restarts or changes software, so it cannot be a wait or non-disruptive")
 
     def register(cls: type[S]) -> type[S]:
         made = dataclass(frozen=True, slots=True, kw_only=True)(cls)
         made.NAME = re.sub("(?<!^)([A-Z])", r"-\1", cls.__name__).lower()
         made.TITLE, made.ON, made.UNDO, made.WAITS = title, on, undo, waits
+        made.WORK, made.SECONDS = work, (seconds, seconds) if isinstance(seconds, int) else seconds
+        made.RESTARTS, made.SOFTWARE, made.REQUIRES = frozenset(restarts), software, requires
         made.BEFORE_ACTIONS, made.UNTIL, made.OPTIONAL = before_actions, until, optional
         made.NON_DISRUPTIVE, made.RUNS_BEFORE_TURN = non_disruptive, runs_before_turn
         made.CHANGES, made.PERMISSIONS = frozenset(changes), permissions

@@ -13,18 +13,32 @@ from kubectl_upgrade.model.types import MinorLine, Pattern, Size
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.package_families import FAMILIES
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, StepContext, step
-from kubectl_upgrade.steps.renewal import manifest_arguments
+from kubectl_upgrade.steps.restart import manifest_arguments
 
 
-@step("download packages", undo="the downloads are deleted when the run ends", non_disruptive=True)
-class FetchPackages(Step):
-    """Download the packages that will be installed. Also download the package of the running kubelet, so that it can be
-    reinstalled. The node's package sources, installed packages and holds do not change.
-    """
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PackageStep(Step):
+    """A step that downloads or installs Kubernetes packages."""
 
     version: Version
     back: bool = False
     """allow downgrades, for a rollback"""
+
+
+@step(
+    "download packages",
+    work="prepare",
+    seconds=(9, 8),
+    restarts=(),
+    software="none",
+    requires=None,
+    undo="the downloads are deleted when the run ends",
+    non_disruptive=True,
+)
+class FetchPackages(PackageStep):
+    """Download the packages that will be installed. Also download the package of the running kubelet, so that it can be
+    reinstalled. The node's package sources, installed packages and holds do not change.
+    """
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(
@@ -34,7 +48,16 @@ class FetchPackages(Step):
         )
 
 
-@step("pull images", undo="the kubelet removes unused images", non_disruptive=True)
+@step(
+    "pull images",
+    work="prepare",
+    seconds=(24, 9),
+    restarts=(),
+    software="none",
+    requires=FetchPackages,
+    undo="the kubelet removes unused images",
+    non_disruptive=True,
+)
 class PullImages(Step):
     """Pull the images of the new version: on a control plane all that kubeadm lists, on a worker kube-proxy, CoreDNS
     and pause.
@@ -50,16 +73,17 @@ class PullImages(Step):
 
 @step(
     "install kubeadm",
+    work="rest",
+    seconds=(5, 4),
+    restarts=(),
+    software="other",
+    requires=None,
     runs_before_turn=True,
     undo="the previous repository file is restored; the new kubeadm remains installed, which is harmless",
     changes={"repository", "held"},
 )
-class InstallKubeadm(Step):
+class InstallKubeadm(PackageStep):
     """Switch the node's package repository to the target minor version if necessary, and install kubeadm."""
-
-    version: Version
-    back: bool = False
-    """allow downgrades, for a rollback"""
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(
@@ -72,17 +96,21 @@ class InstallKubeadm(Step):
         return older_binary(host, "kubeadm", self.version)
 
 
-@step("install kubelet and kubectl", changes={"held"})
-class InstallKubelet(Step):
+@step(
+    "install kubelet and kubectl",
+    work="rest",
+    seconds=4,
+    restarts=(),
+    software="kubelet",
+    requires=None,
+    changes={"held"},
+)
+class InstallKubelet(PackageStep):
     """Install the new kubelet, after checking that it supports every flag that this node passes to it.
 
     The step restarts nothing. An old kubelet keeps running until restart-kubelet. After replace-kubelet, the running
     kubelet keeps its file, so that tools such as needrestart have no reason to restart it later.
     """
-
-    version: Version
-    back: bool = False
-    """allow downgrades, for a rollback"""
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(FAMILIES[target.packages].install_kubelet, (self.version.bare, *_allow_downgrade(self)), 900)
@@ -116,7 +144,7 @@ def pull_images_arguments(
     return (str(version), configuration.image_repository, etcd, role, *pinned)
 
 
-def _allow_downgrade(step: FetchPackages | InstallKubeadm | InstallKubelet) -> tuple[str, ...]:
+def _allow_downgrade(step: PackageStep) -> tuple[str, ...]:
     """The last argument of actions that install packages: `back` allows downgrades."""
     return ("back",) if step.back else ()
 
@@ -148,7 +176,16 @@ class Trial(Step):
             context.record(Tag.NOT_TRIED.line(reason))
 
 
-@step("test the new control plane on a copy of the data", undo=_UNDO, non_disruptive=True)
+@step(
+    "test the new control plane on a copy of the data",
+    work="prepare",
+    seconds=10,
+    restarts=(),
+    software="none",
+    requires=None,
+    undo=_UNDO,
+    non_disruptive=True,
+)
 class TryControlPlane(Trial):
     """Before anything changes, start the new etcd, API server, controller manager and scheduler on a copy of this
     node's data. They run in their own network namespace, with the flags that the new kubeadm generates. This detects
@@ -178,7 +215,16 @@ class TryControlPlane(Trial):
         return Action(self.NAME, (str(self.version), *backup, *emulated, *further), _LIMIT_SECONDS)
 
 
-@step("test that the new kubelet starts", undo=_UNDO, non_disruptive=True)
+@step(
+    "test that the new kubelet starts",
+    work="prepare",
+    seconds=2,
+    restarts=(),
+    software="none",
+    requires=None,
+    undo=_UNDO,
+    non_disruptive=True,
+)
 class TryKubelet(Trial):
     """Before anything changes, start the new kubelet for a second with this node's flags and the configuration that the
     new kubeadm would generate. It has no network, no kubeconfig and no container runtime.

@@ -26,7 +26,16 @@ class ContainerdStep(Step):
             context.record(line)
 
 
-@step("download containerd", undo="the download is deleted when the run ends", non_disruptive=True)
+@step(
+    "download containerd",
+    work="prepare",
+    seconds=10,
+    restarts=(),
+    software="none",
+    requires=None,
+    undo="the download is deleted when the run ends",
+    non_disruptive=True,
+)
 class FetchContainerd(ContainerdStep):
     """Download containerd in the form in which the node has it: the same package from the node's own repositories, or
     the release's tarball. The step fails if the package would change other packages.
@@ -39,7 +48,16 @@ class FetchContainerd(ContainerdStep):
         return Action(self.NAME, (self.containerd, *self.checksums), 1800)
 
 
-@step("test the new containerd with the node's configuration", undo="nothing to undo", non_disruptive=True)
+@step(
+    "test the new containerd with the node's configuration",
+    work="prepare",
+    seconds=5,
+    restarts=(),
+    software="none",
+    requires=None,
+    undo="nothing to undo",
+    non_disruptive=True,
+)
 class TryContainerd(ContainerdStep):
     """Start the new containerd beside the running one, with the same configuration and empty data directories. It must
     serve CRI and pull the pause image. Registries, credentials, runtime handlers, CNI directories, the snapshotter and
@@ -49,6 +67,11 @@ class TryContainerd(ContainerdStep):
 
 @step(
     "keep the open-file limit of containers",
+    work="rest",
+    seconds=2,
+    restarts=(),
+    software="other",
+    requires=None,
     undo="delete /etc/systemd/system/containerd.service.d/00-open-file-limit.conf",
 )
 class KeepOpenFileLimit(ContainerdStep):
@@ -57,7 +80,15 @@ class KeepOpenFileLimit(ContainerdStep):
     """
 
 
-@step("install containerd", undo="plan --containerd with the previous version")
+@step(
+    "install containerd",
+    work="rest",
+    seconds=20,
+    restarts={"services"},
+    software="other",
+    requires=None,
+    undo="plan --containerd with the previous version",
+)
 class InstallContainerd(ContainerdStep):
     """Stop the kubelet, replace containerd's binaries and unit, and restart it. It must serve CRI, find the node's
     images, pull the pause image and run a pod sandbox. Otherwise the node restores the previous files by itself, as it

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.inventory import ClusterConfiguration
-from kubectl_upgrade.model.types import EtcdTag, EtcdTagOrNone, KubeadmError, MinorLine
+from kubectl_upgrade.model.types import EtcdTag, KubeadmError, MinorLine
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, step
-from kubectl_upgrade.steps.binaries import older_binary
+from kubectl_upgrade.steps.binaries import InstallKubeadm, older_binary
 from kubectl_upgrade.steps.kubeadm import ignored, older_manifest
 from kubectl_upgrade.steps.restart import OneRestart
-from kubectl_upgrade.steps.rollback import PUTS_ITSELF_BACK, FromBackup
+from kubectl_upgrade.steps.rollback import PUTS_ITSELF_BACK, RestoreStaticPods
 
 # Enough to repeat the trial if settings have changed, to wait five minutes each for the new components and for a
 # revert, and to install the kubelet's package.
@@ -18,7 +18,16 @@ _LIMIT_SECONDS = 7200
 _STATIC_PODS = frozenset({"apiserver", "controllerManager", "scheduler", "etcd", "manifests"})
 
 
-@step("run kubeadm's preflight checks", non_disruptive=True, undo="not needed: it changes nothing")
+@step(
+    "run kubeadm's preflight checks",
+    work="kubeadm",
+    seconds=5,
+    restarts=(),
+    software="none",
+    requires=InstallKubeadm,
+    non_disruptive=True,
+    undo="not needed: it changes nothing",
+)
 class KubeadmPreflight(Step):
     """Run `kubeadm upgrade apply phase preflight`, before anything changes on the first control plane."""
 
@@ -31,6 +40,11 @@ class KubeadmPreflight(Step):
 
 @step(
     "replace the control plane and its kubelet in one restart",
+    work="kubeadm",
+    seconds=15,
+    restarts={"etcd", "control-plane", "kubelet"},
+    software="kubelet",
+    requires=None,
     undo=PUTS_ITSELF_BACK,
     changes=_STATIC_PODS | {"kubelet", "held"},
 )
@@ -53,6 +67,11 @@ class ReplaceControlPlane(OneRestart):
 
 @step(
     "replace the control plane in one restart",
+    work="kubeadm",
+    seconds=15,
+    restarts={"etcd", "control-plane"},
+    software="other",
+    requires=None,
     undo=PUTS_ITSELF_BACK,
     changes=_STATIC_PODS,
     action="replace-control-plane",
@@ -75,7 +94,16 @@ class ReplaceStaticPods(OneRestart):
         return older_manifest(host, self.version)
 
 
-@step("upgrade etcd to a newer patch version", undo=PUTS_ITSELF_BACK, changes={"etcd", "manifests"})
+@step(
+    "upgrade etcd to a newer patch version",
+    work="kubeadm",
+    seconds=8,
+    restarts={"etcd"},
+    software="other",
+    requires=None,
+    undo=PUTS_ITSELF_BACK,
+    changes={"etcd", "manifests"},
+)
 class ReplaceEtcd(OneRestart):
     """Restart this node's etcd member with a newer image and its current settings."""
 
@@ -87,18 +115,18 @@ class ReplaceEtcd(OneRestart):
 
 @step(
     "restore the control plane and its kubelet in one restart",
+    work="kubeadm",
+    seconds=15,
+    restarts={"etcd", "control-plane", "kubelet"},
+    software="kubelet",
+    requires=None,
     undo=PUTS_ITSELF_BACK,
     changes=_STATIC_PODS | {"kubelet", "held"},
 )
-class RestoreControlPlane(FromBackup, OneRestart):
+class RestoreControlPlane(RestoreStaticPods):
     """Restore the manifests and the kubelet's settings from the node's backup, together with the kubelet of that
     version. etcd's data is not changed.
     """
-
-    version: Version
-    """the version of the API server in the backup"""
-    etcd_tag: EtcdTagOrNone = "none"
-    """run etcd with this image instead of the backup's, until all members are rolled back"""
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         etcd = () if self.etcd_tag == "none" else (f"etcd={self.etcd_tag}",)

@@ -20,6 +20,11 @@ _REMOVE_ANNOTATION = f"kubectl -n kube-system annotate cm kubeadm-config {EMULAT
 
 @step(
     "configure the new control planes to emulate the previous minor version",
+    work="rest",
+    seconds=1,
+    restarts=(),
+    software="other",
+    requires=None,
     on="cluster",
     undo="end-emulation and `abort` remove the argument",
     permissions=(PATCH_KUBEADM_CONFIG,),
@@ -41,7 +46,15 @@ class EmulateVersion(Step):
         await begin_emulation(context, self.line)
 
 
-@step("stop emulating the previous minor version", on="cluster")
+@step(
+    "stop emulating the previous minor version",
+    work="rest",
+    seconds=1,
+    restarts=(),
+    software="other",
+    requires=None,
+    on="cluster",
+)
 class EndEmulation(Step):
     """Remove the argument that emulate-version added to kubeadm's ClusterConfiguration. Each control plane keeps
     emulating the previous minor version until rewrite-manifests runs on it.
@@ -62,7 +75,15 @@ class EndEmulation(Step):
             )
 
 
-@step("regenerate the control plane's manifests", changes={"manifests"})
+@step(
+    "regenerate the control plane's manifests",
+    work="kubeadm",
+    seconds=30,
+    restarts={"control-plane"},
+    software="other",
+    requires=None,
+    changes={"manifests"},
+)
 class RewriteManifests(Step):
     """Run `kubeadm upgrade node phase control-plane` with the installed kubeadm. The API server, controller manager and
     scheduler restart without the `emulated-version` argument. etcd and certificates do not change.
@@ -80,7 +101,7 @@ class RewriteManifests(Step):
         return Action(self.NAME, (str(self.version), target.patches, *optional), LIMIT_SECONDS)
 
 
-@step("upgrade CoreDNS and kube-proxy")
+@step("upgrade CoreDNS and kube-proxy", work="kubeadm", seconds=1, restarts=(), software="other", requires=None)
 class UpgradeAddOns(Step):
     """Run `kubeadm upgrade node phase addon all`, once for the whole cluster. kubeadm normally does this on the last
     control plane. It is postponed while the API servers emulate an older minor version, because kube-proxy must not be

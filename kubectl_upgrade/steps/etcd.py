@@ -25,6 +25,11 @@ CANCEL_BY_HAND = f"{_ETCDCTL} --endpoints https://127.0.0.1:2379 downgrade cance
 
 @step(
     "back up etcd and /etc/kubernetes",
+    work="prepare",
+    seconds=3,
+    restarts=(),
+    software="none",
+    requires=None,
     undo="not needed: the backup changes nothing, and stays on the node",
     non_disruptive=True,
 )
@@ -56,7 +61,17 @@ def on_demand_backup(version: Version, backup_id: str, keep: int | None = None) 
     return Action("backup-etcd", (str(version), backup_id, *([str(keep)] if keep else [])), _LIMIT_SECONDS)
 
 
-@step("pull etcd's image", undo="the kubelet removes unused images", non_disruptive=True, action="pull-images")
+@step(
+    "pull etcd's image",
+    work="prepare",
+    seconds=1,
+    restarts=(),
+    software="none",
+    requires=None,
+    undo="the kubelet removes unused images",
+    non_disruptive=True,
+    action="pull-images",
+)
 class PullEtcd(Step):
     """Pull etcd's image with the installed kubeadm, which uses the container runtime's mirrors, proxies and
     credentials. kubeadm also checks the other images of its version, which are already on the node.
@@ -71,7 +86,15 @@ class PullEtcd(Step):
         return Action(self.ACTION, args, 1800)
 
 
-@step("allow a downgrade of etcd to its previous minor version", undo="`abort` runs `etcdctl downgrade cancel`")
+@step(
+    "allow a downgrade of etcd to its previous minor version",
+    work="rest",
+    seconds=1,
+    restarts=(),
+    software="other",
+    requires=None,
+    undo="`abort` runs `etcdctl downgrade cancel`",
+)
 class AllowEtcdDowngrade(Step):
     """Run `etcdctl downgrade enable`. All members then store their data in the earlier minor's format, so that members
     of that minor can replace them one at a time. etcd leaves this mode by itself when all members run the earlier

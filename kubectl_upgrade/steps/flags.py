@@ -21,6 +21,11 @@ ComponentFlag = Annotated[
 
 @step(
     "replace removed flags in kubeadm-config",
+    work="rest",
+    seconds=1,
+    restarts=(),
+    software="other",
+    requires=None,
     on="cluster",
     undo="a rollback restores kubeadm-config; `abort` leaves the new flags, which the running version also accepts",
     permissions=(PATCH_KUBEADM_CONFIG,),

@@ -15,6 +15,11 @@ _START_SECONDS = 7200
 
 @step(
     "forecast the drains on a copy of the data",
+    work="prepare",
+    seconds=15,
+    restarts=(),
+    software="none",
+    requires=None,
     undo="not needed: it works on a copy, which is deleted when it ends",
     non_disruptive=True,
 )

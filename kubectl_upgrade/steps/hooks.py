@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from typing import ClassVar, Literal
 
 from kubectl_upgrade.model.types import Seconds, Sha256
 from kubectl_upgrade.steps.base import SHOWN, Step, step
+from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode, UnmarkNode
 
 _UNDO = "only by your own scripts"
 
@@ -20,40 +22,92 @@ class Hook(Step):
     """after this time the script is stopped, and the step fails"""
 
 
-@step("run your hook before-drain", before_actions=True, undo=_UNDO)
-class BeforeDrain(Hook):
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NodeHook(Hook):
+    """A hook that runs for each drained node."""
+
+    PLACE: ClassVar[tuple[Literal["before", "after"], type[Step]]]
+    """it runs directly before or after this step"""
+
+
+@step(
+    "run your hook before-drain",
+    work="rest",
+    seconds=1,
+    restarts=(),
+    software="none",
+    requires=None,
+    before_actions=True,
+    undo=_UNDO,
+)
+class BeforeDrain(NodeHook):
     """Run your script `before-drain` while the node is still in service, for example to remove it from a load balancer.
     If it fails, the node is not drained.
     """
 
+    PLACE = ("before", DrainNode)
 
-@step("run your hook after-drain", before_actions=True, undo=_UNDO)
-class AfterDrain(Hook):
+
+@step(
+    "run your hook after-drain",
+    work="rest",
+    seconds=1,
+    restarts=(),
+    software="none",
+    requires=None,
+    before_actions=True,
+    undo=_UNDO,
+)
+class AfterDrain(NodeHook):
     """Run your script `after-drain` when the node is cordoned and its pods have moved. Nothing else has changed."""
 
+    PLACE = ("after", DrainNode)
 
-@step("run your hook before-uncordon", undo=_UNDO)
-class BeforeUncordon(Hook):
+
+@step("run your hook before-uncordon", work="rest", seconds=1, restarts=(), software="none", requires=None, undo=_UNDO)
+class BeforeUncordon(NodeHook):
     """Run your script `before-uncordon` when the new kubelet is Ready. If it fails, the node stays cordoned."""
 
+    PLACE = ("before", UncordonNode)
 
-@step("run your hook after-uncordon", undo=_UNDO)
-class AfterUncordon(Hook):
+
+@step("run your hook after-uncordon", work="rest", seconds=1, restarts=(), software="none", requires=None, undo=_UNDO)
+class AfterUncordon(NodeHook):
     """Run your script `after-uncordon` when the node is upgraded and schedulable again. The next node waits for it, so
     use it to wait until storage replicas are rebuilt.
     """
 
+    PLACE = ("before", UnmarkNode)  # last, so that nothing is left half done when it fails
+
     timeout_seconds: Seconds = field(default=3600, metadata=SHOWN)
 
 
-@step("run your hook before-hop", on="cluster", undo=_UNDO)
+@step(
+    "run your hook before-hop",
+    work="rest",
+    seconds=1,
+    restarts=(),
+    software="none",
+    requires=None,
+    on="cluster",
+    undo=_UNDO,
+)
 class BeforeHop(Hook):
     """Run your script `before-hop` after the backup and the trial, before the hop changes any node. Use it to upgrade
     an add-on to a release that supports both minors. If it fails, the hop does not start.
     """
 
 
-@step("run your hook after-hop", on="cluster", undo=_UNDO)
+@step(
+    "run your hook after-hop",
+    work="rest",
+    seconds=1,
+    restarts=(),
+    software="none",
+    requires=None,
+    on="cluster",
+    undo=_UNDO,
+)
 class AfterHop(Hook):
     """Run your script `after-hop` when all nodes of the hop are upgraded. If it fails, the next hop does not start."""
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Annotated
 
 from kubectl_upgrade.documents.codec import spelled
@@ -13,6 +13,7 @@ from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.types import KubeadmError, MinorLine, Pattern, Range, Size
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, step
+from kubectl_upgrade.steps.binaries import InstallKubeadm
 
 # longer than the sum of kubeadm's own timeouts (kubeadm-config.v1beta4, Timeouts): preflight, image pulls, 5 min for
 # each of 4 static pods, the rollback of one, kubelet-config and add-ons
@@ -24,11 +25,12 @@ KeptSetting = Annotated[str, Pattern(KEPT, "a setting that can be kept, such as 
 LostSetting = Annotated[str, Pattern(LOST, "a setting in the API, such as services/kube-dns/spec.type")]
 
 
-@step("kubeadm upgrade apply", changes={"apiserver", "controllerManager", "scheduler", "etcd", "manifests"})
-class KubeadmApply(Step):
-    """Upgrade the cluster's configuration and this node's static pods. An abort does not undo this."""
+@dataclass(frozen=True, slots=True, kw_only=True)
+class KubeadmUpgrade(Step):
+    """A step that runs `kubeadm upgrade apply` or `kubeadm upgrade node`."""
 
     version: Version
+    """the target version; `kubeadm upgrade node` reads it from the cluster's configuration instead"""
     ignore_preflight_errors: tuple[KubeadmError, ...] = ()
     apiserver_grace_seconds: Grace = KUBELETS_GRACE
     """how long the old API server may keep running after it has closed its port, before it gets a second SIGTERM"""
@@ -37,6 +39,25 @@ class KubeadmApply(Step):
     emulated: MinorLine = "none"
     """the minor version that the new components emulate; if set, upgrade-add-ons upgrades CoreDNS and kube-proxy later
     """
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ConfiguresWorker(Step):
+    """A step in which kubeadm writes the configuration of a worker's kubelet from the cluster's ConfigMaps."""
+
+
+@step(
+    "kubeadm upgrade apply",
+    work="kubeadm",
+    seconds=38,
+    restarts={"etcd", "control-plane"},
+    software="other",
+    requires=InstallKubeadm,
+    changes={"apiserver", "controllerManager", "scheduler", "etcd", "manifests"},
+)
+class KubeadmApply(KubeadmUpgrade):
+    """Upgrade the cluster's configuration and this node's static pods. An abort does not undo this."""
+
     preflight: bool = field(default=True, metadata=spelled("repeatPreflight"))
     """false if kubeadm-preflight has already run kubeadm's preflight checks"""
 
@@ -52,21 +73,19 @@ class KubeadmApply(Step):
         return older_manifest(host, self.version)
 
 
-@step("kubeadm upgrade node", changes={"apiserver", "controllerManager", "scheduler", "etcd", "manifests"})
-class KubeadmNode(Step):
+@step(
+    "kubeadm upgrade node",
+    work="kubeadm",
+    seconds=(36, 1),
+    restarts={"etcd", "control-plane"},
+    software="other",
+    requires=InstallKubeadm,
+    changes={"apiserver", "controllerManager", "scheduler", "etcd", "manifests"},
+)
+class KubeadmNode(KubeadmUpgrade, ConfiguresWorker):
     """Upgrade this node to the cluster's configuration: the kubelet's configuration, and on a control plane also the
-    static pods.
+    static pods. `apiserverGraceSeconds`, `nudgeKubelet` and `emulated` apply only to control planes.
     """
-
-    version: Version
-    """the version that kubeadm reads from the cluster's configuration; repeated here for review and validation"""
-    ignore_preflight_errors: tuple[KubeadmError, ...] = ()
-    apiserver_grace_seconds: Grace = KUBELETS_GRACE
-    """as in kubeadm-apply; for control planes only"""
-    nudge_kubelet: bool = False
-    """as in kubeadm-apply; for control planes only"""
-    emulated: MinorLine = "none"
-    """as in kubeadm-apply; for control planes only"""
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         args = (target.patches, ignored(self.ignore_preflight_errors))
@@ -83,7 +102,16 @@ class KubeadmNode(Step):
 GIVE_BACK = Action("give-settings-back", (), 120)
 
 
-@step("preserve settings that kubeadm would overwrite", undo="not needed: it changes nothing", non_disruptive=True)
+@step(
+    "preserve settings that kubeadm would overwrite",
+    work="rest",
+    seconds=1,
+    restarts=(),
+    software="none",
+    requires=None,
+    undo="not needed: it changes nothing",
+    non_disruptive=True,
+)
 class KeepSettings(Step):
     """Record the current values of these settings, on this node or in the API. Every later step of this run that runs
     kubeadm on this node preserves them: manifest and kubelet settings become kubeadm patches, and settings of API

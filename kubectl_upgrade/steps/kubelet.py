@@ -10,8 +10,8 @@ from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.model.types import KubeadmError, OneOf, Size
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, step
-from kubectl_upgrade.steps.binaries import older_binary
-from kubectl_upgrade.steps.kubeadm import ignored
+from kubectl_upgrade.steps.binaries import InstallKubeadm, InstallKubelet, older_binary
+from kubectl_upgrade.steps.kubeadm import ConfiguresWorker, ignored
 
 _POD_INFRA = "pod-infra-container-image"
 # flags that only the kubeadm of this minor removes from that file when it upgrades a node
@@ -24,11 +24,16 @@ ENDPOINT_LIMIT = 600
 
 @step(
     "prepare the new kubelet and its configuration",
+    work="kubeadm",
+    seconds=3,
+    restarts=(),
+    software="none",
+    requires=InstallKubeadm,
     non_disruptive=True,
     runs_before_turn=True,
     undo="the prepared files are deleted when the run ends",
 )
-class PrepareKubelet(Step):
+class PrepareKubelet(ConfiguresWorker):
     """Run `kubeadm upgrade node` on a copy of this worker's files. Stage the configuration that it generates, and the
     new kubelet binary, next to the current files. The current kubelet keeps using its own configuration, even if it
     restarts.
@@ -44,6 +49,11 @@ class PrepareKubelet(Step):
 
 @step(
     "replace the kubelet",
+    work="rest",
+    seconds=3,
+    restarts={"kubelet"},
+    software="kubelet",
+    requires=PrepareKubelet,
     undo="if the new kubelet fails, the node restores the previous one automatically, even after a power failure",
     changes={"kubelet"},
 )
@@ -64,6 +74,11 @@ class ReplaceKubelet(Step):
 
 @step(
     "remove obsolete kubelet flags",
+    work="rest",
+    seconds=1,
+    restarts=(),
+    software="other",
+    requires=None,
     runs_before_turn=True,
     undo="not needed: older kubelets start without these flags, and the run's directory has a copy of the file",
 )
@@ -81,6 +96,11 @@ class CleanKubeletFlags(Step):
 
 @step(
     "restart the kubelet",
+    work="rest",
+    seconds=4,
+    restarts={"kubelet"},
+    software="other",
+    requires=InstallKubelet,
     undo="if the new kubelet fails, the step reinstalls the previous one, provided that fetch-packages could download "
     "it",
     changes={"kubelet", "held"},
@@ -99,6 +119,11 @@ class RestartKubelet(Step):
 
 @step(
     "point the kubelet at the control plane endpoint",
+    work="housekeeping",
+    seconds=3,
+    restarts=(),
+    software="other",
+    requires=None,
     undo="kubelet-via-own-apiserver restores the previous server; `abort` also runs that step",
 )
 class KubeletViaEndpoint(Step):
@@ -121,7 +146,14 @@ RESTORE_SERVER_BY_HAND = (
 )
 
 
-@step("point the kubelet back at its local API server")
+@step(
+    "point the kubelet back at its local API server",
+    work="housekeeping",
+    seconds=3,
+    restarts=(),
+    software="other",
+    requires=None,
+)
 class KubeletViaOwnApiserver(Step):
     """Restore the server that kubelet-via-endpoint replaced in kubelet.conf, unless kubeadm has done so, and restart
     the kubelet.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import field
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Literal, TypeAlias
 
@@ -33,17 +33,31 @@ When: TypeAlias = Literal["needed", "always"]
 _DETACHED_SECONDS = 120
 
 
-@step("download OS updates", undo="the downloads are deleted when the run ends", non_disruptive=True)
-class FetchUpdates(Step):
-    """Download the updates that the node's package sources offer, and record their versions. Held packages are not
-    updated. The step fails if an update would remove a package, change a Kubernetes package, or move the container
-    runtime to another minor version.
-    """
+@dataclass(frozen=True, slots=True, kw_only=True)
+class UpdateStep(Step):
+    """A step that downloads or installs updates of the operating system."""
 
     take: Take
     """`security` updates, or `all`"""
     except_containerd: bool = False
     """leave containerd out, because install-containerd changes it"""
+
+
+@step(
+    "download OS updates",
+    work="prepare",
+    seconds=30,
+    restarts=(),
+    software="none",
+    requires=None,
+    undo="the downloads are deleted when the run ends",
+    non_disruptive=True,
+)
+class FetchUpdates(UpdateStep):
+    """Download the updates that the node's package sources offer, and record their versions. Held packages are not
+    updated. The step fails if an update would remove a package, change a Kubernetes package, or move the container
+    runtime to another minor version.
+    """
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, _arguments(self), 1800)
@@ -53,26 +67,29 @@ class FetchUpdates(Step):
             context.record(line)
 
 
-@step("install OS updates", undo="not possible: package repositories do not keep previous versions")
-class InstallUpdates(Step):
+@step(
+    "install OS updates",
+    work="rest",
+    seconds=60,
+    restarts={"services"},
+    software="other",
+    requires=None,
+    undo="not possible: package repositories do not keep previous versions",
+)
+class InstallUpdates(UpdateStep):
     """Install exactly the packages that fetch-updates downloaded, without using the network. Services restart,
     including the container runtime, so the node must be drained first.
     """
-
-    take: Take
-    """as in fetch-updates"""
-    except_containerd: bool = False
-    """as in fetch-updates"""
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, _arguments(self), 3600)
 
 
-def _arguments(updates: FetchUpdates | InstallUpdates) -> tuple[str, ...]:
+def _arguments(updates: UpdateStep) -> tuple[str, ...]:
     return (updates.take, "except-containerd") if updates.except_containerd else (updates.take,)
 
 
-@step("reboot", undo="not possible")
+@step("reboot", work="rest", seconds=60, restarts={"machine"}, software="other", requires=None, undo="not possible")
 class RebootNode(Step):
     """Reboot the node if `when` requires it. First wait up to two minutes for its volumes to be detached, so that they
     can be attached to the nodes that now run its pods.
@@ -103,7 +120,16 @@ async def _wait_for_volumes(context: StepContext) -> None:
         context.notify(f"continuing although volumes are still attached: {error.message}")
 
 
-@step("wait for the node and its DaemonSets to recover", waits=True, reads=("boot", "apiserver", "reboot"))
+@step(
+    "wait for the node and its DaemonSets to recover",
+    work="waits",
+    seconds=(20, 10),
+    restarts=(),
+    software="none",
+    requires=None,
+    waits=True,
+    reads=("boot", "apiserver", "reboot"),
+)
 class WaitMachine(Step):
     """Wait until the Node has become Ready after its last boot, its clock is correct, and its kubelet has reported the
     status of its pods. On a control plane, also wait for the node's API server to be ready. The health gate then waits

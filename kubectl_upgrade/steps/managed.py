@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import field
+from dataclasses import dataclass, field
 
 from kubectl_upgrade.model.machines import MachineDeployment
 from kubectl_upgrade.model.types import Seconds
@@ -12,22 +12,32 @@ from kubectl_upgrade.steps.base import SHOWN, Step, StepContext, step
 from kubectl_upgrade.steps.managed_rollout import RolloutWait, is_rolled_out
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Rollout(Step):
+    """A step that has controllers replace Machines with those of a new version."""
+
+    version: Version
+    timeout_seconds: Seconds = 86400
+    """timeout for the whole rollout; for a Cluster, that of all its MachineDeployments and MachinePools together"""
+    stall_seconds: Seconds = field(default=1800, metadata=SHOWN)
+    """how long the rollout may go without any Machine being updated, becoming ready or being deleted"""
+
+
 @step(
     "upgrade the MachineDeployment and wait for its rollout",
+    work="rest",
+    seconds=1,
+    restarts=(),
+    software="other",
+    requires=None,
     on="machineDeployments",
     changes={"machineDeployments"},
 )
-class UpgradeMachineDeployment(Step):
+class UpgradeMachineDeployment(Rollout):
     """Set the version of the MachineDeployment. Its controllers then create new Machines, and drain and delete the old
     ones, according to its strategy. After `stallSeconds` without progress, the run stops and reports what each Machine
     is waiting for. It stops immediately if a new Machine runs the wrong kubelet. The controllers continue the rollout.
     """
-
-    version: Version
-    timeout_seconds: Seconds = 86400
-    """timeout for the whole rollout"""
-    stall_seconds: Seconds = field(default=1800, metadata=SHOWN)
-    """how long the rollout may go without any Machine being updated, becoming ready or being deleted"""
 
     async def done(self, context: StepContext) -> bool:
         return await is_rolled_out(context, self.version)
@@ -38,20 +48,19 @@ class UpgradeMachineDeployment(Step):
 
 @step(
     "upgrade the Cluster's topology and wait for its rollout",
+    work="rest",
+    seconds=1,
+    restarts=(),
+    software="other",
+    requires=None,
     on="clusterTopologies",
     changes={"clusterTopologies"},
 )
-class UpgradeClusterTopology(Step):
+class UpgradeClusterTopology(Rollout):
     """Set `spec.topology.version`, from which the Cluster's MachineDeployments and MachinePools get their version.
     Its controllers revert a version that is set on a MachineDeployment itself
     (https://cluster-api.sigs.k8s.io/tasks/experimental-features/cluster-class/operate-cluster).
     """
-
-    version: Version
-    timeout_seconds: Seconds = 86400
-    """timeout for the rollouts of all its MachineDeployments and MachinePools together"""
-    stall_seconds: Seconds = field(default=1800, metadata=SHOWN)
-    """how long the rollout may go without any Machine being updated, becoming ready or being deleted"""
 
     async def done(self, context: StepContext) -> bool:
         return await is_rolled_out(context, self.version)
@@ -60,7 +69,7 @@ class UpgradeClusterTopology(Step):
         await _roll_out(context, self)
 
 
-async def _roll_out(context: StepContext, upgrade: UpgradeMachineDeployment | UpgradeClusterTopology) -> None:
+async def _roll_out(context: StepContext, upgrade: Rollout) -> None:
     entry = managed_object.entry_of(context)
     details = f", {entry.replicas} Machines, {entry.strategy}" if isinstance(entry, MachineDeployment) else ""
     await managed_object.set_version(context, upgrade.version, details)

@@ -14,7 +14,16 @@ _UNDO = "not needed: the step deletes its pod, and the end of the run deletes th
 _SPARE_SECONDS = 300
 
 
-@step("test pod networking before any change", undo=_UNDO, non_disruptive=True)
+@step(
+    "test pod networking before any change",
+    work="prepare",
+    seconds=1,
+    restarts=(),
+    software="none",
+    requires=None,
+    undo=_UNDO,
+    non_disruptive=True,
+)
 class TakePodBaseline(Step):
     """Before anything changes, run the test pod of try-pod on each worker, and record on the node which parts of the
     test pass. A part that already fails, for example because of a NetworkPolicy, is skipped later and does not stop the
@@ -31,7 +40,17 @@ class TakePodBaseline(Step):
         return Action(self.NAME, (), _SPARE_SECONDS) if isinstance(target, Worker) else None
 
 
-@step("test the node with a pod", undo=_UNDO, non_disruptive=True, optional=True)
+@step(
+    "test the node with a pod",
+    work="rest",
+    seconds=1,
+    restarts=(),
+    software="none",
+    requires=None,
+    undo=_UNDO,
+    non_disruptive=True,
+    optional=True,
+)
 class TryPod(Step):
     """Create a `pause` pod that can only run on this node, and require everything that worked in take-pod-baseline:
     kube-scheduler places the pod, and it gets an IP address, reaches the `kubernetes` Service and resolves that

@@ -31,6 +31,11 @@ Resource = Annotated[str, Pattern(RESTORABLE, "a resource such as limits.memory=
 
 @step(
     "restore the resources of CoreDNS",
+    work="rest",
+    seconds=1,
+    restarts=(),
+    software="none",
+    requires=None,
     undo="not needed: these are the values from before the upgrade",
     non_disruptive=True,
 )
@@ -45,6 +50,11 @@ class KeepDnsResources(Step):
 
 @step(
     "set etcd.local.imageTag",
+    work="rest",
+    seconds=1,
+    restarts=(),
+    software="other",
+    requires=None,
     on="cluster",
     undo="unpin-etcd and `abort` restore the previous value",
     changes={"etcdImageTag"},
@@ -65,7 +75,15 @@ class PinEtcd(Step):
         await set_pin(context, self.tag)
 
 
-@step("upgrade etcd to the pinned tag", changes={"etcd", "manifests"})
+@step(
+    "upgrade etcd to the pinned tag",
+    work="kubeadm",
+    seconds=30,
+    restarts={"etcd"},
+    software="other",
+    requires=None,
+    changes={"etcd", "manifests"},
+)
 class MoveEtcd(Step):
     """Run `kubeadm upgrade node phase control-plane` with the installed kubeadm. It backs up etcd's data, writes etcd's
     manifest with the new tag, and restores both if etcd does not start. It never downgrades etcd, and does not renew
@@ -90,7 +108,16 @@ class MoveEtcd(Step):
         return f"the manifest of etcd has the image {image}, not {self.tag}" if older else None
 
 
-@step("restore etcd.local.imageTag", on="cluster", changes={"etcdImageTag"})
+@step(
+    "restore etcd.local.imageTag",
+    work="rest",
+    seconds=1,
+    restarts=(),
+    software="other",
+    requires=None,
+    on="cluster",
+    changes={"etcdImageTag"},
+)
 class UnpinEtcd(Step):
     """Restore the value that `etcd.local.imageTag` had before pin-etcd. Otherwise, later upgrades would keep etcd at
     the pinned version. Upgraded members keep their version, because kubeadm never downgrades etcd. New plans use

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields
+from dataclasses import dataclass
 from typing import Annotated
 
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.types import CertificateName, Size
 from kubectl_upgrade.steps.base import Action, NodeTarget, StepContext, step
-from kubectl_upgrade.steps.restart import OneRestart
+from kubectl_upgrade.steps.restart import OneRestart, manifest_arguments
 from kubectl_upgrade.steps.rollback import PUTS_ITSELF_BACK
 
 _ACTION = "renew-files"
@@ -30,6 +30,11 @@ class Renewal(OneRestart):
 
 @step(
     "apply the new configuration in one restart",
+    work="kubeadm",
+    seconds=(15, 5),
+    restarts={"etcd", "control-plane", "kubelet"},
+    software="other",
+    requires=None,
     undo=PUTS_ITSELF_BACK,
     changes={"etcd", "manifests"},
     action=_ACTION,
@@ -53,7 +58,17 @@ class ReconfigureNode(Renewal):
         return Action(self.ACTION, (target.patches, *files, *self.hold_arguments), _LIMIT_SECONDS)
 
 
-@step("renew certificates in one restart", undo=PUTS_ITSELF_BACK, changes={"etcd"}, action=_ACTION)
+@step(
+    "renew certificates in one restart",
+    work="kubeadm",
+    seconds=15,
+    restarts={"etcd", "control-plane"},
+    software="other",
+    requires=None,
+    undo=PUTS_ITSELF_BACK,
+    changes={"etcd"},
+    action=_ACTION,
+)
 class RenewCertificates(Renewal):
     """Run `kubeadm certs renew all` on a copy of this control plane's files, then restart its components once with the
     new certificates. This also renews admin.conf, and super-admin.conf if it exists. CAs are not renewed.
@@ -61,12 +76,3 @@ class RenewCertificates(Renewal):
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.ACTION, ("none", "certificates", *self.hold_arguments), _LIMIT_SECONDS)
-
-
-def manifest_arguments(target: NodeTarget) -> tuple[str, ...]:
-    """The new manifests of this node, as arguments of actions: `kube-apiserver=sha256:…`."""
-    new = target.new_manifests if isinstance(target, ControlPlane) else None
-    if new is None:
-        return ()
-    found = {field.name.replace("_", "-"): getattr(new, field.name) for field in fields(new)}
-    return tuple(f"{component}={wanted}" for component, wanted in found.items() if wanted)

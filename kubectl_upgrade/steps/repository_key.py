@@ -11,6 +11,11 @@ from kubectl_upgrade.steps.base import Action, NodeTarget, Step, step
 
 @step(
     "refresh the repository's signing key",
+    work="rest",
+    seconds=1,
+    restarts=(),
+    software="none",
+    requires=None,
     undo="not needed: the node trusts the same key as before",
     non_disruptive=True,
 )

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 
-from kubectl_upgrade.steps.base import Step
+from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.steps.base import NodeTarget, Step
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -20,3 +21,12 @@ class OneRestart(Step):
     def hold_arguments(self) -> tuple[str, ...]:
         """The last arguments of the step's action."""
         return ("hold-connections",) if self.hold_connections else ()
+
+
+def manifest_arguments(target: NodeTarget) -> tuple[str, ...]:
+    """The new manifests of this node, as arguments of actions: `kube-apiserver=sha256:…`."""
+    new = target.new_manifests if isinstance(target, ControlPlane) else None
+    if new is None:
+        return ()
+    found = {field.name.replace("_", "-"): getattr(new, field.name) for field in fields(new)}
+    return tuple(f"{component}={wanted}" for component, wanted in found.items() if wanted)

@@ -26,7 +26,14 @@ class FromBackup(Step):
         return target.backup if isinstance(target, ControlPlane) else "none"
 
 
-@step("restore kubeadm's configuration and the add-ons")
+@step(
+    "restore kubeadm's configuration and the add-ons",
+    work="rest",
+    seconds=1,
+    restarts=(),
+    software="other",
+    requires=None,
+)
 class RestoreObjects(FromBackup):
     """Restore the ConfigMaps kubeadm-config, kubelet-config, kube-proxy and coredns, the DaemonSet kube-proxy and the
     Deployment coredns from this node's backup. An add-on that was deleted after the upgrade is not recreated. This step
@@ -37,7 +44,7 @@ class RestoreObjects(FromBackup):
         return Action(self.NAME, (self.backup_of(target),), 600)
 
 
-@step("restore the kubelet's configuration")
+@step("restore the kubelet's configuration", work="rest", seconds=1, restarts=(), software="other", requires=None)
 class RestoreKubeletSettings(FromBackup):
     """Restore the configuration and flags of a control plane's kubelet from the node's backup. Workers have no backup;
     the older kubeadm regenerates their configuration instead.
@@ -47,20 +54,31 @@ class RestoreKubeletSettings(FromBackup):
         return Action(self.NAME, (self.backup_of(target),), 300)
 
 
-@step(
-    "restore the control plane",
-    undo=PUTS_ITSELF_BACK,
-    changes={"apiserver", "controllerManager", "scheduler", "etcd", "manifests"},
-)
-class RestoreManifests(FromBackup, OneRestart):
-    """Restore the manifests of etcd, the API server, the controller manager and the scheduler from the node's backup,
-    in one restart. The kubelet and etcd's data do not change.
-    """
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RestoreStaticPods(FromBackup, OneRestart):
+    """A step that restores a control plane's static pods from its backup, in one restart."""
 
     version: Version
     """the version of the API server in the backup"""
     etcd_tag: EtcdTagOrNone = "none"
     """run etcd with this image tag instead of the backup's, until all members have been rolled back"""
+
+
+@step(
+    "restore the control plane",
+    work="kubeadm",
+    seconds=15,
+    restarts={"etcd", "control-plane"},
+    software="other",
+    requires=None,
+    undo=PUTS_ITSELF_BACK,
+    changes={"apiserver", "controllerManager", "scheduler", "etcd", "manifests"},
+)
+class RestoreManifests(RestoreStaticPods):
+    """Restore the manifests of etcd, the API server, the controller manager and the scheduler from the node's backup,
+    in one restart. The kubelet and etcd's data do not change.
+    """
+
     apiserver_grace_seconds: Grace = KUBELETS_GRACE
     """ignored, because all static pods are replaced in one restart; accepted for plans of earlier releases"""
     nudge_kubelet: bool = False

@@ -35,7 +35,16 @@ _SILENCE_SECONDS = 60
 _ROUNDING_SECONDS = 2
 
 
-@step("wait for this node's control plane", waits=True, reads=("apiserver", "components"))
+@step(
+    "wait for this node's control plane",
+    work="waits",
+    seconds=4,
+    restarts=(),
+    software="none",
+    requires=None,
+    waits=True,
+    reads=("apiserver", "components"),
+)
 class WaitControlPlane(Step):
     """Wait until this node's API server is ready at the given version, its controller manager and scheduler are
     healthy, and all static pods run that version's images. The kubelet is asked for the images, because the mirror pods
@@ -127,7 +136,16 @@ def _unhealthy(pod: StaticPod, health: Mapping[str, str]) -> str | None:
     return None if pod.ready or said == "ok" else f"{pod.component} is not Ready; its health check returns: {said}"
 
 
-@step("wait until etcd has settled", waits=True, reads=("etcd", "apiserver"))
+@step(
+    "wait until etcd has settled",
+    work="waits",
+    seconds=3,
+    restarts=(),
+    software="none",
+    requires=None,
+    waits=True,
+    reads=("etcd", "apiserver"),
+)
 class WaitEtcd(Step):
     """Wait until every etcd member is healthy and every API server is ready. Each member is checked on its own node
     with its own etcdctl. A member that does not respond counts as unhealthy.
@@ -149,6 +167,11 @@ class WaitEtcd(Step):
 
 @step(
     "wait for CoreDNS and kube-proxy",
+    work="waits",
+    seconds=30,
+    restarts=(),
+    software="none",
+    requires=None,
     on="cluster",
     waits=True,
     permissions=(
@@ -239,7 +262,17 @@ def dns_missing(deployment: Json) -> str | None:
     return None
 
 
-@step("wait for RBAC access to kubelet-config", on="cluster", waits=True, reads=("kubelet-config-access",))
+@step(
+    "wait for RBAC access to kubelet-config",
+    work="waits",
+    seconds=1,
+    restarts=(),
+    software="none",
+    requires=None,
+    on="cluster",
+    waits=True,
+    reads=("kubelet-config-access",),
+)
 class WaitKubeletConfigAccess(Step):
     """Wait until nodes may read the ConfigMap kubelet-config, which `kubeadm upgrade node` needs on workers. That
     permission takes effect shortly after the control plane is upgraded. It belongs to the group system:nodes, so
@@ -262,7 +295,16 @@ class WaitKubeletConfigAccess(Step):
             await context.until("kubelet-config readable for nodes", self.timeout_seconds, missing)
 
 
-@step("wait for the new kubelet to report Ready", waits=True, reads=("system",))
+@step(
+    "wait for the new kubelet to report Ready",
+    work="waits",
+    seconds=1,
+    restarts=(),
+    software="none",
+    requires=None,
+    waits=True,
+    reads=("system",),
+)
 class WaitNode(Step):
     """Wait until the Node reports the new kubelet version and is Ready. A Node stays Ready for about 40 s after its
     kubelet has exited. If no version is given, the step therefore also requires that the kubelet is running, and that

@@ -73,7 +73,7 @@ def test_the_only_manifest_of_an_external_etcd_is_no_duplicate(others, level):
 def test_a_static_pod_that_always_pulls_its_image_is_reported(policy: str, levels: list[str]) -> None:
     pod = f"metadata: {{name: vip}}\nspec: {{containers: [{{name: vip, imagePullPolicy: {policy}}}]}}"
     line = f"manifest {b64encode(pod.encode()).decode()} /etc/kubernetes/manifests/vip.yaml"
-    manifests = FACTS["manifests"](FactOutput(0, f"directory /etc/kubernetes/manifests\n{line}\n"))
+    manifests = FACTS["manifests"].parse(FactOutput(0, f"directory /etc/kubernetes/manifests\n{line}\n"))
     findings = findings_of(with_host(sample_facts(), "cp1", manifests=manifests), "stray-manifests")
     assert [finding.level.value for finding in findings] == levels
 
@@ -136,7 +136,7 @@ def results(facts: Facts) -> list[str]:
 
 
 def recorded(case: str) -> Rendered:
-    fact = FACTS["rendered"](FactOutput(0, (DATA / f"{case}.txt").read_text()))
+    fact = FACTS["rendered"].parse(FactOutput(0, (DATA / f"{case}.txt").read_text()))
     assert isinstance(fact, Rendered)
     return fact
 

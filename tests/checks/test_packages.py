@@ -118,7 +118,7 @@ ALL = ("cp1", "cp2", "cp3", "w1", "w2")
 
 def recorded(fact: str, case: str) -> Any:
     """The fact as parsed from a node's recorded output."""
-    return FACTS[fact](FactOutput(0, (DATA / fact / f"{case}.txt").read_text()))
+    return FACTS[fact].parse(FactOutput(0, (DATA / fact / f"{case}.txt").read_text()))
 
 
 def with_facts(facts: Facts, *names: str, **found: Any) -> Facts:

@@ -278,7 +278,7 @@ async def test_a_healthy_simulated_cluster_has_no_findings(minor: str) -> None:
 
 def test_only_one_of_kubeadms_own_flags_was_ever_removed() -> None:
     text = (Path(__file__).parents[1] / "data/facts/flags/control-plane.txt").read_text()
-    more = FACTS["flags"](FactOutput(0, text))
+    more = FACTS["flags"].parse(FactOutput(0, text))
     assert isinstance(more, tuple)
     facts = in_kubeadm_config(with_flags(sample_facts(version="v1.28.4"), "cp1", *more), *more)
     every = [finding.message for name in NAMES for finding in findings_of(facts, name, "v1.37.4")]

@@ -32,7 +32,7 @@ IMAGE = f"{COREDNS}.containers.coredns.image"
 
 
 def recorded(fact: str, case: str) -> object:
-    return FACTS[fact](FactOutput(0, (DATA / fact / f"{case}.txt").read_text()))
+    return FACTS[fact].parse(FactOutput(0, (DATA / fact / f"{case}.txt").read_text()))
 
 
 def with_objects(*differences: Difference, facts: Facts | None = None) -> Facts:

@@ -86,7 +86,7 @@ def _read_facts(lab: Lab, node: str) -> None:
         finally:
             await nodes.close()
         for name, output in found.items():
-            FACTS[name](output)
+            FACTS[name].parse(output)
 
     asyncio.run(ask())
 

@@ -272,7 +272,7 @@ async def test_the_health_of_an_external_etcd_is_read(lab: Lab) -> None:
     async with connected(lab) as nodes:
         for node in lab.spec.control_plane_nodes:
             found = await nodes.probe(Machine(node.name, node.address), ["external-etcd"])
-            endpoints = FACTS["external-etcd"](found["external-etcd"])
+            endpoints = FACTS["external-etcd"].parse(found["external-etcd"])
             assert isinstance(endpoints, tuple)
             (endpoint,) = endpoints
             assert isinstance(endpoint, EtcdEndpoint)
@@ -284,7 +284,7 @@ async def test_evidence_is_collected_on_a_real_node(lab: Lab) -> None:
     async with connected(lab) as nodes:
         node = lab.spec.control_plane_nodes[0]
         found = await nodes.probe(Machine(node.name, node.address), ["evidence", "last-output"])
-        evidence = FACTS["evidence"](found["evidence"])
+        evidence = FACTS["evidence"].parse(found["evidence"])
         assert isinstance(evidence, str)
         for component in ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"):
             assert re.search(rf"## last lines of {component}: /var/log/pods/\S+\n.+", evidence)

@@ -10,7 +10,7 @@ import pytest
 
 from kubectl_upgrade.facts.certificates import ca_hash
 from kubectl_upgrade.facts.gather import ProbeWorkers
-from kubectl_upgrade.facts.hosts import FACTS, ON_DEMAND
+from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import ApiError, PreflightError
 from kubectl_upgrade.model.facts import HostFacts
@@ -46,8 +46,9 @@ def test_facts_of_a_cluster_are_gathered() -> None:
     assert facts.kubeadm_config.control_plane_endpoint == "10.99.0.1:6443"
     assert (facts.kubeadm_config.etcd, facts.kubeadm_config.etcd_image_tag) == ("stacked", "none")
     assert facts.static_pods[0].component == "kube-apiserver"
-    assert nodes.asked["cp1"] == tuple(name for name in FACTS if name not in ON_DEMAND)
-    assert set(FACTS) - ON_DEMAND - set(nodes.asked["w1"]) == {
+    usual = tuple(name for name, fact in FACTS.items() if not fact.on_demand)
+    assert nodes.asked["cp1"] == usual
+    assert set(usual) - set(nodes.asked["w1"]) == {
         "manifests",
         "etcd",
         "apiserver",

@@ -45,7 +45,7 @@ def as_json(fact: object) -> object:
 
 @pytest.mark.parametrize("case", CASES, ids=lambda path: f"{path.parent.name}/{path.stem}")
 def test_recorded_output_is_parsed(case: Path) -> None:
-    got = as_json(FACTS[case.parent.name](output(case.read_text())))
+    got = as_json(FACTS[case.parent.name].parse(output(case.read_text())))
     golden.check_file(case.with_suffix(".json"), json.dumps(got, indent=2) + "\n")
 
 
@@ -58,11 +58,11 @@ def test_every_fact_has_a_good_and_a_bad_case() -> None:
 
 @given(name=st.sampled_from(sorted(FACTS)), code=st.integers(0, 255), text=st.text())
 def test_random_output_never_raises(name: str, code: int, text: str) -> None:
-    FACTS[name](FactOutput(code, text))
+    FACTS[name].parse(FactOutput(code, text))
 
 
 @given(case=st.sampled_from(CASES), data=st.data())
 def test_damaged_output_never_raises(case: Path, data: st.DataObject) -> None:
     text = case.read_text()
     at = data.draw(st.integers(0, len(text)))
-    FACTS[case.parent.name](FactOutput(0, text[:at] + data.draw(st.text(max_size=5)) + text[at + 1 :]))
+    FACTS[case.parent.name].parse(FactOutput(0, text[:at] + data.draw(st.text(max_size=5)) + text[at + 1 :]))

@@ -36,7 +36,7 @@ def output(component: str, **changes: Any) -> FactOutput:
 
 
 def found(component: str = "kube-apiserver", **changes: Any) -> tuple[Difference, ...]:
-    fact = FACTS["rendered"](output(component, **changes))
+    fact = FACTS["rendered"].parse(output(component, **changes))
     assert isinstance(fact, Rendered), fact
     assert "hunter2" not in repr(fact)
     return fact.differences[component]
@@ -99,10 +99,10 @@ def test_a_newer_etcd_is_no_difference(image: str, *, reported: bool) -> None:
 def test_a_missing_rendered_manifest_is_an_error() -> None:
     whole = output("etcd")
     without = "".join(line for line in whole.text.splitlines(keepends=True) if not line.startswith("rendered etcd"))
-    fact = FACTS["rendered"](FactOutput(0, without))
+    fact = FACTS["rendered"].parse(FactOutput(0, without))
     assert isinstance(fact, Unknown)
     golden.check(fact.reason, "kube-apiserver")
-    assert isinstance(FACTS["rendered"](FactOutput(0, f"{without}skipped it was not asked\n")), Rendered)
+    assert isinstance(FACTS["rendered"].parse(FactOutput(0, f"{without}skipped it was not asked\n")), Rendered)
 
 
 def test_the_version_of_each_component_is_kubeadms() -> None:

@@ -65,7 +65,7 @@ def ask(machine: Machine) -> dict[tuple[str, str], ComponentFlags] | Unknown:
     """Flags by component and place. No value that may be a secret is kept."""
     machine.write("/fact", node.fact("flags"))
     done = machine.run("exec sh /fact")
-    found = FACTS["flags"](FactOutput(done.code, done.text))
+    found = FACTS["flags"].parse(FactOutput(done.code, done.text))
     assert "hunter2" not in f"{done.text}{found}"
     if isinstance(found, Unknown):
         return found

@@ -17,7 +17,7 @@ def _ask_all(machine: Machine, when: object) -> None:
     """Run every fact. Its parser has to accept the output."""
     for name in ASKED:
         done = machine.run(f"exec sh /facts/{name}")
-        FACTS[name](FactOutput(done.code, done.text))
+        FACTS[name].parse(FactOutput(done.code, done.text))
         assert not machine.file(CANARY).exists(), (name, when)
 
 

@@ -29,7 +29,7 @@ def asked(machine: Machine) -> Rendered | Unknown:
     before = written(machine)
     done = machine.run("exec sh /fact")
     assert written(machine) == before
-    found = FACTS["rendered"](FactOutput(done.code, done.text))
+    found = FACTS["rendered"].parse(FactOutput(done.code, done.text))
     assert isinstance(found, Rendered | Unknown)
     assert "hunter2" not in repr(found)
     return found

@@ -71,7 +71,7 @@ def test_no_fact_prints_a_secret(full_of_secrets: Machine, name: str) -> None:
     environment = f"HTTP_PROXY={URL} TOKEN={CANARY}"
     output = full_of_secrets.run(f"exec env {environment} sh /fact {ARGUMENTS.get(name, '')}").text
     assert CANARY not in redacted(output)
-    assert CANARY not in redacted(str(FACTS[name](FactOutput(0, output))))
+    assert CANARY not in redacted(str(FACTS[name].parse(FactOutput(0, output))))
 
 
 def test_the_repositorys_password_is_removed_from_apts_output(full_of_secrets: Machine) -> None:

@@ -173,7 +173,12 @@ def test_a_released_state_folder_is_read(release, sample, state, tmp_path, monke
     for form in ("markdown", "html", "json"):
         written = CliRunner().invoke(app, ["report", run[:8], "-o", form])
         assert (written.exit_code, run[:8] in written.stdout) == (0, True), written.output
-    _assert_contains(json.loads(written.stdout), report)
+    now = json.loads(written.stdout)
+    # the release has left out the restarts of etcd by restore-manifests
+    restores = sum(work["step"] == "restore-manifests" for target in now["targets"] for work in target["works"])
+    corrections = [point for point in now["etcd"] if point not in report["etcd"]]
+    assert len(corrections) == 2 * restores
+    _assert_contains(now | {"etcd": [point for point in now["etcd"] if point not in corrections]}, report)
 
 
 def _assert_contains(now, released):

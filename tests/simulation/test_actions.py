@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from kubectl_upgrade.facts.hosts import RECORDED
 from kubectl_upgrade.simulation.actions import change_nothing, model_of
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import UnplannedError
@@ -233,7 +234,7 @@ async def test_every_action_is_traced(operate: Operate) -> None:
     assert (record.node, record.action, record.args, record.exit_code) == ("w1", KUBEADM[0], KUBEADM[1:], 0)
     assert "repository v1.34" in record.before["packages"].text
     assert "repository v1.35" in record.after["packages"].text
-    assert record.before["etcd"].exit_code == 1
+    assert tuple(record.before) == tuple(record.after) == RECORDED
     assert record.output.splitlines()[-1] == "installed: kubeadm 1.35.4"
 
 

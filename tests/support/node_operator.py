@@ -53,7 +53,7 @@ class NodeOperator:
         return found.text.splitlines()
 
     async def manifests(self, node: str) -> ManifestFiles:
-        found = FACTS["manifests"](FactOutput(0, "\n".join(await self.fact(node, "manifests"))))
+        found = FACTS["manifests"].parse(FactOutput(0, "\n".join(await self.fact(node, "manifests"))))
         assert isinstance(found, ManifestFiles), found
         return found
 

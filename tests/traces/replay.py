@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass, replace
 
+from kubectl_upgrade.facts.hosts import RECORDED
 from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.facts import HostFacts, Kubeadm, Kubelet, ManifestFiles
 from kubectl_upgrade.model.records import RunRecord
@@ -22,7 +23,7 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.store import PODS
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Fence, Machine
-from tests.traces.trace import RECORDED, Trace, facts
+from tests.traces.trace import Trace, facts
 
 FENCE = Fence("0123456789abcdef" * 2, 1, "0" * 16)
 UNIT = "upgrade-cp-01234567-0123456789ab-1"

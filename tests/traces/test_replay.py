@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from kubectl_upgrade.facts.hosts import RECORDED
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Machine
@@ -15,7 +16,7 @@ from tests.support.operator import Operator
 from tests.support.rollback import rollback_plan
 from tests.traces.collect import collect
 from tests.traces.replay import FENCE, UNIT, differences, replay
-from tests.traces.trace import RECORDED, Trace, append, load, load_all
+from tests.traces.trace import Trace, append, load, load_all
 from tests.traces.tracing import TracingNodes
 from tests.traces.unproved import unproved, unrecorded
 

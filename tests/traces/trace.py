@@ -14,8 +14,6 @@ from kubectl_upgrade.model.facts import HostFacts, ManifestFiles
 from kubectl_upgrade.world import FactOutput
 
 FOLDER = Path(__file__).parents[1] / "data" / "traces"
-# the facts that a replay compares
-RECORDED = ("host", "packages", "kubeadm", "manifests", "kubelet", "endpoint", "run")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -47,7 +45,7 @@ def facts(outputs: Mapping[str, str]) -> HostFacts:
 
 def _parse(name: str, text: str) -> object:
     if name != "manifests" or text.startswith("directory "):
-        return FACTS[name](FactOutput(0, text))
+        return FACTS[name].parse(FactOutput(0, text))
     # Older recordings have `manifest COMPONENT HASH IMAGE` in place of the files.
     rows = [line.split()[1:] for line in text.splitlines() if line.startswith("manifest ")]
     return ManifestFiles(hashes={row[0]: row[1] for row in rows}, images={row[0]: row[2] for row in rows})

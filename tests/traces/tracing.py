@@ -7,9 +7,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from kubectl_upgrade.facts import kubeadm_config
+from kubectl_upgrade.facts.hosts import RECORDED
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.world import Clock, Cluster, FactOutput, Fence, Machine, Nodes, UnitStatus
-from tests.traces.trace import RECORDED, Trace
+from tests.traces.trace import Trace
 
 
 @dataclass(frozen=True)

@@ -10,7 +10,7 @@ from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import node_targets, stage_targets
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from kubectl_upgrade.steps.maintenance import RebootNode
+from kubectl_upgrade.steps.traits import is_a, restarts_machine
 from kubectl_upgrade.world import Json, World
 
 
@@ -39,6 +39,6 @@ def _is_emptied(plan: Plan, node: str) -> bool:
     if all(target.name != node for target in node_targets(plan)):
         return bool(plan.managed)
     return any(
-        stage_target.target.name == node and stage_target.stage.steps_of(DrainNode, RebootNode)
+        stage_target.target.name == node and stage_target.stage.has(is_a(DrainNode), restarts_machine)
         for stage_target in stage_targets(plan)
     )

@@ -6,22 +6,22 @@ from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem, Where
 from kubectl_upgrade.model.endpoint import host_and_port, is_one_of
-from kubectl_upgrade.planfile.invariants.resolved_plan import KUBEADM, ResolvedPlan, ResolvedStage
-from kubectl_upgrade.steps.emulation import RewriteManifests
+from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedPlan, ResolvedStage
 from kubectl_upgrade.steps.kubelet import KubeletViaEndpoint, KubeletViaOwnApiserver
-from kubectl_upgrade.steps.released import MoveEtcd
 from kubectl_upgrade.steps.rollback import RestoreManifests
+from kubectl_upgrade.steps.traits import is_a, restarts_through_kubeadm
 
 _TO_ENDPOINT, _TO_OWN_APISERVER = KubeletViaEndpoint.NAME, KubeletViaOwnApiserver.NAME
-_RUNS_KUBEADM = (*KUBEADM, MoveEtcd, RestoreManifests, RewriteManifests)
 
 
 def kubelets_return_from_the_endpoint(resolved: ResolvedPlan) -> Iterator[Problem]:
     """The kubelet uses the endpoint while kubeadm runs, and its own API server again before the next step."""
     for stage in resolved.stages:
         kinds = [type(planned.step) for planned in stage.stage.steps]
+        # released plans also use the endpoint during restore-manifests
+        kubeadm = {index for index, _ in stage.steps_that(restarts_through_kubeadm, is_a(RestoreManifests))}
         for index, _ in stage.steps(KubeletViaEndpoint):
-            if kinds[index + 1 : index + 3] not in [[kubeadm, KubeletViaOwnApiserver] for kubeadm in _RUNS_KUBEADM]:
+            if index + 1 not in kubeadm or kinds[index + 2 : index + 3] != [KubeletViaOwnApiserver]:
                 message = f"{_TO_ENDPOINT} is not followed by a kubeadm step and {_TO_OWN_APISERVER}"
                 yield Problem(stage.at(index), message, "add those two steps directly after it")
         for index, _ in stage.steps(KubeletViaOwnApiserver):

@@ -8,17 +8,17 @@ from collections.abc import Iterator
 from kubectl_upgrade.documents.problem import Problem, Where
 from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.planfile.expected import etcd_before_hop
-from kubectl_upgrade.planfile.invariants.resolved_plan import KUBEADM, KUBELET, ResolvedHop, ResolvedPlan, ResolvedStage
+from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, ResolvedPlan, ResolvedStage
 from kubectl_upgrade.planfile.plan import Kind
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import InstallKubeadm
-from kubectl_upgrade.steps.containerd import InstallContainerd
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
 from kubectl_upgrade.steps.draining.drain import DrainNode, MarkNode, UnmarkNode
 from kubectl_upgrade.steps.etcd import BackupEtcd, PullEtcd
+from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.kubelet import KubeletViaEndpoint, KubeletViaOwnApiserver
-from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
 from kubectl_upgrade.steps.released import MoveEtcd, PinEtcd, UnpinEtcd
+from kubectl_upgrade.steps.traits import changes_only_kubelet, is_a, needs_drain
 from kubectl_upgrade.steps.waits import WaitControlPlane, WaitEtcd
 
 _TAGGED: tuple[type[PullEtcd | PinEtcd | MoveEtcd | ReplaceEtcd], ...] = (PullEtcd, PinEtcd, MoveEtcd, ReplaceEtcd)
@@ -74,7 +74,7 @@ def etcd_services_stop_one_at_a_time(resolved: ResolvedPlan) -> Iterator[Problem
     for stage in resolved.stages:
         pools = [worker.pool for worker in stage.workers if worker.pool.etcd_members]
         if pools and stage.stage.most_unavailable(len(pools[0].nodes)) > 1:
-            for index, step in stage.steps(InstallUpdates, InstallContainerd, RebootNode):
+            for index, step in stage.steps_that(needs_drain):
                 message = (
                     f"{step.NAME} runs on several nodes of {pools[0].name} at once, but these nodes run etcd members"
                 )
@@ -126,7 +126,8 @@ def etcd_moves_under_a_pin(resolved: ResolvedPlan) -> Iterator[Problem]:
 
 
 def _upgrades_control_plane(stage: ResolvedStage) -> bool:
-    return bool(stage.control_planes) and bool(stage.stage.steps_of(InstallKubeadm, DrainNode, *KUBEADM, *KUBELET))
+    begins = stage.stage.has(is_a(InstallKubeadm, DrainNode, KubeadmUpgrade), changes_only_kubelet)
+    return begins and bool(stage.control_planes)
 
 
 def etcd_moves_a_little(resolved: ResolvedPlan) -> Iterator[Problem]:

@@ -6,25 +6,8 @@ from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedPlan
-from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode, UnmarkNode
-from kubectl_upgrade.steps.hooks import (
-    AfterDrain,
-    AfterHop,
-    AfterUncordon,
-    BeforeDrain,
-    BeforeHop,
-    BeforeUncordon,
-    Hook,
-)
-
-# hook → the position of its adjacent step (1 after the hook, -1 before it), and that step
-_ADJACENT: dict[type[Hook], tuple[int, type[Step]]] = {
-    BeforeDrain: (1, DrainNode),
-    AfterDrain: (-1, DrainNode),
-    BeforeUncordon: (1, UncordonNode),
-    AfterUncordon: (1, UnmarkNode),
-}
+from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.steps.hooks import AfterHop, BeforeHop, Hook, NodeHook
 
 
 def hooks_run_at_their_moment(resolved: ResolvedPlan) -> Iterator[Problem]:
@@ -32,10 +15,10 @@ def hooks_run_at_their_moment(resolved: ResolvedPlan) -> Iterator[Problem]:
     yield from _around_hops(resolved)
     for stage in resolved.stages:
         steps = [planned.step for planned in stage.stage.steps]
-        for index, hook in stage.steps(*_ADJACENT):
-            offset, kind = _ADJACENT[type(hook)]
+        for index, hook in stage.steps(NodeHook):
+            where, kind = hook.PLACE
+            offset = 1 if where == "before" else -1
             if not any(isinstance(step, kind) for step in steps[max(0, index + offset) :][:1]):
-                where = "before" if offset > 0 else "after"
                 yield Problem(stage.at(index), f"{hook.NAME} is not directly {where} {kind.NAME}", "move it there")
             elif not stage.stage.steps_of(DrainNode):
                 yield Problem(stage.at(index), f"{hook.NAME} is in a stage without drain-node", "remove it")

@@ -5,30 +5,22 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem
-from kubectl_upgrade.planfile.invariants.resolved_plan import (
-    KUBEADM,
-    KUBELET,
-    RENEWALS,
-    ROLLOUTS,
-    WITH_KUBELET,
-    ResolvedPlan,
-)
-from kubectl_upgrade.steps.binaries import FetchPackages, InstallKubeadm
-from kubectl_upgrade.steps.containerd import InstallContainerd
+from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedPlan
+from kubectl_upgrade.steps.binaries import PackageStep
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
-from kubectl_upgrade.steps.kubelet import PrepareKubelet
-from kubectl_upgrade.steps.maintenance import FetchUpdates, InstallUpdates, RebootNode
-from kubectl_upgrade.steps.renewal import RenewCertificates
-
-_INSTALLS = (*KUBEADM, *KUBELET, *WITH_KUBELET, *ROLLOUTS, PrepareKubelet, FetchPackages, InstallKubeadm)
-_UPDATES: tuple[type[FetchUpdates | InstallUpdates], ...] = (FetchUpdates, InstallUpdates)
+from kubectl_upgrade.steps.kubeadm import ConfiguresWorker, KubeadmUpgrade
+from kubectl_upgrade.steps.maintenance import FetchUpdates, UpdateStep
+from kubectl_upgrade.steps.managed import Rollout
+from kubectl_upgrade.steps.renewal import Renewal, RenewCertificates
+from kubectl_upgrade.steps.traits import changes_kubelet, is_a, needs_drain
 
 
 def maintenance_installs_no_kubernetes(resolved: ResolvedPlan) -> Iterator[Problem]:
     """A maintenance hop installs no Kubernetes packages, because its reviewer expects that nothing is upgraded."""
     for stage in resolved.stages:
         if stage.hop.is_maintenance:
-            for index, step in stage.steps(*_INSTALLS):
+            upgrades = is_a(PackageStep, KubeadmUpgrade, ConfiguresWorker, Rollout)
+            for index, step in stage.steps_that(upgrades, changes_kubelet):
                 message = f"{step.NAME} is not allowed in a maintenance hop, which stays at {stage.hop.from_}"
                 yield Problem(stage.at(index), message, "remove it, or plan an upgrade")
 
@@ -39,7 +31,7 @@ def nodes_are_maintained_while_drained(resolved: ResolvedPlan) -> Iterator[Probl
         seen: set[tuple[str, str]] = set()
         for stage in hop.stages:
             kinds = [type(planned.step) for planned in stage.stage.steps]
-            for index, step in stage.steps(InstallUpdates, InstallContainerd, RebootNode):
+            for index, step in stage.steps_that(needs_drain):
                 if kinds[:index].count(DrainNode) <= kinds[:index].count(UncordonNode):
                     yield Problem(
                         stage.at(index), f"{step.NAME} runs on a node that is not drained", "move it after drain-node"
@@ -55,7 +47,7 @@ def updates_are_fetched_first(resolved: ResolvedPlan) -> Iterator[Problem]:
     """install-updates works offline: it installs what fetch-updates has downloaded with the same values."""
     fetched: set[tuple[str, str, bool]] = set()
     for stage in resolved.stages:
-        for index, step in stage.steps(*_UPDATES):
+        for index, step in stage.steps(UpdateStep):
             names = {(step.take, target.name, step.except_containerd) for target in stage.targets}
             if isinstance(step, FetchUpdates):
                 fetched |= names
@@ -72,7 +64,7 @@ def renewals_stand_alone(resolved: ResolvedPlan) -> Iterator[Problem]:
     control planes have certificates that kubeadm manages.
     """
     for stage in resolved.stages:
-        for index, step in stage.steps(*RENEWALS):
+        for index, step in stage.steps(Renewal):
             if not stage.hop.is_maintenance:
                 message = f"{step.NAME} is not allowed in an upgrade, which already does the same"
                 yield Problem(stage.at(index), message, "remove it")

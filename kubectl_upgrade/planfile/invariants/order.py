@@ -6,30 +6,13 @@ from collections.abc import Iterator
 from itertools import islice
 
 from kubectl_upgrade.documents.problem import Problem
-from kubectl_upgrade.planfile.invariants.resolved_plan import (
-    KUBEADM,
-    KUBELET,
-    ROLLOUTS,
-    WORKERS_FILES,
-    ResolvedHop,
-    ResolvedPlan,
-)
+from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, ResolvedPlan
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import FetchPackages, InstallKubeadm, InstallKubelet, PullImages
-from kubectl_upgrade.steps.control_plane import KubeadmPreflight, ReplaceControlPlane
-from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode
-from kubectl_upgrade.steps.kubelet import CleanKubeletFlags, PrepareKubelet, ReplaceKubelet, RestartKubelet, flags_left
-
-_INSTALLED_BY: dict[type[Step], type[Step]] = {
-    KubeadmApply: InstallKubeadm,
-    KubeadmPreflight: InstallKubeadm,
-    KubeadmNode: InstallKubeadm,
-    PrepareKubelet: InstallKubeadm,
-    ReplaceKubelet: PrepareKubelet,
-    RestartKubelet: InstallKubelet,
-    # pull-images asks the new kubeadm for the list of images
-    PullImages: FetchPackages,
-}
+from kubectl_upgrade.steps.binaries import InstallKubelet
+from kubectl_upgrade.steps.kubeadm import ConfiguresWorker, KubeadmApply, KubeadmNode, KubeadmUpgrade
+from kubectl_upgrade.steps.kubelet import CleanKubeletFlags, PrepareKubelet, ReplaceKubelet, flags_left
+from kubectl_upgrade.steps.managed import Rollout
+from kubectl_upgrade.steps.traits import changes_only_kubelet, installs_kubelet_package, is_a
 
 
 def kubeadm_apply_leads(resolved: ResolvedPlan) -> Iterator[Problem]:
@@ -58,7 +41,9 @@ def kubeadm_apply_leads(resolved: ResolvedPlan) -> Iterator[Problem]:
 def control_planes_all_get_kubeadm(resolved: ResolvedPlan) -> Iterator[Problem]:
     """Every hop upgrades all control planes."""
     for hop in resolved.upgrading_hops:
-        reached = {node.name for stage in hop.stages if stage.stage.steps_of(*KUBEADM) for node in stage.control_planes}
+        reached = {
+            node.name for stage in hop.stages if stage.stage.steps_of(KubeadmUpgrade) for node in stage.control_planes
+        }
         for node in resolved.plan.control_planes:
             if node.name not in reached:
                 yield Problem((*hop.where, "stages"), f"this hop runs no kubeadm step on {node.name}")
@@ -69,8 +54,8 @@ def nodes_are_upgraded_once(resolved: ResolvedPlan) -> Iterator[Problem]:
     for hop in resolved.hops:
         seen: set[tuple[bool, str]] = set()
         for stage in hop.stages:
-            for index, step in stage.steps(*KUBEADM, InstallKubelet, ReplaceControlPlane):
-                kinds = {(isinstance(step, KUBEADM), target.name) for target in stage.targets}
+            for index, step in stage.steps_that(is_a(KubeadmUpgrade), installs_kubelet_package):
+                kinds = {(isinstance(step, KubeadmUpgrade), target.name) for target in stage.targets}
                 twice = sorted(name for _, name in kinds & seen)
                 if twice:
                     message = f"{step.NAME} runs twice on {twice[0]} in this hop"
@@ -83,9 +68,9 @@ def what_runs_is_installed_first(resolved: ResolvedPlan) -> Iterator[Problem]:
     for stage in resolved.stages:
         if stage.hop.is_maintenance:
             continue  # maintenance only runs binaries that are already installed
-        for index, step in stage.steps(*_INSTALLED_BY):
-            installer = _INSTALLED_BY[type(step)]
-            if not any(place < index for place, _ in stage.steps(installer)):
+        for index, step in stage.steps(Step):
+            installer = step.REQUIRES
+            if installer and not any(place < index for place, _ in stage.steps(installer)):
                 yield Problem(stage.at(index), f"{step.NAME} is not preceded by {installer.NAME} in this stage")
 
 
@@ -93,8 +78,8 @@ def kubelets_follow_control_planes(resolved: ResolvedPlan) -> Iterator[Problem]:
     """A kubelet must not be newer than any API server that it may reach, and workers need the new configuration."""
     for hop in resolved.hops:
         for stage in hop.stages[: _last_with_control_planes(hop) + 1]:
-            for index, step in stage.steps(*KUBELET, *WORKERS_FILES):
-                if isinstance(step, KUBELET) or stage.workers:
+            for index, step in stage.steps_that(changes_only_kubelet, is_a(ConfiguresWorker)):
+                if changes_only_kubelet(step) or stage.workers:
                     message = f"{step.NAME} runs before kubeadm has upgraded every control plane in this hop"
                     yield Problem(stage.at(index), message, "move it to a later stage")
 
@@ -105,7 +90,7 @@ def rollouts_follow_control_planes(resolved: ResolvedPlan) -> Iterator[Problem]:
         last = _last_with_control_planes(hop)
         seen: set[str] = set()
         for place, stage in enumerate(hop.stages):
-            for index, step in stage.steps(*ROLLOUTS):
+            for index, step in stage.steps(Rollout):
                 if place <= last:
                     message = f"{step.NAME} runs before kubeadm has upgraded every control plane in this hop"
                     yield Problem(stage.at(index), message, "move it to a later stage")
@@ -120,8 +105,8 @@ def worker_kubelets_follow_kubeadm(resolved: ResolvedPlan) -> Iterator[Problem]:
         ready: set[str] = set()
         for stage in hop.stages:
             names = {worker.name for worker in stage.workers}
-            for index, step in stage.steps(*WORKERS_FILES, InstallKubelet):
-                if isinstance(step, WORKERS_FILES):
+            for index, step in stage.steps(ConfiguresWorker, InstallKubelet):
+                if isinstance(step, ConfiguresWorker):
                     ready |= names
                 elif not names <= ready:
                     message = f"install-kubelet runs before prepare-kubelet on {min(names - ready)}"
@@ -165,4 +150,4 @@ def _last_with_control_planes(hop: ResolvedHop) -> int:
 
 
 def _upgrades_control_planes(hop: ResolvedHop, place: int) -> bool:
-    return bool(hop.stages[place].stage.steps_of(*KUBEADM) and hop.stages[place].control_planes)
+    return bool(hop.stages[place].stage.steps_of(KubeadmUpgrade) and hop.stages[place].control_planes)

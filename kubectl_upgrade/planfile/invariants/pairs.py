@@ -5,23 +5,24 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem
-from kubectl_upgrade.planfile.invariants.resolved_plan import (
-    KUBEADM,
-    KUBELET,
-    STATIC_PODS,
-    WITH_KUBELET,
-    ResolvedPlan,
-    ResolvedStage,
-)
+from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedPlan, ResolvedStage
 from kubectl_upgrade.planfile.plan import DRAIN, DRAIN_WAIVER
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import InstallKubelet
 from kubectl_upgrade.steps.containerd import InstallContainerd
-from kubectl_upgrade.steps.control_plane import ReplaceControlPlane, ReplaceStaticPods
 from kubectl_upgrade.steps.draining.drain import DrainNode, MarkNode, UncordonNode, UnmarkNode
+from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.kubelet import ReplaceKubelet, RestartKubelet
-from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode, WaitMachine
-from kubectl_upgrade.steps.renewal import ReconfigureNode
+from kubectl_upgrade.steps.maintenance import RebootNode, WaitMachine
+from kubectl_upgrade.steps.traits import (
+    changes_kubelet,
+    installs_kubelet,
+    is_a,
+    needs_drain,
+    restarts_anything,
+    restarts_static_pods,
+    upgrades_in_one_restart,
+)
 from kubectl_upgrade.steps.waits import WaitControlPlane, WaitEtcd, WaitNode
 
 _PAIRS: dict[type[Step], type[Step]] = {MarkNode: UnmarkNode, DrainNode: UncordonNode}
@@ -37,18 +38,26 @@ def steps_have_their_waits(resolved: ResolvedPlan) -> Iterator[Problem]:
                 message = "wait-node without a version would not wait for the kubelet of this hop"
                 yield Problem(stage.at(index), message, f"version: {stage.hop.to}")
         further = settled if stage.control_planes else ()
-        needed: dict[type[Step], tuple[type[Step], ...]] = dict.fromkeys(STATIC_PODS, further)
-        needed |= dict.fromkeys((*WITH_KUBELET, ReconfigureNode), (WaitNode, *further))
-        if not stage.stage.steps_of(ReplaceControlPlane, ReplaceStaticPods):  # after these kubeadm restarts nothing
-            needed |= dict.fromkeys(KUBEADM, further)
-        needed |= {InstallKubelet: (RestartKubelet,), RestartKubelet: (WaitNode, *further)}
-        needed |= dict.fromkeys((InstallUpdates, RebootNode), (WaitMachine, *further))
-        needed[InstallContainerd] = (RebootNode,)  # running containers keep the old shim
-        for index, step in stage.steps(*needed):
-            for follower in () if _runs_already(stage, index) else needed[type(step)]:
+        for index, step in stage.steps(Step):
+            for follower in () if _runs_already(stage, index) else _followers(stage, step, further):
                 if not _followed(stage, index, follower):
                     message = f"{step.NAME} is not followed by {follower.NAME} before the node is released"
                     yield Problem(stage.at(index), message, f"add {follower.NAME} after it")
+
+
+def _followers(stage: ResolvedStage, step: Step, settled: tuple[type[Step], ...]) -> tuple[type[Step], ...]:
+    """The steps that must follow this one. `settled`: the waits for the static pods of the stage's nodes."""
+    if isinstance(step, InstallContainerd):
+        return (RebootNode,)  # running containers keep the old shim
+    if needs_drain(step):
+        return (WaitMachine, *settled)
+    if "kubelet" in step.RESTARTS:
+        return (WaitNode, *settled)
+    if installs_kubelet(step):
+        return (RestartKubelet,)
+    if isinstance(step, KubeadmUpgrade) and stage.stage.has(upgrades_in_one_restart):
+        return ()
+    return settled if restarts_static_pods(step) else ()
 
 
 def pairs_are_closed(resolved: ResolvedPlan) -> Iterator[Problem]:
@@ -73,7 +82,7 @@ def pairs_are_closed(resolved: ResolvedPlan) -> Iterator[Problem]:
 def nodes_are_marked(resolved: ResolvedPlan) -> Iterator[Problem]:
     """A node is labelled while it is upgraded, so that operators and other tools can see it."""
     for stage in resolved.stages:
-        for index, step in stage.steps(*KUBEADM, *KUBELET, *STATIC_PODS, DrainNode):
+        for index, step in stage.steps_that(restarts_anything, installs_kubelet, is_a(DrainNode)):
             if not _within(stage, index, MarkNode):
                 yield Problem(
                     stage.at(index), f"{step.NAME} runs on a node that is not marked", "add mark-node before it"
@@ -90,9 +99,9 @@ def kubelets_change_on_drained_nodes(resolved: ResolvedPlan) -> Iterator[Problem
             lines = {kubelets[target.name].line for target in stage.targets if target.name in kubelets}
             if lines <= {hop.hop.to.line}:
                 continue
-            if stage.stage.steps_of(*KUBELET, *WITH_KUBELET):
+            if stage.stage.has(changes_kubelet):
                 kubelets |= {target.name: hop.hop.to for target in stage.targets}
-            for index, step in stage.steps(*KUBELET, *WITH_KUBELET):
+            for index, step in stage.steps_that(changes_kubelet):
                 if not _within(stage, index, DrainNode) and not _runs_already(stage, index):
                     line = min(lines - {hop.hop.to.line})
                     message = (

@@ -7,12 +7,8 @@ from collections.abc import Iterator
 from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedPlan
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.draining.drain import DrainNode, MarkNode, UncordonNode, UnmarkNode
-from kubectl_upgrade.steps.hooks import Hook
 from kubectl_upgrade.steps.pod_test import TryPod
-
-# every other disruptive step counts as a change, including those that are added later
-_CHANGE_NO_SOFTWARE = (MarkNode, UnmarkNode, DrainNode, UncordonNode, Hook)
+from kubectl_upgrade.steps.traits import changes_software
 
 
 def nothing_changes_after_the_test_pod(resolved: ResolvedPlan) -> Iterator[Problem]:
@@ -24,10 +20,6 @@ def nothing_changes_after_the_test_pod(resolved: ResolvedPlan) -> Iterator[Probl
             for index, step in stage.steps(Step):
                 if isinstance(step, TryPod) and step.final:
                     tested |= names
-                elif _changes_software(step) and names & tested:
+                elif changes_software(step) and names & tested:
                     message = f"{step.NAME} changes {min(names & tested)} after its test pod"
                     yield Problem(stage.at(index), message, f"move it before {TryPod.NAME}")
-
-
-def _changes_software(step: Step) -> bool:
-    return not (step.NON_DISRUPTIVE or step.WAITS or isinstance(step, _CHANGE_NO_SOFTWARE))

@@ -11,27 +11,8 @@ from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Hop, Kind, Plan, Stage
 from kubectl_upgrade.planfile.targets import rolled_out, targets_of_hop
-from kubectl_upgrade.steps.base import Managed, Target, Worker
-from kubectl_upgrade.steps.binaries import InstallKubelet
-from kubectl_upgrade.steps.control_plane import ReplaceControlPlane, ReplaceEtcd, ReplaceStaticPods, RestoreControlPlane
-from kubectl_upgrade.steps.emulation import RewriteManifests
-from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode
-from kubectl_upgrade.steps.kubelet import PrepareKubelet, ReplaceKubelet, RestartKubelet
-from kubectl_upgrade.steps.managed import UpgradeClusterTopology, UpgradeMachineDeployment
-from kubectl_upgrade.steps.released import MoveEtcd
-from kubectl_upgrade.steps.renewal import ReconfigureNode, RenewCertificates
-from kubectl_upgrade.steps.rollback import RestoreManifests
-
-KUBEADM: tuple[type[KubeadmApply | KubeadmNode], ...] = (KubeadmApply, KubeadmNode)
-KUBELET = (InstallKubelet, RestartKubelet)
-# steps that replace the kubelet themselves, on a control plane together with its static pods
-WITH_KUBELET = (ReplaceControlPlane, RestoreControlPlane, ReplaceKubelet)
-# steps in which kubeadm writes a worker's files
-WORKERS_FILES: tuple[type[KubeadmNode | PrepareKubelet], ...] = (KubeadmNode, PrepareKubelet)
-# steps that replace static pods themselves, without `kubeadm upgrade apply` or `node`
-RENEWALS = (ReconfigureNode, RenewCertificates)
-STATIC_PODS = (*WITH_KUBELET, ReplaceStaticPods, ReplaceEtcd, MoveEtcd, RestoreManifests, RewriteManifests, *RENEWALS)
-ROLLOUTS = (UpgradeMachineDeployment, UpgradeClusterTopology)
+from kubectl_upgrade.steps.base import Managed, Step, Target, Worker
+from kubectl_upgrade.steps.traits import Trait, installs_kubelet
 
 
 @dataclass(frozen=True)
@@ -54,6 +35,10 @@ class ResolvedStage:
     def steps(self, *kinds: type[Kind]) -> Iterator[tuple[int, Kind]]:
         """Steps of these classes, with their index in the stage."""
         return ((i, planned.step) for i, planned in enumerate(self.stage.steps) if isinstance(planned.step, kinds))
+
+    def steps_that(self, *traits: Trait) -> Iterator[tuple[int, Step]]:
+        """Steps with any of these traits, with their index in the stage."""
+        return ((index, step) for index, step in self.steps(Step) if any(trait(step) for trait in traits))
 
     def at(self, index: int, *further: str) -> Where:
         """The place of a step in the file."""
@@ -106,7 +91,7 @@ def resolve_plan(plan: Plan) -> ResolvedPlan:
             for place, (stage, targets) in enumerate(zip(hop.stages, chosen, strict=True))
         )
         hops.append(ResolvedHop(where, hop, stages, kubelets, waiting))
-        upgrading = [stage for stage in stages if stage.stage.steps_of(InstallKubelet, *WITH_KUBELET)]
+        upgrading = [stage for stage in stages if stage.stage.has(installs_kubelet)]
         moved = {node.name for stage in upgrading for node in stage.targets}
         moved |= {Managed.of(entry).name for entry in rolled_out(plan, hop)}
         kubelets = {name: hop.to if name in moved else version for name, version in kubelets.items()}

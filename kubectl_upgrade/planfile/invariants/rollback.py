@@ -9,26 +9,19 @@ from kubectl_upgrade.documents.codec import camel
 from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.planfile.invariants.resolved_plan import WORKERS_FILES, ResolvedHop, ResolvedPlan, ResolvedStage
+from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, ResolvedPlan, ResolvedStage
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import FetchPackages, InstallKubeadm, InstallKubelet
+from kubectl_upgrade.steps.binaries import InstallKubelet, PackageStep
 from kubectl_upgrade.steps.control_plane import RestoreControlPlane
 from kubectl_upgrade.steps.etcd import AllowEtcdDowngrade
-from kubectl_upgrade.steps.kubeadm import KubeadmApply
-from kubectl_upgrade.steps.rollback import FromBackup, RestoreManifests, RestoreObjects
-
-_INSTALL: tuple[type[FetchPackages | InstallKubeadm | InstallKubelet], ...] = (
-    FetchPackages,
-    InstallKubeadm,
-    InstallKubelet,
-)
-_RESTORE: tuple[type[RestoreManifests | RestoreControlPlane], ...] = (RestoreManifests, RestoreControlPlane)
+from kubectl_upgrade.steps.kubeadm import ConfiguresWorker, KubeadmApply
+from kubectl_upgrade.steps.rollback import FromBackup, RestoreObjects, RestoreStaticPods
 
 
 def upgrades_roll_nothing_back(resolved: ResolvedPlan) -> Iterator[Problem]:
     """An upgrade neither installs older versions nor restores backups."""
     for stage in resolved.stages:
-        for index, step in stage.steps(*_INSTALL):
+        for index, step in stage.steps(PackageStep):
             if step.back:
                 yield Problem(stage.at(index, "with", "back"), "back is only allowed in a rollback", "remove back")
         for index, back in stage.steps(FromBackup, AllowEtcdDowngrade):
@@ -75,7 +68,7 @@ def _restored(hop: ResolvedHop) -> Iterable[list[str]]:
     """The names of the restored nodes, one list per etcd image. The backup's own image always has a list."""
     restored: dict[str, list[str]] = {"none": []}
     for stage in hop.stages:
-        for step in stage.stage.steps_of(*_RESTORE):
+        for step in stage.stage.steps_of(RestoreStaticPods):
             restored.setdefault(step.etcd_tag, []).extend(node.name for node in stage.targets)
     return restored.values()
 
@@ -87,7 +80,7 @@ def kubelets_are_rolled_back_first(resolved: ResolvedPlan) -> Iterator[Problem]:
     for hop in resolved.hops:
         newer = {name for name, kubelet in (*hop.kubelets.items(), *hop.on_disk.items()) if kubelet > hop.hop.to}
         for stage in hop.stages:
-            for index, step in stage.steps(*_RESTORE):
+            for index, step in stage.steps(RestoreStaticPods):
                 others = newer - (
                     {node.name for node in resolved.plan.control_planes}
                     if isinstance(step, RestoreControlPlane)
@@ -107,7 +100,7 @@ def objects_are_restored_before_their_readers(resolved: ResolvedPlan) -> Iterato
     for hop in resolved.hops:
         before = _stages_until_objects(hop)
         for stage in before:
-            for index, step in stage.steps(*WORKERS_FILES, *_RESTORE):
+            for index, step in stage.steps(ConfiguresWorker, RestoreStaticPods):
                 message = f"{step.NAME} runs before {RestoreObjects.NAME}"
                 yield Problem(stage.at(index), message, f"move {RestoreObjects.NAME} to an earlier stage")
 
@@ -127,7 +120,7 @@ def etcd_is_told_before_it_goes_back(resolved: ResolvedPlan) -> Iterator[Problem
                 if restored:
                     message = f"{AllowEtcdDowngrade.NAME} runs after a control plane is restored"
                     yield Problem(stage.at(index), message, "move it to an earlier stage")
-            for index, step in stage.steps(*_RESTORE):
+            for index, step in stage.steps(RestoreStaticPods):
                 between = etcd_version(step.etcd_tag)
                 if between and finished:
                     message = f"etcd {step.etcd_tag} is installed after the etcd version of the backup"

@@ -6,17 +6,18 @@ from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.model.window import zone_of
-from kubectl_upgrade.planfile.invariants.resolved_plan import KUBEADM, KUBELET, ResolvedPlan, ResolvedStage
+from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedPlan, ResolvedStage
 from kubectl_upgrade.planfile.plan import PoolTargets
 from kubectl_upgrade.planfile.sequences import sequence_of
 from kubectl_upgrade.planfile.targets import MANAGED
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
+from kubectl_upgrade.steps.traits import installs_kubelet, restarts_anything
 
 # Many nodes may change their repository or held packages at once. Any other change interrupts something on the node.
 _HARMLESS_CHANGES = frozenset({"repository", "held"})
-_DISRUPTIVE = (*KUBEADM, *KUBELET, DrainNode)
 
 
 def names_are_unique_in_stages(resolved: ResolvedPlan) -> Iterator[Problem]:
@@ -34,7 +35,7 @@ def _step_names(stage: ResolvedStage) -> Iterator[Problem]:
     names: set[str] = set()
     for index, planned in enumerate(stage.stage.steps):
         if planned.name in names:
-            fix = "" if isinstance(planned.step, KUBEADM) else "name it with `as`"
+            fix = "" if isinstance(planned.step, KubeadmUpgrade) else "name it with `as`"
             yield Problem(stage.at(index), f"this stage has a second step named {planned.name}", fix)
         names.add(planned.name)
         if planned.as_ in STEPS and planned.as_ != planned.step.NAME:
@@ -160,4 +161,4 @@ def drain_limits_have_drains(resolved: ResolvedPlan) -> Iterator[Problem]:
 
 
 def _disrupts(step: Step) -> bool:
-    return isinstance(step, _DISRUPTIVE) or bool(step.CHANGES - _HARMLESS_CHANGES)
+    return restarts_anything(step) or installs_kubelet(step) or bool(step.CHANGES - _HARMLESS_CHANGES)

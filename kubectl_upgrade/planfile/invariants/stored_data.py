@@ -6,9 +6,10 @@ from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.model.inventory import ControlPlane
-from kubectl_upgrade.planfile.invariants.resolved_plan import KUBEADM, STATIC_PODS, ResolvedHop, ResolvedPlan
+from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, ResolvedPlan
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.kubeadm import KeepSettings
+from kubectl_upgrade.steps.traits import restarts_static_pods
 
 
 def storage_settings_are_kept(resolved: ResolvedPlan) -> Iterator[Problem]:
@@ -25,7 +26,7 @@ def _first_loss(hop: ResolvedHop, node: ControlPlane) -> Problem | None:
         for index, step in stage.steps(Step) if node in stage.control_planes else ():
             if isinstance(step, KeepSettings):  # it replaces what an earlier one has recorded
                 missing = tuple(name for name in node.storage_settings if name not in step.settings)
-            elif missing and isinstance(step, (*KUBEADM, *STATIC_PODS)):
+            elif missing and restarts_static_pods(step):
                 return Problem(
                     stage.at(index),
                     f"this hop does not keep {', '.join(missing)} on {node.name}, so the new API server may be unable "

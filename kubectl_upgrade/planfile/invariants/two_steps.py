@@ -7,19 +7,14 @@ from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.model.kubeadm_config import EMULATION_SINCE
-from kubectl_upgrade.planfile.invariants.resolved_plan import (
-    KUBEADM,
-    KUBELET,
-    ROLLOUTS,
-    WORKERS_FILES,
-    ResolvedHop,
-    ResolvedPlan,
-    ResolvedStage,
-)
+from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, ResolvedPlan, ResolvedStage
+from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import TryControlPlane
-from kubectl_upgrade.steps.control_plane import ReplaceControlPlane, ReplaceStaticPods
+from kubectl_upgrade.steps.control_plane import ReplaceControlPlane
 from kubectl_upgrade.steps.emulation import EmulateVersion, EndEmulation, RewriteManifests, UpgradeAddOns
-from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode
+from kubectl_upgrade.steps.kubeadm import ConfiguresWorker, KubeadmApply, KubeadmNode, KubeadmUpgrade
+from kubectl_upgrade.steps.managed import Rollout
+from kubectl_upgrade.steps.traits import changes_only_kubelet, is_a
 from kubectl_upgrade.steps.waits import WaitAddOns
 
 _OWN = (EmulateVersion, EndEmulation, RewriteManifests, UpgradeAddOns)
@@ -27,8 +22,6 @@ _ORDER = re.compile(
     f"{EmulateVersion.NAME} {KubeadmApply.NAME} (?:{KubeadmNode.NAME} )*{EndEmulation.NAME} "
     f"(?:(?:{RewriteManifests.NAME} )+|(?:{ReplaceControlPlane.NAME} )+){UpgradeAddOns.NAME} "
 )
-# these steps must not install anything newer than the version that the API servers emulate
-_FOLLOWING = (*KUBELET, *ROLLOUTS, UpgradeAddOns, WaitAddOns)
 
 
 def emulation_begins_and_ends(resolved: ResolvedPlan) -> Iterator[Problem]:
@@ -39,7 +32,7 @@ def emulation_begins_and_ends(resolved: ResolvedPlan) -> Iterator[Problem]:
         steps = [
             (stage, index, step)
             for stage in hop.stages
-            for index, step in stage.steps(*_OWN, *KUBEADM, ReplaceControlPlane)
+            for index, step in stage.steps(*_OWN, KubeadmUpgrade, ReplaceControlPlane)
             if not stage.workers
         ]
         own = [(stage, index) for stage, index, step in steps if isinstance(step, _OWN)]
@@ -76,10 +69,11 @@ def emulated_minors_are_the_hops(resolved: ResolvedPlan) -> Iterator[Problem]:
                         stage.at(index, "with", "line"),
                         f"{step.line} is not {wanted}, the version that this hop starts from",
                     )
-            for index, kubeadm in stage.steps(*KUBEADM, ReplaceStaticPods, TryControlPlane):
+            for index, kubeadm in stage.steps(Step):
+                emulated = getattr(kubeadm, "emulated", None)
                 allowed = {wanted, "none"} if isinstance(kubeadm, TryControlPlane) else {wanted}
-                if kubeadm.emulated not in ({"none"} if stage.workers else allowed):
-                    message = f"{kubeadm.NAME} has emulated: {kubeadm.emulated}, but this hop emulates {wanted}"
+                if emulated is not None and emulated not in ({"none"} if stage.workers else allowed):
+                    message = f"{kubeadm.NAME} has emulated: {emulated}, but this hop emulates {wanted}"
                     yield Problem(stage.at(index), message, "plan again")
 
 
@@ -93,10 +87,10 @@ def nothing_is_newer_than_what_is_emulated(resolved: ResolvedPlan) -> Iterator[P
                 message = f"{name} has kubelet {kubelet}, which is newer than the emulated version {hop.hop.from_.line}"
                 yield Problem((*hop.where, "from"), message, "plan again without --two-step")
         for stage in hop.stages[: _last_rewritten(hop) + 1]:
-            for index, step in stage.steps(*_FOLLOWING):
+            for index, step in stage.steps_that(changes_only_kubelet, is_a(Rollout, UpgradeAddOns, WaitAddOns)):
                 message = f"{step.NAME} runs before every control plane has stopped emulating {hop.hop.from_.line}"
                 yield Problem(stage.at(index), message, "move it to a later stage")
-            for index, files in stage.steps(*WORKERS_FILES):
+            for index, files in stage.steps(ConfiguresWorker):
                 if stage.workers:
                     message = (
                         f"{files.NAME} runs on workers before every control plane has stopped emulating "

@@ -19,10 +19,10 @@ from kubectl_upgrade.model.versions import (
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, ResolvedPlan, ResolvedStage
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import InstallKubelet
-from kubectl_upgrade.steps.control_plane import ReplaceControlPlane, ReplaceEtcd
+from kubectl_upgrade.steps.control_plane import ReplaceEtcd
 from kubectl_upgrade.steps.etcd import PullEtcd
 from kubectl_upgrade.steps.released import MoveEtcd
+from kubectl_upgrade.steps.traits import installs_kubelet_package
 from kubectl_upgrade.steps.waits import WaitControlPlane
 
 # the names of components in `Step.CHANGES` → their names for operators
@@ -175,7 +175,7 @@ def kubelets_keep_up(resolved: ResolvedPlan) -> Iterator[Problem]:
 
 def _kubelet_downgrades(hop: ResolvedHop, stage: ResolvedStage) -> Iterator[Problem]:
     to = stage.hop.to
-    for index, _ in stage.steps(InstallKubelet, ReplaceControlPlane):
+    for index, _ in stage.steps_that(installs_kubelet_package):
         versions = {hop.kubelets[target.name] for target in stage.targets if target.name in hop.kubelets}
         for kubelet in sorted(versions):
             if kubelet > to:

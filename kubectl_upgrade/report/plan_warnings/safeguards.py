@@ -24,11 +24,8 @@ from kubectl_upgrade.steps.control_plane import ReplaceEtcd
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.etcd import BackupEtcd, PullEtcd
 from kubectl_upgrade.steps.kubeadm import KubeadmApply
-from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
-from kubectl_upgrade.steps.renewal import ReconfigureNode, RenewCertificates
-
-# Besides tests, downloads, backups and waits: the steps that the summary promises and that no invariant requires.
-_PROMISED = (DrainNode, InstallUpdates, ContainerdStep, RebootNode, ReconfigureNode, RenewCertificates)
+from kubectl_upgrade.steps.renewal import Renewal
+from kubectl_upgrade.steps.traits import needs_drain
 
 
 class _Use(NamedTuple):
@@ -97,4 +94,6 @@ def _uses(plan: Plan, hop: Hop) -> Counter[_Use]:
 
 
 def _is_safeguard(step: Step) -> bool:
-    return step.NON_DISRUPTIVE or step.WAITS or isinstance(step, _PROMISED)
+    """Tests, downloads, backups and waits, and the steps that the summary promises but no invariant requires."""
+    promised = needs_drain(step) or isinstance(step, DrainNode | ContainerdStep | Renewal)
+    return step.NON_DISRUPTIVE or step.WAITS or promised

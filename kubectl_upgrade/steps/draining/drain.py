@@ -34,6 +34,11 @@ from kubectl_upgrade.world import Json
 
 @step(
     "cordon and drain",
+    work="drain",
+    seconds=(4, 6),
+    restarts=(),
+    software="none",
+    requires=None,
     before_actions=True,
     until="uncordon-node",
     undo="uncordon-node",
@@ -151,7 +156,7 @@ class DrainNode(Step):
             )
 
 
-@step("uncordon", changes={"cordoned"})
+@step("uncordon", work="housekeeping", seconds=1, restarts=(), software="none", requires=None, changes={"cordoned"})
 class UncordonNode(Step):
     """Uncordon the node if this run cordoned it. A node that somebody else cordoned stays cordoned."""
 
@@ -237,7 +242,15 @@ def _budgets(found: Mapping[PdbMatcher, Sequence[MovingPod]]) -> Iterator[str]:
 
 
 @step(
-    "label the node with the run ID", before_actions=True, runs_before_turn=True, undo="unmark-node removes the label"
+    "label the node with the run ID",
+    work="housekeeping",
+    seconds=1,
+    restarts=(),
+    software="none",
+    requires=None,
+    before_actions=True,
+    runs_before_turn=True,
+    undo="unmark-node removes the label",
 )
 class MarkNode(Step):
     """Label the node with this run. Other runs refuse to plan or apply while the label is there."""
@@ -250,7 +263,7 @@ class MarkNode(Step):
         await change_node(context, lambda _: {"metadata": {"labels": {RUN_LABEL: context.short_run_id}}})
 
 
-@step("remove the run ID label")
+@step("remove the run ID label", work="housekeeping", seconds=1, restarts=(), software="none", requires=None)
 class UnmarkNode(Step):
     """Remove the label that mark-node set, and no other run's."""
 

@@ -182,7 +182,7 @@ class Machine:
         """Run the script of a fact, and parse its output."""
         self.file("/fact").write_text(node.fact(name))
         done = self.run(f"exec sh /fact {' '.join(arguments)}")
-        return FACTS[name](FactOutput(done.code, done.text))
+        return FACTS[name].parse(FactOutput(done.code, done.text))
 
     def held(self) -> set[str]:
         return set(self.must("apt-mark showhold").split())
