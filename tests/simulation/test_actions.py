@@ -163,7 +163,7 @@ async def test_a_kubelet_that_cannot_start_fails_the_action(operate: Operate) ->
     assert any(line.startswith("log ") for line in fact)
     await operator.world.clock.sleep(60)
     conditions = (await operator.get("/api/v1/nodes/w1"))["status"]["conditions"]
-    assert conditions[-1] == {"type": "Ready", "status": "Unknown"}
+    assert (conditions[-1]["type"], conditions[-1]["status"]) == ("Ready", "Unknown")
 
 
 async def test_a_restart_needs_the_version_to_be_installed(operate: Operate) -> None:
