@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
 from operator import itemgetter
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, TypeVar
 
 from kubectl_upgrade.facts.declared_times import probe_seconds, start_seconds
 from kubectl_upgrade.facts.forbidden import FORBIDDEN
@@ -20,7 +20,6 @@ from kubectl_upgrade.facts.shapes import NodeHealthShape, OwnerShape, ReplicaSha
 from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.errors import ApiError, NotFoundError
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.names import CORDON_ANNOTATION, RUN_LABEL
 from kubectl_upgrade.workloads.health import (
     API_SERVICE,
     CONDITION,
@@ -40,6 +39,7 @@ from kubectl_upgrade.workloads.health import (
     Replica,
     Workload,
 )
+from kubectl_upgrade.workloads.infrastructure import api_service, csi_drivers, dra_driver, node_health
 from kubectl_upgrade.workloads.node_record import NodeState, has_finished, replaces
 from kubectl_upgrade.workloads.replicas import (
     OWNER_RESOURCES,
@@ -48,7 +48,6 @@ from kubectl_upgrade.workloads.replicas import (
     owner_of,
     reason_and_message,
     replica,
-    transition_time,
     with_deployment,
 )
 from kubectl_upgrade.world import Json, Machine, World
@@ -62,8 +61,6 @@ _PODS = "/api/v1/pods"
 # More than one node has pods in: by default, it runs at most 110 pods. Above this, one list of all pods is cheaper.
 _MOST_NAMESPACES = 120
 _LISTS_AT_ONCE = 8
-# the conditions from which the node lifecycle controller derives NoSchedule taints
-_CONDITIONS = frozenset({"DiskPressure", "MemoryPressure", "PIDPressure", "NetworkUnavailable"})
 _WITHOUT_PODS = frozenset({NODE, CONDITION, DEVICE, CSI_DRIVER, DRA_DRIVER, API_SERVICE, ENDPOINT.kind})
 # what cannot be compared without the permission to list each resource
 _NEEDED_FOR = {
@@ -74,14 +71,6 @@ _NEEDED_FOR = {
     "deployments": "the rollouts of Deployments",
     **{resource: f"pods that {resource} fail to create" for resource in OWNER_RESOURCES.values()},
 }
-
-
-class _Node(NamedTuple):
-    name: str
-    uid: str
-    instances: tuple[Replica, ...]
-    cordoned_by: str
-    labelled_by: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -98,11 +87,11 @@ class HealthReader:
         """The whole cluster. Owners are read where pods of the baseline are missing."""
         has_dra = baseline is None or any(one.kind == DRA_DRIVER for one in baseline.served)
         nodes, pods, drivers, slices, services, endpoint = await _all(
-            self.world.cluster.list_mapped("/api/v1/nodes", _node, shape=NodeHealthShape),
+            self.world.cluster.list_mapped("/api/v1/nodes", node_health, shape=NodeHealthShape),
             self._pods(_PODS),
-            self._list(_CSI_NODES, _drivers),
+            self._list(_CSI_NODES, csi_drivers),
             self._dra_drivers() if has_dra else _nothing(),
-            self._list(_API_SERVICES, _api_service),
+            self._list(_API_SERVICES, api_service),
             self._endpoint(),
         )
         lists = {POD: pods, CSI_DRIVER: drivers, DRA_DRIVER: slices, API_SERVICE: services}
@@ -128,7 +117,7 @@ class HealthReader:
             node, pods, drivers, slices = await _all(
                 self.world.cluster.get(f"/api/v1/nodes/{name}"),
                 self._list(_PODS, lambda pod: pod, fields=f"spec.nodeName={name}"),
-                self._list(_CSI_NODES, _drivers, fields=f"metadata.name={name}")
+                self._list(_CSI_NODES, csi_drivers, fields=f"metadata.name={name}")
                 if CSI_DRIVER in drivers_of
                 else _nothing(),
                 self._dra_drivers(f"spec.nodeName={name}") if DRA_DRIVER in drivers_of else _nothing(),
@@ -139,7 +128,9 @@ class HealthReader:
         running = (replica(pod, now) for pod in pods or () if not has_finished(pod))
         lists = {CSI_DRIVER: drivers, DRA_DRIVER: slices, DAEMON_SET: pods, STATIC_POD: pods}
         health = Health(
-            instances=_grouped(chain(_node(node).instances, *(drivers or ()), slices or (), filter(None, running))),
+            instances=_grouped(
+                chain(node_health(node).instances, *(drivers or ()), slices or (), filter(None, running))
+            ),
             unread=frozenset(kind for kind, found in lists.items() if found is None),
         )
         return NodeState(name=name, node=node, pods=pods or (), health=health)
@@ -239,7 +230,7 @@ class HealthReader:
     async def _dra_drivers(self, fields: str = "") -> tuple[Replica, ...] | None:
         for path in _RESOURCE_SLICES:
             with suppress(NotFoundError):
-                return await self._list(path, _dra_driver, fields=fields)
+                return await self._list(path, dra_driver, fields=fields)
         return ()
 
     async def _list(
@@ -287,58 +278,3 @@ def _grouped(instances: Iterable[Replica]) -> Mapping[Workload, Sequence[Replica
     for one in instances:
         found[one.workload].append(one)
     return dict(found)
-
-
-def _node(raw: Json) -> _Node:
-    metadata, status = raw["metadata"], raw.get("status", {})
-    name = metadata["name"]
-    conditions: list[Json] = status.get("conditions") or []
-    condition: Json = next((one for one in conditions if one["type"] == "Ready"), {})
-    ready = condition.get("status") == "True"
-    reason = "" if ready else reason_and_message(condition) or "its kubelet has not reported a status"
-    # extended resources have a domain. Only their presence counts, because some amounts follow the node's load
-    offered = (key for key, amount in (status.get("allocatable") or {}).items() if amount != "0")
-    devices = (key for key in offered if "/" in key or key.startswith("hugepages-"))
-    cordoned = raw.get("spec", {}).get("unschedulable")
-    return _Node(
-        name=name,
-        uid=metadata["uid"],
-        instances=(
-            Replica(Workload(NODE, name), name, ready, reason, failed_at=0 if ready else transition_time(condition)),
-            *(Replica(Workload(DEVICE, device), name, ready=True) for device in devices),
-            *(_pressure(name, one) for one in conditions if one["type"] in _CONDITIONS),
-        ),
-        cordoned_by=(metadata.get("annotations") or {}).get(CORDON_ANNOTATION, "") if cordoned else "",
-        labelled_by=(metadata.get("labels") or {}).get(RUN_LABEL, ""),
-    )
-
-
-def _pressure(node: str, condition: Json) -> Replica:
-    reason = (reason_and_message(condition) or "True") if condition["status"] == "True" else ""
-    failed_at = transition_time(condition) if reason else 0
-    return Replica(Workload(CONDITION, condition["type"]), node, not reason, reason, failed_at=failed_at)
-
-
-def _drivers(csi_node: Json) -> tuple[Replica, ...]:
-    name, drivers = csi_node["metadata"]["name"], csi_node.get("spec", {}).get("drivers") or []
-    return tuple(Replica(Workload(CSI_DRIVER, driver["name"]), name, ready=True) for driver in drivers)
-
-
-def _dra_driver(resource_slice: Json) -> Replica | None:
-    spec = resource_slice["spec"]
-    is_local = spec.get("devices") and spec.get("nodeName")
-    return Replica(Workload(DRA_DRIVER, spec["driver"]), spec["nodeName"], ready=True) if is_local else None
-
-
-def _api_service(raw: Json) -> Replica | None:
-    """None for an API that kube-apiserver serves itself, which is always Available."""
-    if not raw.get("spec", {}).get("service"):
-        return None
-    conditions = raw.get("status", {}).get("conditions") or []
-    available: Json = next((one for one in conditions if one["type"] == "Available"), {})
-    return Replica(
-        Workload(API_SERVICE, raw["metadata"]["name"]),
-        "",
-        available.get("status") == "True",
-        reason_and_message(available),
-    )
