@@ -10,8 +10,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import typer
 import yaml
+from typer.core import TyperCommand
 
+from kubectl_upgrade.cli.app import TYPED_VALUES
 from kubectl_upgrade.cli.commands.apply import apply
 from kubectl_upgrade.cli.commands.check import Output, check, printed
 from kubectl_upgrade.cli.commands.plan import plan
@@ -67,7 +70,9 @@ def run_command(command: Any, model: ModelCluster, **flags: Any) -> None:
     """Run the command in real time."""
     if command is plan:
         flags = {"output": flags.pop("output", None), "flags": PlanFlags(**flags), "repairs": RepairFlags()}
-    flags |= {} if command is apply else {"invocation": None}
+    untyped = typer.Context(TyperCommand(command.__name__))
+    untyped.meta[TYPED_VALUES] = {}
+    flags |= {} if command is apply else {"invocation": untyped}
     unwrap(command)(connection=Simulated(model=model), **flags)
 
 
