@@ -29,6 +29,7 @@ def _typed(_no_flags_typed: None) -> None:
         ("`kubectl upgrade-cp abort`, then plan", "abort"),
         ("kubectl upgrade-cp apply 'my p.yaml'", "p.yaml"),
         ("kubectl get nodes   # Ready?", "Ready"),
+        ("kubectl patch validatingwebhookconfiguration/policy -p {}", "patch"),
         ("`kubectl -n kube-system edit cm x`", "-n"),
         ("`kubectl upgrade-cp explain quorum`", "`kubectl upgrade-cp explain quorum`"),
         ("kubectl stays at v1.36, as kubectl is not upgraded", "v1.36"),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shlex
 
 from kubectl_upgrade.simulation.admission import Webhook
@@ -28,7 +29,7 @@ def add_webhook(model, name, kinds, spares=()):
 
 def patch_commands(advice, policy):
     """The words of each `kubectl patch` in the advice that sets this failurePolicy."""
-    lines = (line[line.index("kubectl patch") :] for line in advice.splitlines() if "kubectl patch" in line)
+    lines = re.findall(r"kubectl(?: --\S+ \S+)* patch .*", advice)
     return [shlex.split(line) for line in lines if f'"{policy}"' in line]
 
 

@@ -15,10 +15,8 @@ from typing import Any
 
 from kubectl_upgrade.model.text import redacted
 
-_COMMAND = re.compile(
-    r"kubectl upgrade-cp (?P<name>[a-z]+(?:-[a-z]+)*)\b"
-    r"|kubectl(?= (?:-n|annotate|apply|auth|certificate|delete|describe|drain|get|label|rollout|taint|uncordon) )"
-)
+_VERBS = "annotate|apply|auth|certificate|delete|describe|drain|edit|get|label|patch|rollout|scale|taint|uncordon"
+_COMMAND = re.compile(rf"kubectl upgrade-cp (?P<name>[a-z]+(?:-[a-z]+)*)\b|kubectl(?= (?:-n|{_VERBS}) )")
 # flags that do not affect which cluster is contacted
 _OTHERS = {"level", "namespace", "cache_dir", "disable_compression"}
 # flags of this plugin that kubectl does not have
