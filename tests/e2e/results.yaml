@@ -76,6 +76,8 @@ test_single_control_plane.py:
   passed: {commit: 8350ea8f26c8, finished: '2026-12-29T18:32:45Z', seconds: 1246}
 test_slow_nodes.py:
   passed: {commit: 8350ea8f26c8, finished: '2026-12-29T18:27:07Z', seconds: 1205}
+test_stops.py:
+  passed: {commit: 1f26b66c5a2d, finished: '2026-12-30T07:20:12Z', seconds: 1419}
 test_three_minors.py:
   passed: {commit: 934edf8b39c5, finished: '2026-12-29T17:19:43Z', seconds: 725}
 test_trial.py:
