@@ -39,7 +39,7 @@ def skipped_test_excuses(skipped: Iterable[SkippedTrial]) -> Iterator[Excuse]:
 def health_verdict(health: Json | None) -> str:
     """One sentence. It only speaks of all workloads if no excuse was used."""
     if health is None:
-        return "The final health check of the workloads was done by another client."
+        return "The final health check of the workloads was done by another client, whose report has the result."
     count, exceptions = health["workloads"], len(health_excuses(health))
     if exceptions:
         return f"With {several(exceptions, 'exception')}, workloads are as healthy as before ({count} compared)."

@@ -17,7 +17,7 @@ from tests.support.add_ons import REBOOTS
 from tests.support.autoscaler import scale_down
 from tests.support.drains import add_budget, add_workload, delete_budget, options, small, upgraded_workers
 from tests.support.health_gate import crash, finish, stop
-from tests.support.operator import when_step_begins, when_step_ends
+from tests.support.operator import when_noted, when_step_begins, when_step_ends
 from tests.support.output import lines_with
 
 
@@ -160,3 +160,15 @@ async def test_expired_events_are_no_evidence_that_a_worker_was_healthy():
         harm.delete(model, EVENTS, event)
     operator.limits = Limits()
     assert lines_with(await finish(operator, plan), "not readable:", "Node w1")
+
+
+async def test_a_machine_that_is_terminated_during_the_cleanup_stops_nothing():
+    operator = small()
+    model = operator.model
+
+    def terminate():
+        model.nodes["w1"].up = False
+        model.later(10, lambda: leave(model, model.nodes["w1"]))
+
+    when_noted(operator, "all steps are done", terminate)
+    assert lines_with(await finish(operator, await operator.plan(options=options())), "not compared:", "Node w1")

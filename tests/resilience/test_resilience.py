@@ -115,7 +115,7 @@ def test_the_judge_of_busy_clusters_imports_nothing_but_the_standard_library():
     [
         ({"damage": (judge.Damage("a/b"),)}, 0, "a/b was redeployed", ["false-success"]),
         ({"damage": (judge.Damage("a/b"),)}, 5, "timed out", ["unexplained-stop"]),
-        ({"damage": (judge.Damage("a/b", undecidable=True),)}, 0, "done", ["unnamed-excuse"]),
+        ({"damage": (judge.Damage("a/b", undecidable=True),)}, 0, "Workloads are as healthy", ["unnamed-excuse"]),
         ({"changed_by_others": ("w1",)}, 0, "All workloads are as healthy", ["false-claim"]),
         ({"harmless": True}, 5, "timed out", ["needless-stop"]),
         ({"harmless": True}, 8, "stopped", ["needless-stop"]),
@@ -125,5 +125,5 @@ def test_the_judge_of_busy_clusters_imports_nothing_but_the_standard_library():
 )
 def test_the_judge_of_busy_clusters_finds_each_fault(changes, exit_code, output, expected):
     quiet = {"damage": (), "changed_by_others": (), "unreadable": False, "damaged_nodes": 0, "vanished_nodes": 0}
-    truth = judge.Truth(**{**quiet, "harmless": False, "pauses": False, "limit": 2, **changes})
+    truth = judge.Truth(**{**quiet, "harmless": False, "pauses": False, "causes": ("a/b", "w1"), "limit": 2, **changes})
     assert list(judge.faults(truth, exit_code, output)) == expected

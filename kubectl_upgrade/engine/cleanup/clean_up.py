@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import asdict
 from functools import partial
 
 from kubectl_upgrade.engine.campaigns.campaign_records import record_result
@@ -15,7 +16,7 @@ from kubectl_upgrade.engine.pod_test.scheduling import delete_test_pods
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.retry import retry_ssh, run_limited
 from kubectl_upgrade.engine.run_state.run import Run, step_context
-from kubectl_upgrade.facts.nodes import node_object, read_nodes
+from kubectl_upgrade.facts.nodes import node_object, read_node, read_nodes
 from kubectl_upgrade.model.errors import AccessError, ApiError, ConflictError, NotFoundError
 from kubectl_upgrade.model.names import BASELINE_NAME, LOCK_COLLECTION, PROBE_NAME
 from kubectl_upgrade.model.nodes import NodeObject
@@ -25,6 +26,9 @@ from kubectl_upgrade.steps.base import NodeTarget, Step, Target, Worker, machine
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode, UnmarkNode
 from kubectl_upgrade.steps.draining.surge import cancel_restarts
 from kubectl_upgrade.steps.hooks import AfterUncordon, BeforeUncordon, Hook
+from kubectl_upgrade.workloads.excuses.uncounted import deleted_too_late
+
+_LEFT = "{} has left the cluster; if it comes back: rm -r /var/lib/upgrade-cp there"
 
 
 async def announce_ending(run: Run, how: str) -> None:
@@ -54,6 +58,8 @@ async def clean_up(run: Run, without: frozenset[str] = frozenset()) -> None:
                 await retry_ssh(run.world.clock, lambda: require_identity(run.world, host, run.plan.cluster.ca_hash))
             await retry_ssh(run.world.clock, lambda: run.world.nodes.release(host, run.fence))
         except AccessError as error:
+            if await _has_just_left(run, target):
+                return
             if await may_end_without(run, target):
                 run.note(f"{target.name} does not answer{stays}")
                 return
@@ -73,6 +79,17 @@ async def clean_up(run: Run, without: frozenset[str] = frozenset()) -> None:
     await run.api(lambda: lock.release(run.world.cluster, run.fence))
     await run.history.record("run-ends", run.fence.run)
     await run.history.journal.finish()
+
+
+async def _has_just_left(run: Run, target: NodeTarget) -> bool:
+    """Whether an unreachable worker's Node was deleted during the cleanup. If so, add that to the run's result."""
+    if not isinstance(target, Worker) or await run.api(lambda: read_node(run.world.cluster, target.name)) is not None:
+        return False
+    run.note(_LEFT.format(target.name))
+    if health := run.history.health:
+        excuses = [*health.get("excuses", ()), asdict(deleted_too_late(target.name))]
+        await run.history.record("health", "", workloads=health["workloads"], excuses=excuses)
+    return True
 
 
 async def _remove_lease(run: Run, name: str) -> None:
@@ -103,7 +120,7 @@ async def remaining_nodes(run: Run) -> tuple[NodeTarget, ...]:
     uids = {node.uid for node in found}
     for target in _touched(run):
         if target.uid not in uids:
-            run.note(f"{target.name} has left the cluster; if it comes back: rm -r /var/lib/upgrade-cp there")
+            run.note(_LEFT.format(target.name))
     return tuple(target for target in _touched(run) if target.uid in uids)
 
 

@@ -122,10 +122,12 @@ class Recovery:
         return problem
 
     def _is_broken(self, lost: Regression) -> bool:
-        """Whether its pod is not merely starting: it backs off, or it already ran before the run."""
+        """Whether it has a failing pod, other than the replacement of an evicted one that may still be starting."""
         pod, baseline = lost.pod, self.run.replicas.baseline
-        is_old = bool(pod and baseline and pod.pod and pod.created < baseline.taken_at)
-        return is_old or bool(pod and (pod.crash_looping or "BackOff" in pod.reason))
+        if not (pod and pod.pod and baseline and (served := baseline.served.get(lost.workload))):
+            return False
+        is_replacement = served.moved_after is not None and pod.created > served.moved_after
+        return not is_replacement or pod.crash_looping or "BackOff" in pod.reason
 
     def _left(self) -> list[Regression]:
         return [one for one in self.found if one.key in (self._awaited or ())]

@@ -97,6 +97,11 @@ def too_recent(workload: Workload) -> Excuse:
     return Excuse(Kind.NOT_COMPARED, str(workload), "it became unhealthy during the last comparison")
 
 
+def deleted_too_late(node: str) -> Excuse:
+    """For a worker that disappears while the run cleans up."""
+    return Excuse(Kind.NOT_COMPARED, str(Workload(NODE, node)), "it was deleted after the last comparison")
+
+
 def unread_custom_owner(workload: Workload) -> Excuse:
     """For an operator's workload that has lost all its pods. Its custom resource may have been deleted with them."""
     return Excuse(Kind.NOT_READABLE, str(workload), "its pods were not replaced, and you may not get their owner")

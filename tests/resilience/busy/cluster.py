@@ -13,7 +13,7 @@ from tests.support import add_ons, harm
 from tests.support.apps import App, fail, image_of
 
 BUGGY = "-buggy"
-# what changes this shortly before the exit may not have reached the API in time for the last comparison
+# what changes this shortly before the end may not have reached the API in time for the last comparison
 _TOO_RECENT_SECONDS = 30
 
 
@@ -56,6 +56,7 @@ class BusyCluster:
         self.broken_by_others = set()
         """uids of pods that have failed for good by themselves"""
         self.listeners, self.on_note = [], lambda _: None
+        self.cleanup_began = float("inf")
         self.repairs_are_announced = False
         """whatever deletes broken Nodes records the same Event as for a scale-down"""
         self.runners, self.outages = [], []
@@ -140,14 +141,15 @@ class BusyCluster:
 
     def truth(self, *, pauses):
         """What is known at this moment, for the judge."""
-        settled = self.model.now - _TOO_RECENT_SECONDS
+        settled = min(self.model.now, self.cleanup_began) - _TOO_RECENT_SECONDS
         lasting = [one for one in self.harms if one.visible_at <= settled and one.lasts()]
         damaged = {one.node for one in self.harms if one.before_finish}
         changed = [app.name for app in self.apps if app.changed_at <= settled and self._is_reduced_by_others(app)]
         return Truth(
             harmless=not self.harms,
             pauses=pauses,
-            damage=tuple(Damage(one.name, one.node, one.undecidable) for one in lasting),
+            damage=tuple(Damage(one.name, one.undecidable) for one in lasting),
+            causes=tuple(filter(None, (name for one in self.harms for name in (one.name, one.node)))),
             changed_by_others=(*changed, *(name for name, at in self.removed.items() if at <= settled)),
             unreadable=not self.model.denied.isdisjoint({"list apiservices", "list csinodes"}),
             damaged_nodes=len(damaged),

@@ -13,7 +13,6 @@ class Damage:
     """Something that the run has broken, and that was still broken when the command exited."""
 
     name: str
-    node: str = ""
     undecidable: bool = False
     """the API could not tell: a permission was missing, or somebody else had already broken the same workload"""
 
@@ -26,6 +25,8 @@ class Truth:
     pauses: bool
     """the operator has asked for a pause"""
     damage: tuple[Damage, ...]
+    causes: tuple[str, ...]
+    """the workloads and nodes that the run has harmed at any time. A stop has to name one of them"""
     changed_by_others: tuple[str, ...]
     """workloads and Nodes that have fewer Ready instances than before, through no fault of the run"""
     unreadable: bool
@@ -45,9 +46,10 @@ def faults(truth, exit_code, output):
             yield "false-success"
     elif truth.harmless:
         yield "needless-stop"
-    elif exit_code != FAILED or (truth.damage and not any(_is_named(one, output) for one in truth.damage)):
+    elif exit_code != FAILED or not any(_mentions(output, name) for name in truth.causes):
         yield "unexplained-stop"
-    if exit_code == FINISHED:
+    # a client that has only cleaned up after another one says nothing about the workloads
+    if exit_code == FINISHED and "as healthy" in output:
         excused = [*truth.changed_by_others, *(one.name for one in truth.damage if one.undecidable)]
         if "All workloads are as healthy" in output and (excused or truth.unreadable):
             yield "false-claim"
@@ -55,10 +57,6 @@ def faults(truth, exit_code, output):
             yield "unnamed-excuse"
     if truth.damaged_nodes > truth.limit + min(truth.vanished_nodes, 1):
         yield "spread"
-
-
-def _is_named(damage, output):
-    return _mentions(output, damage.name) or bool(damage.node and _mentions(output, damage.node))
 
 
 def _mentions(output, name):

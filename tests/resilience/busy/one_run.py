@@ -68,6 +68,8 @@ class Run:
     def _on_event(self, event):
         if isinstance(event, Note):
             self.busy.on_note(event.line)
+            if event.line.startswith("all steps are done"):
+                self.busy.cleanup_began = self.busy.model.now
         if isinstance(event, StageBegins) and not self.has_begun:
             self.busy.count_ready(again=False)
         if isinstance(event, StepBegins) or (isinstance(event, StepEnds) and event.how != "failed"):
