@@ -65,7 +65,7 @@ COMMON = {"get /readyz", "create selfsubjectaccessreviews.authorization.k8s.io"}
 # needed only by the health gate, for the summary, or to explain a stuck rollout
 LATER = {
     *(f"list {resource}.apps" for resource in ("daemonsets", "replicasets", "statefulsets")),
-    "list machinepools.cluster.x-k8s.io",
+    *("list machinepools.cluster.x-k8s.io", "list resourceslices.resource.k8s.io"),
     *("list events", "list apiservices.apiregistration.k8s.io", "list csinodes.storage.k8s.io"),
 }
 # only a run uses these: test_health_gate.py and test_try_pod.py in tests/engine have one without them
@@ -75,7 +75,9 @@ OF_A_RUN.add("list endpointslices.discovery.k8s.io")
 # only used if a drain meets the pod of a Job or of a GitHub runner
 OF_A_RUN |= {"list jobs.batch", "list ephemeralrunners.actions.github.com"}
 # only used while a removed API is served: tests/checks/test_removed_apis.py has a cluster without them
-OF_REMOVED_APIS = re.compile(r"list (.*\.(flowcontrol\.apiserver|networking|resource)|volumeattr.*)\.k8s\.io")
+OF_REMOVED_APIS = re.compile(
+    r"list (?!resourceslices)(.*\.(flowcontrol\.apiserver|networking|resource)|volumeattr.*)\.k8s\.io"
+)
 ALL = "all"
 
 
