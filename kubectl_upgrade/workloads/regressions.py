@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 
 from kubectl_upgrade.model.excuse import Excuse
 from kubectl_upgrade.workloads.excuses.rollouts import redeployed, replicas_outside, untried_revisions
-from kubectl_upgrade.workloads.excuses.scope import Scope, ignored, unrelated
+from kubectl_upgrade.workloads.excuses.scope import Scope, ignored, unrelated, unrelated_replicas
 from kubectl_upgrade.workloads.health import (
     API_SERVICE,
     CONDITION,
@@ -181,8 +181,10 @@ def lost_replicas(
         if scope.covers(workload, one.node, one) or (moved_after is not None and one.created > moved_after)
     ]
     not_created = max(desired - len(tally.live), 0) if moved_after is not None or scope.covers(workload, "") else 0
-    recovered = sum(one.ready and one.uid in served.unrelated_pods for one in tally.live) if served.unrelated else 0
-    ours = max(min(unexplained - max(served.unrelated - recovered, 0), len(suspects) + not_created), 0)
+    suspect_uids = frozenset(one.uid for one in suspects)
+    others = [one for one in failed if one.uid not in suspect_uids]
+    excused = unrelated_replicas(workload, served, tally.live, others, scope)
+    ours = max(min(unexplained - excused, len(suspects) + not_created), 0)
     pod = min(suspects or unready, key=lambda one: one.pod, default=None)
     is_service = workload.kind == API_SERVICE
     return Regression(
@@ -195,8 +197,8 @@ def lost_replicas(
         state="is not Available" if is_service else f"has {tally.ready} of {wanted} replicas Ready",
         reason=unready[0].reason if is_service else why_not_ready(workload, pod, health),
         pod=pod,
-        suspects=frozenset(one.uid for one in suspects),
-        unrelated_pods=frozenset(one.uid for one in failed if not ours or one not in suspects),
+        suspects=suspect_uids,
+        unrelated_pods=frozenset(one.uid for one in (others if ours else failed)),
         lacks_pods=not_created > 0,
     )
 

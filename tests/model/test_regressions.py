@@ -122,6 +122,15 @@ def test_a_failure_just_after_the_control_plane_counts_however_late_it_is_seen(s
     ]
 
 
+@pytest.mark.parametrize(("before", "ours"), [(1, False), (2, True)])
+def test_a_workload_that_failed_elsewhere_may_be_scaled_up_onto_a_changed_node(before, ours):
+    baseline = Baseline(served={DB: BaselineEntry(replicas=before)}, taken_at=NOW - 1500)
+    since = datetime.fromtimestamp(NOW - 100, UTC).isoformat()
+    status = {"conditions": [{"type": "Ready", "status": "False", "lastTransitionTime": since}]}
+    after = health(pod("db-0", "w2", status=status), pod("db-1", status=status))
+    assert [one.is_ours for one in regressions(baseline, after, Scope(touched={"w1"}, baseline=baseline))] == [ours]
+
+
 def test_a_crash_loop_dates_from_its_first_crash():
     """Five runs of 20 s, and the back-offs between them, preceded the last crash."""
     status = restarting(ran=20, running_for=15)

@@ -2,11 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Container
+from collections.abc import Container, Iterable
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.model.excuse import Excuse, Kind
-from kubectl_upgrade.workloads.health import ADD_ONS, API_SERVICE, Baseline, Replica, Workload, is_ignored
+from kubectl_upgrade.workloads.health import (
+    ADD_ONS,
+    API_SERVICE,
+    Baseline,
+    BaselineEntry,
+    Replica,
+    Workload,
+    is_ignored,
+)
 
 # A new control plane takes a while to show its effects: by default, a readiness probe fails three times in 30 s, and
 # a Node becomes NotReady 50 s after its last heartbeat.
@@ -49,6 +57,21 @@ class Scope:
 
     def ignores(self, workload: Workload) -> bool:
         return is_ignored(workload.name, self.baseline.ignored)
+
+
+def unrelated_replicas(
+    workload: Workload, served: BaselineEntry, live: Iterable[Replica], others: Iterable[Replica], scope: Scope
+) -> int:
+    """How many lost replicas are known to be unrelated. `others`: the failed pods that the run does not answer for.
+
+    They also explain the loss if the workload is scaled up, and its new pods fail on nodes that the run has changed.
+    """
+    remembered = served.unrelated and served.unrelated - sum(
+        one.ready and one.uid in served.unrelated_pods for one in live
+    )
+    # a node's record does not count the replicas that had failed before it was taken
+    is_whole_run = served is scope.baseline.served.get(workload)
+    return max(remembered, sum(one.failed_at > scope.baseline.taken_at for one in others) if is_whole_run else 0)
 
 
 def unrelated(workload: Workload) -> Excuse:
