@@ -262,8 +262,8 @@ class Baseline:
         improved = {}
         for workload, served in self.served.items():
             tally, entry = health.tally(workload), served
-            if not tally.unready and not tally.revisions <= served.revisions:
-                entry = replace(entry, revisions=served.revisions | tally.revisions)
+            if working := tally.revisions - served.revisions - _revisions(tally.unready):
+                entry = replace(entry, revisions=served.revisions | working)
             if workload.is_per_node:
                 new = {one.node for one in tally.live if one.node not in served.nodes and one.is_stable(now)}
                 new = {name for name in new if Workload(NODE, name) in self.served}

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Awaitable, Callable, Collection, Container, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -164,7 +164,8 @@ class HealthReader:
         for workload in needed:
             tally = health.tally(workload)
             # without the permission to list ReplicaSets, the pods stand for them
-            owner = owners.get(workload) or Owner(replicas=len(tally.live), revisions=tally.revisions)
+            pods = Counter(one.revision for one in tally.live)
+            owner = owners.get(workload) or Owner(replicas=pods.total(), revisions=tally.revisions, by_revision=pods)
             is_rolling_out = len(owner.revisions) > 1 or not owner.revisions <= served[workload].revisions
             # an Argo Rollout may take its template from a Deployment of the same name, which has no replicas
             if workload.kind == DEPLOYMENT and is_rolling_out and not any(one.of_rollout for one in tally.live):

@@ -65,6 +65,8 @@ class Regression:
     """uids of the pods that are not Ready and that the run answers for"""
     unrelated_pods: frozenset[str] = frozenset()
     """uids of the others"""
+    transient: int = 0
+    """how many of those may only be failing for a moment"""
     lacks_pods: bool = False
     """its controller has yet to create some pods"""
     seconds: int = 0
@@ -199,14 +201,15 @@ def lost_replicas(
         pod=pod,
         suspects=suspect_uids,
         unrelated_pods=frozenset(one.uid for one in (others if ours else failed)),
+        transient=sum(map(scope.may_be_transient, others)),
         lacks_pods=not_created > 0,
     )
 
 
 def with_unrelated(served: BaselineEntry, lost: Regression | None) -> BaselineEntry:
     """Remember the unrelated part of a loss, because the run may move those pods later."""
-    if lost and lost.unrelated:
-        return replace(served, unrelated=lost.unrelated, unrelated_pods=lost.unrelated_pods)
+    if lost and lost.unrelated > lost.transient:
+        return replace(served, unrelated=lost.unrelated - lost.transient, unrelated_pods=lost.unrelated_pods)
     return replace(served, unrelated=0, unrelated_pods=frozenset()) if served.unrelated else served
 
 

@@ -58,6 +58,14 @@ async def test_a_stuck_rollout_does_not_excuse_the_pods_that_still_served(when):
     assert upgraded_workers(operator) == set()
 
 
+async def test_a_stuck_rollout_excuses_no_more_without_the_permission_to_list_replica_sets():
+    operator = small(workers=1)
+    operator.model.denied.add("list replicasets")
+    release_a_bug(operator.model, shop(operator, "w1"))
+    when_step_ends(operator, "cp1", "replace-control-plane", lambda: crash(operator.model, "cart"))
+    assert "shop/cart" in (await stop(operator, await operator.plan(options=options()))).fix
+
+
 async def test_a_stuck_rollout_that_is_scaled_down_stops_neither_a_drain_nor_the_gate():
     operator = small(workers=2)
     app = shop(operator, "w1", "w2")
@@ -90,6 +98,30 @@ async def test_a_release_that_worked_between_two_comparisons_is_guarded():
     when_step_ends(operator, "cp1", "mark-node", release)
     assert "shop/cart" in (await stop(operator, await operator.plan(options=options()))).fix
     assert not app.is_rolling_out
+
+
+async def test_a_release_that_worked_is_guarded_although_a_later_one_is_stuck():
+    operator = small(workers=1)
+    model, app = operator.model, shop(operator, "w1")
+
+    def release_twice():
+        app.release("-next")
+        model.later(15, lambda: release_a_bug(model, app))
+        when_step_ends(operator, "cp1", "unmark-node", lambda: crash(model, "cart"))
+
+    when_step_ends(operator, "cp1", "mark-node", release_twice)
+    assert "shop/cart" in (await stop(operator, await operator.plan(options=options()))).fix
+
+
+async def test_a_pod_that_had_only_just_failed_does_not_excuse_its_replacement():
+    operator = small(workers=2)
+    model, app = operator.model, shop(operator, "w2")
+    harm.deploy(model, "search", "w1")  # so the control plane has settled when w1 is done
+    harm.start_slowly(model, {"search": 200, "cart": 10**6})
+    when_step_ends(
+        operator, "w1", "unmark-node", lambda: model.later(180, lambda: fail(model, app.pods[0], crashes=False))
+    )
+    assert "shop/cart" in (await stop(operator, await operator.plan(options=options()))).fix
 
 
 async def test_restarting_what_the_run_has_broken_does_not_excuse_it():

@@ -21,7 +21,7 @@ from kubectl_upgrade.workloads.excuses.uncounted import NO_BASELINE, too_recent,
 from kubectl_upgrade.workloads.health import DAEMON_SET, Baseline, Health, Workload, is_ignored
 from kubectl_upgrade.workloads.regressions import Regression, is_widespread, regressions, with_unrelated
 
-# on a busy cluster some pod is always restarting, so the final comparison cannot be repeated until it is clean
+# on a busy cluster some pod is always restarting, so the last comparison cannot be repeated until it is clean
 _LAST_ROUNDS = 5
 # a single good result may come from an API server with a stale cache
 _CLEAN_ROUNDS = 2
@@ -104,7 +104,9 @@ async def require_health_at_stop(run: Run, *, again: bool = False) -> None:
     """The same before a pause or another planned stop, and after a soak. With `again`, even if it has just passed."""
     gate = run.state(HealthGate)
     if run.history.nodes_done(run.plan) and (again or not gate.may_stop):
-        await _Comparison(run, between_nodes=True).wait("the run has left the cluster less healthy")
+        for _ in range(_LAST_ROUNDS):  # for what fails during a wait
+            if not await _Comparison(run, between_nodes=True).wait("the run has left the cluster less healthy"):
+                break
         gate.may_stop = True
 
 

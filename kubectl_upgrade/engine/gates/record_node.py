@@ -121,7 +121,7 @@ def _note_earlier_failures(run: Run, state: NodeState, health: Health, replicate
         if entry := baseline.served.get(workload):
             lost = lost_replicas(workload, entry, health, scope)
             entries[workload] = with_unrelated(entry, lost)
-            if lost and lost.unrelated > entry.unrelated and state.health.tally(workload).unready:
+            if lost and entries[workload].unrelated > entry.unrelated and state.health.tally(workload).unready:
                 failed.append(str(lost))
     for line in failed:
         run.note(f"this failed before the run changed {state.name}, so it does not stop the run: {line}")

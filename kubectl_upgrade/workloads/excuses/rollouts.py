@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from math import inf
+
 from kubectl_upgrade.model.excuse import Excuse, Kind
 from kubectl_upgrade.workloads.excuses.scope import Scope
 from kubectl_upgrade.workloads.health import BaselineEntry, Health, Workload
@@ -16,6 +18,10 @@ def untried_revisions(workload: Workload, served: BaselineEntry, health: Health,
     if workload.name in scope.surged or (owner and owner.rolled_out):
         return frozenset()
     new = health.revisions(workload) - served.revisions
+    if len(new) > 1 and new == health.revisions(workload):
+        # only the latest release can be stuck, because an earlier one has replaced all pods that the run knew
+        first_pods = {one.revision: one.created for one in sorted(health.live(workload), key=lambda one: -one.created)}
+        new = frozenset({max(sorted(new), key=lambda revision: first_pods.get(revision, inf))})
     new &= scope.baseline.failing.get(workload, new)
     return new and new - {one.revision for one in health.live(workload) if one.ready}
 

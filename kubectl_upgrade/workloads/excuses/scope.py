@@ -55,6 +55,10 @@ class Scope:
         is_new = began > self.baseline.taken_at or bool(failed and failed.crash_looping)
         return workload in self.baseline.failing or (is_new and began < self.baseline.settled_at)
 
+    def may_be_transient(self, failed: Replica) -> bool:
+        """Whether a pod has failed too recently to excuse the failure of its replacement."""
+        return not failed.crash_looping and failed.failed_at > self.now - SETTLE_SECONDS
+
     def ignores(self, workload: Workload) -> bool:
         return is_ignored(workload.name, self.baseline.ignored)
 
