@@ -40,6 +40,8 @@ COMMANDS: dict[str, Command] = {
         ("journal", "--flips 50 --every 1000 --cuts 1000"),
         ("lives", "--seeds 2"),
         ("busy", "--seeds 6"),
+        # the last pod of an app that the run has broken is on a machine that the cloud reclaims
+        ("busy", "--first 401831 --seeds 1"),
         pytest.param("crash matrix", "--every 19", marks=pytest.mark.slow),
         pytest.param("chaos", "--seeds 125", marks=pytest.mark.slow),
         pytest.param("races", "--seeds 30", marks=pytest.mark.slow),

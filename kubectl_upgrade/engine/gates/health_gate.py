@@ -18,7 +18,7 @@ from kubectl_upgrade.model.text import several
 from kubectl_upgrade.steps.base import Managed, Target, Worker
 from kubectl_upgrade.workloads.excuses.scope import SETTLE_SECONDS, Scope
 from kubectl_upgrade.workloads.excuses.uncounted import NO_BASELINE, too_recent, uncounted, unread_kinds
-from kubectl_upgrade.workloads.health import DAEMON_SET, Baseline, Health, Workload, is_ignored
+from kubectl_upgrade.workloads.health import DAEMON_SET, NODE, Baseline, Health, Workload, is_ignored
 from kubectl_upgrade.workloads.regressions import Regression, is_widespread, regressions, with_unrelated
 
 # on a busy cluster some pod is always restarting, so the last comparison cannot be repeated until it is clean
@@ -225,9 +225,10 @@ def _with_findings(baseline: Baseline, health: Health, found: Sequence[Regressio
     """Remember the unrelated failures for when the run moves their pods, and forget those that have recovered."""
 
     def is_compared(workload: Workload) -> bool:
-        """A failed pod on a node in progress is not counted, but it has not recovered either."""
-        unready = health.tally(workload).unready
-        return workload not in scope.moving and not any(pod.node in scope.in_progress for pod in unready)
+        """A failed pod on a node that is in progress or down is not counted, but it has not recovered either."""
+        nodes = {pod.node for pod in health.tally(workload).unready}
+        is_down = any(health.tally(Workload(NODE, name)).unready for name in nodes & scope.may_be_down)
+        return workload not in scope.moving and nodes.isdisjoint(scope.in_progress) and not is_down
 
     losses = {one.workload: one for one in found if not one.node}
     entries = {

@@ -143,8 +143,8 @@ class BusyCluster:
         """What is known at this moment, for the judge."""
         settled = min(self.model.now, self.cleanup_began) - _TOO_RECENT_SECONDS
         lasting = [one for one in self.harms if one.visible_at <= settled and one.lasts()]
-        # the run may continue after somebody else's release has repaired a node
-        early = (one for one in self.harms if one.before_finish)
+        # the run may continue after somebody else's release has repaired a node, or an autoscaler has removed it
+        early = (one for one in self.harms if one.before_finish and one.node not in self.removed)
         damaged = {one.node for one in early if one.node not in self.model.nodes or one.lasts()}
         changed = [app.name for app in self.apps if app.changed_at <= settled and self._is_reduced_by_others(app)]
         return Truth(
