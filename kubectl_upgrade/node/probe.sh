@@ -10,7 +10,7 @@ export PATH LC_ALL
 umask 077
 cd / || exit 70
 
-include common
+include common time-limits
 measure_slowness
 
 # see probe-cache.sh; facts also work without it

@@ -3,7 +3,7 @@
 # that minor can replace them. etcd leaves this mode by itself when all members run it.
 
 . "${0%/*}/../lib/action.sh"
-include await-etcd
+include await-etcd etcd-member
 
 check_argument LINE "${1-}" "3\\.$number"
 await_member

@@ -7,7 +7,7 @@
 # VERSION ID KEEP also deletes all but the newest KEEP of the backups that were taken with KEEP.
 
 . "${0%/*}/../lib/action.sh"
-include await-etcd etcd-snapshot etcd-tools on-demand-backups repair-member saved-objects
+include await-etcd etcd-external etcd-member etcd-snapshot etcd-tools image-files on-demand-backups repair-member saved-objects
 
 # Everything written here holds Secrets.
 umask 077

@@ -3,7 +3,7 @@
 # kubelet. The installed binaries do not change. The last argument is `back` in a rollback.
 
 . "${0%/*}/../lib/action.sh"
-include binary kubelet-flags
+include binary binary-paths kubelet-flags
 
 # fetch_missing NAME VERSION: download the binary, and check that there is space to install it. Returns 1 if it is
 # installed already.

@@ -2,7 +2,7 @@
 # Replace kubeadm with VERSION (1.35.4) of the minor LINE (v1.35). The last argument is `back` in a rollback.
 
 . "${0%/*}/../lib/action.sh"
-include binary
+include binary binary-paths
 
 check_argument VERSION "$1" "$version_pattern"
 check_argument LINE "$2" "v1\\.$number"

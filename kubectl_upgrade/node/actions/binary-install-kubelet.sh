@@ -4,7 +4,7 @@
 # one if the second argument is `back`.
 
 . "${0%/*}/../lib/action.sh"
-include binary kubelet-flags
+include binary binary-paths kubelet-flags
 
 check_argument VERSION "$1" "$version_pattern"
 

@@ -2,7 +2,7 @@
 # Undo `etcdctl downgrade enable`. Members that already run the earlier minor are not changed.
 
 . "${0%/*}/../lib/action.sh"
-include await-etcd
+include await-etcd etcd-member
 
 # The etcdctl of 3.5 has no command for this.
 cancel_by_gateway() {

@@ -2,7 +2,7 @@
 # Discard all revisions of etcd except the current one.
 
 . "${0%/*}/../lib/action.sh"
-include repair
+include etcd-member repair repair-member
 
 await_quorum
 revision=$(json_number revision "$status")

@@ -3,7 +3,8 @@
 # package is installed, so going back is a rename, and does not need the old package, which repositories may no longer have.
 
 . "${0%/*}/../lib/action.sh"
-include before-stop containerd-package exchange containerd-guard reboot-needed
+include before-stop containerd-package exchange containerd-guard reboot-needed containerd-config containerd-release
+include containerd-service cri etcd-quorum exchange-undo
 
 exchange=$guard
 

@@ -2,7 +2,7 @@
 # Install the updates of the operating system that fetch-updates has downloaded for TAKE, and nothing else. Needs no network.
 
 . "${0%/*}/../lib/action.sh"
-include system-packages etcd-quorum
+include system-packages etcd-quorum packages updates
 
 # Print the recorded updates that are not installed yet.
 pending_updates() {

@@ -3,7 +3,7 @@
 # that address. So a plan can neither direct a key to another machine, nor bring back a Node that was deleted.
 
 . "${0%/*}/../lib/action.sh"
-include repair-kubelet
+include repair repair-kubelet repair-messages
 
 make_scratch certificates
 receive_message "$scratch/names"

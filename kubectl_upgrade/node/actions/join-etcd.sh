@@ -4,7 +4,7 @@
 # until the kubelet has started it.
 
 . "${0%/*}/../lib/action.sh"
-include repair-data
+include etcd-member exchange-undo repair repair-data repair-member repair-ports
 
 log=$UPGRADE_CP_KEEP/learner.log
 

@@ -3,7 +3,7 @@
 # value to a drop-in. The value comes from systemd and not from /proc, because a Go program raises its own soft limit.
 
 . "${0%/*}/../lib/action.sh"
-include containerd-release
+include containerd-release containerd-service
 
 # it sorts first, so that the administrator's drop-ins override it
 drop_in=/etc/systemd/system/containerd.service.d/00-open-file-limit.conf

@@ -4,7 +4,7 @@
 # overwritten. Nothing on the node changes.
 
 . "${0%/*}/../lib/action.sh"
-include render-manifests kubeadm-objects kept-settings kept-manifests
+include render-manifests kubeadm-objects kept-settings kept-manifests saved-objects
 
 objects='deployments/coredns|daemonsets/kube-proxy|services/kube-dns|(configmaps|serviceaccounts)/(coredns|kube-proxy)|clusterroles/system:coredns|clusterrolebindings/(system:coredns|kubeadm:node-proxier)|(roles|rolebindings)/kube-proxy'
 static_pods='etcd|kube-apiserver|kube-controller-manager|kube-scheduler'

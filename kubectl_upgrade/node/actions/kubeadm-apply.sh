@@ -4,7 +4,7 @@
 # emulated=MINOR (1.36) and preflight=done.
 
 . "${0%/*}/../lib/action.sh"
-include kubeadm
+include kubeadm require-version
 
 check_argument VERSION "$1" "v$version_pattern"
 check_argument PATCHES "$2" 'none|standard'

@@ -3,7 +3,7 @@
 # errors. Nothing on the node changes.
 
 . "${0%/*}/../lib/action.sh"
-include api-outage kubeadm
+include api-outage kubeadm kubeadm-health-check require-version
 
 run_preflight() {
     local code

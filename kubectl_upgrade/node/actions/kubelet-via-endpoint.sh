@@ -3,7 +3,7 @@
 # slower when the kubelet has no API server. Nothing changes if this node cannot use the endpoint.
 
 . "${0%/*}/../lib/action.sh"
-include kubelet-server before-stop
+include kubelet-server before-stop endpoint etcd-quorum kubelet-health
 
 check_argument HOST "$1" '[A-Za-z0-9][A-Za-z0-9.:-]{0,252}'
 check_argument PORT "$2" '[1-9][0-9]{0,4}'

@@ -2,7 +2,7 @@
 # Point this node's kubelet at the API server that it used before kubelet-via-endpoint.
 
 . "${0%/*}/../lib/action.sh"
-include kubelet-server
+include endpoint kubelet-health kubelet-server
 
 if [ ! -e "$server_record" ]; then
     info "nothing to restore: this run did not change the kubelet's API server"

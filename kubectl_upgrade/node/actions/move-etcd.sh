@@ -5,7 +5,7 @@
 # action checks only their versions.
 
 . "${0%/*}/../lib/action.sh"
-include kubeadm
+include kubeadm require-version
 
 check_argument VERSION "$1" "v$version_pattern"
 check_argument TAG "$2" '3\.[0-9]{1,3}\.[0-9]{1,3}-[0-9]{1,3}'

@@ -3,7 +3,7 @@
 # With `restore`, fail if nothing can restore a snapshot.
 
 . "${0%/*}/../lib/action.sh"
-include repair-preflight image-files etcd-snapshot
+include repair-preflight image-files etcd-snapshot container-runtime repair repair-data
 
 # mount_image_of COMPONENT: set `image`, and mount it at `root`.
 mount_image_of() {

@@ -3,7 +3,7 @@
 # started again afterwards, and prints `kernel OLD NEW` and `seconds N`, which is how long the kubelet was down.
 
 . "${0%/*}/../lib/action.sh"
-include before-stop kernels reboot-needed
+include before-stop etcd-quorum etcd-services kernels reboot-needed
 
 # Print the seconds since the kubelet started, or since now when it does not run yet.
 kubelet_seconds() {

@@ -3,7 +3,7 @@
 # another minor. Only new signatures on keys that the node already trusts are taken, such as a later expiry date.
 
 . "${0%/*}/../lib/action.sh"
-include package-family apt-key
+include package-family apt-key apt-offers
 
 # refresh_key v1.N: returns 1 and sets `error` if apt does not accept the refreshed key.
 refresh_key() {

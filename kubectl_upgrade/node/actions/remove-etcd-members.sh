@@ -2,7 +2,7 @@
 # Remove the etcd members with these IDs. A member that is still running is refused.
 
 . "${0%/*}/../lib/action.sh"
-include repair
+include repair repair-member
 
 # remove_member ID
 remove_member() {

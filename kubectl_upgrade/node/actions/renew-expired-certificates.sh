@@ -4,7 +4,7 @@
 # This does not wait for the components, which may need the other control planes.
 
 . "${0%/*}/../lib/action.sh"
-include repair-kubelet stale-pods
+include component-processes kubeconfig local-apiserver repair repair-key-type repair-kubelet stale-pods
 
 check_argument NODE "${1-}" "$node_name_pattern"
 check_argument KUBELET "${2-kubelet}" kubelet

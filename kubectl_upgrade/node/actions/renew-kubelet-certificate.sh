@@ -2,7 +2,7 @@
 # Install the client certificate that the client sends in base64, restart the kubelet of NODE, and wait until it renews its Lease.
 
 . "${0%/*}/../lib/action.sh"
-include repair-kubelet
+include kubeconfig repair repair-kubelet repair-messages
 
 # Set `renewed` to the time in the node's Lease, which is empty if it has none.
 read_lease() {

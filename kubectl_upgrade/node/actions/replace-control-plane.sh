@@ -5,7 +5,7 @@
 # With hold-connections, clients wait for the API server instead of being refused.
 
 . "${0%/*}/../lib/action.sh"
-include one-restart node-copy new-kubelet
+include one-restart node-copy new-kubelet find-kubeadm
 
 check_argument VERSION "$1" "v$version_pattern"
 check_argument PATCHES "$2" 'none|standard'

@@ -3,7 +3,7 @@
 # it. Containers keep running. If the new kubelet does not stay up, the previous one is restored with its configuration.
 
 . "${0%/*}/../lib/action.sh"
-include one-restart kubelet-sources
+include one-restart kubelet-sources exchange
 
 check_argument VERSION "$1" "v$version_pattern"
 [ ! -e "$exchange/open" ] || recover_exchange

@@ -4,7 +4,7 @@
 # where FAMILY (apt) has kept it, and the action still fails.
 
 . "${0%/*}/../lib/action.sh"
-include kubelet-health before-stop kubelet-revert blocked-process
+include kubelet-health before-stop kubelet-revert blocked-process etcd-leader etcd-quorum virtual-ip-move
 
 check_argument VERSION "$1" "v$version_pattern"
 check_argument FAMILY "$2" '[a-z]+'

@@ -3,7 +3,7 @@
 # snapshot was made from this member, and else `older`. HIGHEST is the highest revision that any node knows of.
 
 . "${0%/*}/../lib/action.sh"
-include repair-data
+include repair repair-data repair-database repair-member
 
 # This node's database may be that of an empty cluster, and the snapshot may lack newer members, so both count.
 old_members() {

@@ -4,7 +4,7 @@
 # nudge-kubelet=yes.
 
 . "${0%/*}/../lib/action.sh"
-include kubeadm
+include kubeadm require-version
 
 check_argument VERSION "$1" "v$version_pattern"
 check_argument PATCHES "$2" 'none|standard'

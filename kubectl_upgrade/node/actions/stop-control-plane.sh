@@ -3,7 +3,7 @@
 # With `if-broken`, refuse if the etcd member is healthy. Reports its database's revision, and then that of the last restore.
 
 . "${0%/*}/../lib/action.sh"
-include repair-data
+include component-processes repair repair-data repair-database repair-member
 
 has_recovered() {
     member_is_healthy && ! member_is_empty && ! printf '%s' "$alarms" | grep -q '"alarm":2'

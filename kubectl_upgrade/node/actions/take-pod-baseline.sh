@@ -5,14 +5,14 @@
 # Arguments: `pod UID NAMESPACE TAINT_ID…` if kube-scheduler has placed the pod here, or `skipped REASON…`.
 
 . "${0%/*}/../lib/action.sh"
-include test-pod-network
+include test-pod test-pod-network
 
 # outcome COMMAND…: print `ok` if it succeeds, or why it does not.
 outcome() {
     if "$@"; then echo ok; else echo "$why"; fi
 }
 
-# Some CNI plugins enforce NetworkPolicies only a moment after a pod has started, so one success is not enough.
+# keeps_working COMMAND…: some CNI plugins enforce NetworkPolicies only a moment after a pod has started, so one success is not enough.
 keeps_working() {
     retry_for 4 0.2 "$@" && sleep 0.5 && "$@" && sleep 0.5 && "$@"
 }

@@ -2,7 +2,7 @@
 # Create and delete a Lease through the API server of this NODE. An API server can be ready while etcd rejects every write.
 
 . "${0%/*}/../lib/action.sh"
-include repair
+include kubeconfig local-apiserver repair
 
 delete_lease() {
     call_api admin.conf --request DELETE "$leases/$name" || [ "$code" = 404 ]

@@ -8,8 +8,8 @@
 # If the trial cannot run here, a line `Not tried: …` says why. That is a failure only in a rollback.
 
 . "${0%/*}/../lib/action.sh"
-include etcd-member await-etcd node-copy trial-stages
-include trial-components trial-errors trial-objects trial-losses backup-files trial-settings
+include etcd-member await-etcd node-copy trial-stages trial-components trial-errors trial-objects trial-losses backup-files
+include trial-settings etcd-external trial-data
 
 check_argument VERSION "${1-}" "v$version_pattern"
 version=$1

@@ -4,7 +4,7 @@
 # A trial that cannot run here is reported in a line `Not tried: …`, and is not a failure.
 
 . "${0%/*}/../lib/action.sh"
-include api-outage error-logs find-kubeadm kubelet-config render-kubelet kept-settings
+include api-outage error-logs find-kubeadm kubelet-config render-kubelet kept-settings kubelet-args
 
 check_argument VERSION "$1" "v$version_pattern"
 check_argument PATCHES "$2" 'none|standard'

@@ -5,7 +5,7 @@
 # Arguments: SECONDS, then `pod UID` if kube-scheduler has placed the pod here, `unschedulable`, or `skipped REASON…`.
 
 . "${0%/*}/../lib/action.sh"
-include test-pod-network
+include test-pod test-pod-network
 
 check_argument SECONDS "$1" '[1-9][0-9]{0,5}'
 check_argument OUTCOME "${2-}" 'pod|unschedulable|skipped'

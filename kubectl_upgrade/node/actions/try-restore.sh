@@ -3,7 +3,8 @@
 # their own. The data must belong to this cluster, and every Secret must be readable. Nothing on the node changes.
 
 . "${0%/*}/../lib/action.sh"
-include repair-data trial-stages trial-components pem
+include repair-data trial-stages trial-components pem container-runtime error-logs image-files kubeconfig pod-root private-disk
+include repair repair-database repair-member trial-capacity trial-data
 
 # shellcheck disable=SC2034 # the trial's libraries expect them
 backup='' emulated='' new_snapshot='' version='' without_trial=''
@@ -32,7 +33,7 @@ is_up() {
     "$@" >/dev/null 2>&1
 }
 
-# start_and_wait COMPONENT CONDITION…
+# start_and_wait COMPONENT COMMAND…: start it, and wait until the command succeeds.
 start_and_wait() {
     start_component "$1"
     retry_for "$max_seconds" 0.3 is_up "$@" || not_tried "$1 was not ready within $max_seconds s: $(error_summary <"$trial_dir/$1/log")"

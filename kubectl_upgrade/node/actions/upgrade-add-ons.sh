@@ -2,7 +2,7 @@
 # Upgrade CoreDNS and kube-proxy with the kubeadm of VERSION (v1.37.3), after every control plane has been upgraded.
 
 . "${0%/*}/../lib/action.sh"
-include kubeadm
+include kept-settings kubeadm require-version
 
 check_argument VERSION "$1" "v$version_pattern"
 check_argument PATCHES "$2" 'none|standard'

@@ -2,7 +2,7 @@
 # Wait until this node's etcd member has quorum, and its API server is ready three times in a row.
 
 . "${0%/*}/../lib/action.sh"
-include repair
+include etcd-member kubeconfig local-apiserver repair repair-member
 
 is_ready() {
     if call_api admin.conf "$server/readyz"; then successes=$((successes + 1)); else successes=0; fi

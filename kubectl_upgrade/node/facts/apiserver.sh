@@ -1,6 +1,6 @@
 # The API server on this node, queried at its own address with the kubelet's credentials.
 
-include local-apiserver
+include common kubeconfig local-apiserver
 
 server=$(local_apiserver) || exit 1
 call_api kubelet.conf "$server/readyz"

@@ -1,6 +1,6 @@
 # The certificates of kubeadm and of the kubelet on this node: the first one in each file, as DER in base64. No key is printed.
 
-include static-pod kubeconfig kubelet-config pem
+include static-pod kubeconfig kubelet-config pem common
 
 # print_certificate NAME CA BASE64
 print_certificate() {

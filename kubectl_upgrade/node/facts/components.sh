@@ -1,7 +1,7 @@
 # The health of kube-controller-manager and kube-scheduler, requested as the kubelet's probes do, and the static pods that this
 # kubelet runs. The kubelet itself is queried, because a mirror pod in the API may be out of date.
 
-include kubelet-pods static-pod
+include common kubelet-pods static-pod
 
 # health COMPONENT DEFAULT_PORT
 health() {

@@ -1,6 +1,6 @@
 # Which API server this node's kubelet uses, and whether the cluster's endpoint is ready when queried from this node.
 
-include endpoint virtual-ip
+include common endpoint virtual-ip
 
 kubelet=$(server_of /etc/kubernetes/kubelet.conf | grep .) || die "no /etc/kubernetes/kubelet.conf with one server in it on this node"
 # kubeadm writes the controlPlaneEndpoint there, and the local address into its other kubeconfigs

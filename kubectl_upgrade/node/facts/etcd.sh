@@ -1,6 +1,6 @@
 # The etcd member on this node, queried with the running member's own etcdctl.
 
-include etcd-member
+include common etcd-member
 
 find_member || die "$why"
 

@@ -1,7 +1,7 @@
 # Health and version of each etcd endpoint of this node's API server, queried with that API server's credentials. Also
 # `authenticates URL` if etcd requires a user, and `tools URL` if binaries of its minor are installed on this node.
 
-include etcd-external
+include common etcd-external etcd-member static-pod
 
 get() {
     etcd_curl "$@" | one_line 300

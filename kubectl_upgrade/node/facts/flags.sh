@@ -1,6 +1,6 @@
 # The flags in the kubelet's unit, and the files that give the kubelet and kubeadm's static pods their flags and feature gates.
 
-include kubelet-files static-pod
+include common kubelet-args kubelet-config kubelet-files static-pod
 
 args=$(kubelet_unit_args) || die "systemd has no readable unit named kubelet on this node"
 load_kubelet_flags

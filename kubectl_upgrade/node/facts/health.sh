@@ -5,7 +5,8 @@
 #   kubelet-log LINK TIME TEXT   what the kubelet has logged about it
 # The other lines describe the machine, and are printed only if something is down. A fact has 30 s, so links are tested in parallel.
 
-include timed-logs container-runtime cri local-apiserver kubelet-api repair-member blocked-process
+include timed-logs container-runtime cri local-apiserver kubelet-api repair-member blocked-process common component-processes
+include etcd-member kubeconfig kubelet-config kubelet-health static-pod time-limits
 
 # unit_down LINK UNIT: report the unit and return 0, unless it is active.
 unit_down() {
@@ -98,7 +99,7 @@ was_oom_killed() {
     [ -n "$id" ] && call_cri RuntimeService/ContainerStatus "$(text_field 1 "$id")" && grep -aq OOMKilled "$scratch/response"
 }
 
-# test_component COMPONENT
+# test_component COMPONENT: print why it is down, if it is. Meanwhile, `scratch` is a directory of its own.
 test_component() {
     local journal="$scratch/journal" scratch="$scratch/$1" answer='' line log
     line=$(manifest_value "$1" 'unreadable line')

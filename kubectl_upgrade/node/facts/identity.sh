@@ -1,7 +1,7 @@
 # Which node of which cluster this machine is: the kubelet's client certificate (DER in base64), or its user name according to the
 # API server, and a hash of each CA that it trusts. No key is printed.
 
-include static-pod kubeconfig kubelet-config pem
+include static-pod kubeconfig kubelet-config pem common
 
 conf=/etc/kubernetes/kubelet.conf
 

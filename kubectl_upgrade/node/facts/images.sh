@@ -2,7 +2,7 @@
 # that the runtime would pull from has it. Nothing is pulled.
 # Time limit: 45 s.
 
-include container-runtime registry
+include common container-runtime registry
 
 answer_seconds=4
 

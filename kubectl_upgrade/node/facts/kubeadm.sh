@@ -1,6 +1,6 @@
 # The files that kubeadm has created on this node, and the versions of the installed binaries.
 
-include node-binaries
+include common node-binaries
 
 exists() {
     if [ -e "$1" ]; then echo yes; else echo no; fi

@@ -1,6 +1,6 @@
 # Whether this node's kubelet may read the ConfigMap kubelet-config. `kubeadm upgrade node` reads it with the same credentials.
 
-include kubeconfig
+include common kubeconfig
 
 conf=/etc/kubernetes/kubelet.conf
 [ -e "$conf" ] || die "no $conf on this node"

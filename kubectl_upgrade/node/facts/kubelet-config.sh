@@ -1,6 +1,6 @@
 # What this node's kubelet reads when it starts: flags, configuration files, and the state files of its resource managers.
 
-include kubelet-files
+include common kubelet-config kubelet-files
 
 load_kubelet_flags
 config=$(kubelet_flag config)

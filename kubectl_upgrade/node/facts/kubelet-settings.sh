@@ -1,7 +1,7 @@
 # kubeadm's config.yaml on this node, and what the installed kubeadm would write there now. `instead` is the file that the kubelet
 # reads, if that is another one. `patch` lists the patches that are newer than config.yaml.
 
-include container-runtime kubelet-config kubelet-files node-binaries render-kubelet
+include common container-runtime kubelet-args kubelet-config kubelet-files node-binaries render-kubelet
 
 load_kubelet_flags
 config=$(kubelet_flag config)

@@ -1,6 +1,6 @@
 # The kubelet's unit on this node.
 
-include kubelet-health
+include common kubelet-health
 
 state=$(kubelet_property ActiveState) || exit 1
 restarts=$(kubelet_restarts) || exit 1

@@ -1,7 +1,7 @@
 # The files that the kubelet reads as static pod manifests, with the hashes of kubeadm's own and of its patches.
 # facts/hosts/manifests.py parses them and drops what may be secret.
 
-include static-pod
+include common static-pod
 
 echo "directory $manifests"
 if [ -n "$(ls -A /etc/kubernetes/patches 2>/dev/null)" ]; then

@@ -3,7 +3,7 @@
 # refreshed, the indexes are verified with the refreshed copy, as they will be in the upgrade.
 # Time limit: 300 s.
 
-include common package-family apt-key rpm-offers binary-facts
+include common package-family apt-key rpm-offers binary-facts apt-offers
 
 # After one timeout, the repository is not asked again, so that a node without a network is reported quickly.
 unresponsive=

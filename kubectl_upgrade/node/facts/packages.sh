@@ -1,7 +1,7 @@
 # The Kubernetes packages on this node, and their repository.
 # Time limit: 120 s.
 
-include package-family node-binaries binary-facts
+include package-family node-binaries binary-facts binary-paths common rpm-repository
 
 # Print `pin FILE PATTERN` for each of apt's pins that prefers some versions of kubeadm or the kubelet. apt-cache prints neither.
 print_pins() {

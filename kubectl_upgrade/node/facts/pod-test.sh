@@ -1,6 +1,6 @@
 # What the client needs to create a test pod for this worker: its image, and the baseline of the run that holds the fence.
 
-include container-runtime
+include common container-runtime
 
 # Print the image that the container runtime uses for every pod's sandbox, so that nothing has to be pulled. Other images on
 # this node are not considered: anybody who can create a pod can pull one that is called pause.

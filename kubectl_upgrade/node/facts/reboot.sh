@@ -1,7 +1,7 @@
 # Whether this node needs a reboot, what a reboot would change, and what else might reboot it. facts/hosts/reboot.py compares the
 # current state with the configuration that the next boot reads.
 
-include container-runtime free-space kernels names-at-boot reboot-needed
+include common container-runtime free-space kernels kubelet-config names-at-boot reboot-needed
 
 runtime_unit() {
     case $(runtime_endpoint) in

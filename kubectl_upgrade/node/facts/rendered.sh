@@ -1,7 +1,7 @@
 # Print the manifests of kubeadm's static pods on this node, and what the installed kubeadm renders for the same version from
 # kubeadm-config and this node's patches.
 
-include local-apiserver render-manifests
+include common local-apiserver node-binaries render-manifests static-pod
 
 # the limit for a manifest; kubeadm's own have 4000 bytes
 max_bytes=20000

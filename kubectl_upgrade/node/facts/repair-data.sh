@@ -3,7 +3,7 @@
 # data can make it fail. For intact data, also prints its member list and its hash.
 # Time limit: 600 s.
 
-include repair-member image-files
+include repair-member image-files common etcd-member static-pod time-limits
 
 # A fact is not a file, so it repeats its own command line.
 if [ -z "${UPGRADE_CP_STAGE-}" ]; then

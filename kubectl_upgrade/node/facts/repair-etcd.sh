@@ -1,6 +1,6 @@
 # This node's etcd member and its data, whether or not it runs or has quorum. Prints nothing on a node without a stacked etcd.
 
-include repair-member
+include common etcd-member repair-database repair-member static-pod
 
 # Like member_is_empty, but from the file, so that it needs neither a running member nor the API server's manifest.
 database_is_empty() {

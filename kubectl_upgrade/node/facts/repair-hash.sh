@@ -1,7 +1,7 @@
 # The hash of this member's keys at REVISION, or at its current revision for 0.
 # Time limit: 600 s.
 
-include repair-member
+include common etcd-member repair-member
 
 # Once a request has gone through Raft, the member has applied all earlier writes.
 { member_answers && member_has_quorum; } || die "$why"

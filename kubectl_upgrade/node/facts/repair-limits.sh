@@ -1,6 +1,6 @@
 # What could keep this control plane from getting new etcd data, or from trying a restore. Prints nothing without a stacked etcd.
 
-include repair-member free-space
+include repair-member free-space static-pod
 
 read_etcd_manifest || exit 0
 # For root, only a read-only file system or an immutable directory is not writable.

@@ -1,7 +1,7 @@
 # What a repair needs to know about a control plane, apart from its certificates and etcd. If its API server is ready, also the
 # cluster's Nodes. Prints only the first lines on a worker.
 
-include repair-member local-apiserver
+include repair-member local-apiserver common component-processes etcd-member exchange-undo kubeconfig static-pod time-limits
 
 # print_free PURPOSE DIRECTORY
 print_free() {

@@ -1,7 +1,7 @@
 # Whether these HOSTs accept connections on the port that this node's etcd member uses for its peers. Prints `listening HOST`,
 # `refused HOST`, or `silent HOST` if the attempt times out.
 
-include repair-member
+include common etcd-member repair-member
 
 read_etcd_manifest || exit 0
 for host; do

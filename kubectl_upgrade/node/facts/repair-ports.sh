@@ -1,7 +1,7 @@
 # The URLs that this node's etcd advertises, and `closed HOST:PORT ERROR` for each HOST:PORT that this node cannot connect to.
 # An IPv6 address has no brackets.
 
-include repair-ports
+include common repair-ports static-pod
 
 manifest_flag etcd initial-advertise-peer-urls | sed 's/,.*//; s/^/peer-url /'
 manifest_flag etcd advertise-client-urls | sed 's/,.*//; s/^/client-url /'

@@ -1,7 +1,7 @@
 # Host state that an upgrade needs: binaries and their access to files, clock, free space, swap, failed units, the package
 # manager's locks and broken packages, and leftovers of earlier runs. It starts few processes: a plan queries hundreds of nodes.
 
-include file-access file-locks free-space node-binaries
+include common file-access file-locks free-space node-binaries
 
 # start_ticks PID: print when a process started, in ticks since the boot. There are always 100 per second.
 start_ticks() {

@@ -2,7 +2,7 @@
 # are read, because querying every repository would take minutes.
 # Time limit: 120 s.
 
-include common updates
+include apt-updates common rpm-updates updates
 
 # with a cache, only the first call takes seconds
 run_apt() {

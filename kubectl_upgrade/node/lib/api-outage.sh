@@ -1,6 +1,6 @@
 # Repeat a command that needs the API after an outage. The only API server of a busy node can restart at any time.
 
-include kubelet-api
+include kubeconfig kubelet-api
 
 _api_is_ready() {
     local answer why

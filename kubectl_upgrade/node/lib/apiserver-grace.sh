@@ -19,7 +19,7 @@ pids_listening() {
     printf '%s\n' "$sockets" | sed -n "s/.*(\"$(printf '%.15s' "$1")\",pid=\([0-9]*\),.*/\1/p" | sort -u
 }
 
-# find_apiserver [PID]: set apiserver_port, apiserver_pid and apiserver_start for shorten_grace; by default of the one that
+# find_apiserver [PID]: set `apiserver_port`, `apiserver_pid` and its start time `apiserver_start`; by default of the one that
 # listens. Returns 1, after printing the reason, if it must get its whole grace period.
 find_apiserver() {
     local reason

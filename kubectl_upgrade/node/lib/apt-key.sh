@@ -1,7 +1,7 @@
 # The key that verifies the Kubernetes repository, and a refreshed copy of it. Call find_source first. Files are written only
 # to the directory `scratch`.
 
-include apt-offers key-renewal
+include apt-offers apt-repository key-renewal openpgp package-family
 
 # apt_download URL FILE: with apt's own proxies and credentials.
 apt_download() {
@@ -61,6 +61,7 @@ download_published_key() {
 # compare_keys v1.N: look for new signatures on the source's keys, in that minor's repository and if necessary in others. If
 # there are any, set `refreshed_keyring` to an updated copy of `keyring`, which query_apt_repository uses from then on. Its keys
 # are in $scratch/refreshed. Sets `key_timed_out` if the repository did not respond. Returns 1 if the source has no keyring.
+# `renewed_from` is the other minor that had new signatures, or empty.
 compare_keys() {
     local refreshed="$scratch/refreshed"
     keyring='' refreshed_keyring='' renewed_from='' key_timed_out=''

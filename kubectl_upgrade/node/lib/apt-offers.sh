@@ -1,6 +1,6 @@
 # Download the index of one Kubernetes minor to the directory `scratch`, without changing the node. Call find_source first.
 
-include apt-repository package-family repository-timeout
+include apt-repository package-family repository-timeout time-limits
 
 probe_options="-o APT::Sandbox::User=root -o Acquire::Retries=0 -o Acquire::http::Timeout=$idle_seconds -o Acquire::https::Timeout=$idle_seconds"
 # Without cache files, apt would parse the list of all installed packages in each call. These queries do not depend on it.

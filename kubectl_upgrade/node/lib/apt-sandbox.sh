@@ -1,10 +1,11 @@
 # A sandbox for apt in the run's directory: its own lists and archives, and a copy of the system's sources in which Kubernetes
 # has the wanted minor. Downloading there changes nothing on the system, and the packages are installed later without a network.
 
-include apt
+include apt apt-repository package-family packages
 
 run_sandbox=$UPGRADE_CP_KEEP/apt
 
+# Sets `sandbox` to the run's sandbox, which later commands then use.
 create_sandbox() {
     local file copy switched=''
     require_source "$1"
@@ -58,6 +59,7 @@ download_packages() {
     download_if_space "$(unpacked_bytes "$@")" "$*" "$@"
 }
 
+# Sets `sandbox` to the run's sandbox if the packages are there, and otherwise to nothing.
 all_downloaded() {
     sandbox=$run_sandbox
     if [ "$#" -eq 0 ] || { apt_install --print-uris "$@" && ! grep -q "^'" "$manager_output"; }; then
@@ -91,6 +93,7 @@ download_installed() {
     return 1
 }
 
+# Sets `sandbox` to the run's sandbox, which later commands then use.
 install_file() {
     sandbox=$run_sandbox
     install_only --allow-downgrades "$1"

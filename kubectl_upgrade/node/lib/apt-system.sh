@@ -1,6 +1,6 @@
 # The functions of system-packages.sh for apt, in a sandbox that has the system's own sources.
 
-include apt-sandbox apt-updates
+include apt apt-sandbox apt-updates packages
 
 run_sandbox=$UPGRADE_CP_KEEP/updates
 scratch=$run_sandbox
@@ -19,6 +19,7 @@ refresh_lists() {
     info "continuing without these repositories: they have no security updates"
 }
 
+# Sets `sandbox` to the run's sandbox, which later commands then use.
 use_lists() {
     sandbox=$run_sandbox
     select_updates "$1" || fail_to_write "$scratch/preferences"

@@ -1,4 +1,5 @@
-# The functions of updates.sh for apt. The caller defines `run_apt` (see apt.sh) and the directory `scratch`. Needs no network.
+# The functions of updates.sh for apt. Needs no network. The caller sets `scratch` to a directory, and defines:
+#   run_apt ARGUMENT…  see apt.sh
 
 include package-family
 

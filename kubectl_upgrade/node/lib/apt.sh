@@ -1,6 +1,6 @@
 # The functions of packages.sh for apt and dpkg: locks, holds, interrupted transactions and simulated installations.
 
-include packages
+include package-family packages
 
 family=apt
 export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 APT_LISTCHANGES_FRONTEND=none

@@ -4,7 +4,8 @@ include etcd-member
 
 etcd_logs='/var/log/pods/kube-system_etcd-*/'
 
-# Wait for this node's etcd member, and set `status` to its endpoint status. After a reboot it may start a minute after the action.
+# Wait for this node's etcd member, and set `status` to its endpoint status. After a reboot it may start a minute after the
+# action. `why` is the start of an error message about that status.
 await_member() {
     local attempts=0
     until status='' && find_member && why="etcdctl endpoint status:" &&

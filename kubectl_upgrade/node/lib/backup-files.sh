@@ -1,6 +1,6 @@
 # Restore files from the backup that was made before an upgrade.
 
-include etcd-external
+include etcd-external etcd-member
 
 # find_backup NAME: verify its checksums, and set `backup_dir`.
 find_backup() {

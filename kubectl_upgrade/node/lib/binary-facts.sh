@@ -1,6 +1,6 @@
 # The facts `packages` and `offers` of a node whose kubelet does not belong to a package.
 
-include node-binaries binary-location binary-paths
+include node-binaries binary-location binary-paths common
 
 # For require_replaceable, which otherwise runs in actions.
 fail() {

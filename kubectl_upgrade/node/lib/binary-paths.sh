@@ -1,4 +1,6 @@
 # Where kubeadm, kubelet and kubectl are installed on this node, if they are plain binaries.
+# The checks also run in facts, so the caller defines:
+#   fail WHAT WHAT_TO_DO  exit with this error
 
 include node-binaries package-owner
 

@@ -1,4 +1,5 @@
 # For a rollback's trial: compare objects as the earlier and the running API server return them.
+# `trial_dir` is the trial's directory (trial-stages.sh).
 
 include trial-components
 

@@ -84,7 +84,8 @@ _hang_reason() {
 
 # await_components SECONDS: wait for the kubelet, then for each component in turn. Sets `why` and returns 1 after SECONDS, or as
 # soon as one has exited twice although those that it depends on were ready. SECONDS is generous, or follows from a trial on this
-# very node, and the API may be down meanwhile. So slowness extends only the first minute of it.
+# very node, and the API may be down meanwhile. So slowness extends only the first minute of it. For the functions that it calls,
+# `pod_logs` is the directory of pod logs.
 await_components() {
     local end deadline component first count restarts_seen pod_logs
     pod_logs=$(find_pod_logs)

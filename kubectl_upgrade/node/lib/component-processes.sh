@@ -1,6 +1,6 @@
 # Find the processes of this node's control plane components, and stop them gracefully while no kubelet runs.
 
-include static-pod etcd-member exchange-undo apiserver-grace kubelet-health
+include static-pod etcd-member exchange-undo apiserver-grace kubelet-health common kubelet-config
 
 # Print the components that have a manifest on this node, each after those that it depends on.
 local_components() {

@@ -8,7 +8,8 @@
 #   held       a rule may exist, so remove_exchange looks for it
 #   renewing   the background job runs until this file is removed
 
-include hold-obstacle exchange component-processes local-apiserver requests-in-flight
+include hold-obstacle exchange component-processes local-apiserver requests-in-flight apiserver-grace etcd-member exchange-undo
+include kubeconfig
 
 # Actions set `hold` if they have the argument hold-connections.
 hold='' _hold_job=''
@@ -133,7 +134,8 @@ _hold_until_served() {
 
 # A starting API server answers 403 until it has read the RBAC objects, and 404 or 503 until it knows all APIs. /readyz covers that,
 # but also waits for default objects, which an existing cluster has already, and for the watch caches and the cache of all Secrets.
-# Until those are filled, the server reads from etcd, and answers watches and expensive lists with 429 and Retry-After.
+# Until those are filled, the server reads from etcd, and answers watches and expensive lists with 429 and Retry-After. Sets
+# `server` to the URL of this node's API server, unless it is set.
 _can_serve_clients() {
     local code answer pending
     [ -n "$(pids_named kube-apiserver)" ] || return 1

@@ -1,6 +1,6 @@
 # The container runtime that this node's kubelet uses, and its images.
 
-include kubelet-config
+include common kubelet-config probe-cache
 
 # Print the kubelet's runtime endpoint. kubeadm copies it from instance-config.yaml, which the kubelet itself does not read.
 runtime_endpoint() {

@@ -1,7 +1,7 @@
 # containerd's effective configuration, in a form that is the same for 1.x and 2.x: one line `KEY<tab>VALUE` for each setting that
 # is not empty, without quotes. The keys of the CRI plugins start with `cri.`. Values include passwords, so they stay in `scratch`.
 
-include containerd-service
+include common containerd-service probe-cache
 
 # read_settings BINARY NAME: write $scratch/NAME, and the binary's own output to NAME.toml and NAME.log. Returns 1 if the binary
 # rejects the configuration.

@@ -72,4 +72,5 @@ case $0 in
             systemctl is-active --quiet containerd || keep_current_files
         fi
         ;;
+    *) include exchange exchange-undo ;;
 esac

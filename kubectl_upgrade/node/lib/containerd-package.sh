@@ -1,7 +1,8 @@
 # containerd as a package of apt, dnf or zypper, from the node's own repositories.
 
-include containerd-release system-packages
+include containerd-release containerd-service packages rpm-versions system-packages updates
 
+# Load the system's package manager, and set `run_sandbox` and `sandbox` to its working directory for this release.
 use_package_manager() {
     # apt-system.sh sets this for its own use
     local scratch

@@ -1,7 +1,7 @@
 # The daemon that containerd.service runs, and where it was installed from.
 # shellcheck disable=SC2034 # not every script uses every variable
 
-include binary-location container-runtime package-owner
+include binary-location common container-runtime package-owner probe-cache
 
 # The client fills in the operator's setting containerdUrl, as it does with binariesUrl.
 containerd_url_setting=''

@@ -1,6 +1,6 @@
 # The functions of rpm.sh for dnf 4 and 5.
 
-include rpm
+include package-family packages rpm rpm-key rpm-repository rpm-versions
 
 family=dnf
 

@@ -1,6 +1,6 @@
 # The API server that a kubeconfig names, as seen from this node.
 
-include static-pod
+include common static-pod
 
 # server_of KUBECONFIG: print its server. Prints nothing if it has several, or if the line has an unusual form.
 server_of() {

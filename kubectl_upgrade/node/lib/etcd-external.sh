@@ -1,6 +1,6 @@
 # An external etcd, reached with the endpoints and credentials of this node's API server.
 
-include etcd-member etcd-snapshot
+include etcd-member etcd-snapshot static-pod
 
 etcd_is_external() {
     [ ! -e "$etcd_manifest" ]
@@ -11,7 +11,8 @@ etcd_endpoints() {
     manifest_flag kube-apiserver etcd-servers "$1" | tr ',' '\n'
 }
 
-# use_credentials_of MANIFEST: let `etcdctl` and `query_member` connect as that API server does.
+# use_credentials_of MANIFEST: let `etcdctl` and `query_member` connect as that API server does. Sets `etcd_ca`, `etcd_cert` and
+# `etcd_key` to the paths of its CA, client certificate and key.
 use_credentials_of() {
     etcd_ca=$(manifest_flag kube-apiserver etcd-cafile "$1")
     etcd_cert=$(manifest_flag kube-apiserver etcd-certfile "$1")

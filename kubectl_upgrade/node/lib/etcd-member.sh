@@ -1,6 +1,6 @@
 # The stacked etcd member on this node, and how to query it with its own etcdctl.
 
-include static-pod
+include common static-pod
 
 etcd_manifest=$manifests/etcd.yaml
 # What `etcdctl` and `query_member` connect with. etcd-external.sh points them at an external etcd instead.

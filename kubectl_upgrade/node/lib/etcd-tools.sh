@@ -1,6 +1,6 @@
 # The binaries with which an external etcd is saved and copied. checks/external_etcd.py predicts this choice.
 
-include etcd-external etcd-snapshot container-runtime image-files
+include etcd-external etcd-snapshot container-runtime image-files etcd-member
 
 # Print the images that can read this etcd's data: that of its own version, then those that this node's kubeadms name.
 _etcd_images() {

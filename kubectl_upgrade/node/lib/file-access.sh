@@ -1,7 +1,7 @@
 # Whether curl and tar can use the files that steps pass to them. A security profile can deny that even to root: AppArmor 5 confines
 # curl to the home and temporary directories.
 
-include etcd-external free-space
+include etcd-external etcd-member free-space static-pod
 
 # report_denied PROGRAM PATH: print `denied PROGRAM PATH CONFINEMENT`.
 report_denied() {

@@ -1,6 +1,6 @@
 # Decide whether this node can hold connections while its API server restarts (connection-hold.sh). It changes nothing.
 
-include static-pod etcd-member apiserver-grace
+include static-pod etcd-member apiserver-grace common
 
 # iptables_for ADDRESS: print the command for its IP family.
 iptables_for() {

@@ -1,6 +1,6 @@
 # Install kubeadm or the kubelet with any package manager.
 
-include repository-switch running-kubelet-file
+include kubelet-args packages repository-switch running-kubelet-file
 
 # The packages overwrite the kubelet's unit files with mode 644, where hardened nodes have 600. The record of an interrupted
 # attempt is kept.

@@ -1,7 +1,7 @@
 # Find a later expiry date for a signing key. Every minor has its own repository with a copy of the same key, but the copy of a
 # minor that has reached its end of life is no longer updated. Files are written only to the directory `scratch`.
 
-include openpgp repository-timeout
+include openpgp repository-timeout time-limits
 
 largest_keyring=65536
 # the same as in model/repository_key.py

@@ -1,6 +1,7 @@
 # Compare the API objects of CoreDNS and kube-proxy with what kubeadm would write, setting by setting.
+# The caller sets `server` to the URL of the API server.
 
-include saved-objects render-manifests
+include saved-objects render-manifests common kubeconfig node-binaries probe-cache
 
 # Print each setting of the object on stdin, which is pretty-printed JSON: its keys and then its JSON value, separated by tabs.
 # An entry of a list is one setting with the key `[]`, except that containers are split further under a key like `[coredns]`.

@@ -1,7 +1,7 @@
 # Run `kubeadm upgrade`. Only its exit code decides whether it has succeeded.
 
-include manifest-hashes before-stop apiserver-grace require-version stale-pods
-include nudge-kubelet render-manifests kept-settings kept-manifests kubeadm-health-check
+include manifest-hashes before-stop apiserver-grace require-version stale-pods nudge-kubelet render-manifests kept-settings
+include kept-manifests kubeadm-health-check etcd-quorum exchange-undo virtual-ip-move
 
 # set by read_optional_arguments
 grace='' nudge='' emulated='' preflight_done=''

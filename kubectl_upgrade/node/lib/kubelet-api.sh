@@ -1,6 +1,6 @@
 # Call the API server that this node's kubelet uses, with the kubelet's credentials.
 
-include kubeconfig
+include common kubeconfig
 
 # kubelet_api PATH [CURL_ARGUMENT…]: like call_api. Sets `why` if it fails.
 kubelet_api() {

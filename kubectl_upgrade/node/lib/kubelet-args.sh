@@ -1,7 +1,7 @@
 # The kubelet's command line, from its systemd unit and its process. Arguments are printed one per line as FILE<tab>ARGUMENT,
 # where FILE is the unit, drop-in or environment file that sets them.
 
-include common
+include common probe-cache
 
 kubeadm_kubelet_config=/var/lib/kubelet/config.yaml
 kubeadm_kubelet_flags=/var/lib/kubelet/kubeadm-flags.env

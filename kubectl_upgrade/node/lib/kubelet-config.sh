@@ -1,7 +1,7 @@
 # The settings that this node's kubelet uses: its flags override its drop-ins (--config-dir), which override its --config file.
 # That file need not be kubeadm's. No other script may assume where a setting of the kubelet is.
 
-include kubelet-args
+include kubelet-args probe-cache
 
 # Sets `kubelet_flags`, so that the functions below do not query systemd each time.
 load_kubelet_flags() {

@@ -1,6 +1,6 @@
 # The health of this node's kubelet.
 
-include kubelet-config
+include common kubelet-config
 
 # Print the answer of the kubelet's healthz endpoint: ok, an error, or off if its configuration disables it.
 kubelet_healthz() {
@@ -48,8 +48,8 @@ kubelet_is_initialized() (
 )
 
 # kubelet_is_stable COUNT: is the same kubelet process healthy in COUNT checks, half a second apart, and initialized? Returns 1 at the
-# first bad check. A kubelet whose initialization cannot be observed has to stay healthy for 30 s. Leaves the last check in state,
-# restarts and healthz.
+# first bad check. A kubelet whose initialization cannot be observed has to stay healthy for 30 s. Leaves the last check in
+# `state` (the unit's ActiveState), `restarts` (its restart count) and `healthz` (the response).
 kubelet_is_stable() {
     local good=0 last kubelet_flags
     load_kubelet_flags

@@ -1,6 +1,6 @@
 # The static pods that this node's kubelet runs, according to the kubelet itself.
 
-include static-pod kubelet-health
+include static-pod kubelet-health common kubelet-config
 
 # Print the kubelet's list of pods, then the HTTP status on a line of its own. The request uses the API server's client
 # certificate. The serving certificate is not verified: it is usually self-signed, and the request stays on this node.

@@ -1,6 +1,6 @@
 # Query the API server on this node at its own address, bypassing any load balancer.
 
-include kubeconfig static-pod
+include common kubeconfig probe-cache static-pod
 
 # Print its URL according to its manifest. Returns 1 after printing an error.
 local_apiserver() {

@@ -1,6 +1,6 @@
 # Host names and name resolution that a boot changes.
 
-include endpoint etcd-external container-runtime
+include endpoint etcd-external container-runtime kubelet-config static-pod
 
 # Print the files with cloud-init's configuration. A later one overrides an earlier one.
 cloud_init_files() {

@@ -12,7 +12,7 @@ find_fetched_kubelet() {
     return 1
 }
 
-# find_new_kubelet VERSION FAMILY: the same, but unpack the kubelet's package again if necessary.
+# find_new_kubelet VERSION FAMILY: set `kubelet` to its path, and unpack its package again if necessary.
 find_new_kubelet() {
     find_fetched_kubelet "$1" && return
     [ "$2" != binary ] || fail "there is no kubelet $1 on this node" "put fetch-packages before this step, then apply again"

@@ -1,6 +1,6 @@
 # Find the Kubernetes binaries of this node, which may be outside the usual PATH.
 
-include common
+include common probe-cache
 
 # Print the path of the kubelet that systemd would start now. If the unit starts a wrapper, print the running kubelet,
 # or else the first one on the PATH, or else the wrapper.

@@ -113,7 +113,7 @@ run_in_node_copy() {
     return "$code"
 }
 
-# kubeadm_in_node_copy ARGUMENT…
+# kubeadm_in_node_copy ARGUMENT…: run the binary `kubeadm`, which the caller has chosen, in the copy; fail if it fails.
 kubeadm_in_node_copy() {
     local output
     output=$(run_in_node_copy env -u KUBECONFIG "$kubeadm" "$@" 2>&1) ||

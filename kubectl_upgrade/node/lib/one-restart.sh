@@ -53,6 +53,7 @@ replace_staged_files() {
     restart_stale_pods
 }
 
+# For the functions that it calls, `pod_logs` is the directory of pod logs.
 _restart_with_new_files() {
     local restarting stopped_at old_etcd_minor old_version unidentified why pod_logs
     pod_logs=$(find_pod_logs)

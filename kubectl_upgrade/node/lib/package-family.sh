@@ -1,7 +1,7 @@
 # Which package manager owns kubeadm and kubelet on this node, and which of its sources serves Kubernetes.
 # shellcheck disable=SC2034 # not every script uses every variable
 
-include apt-repository common rpm-repository
+include apt-repository common probe-cache rpm-repository
 
 kubernetes_packages='kubeadm kubelet kubectl cri-tools kubernetes-cni'
 

@@ -24,7 +24,8 @@ direction=
 # the version for which all_fetched has succeeded
 fetched_version=
 
-# require_source v1.N
+# require_source v1.N: call find_source, or fail. If the source is retired or disabled, set `fix_repository` and
+# `fix_missing_version` to advice that says so.
 require_source() {
     local file
     find_source "$1" || fail "$source_error" "correct the package sources on this node, then apply again"

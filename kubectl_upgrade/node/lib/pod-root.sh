@@ -1,4 +1,5 @@
 # The root file system of a static pod's container, built for a trial.
+# `trial_dir` is the trial's directory (trial-stages.sh).
 
 include image-files
 

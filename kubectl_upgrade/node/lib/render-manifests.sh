@@ -1,7 +1,7 @@
 # Render this control plane's files with a dry run of kubeadm. The plan, the trial and the upgrade all use this,
 # so they give kubeadm the same configuration and environment.
 
-include node-binaries local-apiserver saved-objects static-pod
+include node-binaries local-apiserver saved-objects static-pod common kubeconfig probe-cache
 
 patches=/etc/kubernetes/patches
 

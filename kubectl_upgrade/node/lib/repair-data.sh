@@ -3,7 +3,7 @@
 # kubeadm's manifest makes a member without data found a new, empty cluster. So the new data is completed next to the old data, and
 # both are renamed only while the kubelet is held, which lasts through a reboot. The manifest is never changed.
 
-include repair repair-ports
+include etcd-member repair repair-database repair-member repair-ports
 
 # prepare-etcd-repair copies these from etcd's image.
 tools=$UPGRADE_CP_KEEP/etcd-tools

@@ -1,6 +1,6 @@
 # Give a kubelet a new client certificate without the API. The kubelet rotates it like any other.
 
-include repair repair-key-type repair-messages kubelet-config pem
+include repair repair-key-type repair-messages kubelet-config pem kubeconfig
 
 # issue_kubelet_certificate NODE: on a control plane, print a certificate and its key. Needs `scratch`, which is in memory.
 issue_kubelet_certificate() {

@@ -1,6 +1,6 @@
 # What a repair needs to know about this node's etcd member, whether or not it is running.
 
-include etcd-member repair-database error-logs component-processes
+include etcd-member repair-database error-logs component-processes common static-pod
 
 # While this drop-in exists, the kubelet does not start, and so neither does etcd.
 kubelet_hold=/etc/systemd/system/kubelet.service.d/99-upgrade-cp-repair.conf
@@ -30,13 +30,15 @@ etcd_request() {
 }
 
 # Set `status` to the member's own status, which needs no quorum. A member that was started without quorum may not answer at all.
+# On failure, `why` has the reason.
 # shellcheck disable=SC2034 # `why` is for the caller
 member_answers() {
     find_member || return 1
     status=$(etcdctl 3 endpoint status -w json) || { why="etcd does not answer: $(last_line "$status")" && return 1; }
 }
 
-# After member_answers: set `alarms`. That request goes through Raft, and unlike a read or a write it works during any alarm.
+# After member_answers: set `alarms`. That request goes through Raft, and unlike a read or a write it works during any alarm. On
+# failure, `why` has the reason.
 # shellcheck disable=SC2034 # `why` is for the caller
 member_has_quorum() {
     why="etcd has no leader"

@@ -1,6 +1,6 @@
 # etcd's ports, and whether they accept connections.
 
-include static-pod
+include common static-pod
 
 # listen_urls KIND: print the URLs in etcd's --listen-KIND-urls.
 listen_urls() {

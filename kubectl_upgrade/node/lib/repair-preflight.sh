@@ -1,6 +1,6 @@
 # What a node needs in order to start again with new etcd data. prepare-etcd-repair tests it before anything stops.
 
-include repair-data
+include etcd-member repair repair-data repair-member repair-ports
 
 fix_manifest="correct that, then $fix_plan_again"
 

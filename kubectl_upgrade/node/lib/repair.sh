@@ -1,6 +1,6 @@
 # Every action of a repair includes this file.
 
-include repair-member local-apiserver
+include repair-member local-apiserver etcd-member kubeconfig
 
 umask 077
 # What a repair keeps after its run: copies of replaced certificates, and the revision of the last restore.

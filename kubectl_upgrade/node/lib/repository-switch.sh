@@ -1,6 +1,6 @@
 # Switch the node's Kubernetes source to another minor.
 
-include packages
+include package-family packages
 
 # switch_repository v1.N: the original file is kept in the run's directory.
 switch_repository() {

@@ -1,7 +1,7 @@
 # Tell a repository that does not respond from a node that is slow. For apt and curl, only the wait for the network is limited,
 # and not the time that they need to start, to verify signatures or to parse an index.
 
-include common
+include common time-limits
 
 # how long a connection may be idle
 idle_seconds=20

@@ -4,7 +4,7 @@
 # accepts no new request on any established connection. So the connection is opened before SIGTERM, and its TLS handshake is completed
 # afterwards: curl waits for the CA certificate. If that does not work, the fixed time applies.
 
-include apiserver-grace local-apiserver
+include apiserver-grace exchange-undo kubeconfig local-apiserver
 
 # stop_when_answered PID: call it shortly before stop_apiserver. A background job sends the second SIGTERM.
 stop_when_answered() {

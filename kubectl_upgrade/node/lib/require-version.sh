@@ -1,6 +1,6 @@
 # Checks of versions before kubeadm runs.
 
-include saved-objects
+include kubeconfig local-apiserver saved-objects
 
 # require_kubeadm VERSION: fail unless that kubeadm is installed.
 require_kubeadm() {

@@ -1,4 +1,7 @@
 # Facts for a user whom sudo allows only helper.sh, which sources this file in a bundle that an administrator has installed.
+# helper.sh sets `bundle` to its directory, and defines:
+#   is_argument WORD   may a fact get this argument?
+#   fail CODE MESSAGE  exit with this error
 
 # run_facts FACT ARGUMENT… [/ FACT ARGUMENT…]…: run these facts as probe.sh does. This is helper.sh's command `look`.
 run_facts() {

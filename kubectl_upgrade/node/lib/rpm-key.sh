@@ -1,6 +1,7 @@
-# Verify and renew the keys that `gpgkey` names for the Kubernetes repository of dnf or zypper. rpm.sh includes this file.
+# Verify and renew the keys that `gpgkey` names for the Kubernetes repository of dnf or zypper. rpm.sh includes this file, and
+# sets `run_sandbox` to the run's sandbox and `sandbox` to the one in use.
 
-include key-renewal packages
+include key-renewal openpgp packages repository-timeout
 
 # the fix for a failed download, if an expired or unknown key is its probable cause
 fix_download=
@@ -68,7 +69,8 @@ configured_key_url() {
     ' "$file"
 }
 
-# is_known_key URL CONFIGURED_URL: does the first have only keys that rpm has imported, or that the second has too?
+# is_known_key URL CONFIGURED_URL: does the first have only keys that rpm has imported, or that the second has too? If not, sets
+# `fix_download` to advice on trusting the key.
 is_known_key() {
     local packets
     download_key curl_download "$1" || return 1
@@ -82,7 +84,8 @@ run \`rpm --import $(printf '%s\n' "$1" | sed 's#//[^/]*@#//#')\` on this node, 
 
 # choose_keys SANDBOX v1.N: the switch to this minor may have changed `gpgkey` to a URL that nobody has reviewed. Replace that with
 # a copy of its keys if the node knows them, and otherwise with the URL that the node has configured. If a key expires soon and
-# another minor has extended it, use a renewed copy, which has no keys besides those of the original.
+# another minor has extended it, use a renewed copy, which has no keys besides those of the original. Keys are downloaded to
+# `scratch`, a directory in the sandbox. If one has expired, sets `fix_download` to advice on renewing it.
 choose_keys() {
     local scratch="$run_sandbox/keys" file="$1/repos/kubernetes.repo" configured url published renewed
     for url in $(repository_option gpgkey "$file"); do
@@ -112,7 +115,7 @@ repodata/repomd.xml.key of the newest minor on pkgs.k8s.io to the $2 repository 
     done
 }
 
-# Import the keys that choose_keys has chosen, if rpm lacks them.
+# Import the keys that choose_keys has chosen, if rpm lacks them. Keys are downloaded to `scratch`, a directory in the sandbox.
 import_chosen_keys() {
     local scratch="$run_sandbox/keys" url
     for url in $(repository_option gpgkey "$sandbox/repos/kubernetes.repo"); do
@@ -122,6 +125,7 @@ import_chosen_keys() {
 }
 
 # Update the keys in rpm's database that `gpgkey` has with a later expiry date: dnf and zypper skip keys that rpm already has.
+# Keys are downloaded to `scratch`, a directory in the sandbox.
 update_imported_keys() {
     local scratch="$run_sandbox/keys" imported="$run_sandbox/keys/imported" url key
     for url in $(repository_option gpgkey "$run_sandbox/repos/kubernetes.repo"); do

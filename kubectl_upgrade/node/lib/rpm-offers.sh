@@ -1,6 +1,6 @@
 # What dnf and zypper offer, for the fact `offers`. Call find_source first.
 
-include package-family repository-timeout
+include package-family repository-timeout time-limits
 
 # query_rpms COMMAND…: the command is dnf or zypper with options. Among its output is `PACKAGE|REVISION` for each kubeadm and
 # kubelet.

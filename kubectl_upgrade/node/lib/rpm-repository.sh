@@ -1,5 +1,6 @@
 # Which repository of dnf or zypper serves Kubernetes, and which packages are held. The files are parsed here, because neither
 # manager prints a repository's URLs without contacting it.
+# The caller sets `family` to dnf or zypper.
 
 repository_files() {
     local configured directory

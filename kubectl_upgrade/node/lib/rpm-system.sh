@@ -1,6 +1,6 @@
 # The functions of system-packages.sh for dnf and zypper.
 
-include rpm rpm-updates
+include packages rpm rpm-repository rpm-updates rpm-versions
 
 run_sandbox=$UPGRADE_CP_KEEP/updates
 
@@ -19,6 +19,7 @@ refresh_lists() {
     refresh_index || fail "cannot download the package index" "$fix_repository"
 }
 
+# Sets `sandbox` to the run's sandbox, which later commands then use.
 use_lists() {
     sandbox=$run_sandbox
 }

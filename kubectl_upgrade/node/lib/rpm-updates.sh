@@ -1,7 +1,7 @@
-# The functions of updates.sh for dnf and zypper. The caller defines `query_manager ARGUMENT…`, which prints the output of dnf or
-# zypper. Needs no network.
+# The functions of updates.sh for dnf and zypper. Needs no network. The caller sets `family` to one of them, and defines:
+#   query_manager ARGUMENT…  print the output of dnf or zypper
 
-include package-family rpm-versions
+include package-family rpm-repository rpm-versions
 
 # shellcheck disable=SC2086 # a list of files
 rpm_lists_state() {

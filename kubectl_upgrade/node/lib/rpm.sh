@@ -1,6 +1,7 @@
 # The functions of packages.sh for nodes with rpm. Packages and their dependencies are downloaded to the run's directory and
 # installed with all repositories disabled, so no other package changes and no exclude or version lock applies.
 # dnf.sh and zypper.sh define these functions, which use the repositories in $sandbox, or the system's if that is empty:
+#   run_manager ARGUMENT…                      run dnf or zypper, with its output in $manager_output
 #   refresh_index
 #   offered_revisions PACKAGE
 #   download_to DIRECTORY PACKAGE=REVISION…    download and verify these and their missing dependencies
@@ -8,7 +9,7 @@
 #   install_offline FILE…                      also downgrades; all repositories are disabled
 #   accept_keys REPOSITORY…                    refresh the system's index of these repositories, and accept their keys
 
-include packages rpm-key rpm-versions file-locks
+include packages rpm-key rpm-versions file-locks package-family rpm-repository
 
 run_sandbox=$UPGRADE_CP_KEEP/rpm
 sandbox=
@@ -82,6 +83,7 @@ write_sandbox_source() {
     choose_keys "$1" "$2"
 }
 
+# Sets `sandbox` to the run's sandbox, or to nothing if no repository has a Kubernetes minor in its URL.
 create_sandbox() {
     require_source "$1"
     mkdir -p "$run_sandbox/packages" || fail_to_write "$run_sandbox"
@@ -153,6 +155,7 @@ unpacked_bytes() {
     for spec; do query_files '%{SIZE}\n' "$(package_file "$spec")"; done | sum_lines
 }
 
+# If a sandbox is in use, sets `sandbox` to another one, for the minor of the installed kubelet.
 download_installed() {
     mkdir here
     if [ -n "$sandbox" ]; then
@@ -214,7 +217,8 @@ install_file() {
 }
 
 # Refresh the index now, so that dnf and zypper do not ask the operator for the key later. The packages may have been downloaded
-# long ago, so the repository need not be reachable.
+# long ago, so the repository need not be reachable. Clears `sandbox` to use the system's repositories, and limits that one
+# command with `time_limit`.
 after_switch() {
     local time_limit="timeout $((60 * SLOWNESS))"
     sandbox=

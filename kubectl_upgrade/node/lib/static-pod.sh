@@ -1,7 +1,7 @@
 # The reader and the writer of static pod manifests, in YAML or JSON. A container is selected by its name.
 # FILE defaults to the component's manifest on this node. If a file or a value is missing, nothing is printed.
 
-include common
+include common probe-cache
 
 manifests=/etc/kubernetes/manifests
 

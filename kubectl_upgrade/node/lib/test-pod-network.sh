@@ -18,7 +18,7 @@ pod_is_running() {
     [ -n "$pod_address" ]
 }
 
-# await_pod SECONDS: wait until the pod runs and has an IP address.
+# await_pod SECONDS: wait until the pod runs and has an IP address. On failure, `why` has the reason.
 await_pod() {
     retry_for_exactly "$1" 0.2 pod_is_running && return 0
     if find_pod_process; then
@@ -41,7 +41,7 @@ find_service_address() {
     echo "$host:$(pod_variable KUBERNETES_SERVICE_PORT)" | grep -Ex '([0-9.]+|\[[0-9a-f:]+\]):[0-9]+'
 }
 
-# reaches_service HOST:PORT: any HTTP status counts, and no credentials are sent.
+# reaches_service HOST:PORT: any HTTP status counts, and no credentials are sent. On failure, `why` has the reason.
 reaches_service() {
     [ -n "$1" ] || { why="the kubelet did not pass the Service's address to the pod" && return 1; }
     why=$(in_pod_network curl -q --silent --show-error --globoff --insecure --noproxy '*' \
@@ -51,7 +51,7 @@ reaches_service() {
     return 1
 }
 
-# Look up the Service `kubernetes` at the name servers of the pod. Sets `name` to its full name.
+# Look up the Service `kubernetes` at the name servers of the pod. Sets `name` to its full name. On failure, `why` has the reason.
 resolves_name() {
     local resolver domain servers
     resolver=$(timeout "$((5 * SLOWNESS))" cat "/proc/$pod_pid/root/etc/resolv.conf" 2>/dev/null)

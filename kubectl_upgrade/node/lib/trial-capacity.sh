@@ -1,6 +1,8 @@
 # Does this node have the disk space and memory for a second control plane?
+# The action sets `backup` to the name of a rollback's backup or to nothing, and defines:
+#   not_tried WHY  end the action without a trial
 
-include await-etcd etcd-external free-space
+include await-etcd etcd-external etcd-member free-space
 
 # For logs, and for what the trial's components write.
 margin_mib=256

@@ -1,6 +1,9 @@
 # Start a trial's components, and wait until they are ready.
+# trial-errors.sh, which includes this file, defines:
+#   fail_exited COMPONENT     fail with the reason why it has exited
+#   fail_not_ready COMPONENT  fail with the reason why it is not ready
 
-include endpoint kubeconfig render-manifests trial-data trial-external-etcd
+include endpoint etcd-external etcd-member kubeconfig pod-root render-manifests trial-data trial-external-etcd
 
 # A component that is not ready by then never will be. With 2.2 GiB of data all of them together took 90 s, and the disk had
 # 4,828 MiB.
@@ -79,7 +82,7 @@ restart_if_lease_expired() {
     start_component "$1"
 }
 
-# await_component COMPONENT CONDITION…: wait until the condition holds; fail if the component exits or takes too long.
+# await_component COMPONENT COMMAND…: wait until the command succeeds; fail if the component exits or takes too long.
 await_component() {
     local component="$1" deadline
     shift

@@ -1,6 +1,11 @@
 # The manifests that a trial starts, and its copy of a stacked etcd's data.
+# The action sets `version` to the version that is tried, `backup` to the name of a rollback's backup or to nothing, and
+# `emulated` to the minor to emulate or to nothing.
+# It also defines:
+#   not_tried WHY  end the action without a trial
 
-include error-logs etcd-external etcd-snapshot trial-external-etcd find-kubeadm render-manifests node-copy static-pod pod-root backup-files
+include error-logs etcd-external etcd-snapshot trial-external-etcd find-kubeadm render-manifests node-copy static-pod pod-root
+include backup-files etcd-member
 
 # Those that run from a manifest. trial-external-etcd.sh starts the copy of an external etcd.
 components=$kubernetes_components
@@ -21,7 +26,7 @@ render_pods() {
     done
 }
 
-# The same with the manifests from the backup.
+# The same with the manifests from the backup. Adds the running versions that the trial also starts to `components`.
 extract_pods() {
     local component
     find_endpoint || exit 1

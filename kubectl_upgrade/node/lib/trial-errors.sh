@@ -1,6 +1,8 @@
 # Say why a trial's component has failed, and where the setting is that it rejects.
+# The action sets the variables that trial-data.sh names, and `without_trial` to advice on how to continue without a trial.
 
-include error-logs image-files static-pod render-manifests node-copy trial-external-etcd trial-components
+include error-logs image-files static-pod render-manifests node-copy trial-external-etcd trial-components etcd-external
+include trial-data pod-root
 
 # What to type after kubeadm-config is corrected. A reconfiguration needs a new plan, which pins the ConfigMap.
 next_command() {

@@ -1,7 +1,9 @@
 # With external etcd, the trial's API server runs on a snapshot of it, which a private etcd serves. That tries the API server on the
 # real data, but says nothing about the external etcd itself.
+# The action sets `backup` to the name of a rollback's backup or to nothing, and defines:
+#   not_tried WHY  end the action without a trial
 
-include etcd-tools pod-root
+include etcd-external etcd-member etcd-snapshot etcd-tools pod-root
 
 # Where the private etcd listens, in the trial's network.
 # shellcheck disable=SC2034 # read_pods uses it

@@ -1,13 +1,15 @@
 # For a rollback's trial: find out what the earlier API server would lose. It and the running one serve the same copy of etcd. If
 # they return an object differently, its earlier form is sent to the running one in a dry run. What still differs then would be
 # lost; the rest are defaults.
+# The action sets `may_lose` to the kinds whose losses the plan accepts, each after a comma.
 
-include trial-components trial-objects compare-objects
+include trial-components trial-objects compare-objects pod-root trial-data
 
 # the port of today's API server, in the network of the trial
 current_port=16443
 
-# Start the running version's API server without admission plugins, so that it only validates objects.
+# Start the running version's API server without admission plugins, so that it only validates objects. Sets `current_url` to its
+# URL.
 start_current_apiserver() {
     local inside plugins
     inside=$trial_dir/kube-apiserver-today

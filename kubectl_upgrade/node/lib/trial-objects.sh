@@ -1,6 +1,6 @@
 # Read every stored object through the new API server.
 
-include trial-components trial-errors
+include error-logs pod-root trial-components trial-data trial-errors
 
 # kinds_of URL: print a line `RESOURCE.GROUP VERSION PATH STATUS` for each kind that can be listed, preferred versions first.
 # STATUS is `status` if it has that subresource, else `-`. Aggregated APIs are left out: their servers are

@@ -1,7 +1,7 @@
 # Relay a client's requests to the API server of a trial's copy. They arrive through a FIFO (`ask` in helper.sh), so only a
 # process inside the trial's network namespace ever uses the administrator's credentials.
 
-include trial-components
+include pod-root trial-components
 
 pipes=$UPGRADE_CP_KEEP/pipes
 # The copy has the cluster's Secrets and signing keys, so a client may only list pods, create and delete them, and read and

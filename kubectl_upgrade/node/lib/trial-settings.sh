@@ -1,8 +1,10 @@
 # In the trial, let the new kubeadm upgrade the add-ons of the copy, and check which of the operator's settings are gone then.
+# `trial_dir` is the trial's directory (trial-stages.sh), and the action sets `version` to the version that is tried.
 
 include find-kubeadm render-manifests kept-settings kubeadm-objects render-kubelet
 
-# Fail if a setting is lost that the plan does not name: someone has set it since the plan was made.
+# Fail if a setting is lost that the plan does not name: someone has set it since the plan was made. Meanwhile, `server` is the
+# URL of the trial's API server.
 check_kept_settings() {
     local differences="$trial_dir/differences" output="$trial_dir/kubeadm-output" server="$url" object unnamed phase
     { load_configuration && (compare_objects); } >"$differences" 2>"$output" ||

@@ -1,7 +1,7 @@
 # An action that works on a copy of the cluster runs itself three times: on the node, in new mount and PID namespaces
-# (UPGRADE_CP_STAGE=copy), and in a new network namespace (UPGRADE_CP_STAGE=start). It defines `not_tried WHY`.
+# (UPGRADE_CP_STAGE=copy), and in a new network namespace (UPGRADE_CP_STAGE=start). trial-data.sh names what it provides.
 
-include image-files private-disk pod-root trial-capacity trial-data trial-external-etcd trial-errors
+include image-files private-disk pod-root trial-capacity trial-data trial-external-etcd trial-errors etcd-external
 
 trial_dir=$UPGRADE_CP_KEEP/trial
 

@@ -30,6 +30,7 @@ runtime_packages() {
 }
 
 # manage_containerd_separately [PACKAGE]: treat it like the Kubernetes packages, which updates skip and whose holds are restored.
+# Adds it to `kubernetes_packages`.
 manage_containerd_separately() {
     kubernetes_packages="$kubernetes_packages ${1:-containerd containerd.io}"
 }

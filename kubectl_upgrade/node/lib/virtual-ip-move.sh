@@ -2,7 +2,7 @@
 # the address when they are stopped, so they are suspended: a static pod by hiding its manifest from the kubelet, the service
 # through systemd.
 
-include endpoint local-apiserver exchange-undo virtual-ip virtual-ip-resume
+include endpoint local-apiserver exchange-undo virtual-ip virtual-ip-resume kubeconfig
 
 # Best effort, so it never fails the action. Call it while the kubelet and the API server still run: the kubelet stops the static
 # pod, and kube-vip releases its Lease through the API server.

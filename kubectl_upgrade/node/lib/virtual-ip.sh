@@ -1,6 +1,6 @@
 # Find out whether this node holds the endpoint's virtual IP, and what manages it.
 
-include endpoint static-pod
+include common endpoint static-pod
 
 # Print the address of the endpoint in admin.conf if it is a virtual IP on an interface of this node. The API server's own
 # address does not count, nor does an address on lo, which all nodes have at once (BGP, direct server return).

@@ -1,6 +1,6 @@
 # The functions of rpm.sh for zypper.
 
-include rpm
+include packages rpm rpm-key
 
 family=zypper
 
@@ -53,7 +53,8 @@ redownload_to() {
     run_manager --pkg-cache-dir "$1" install --download-only --force "$2"
 }
 
-# The files were verified when they were downloaded: by their own signature, or by that of the index.
+# The files were verified when they were downloaded: by their own signature, or by that of the index. Clears `sandbox`, because no
+# repository is used.
 install_offline() {
     sandbox=
     run_manager --no-refresh --reposd-dir "$run_sandbox/none" --cache-dir "$run_sandbox/cache-of-none" \

@@ -1,0 +1,156 @@
+"""What a shell script defines, calls, sets and reads, according to the syntax tree that shfmt prints."""
+
+from __future__ import annotations
+
+import hashlib
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from itertools import takewhile
+from os import environ
+from pathlib import Path
+from tempfile import NamedTemporaryFile
+from typing import Any
+
+import msgspec
+
+SHFMT = shutil.which("shfmt", path=Path(sys.executable).parent) or "shfmt"
+CACHE = Path(environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "upgrade-cp-shellcheck/syntax"
+TOP_LEVEL = ""
+_NAME = re.compile(r"[A-Za-z_]\w*")
+Node = dict[str, Any]
+
+
+class ShellSyntaxError(Exception):
+    """shfmt cannot parse a script."""
+
+
+@dataclass
+class Call:
+    """A simple command. Words with expansions are empty."""
+
+    line: int
+    words: list[str]
+
+
+@dataclass
+class Scope:
+    """A function, or the top level of a file. Variables map to the line on which they first appear."""
+
+    comment: str
+    line: int = 1
+    in_subshell: bool = False
+    calls: list[Call] = field(default_factory=list)
+    sourced: list[str] = field(default_factory=list)
+    """the arguments of `.`, as written"""
+    local: set[str] = field(default_factory=set)
+    sets: dict[str, int] = field(default_factory=dict)
+    reads: dict[str, int] = field(default_factory=dict)
+
+
+def scopes_of(text: str) -> dict[str, Scope]:
+    """The functions of a script by name, and its `TOP_LEVEL`, whose comment is the opening one. Results are cached."""
+    record = CACHE / hashlib.sha256(Path(__file__).read_bytes() + text.encode()).hexdigest()
+    if not record.exists():
+        encoded = msgspec.json.encode(_Reader(text).scopes)
+        CACHE.mkdir(parents=True, exist_ok=True)
+        with NamedTemporaryFile(dir=CACHE, delete=False) as file:
+            file.write(encoded)
+        Path(file.name).replace(record)
+    return msgspec.json.decode(record.read_bytes(), type=dict[str, Scope])
+
+
+def _parse(text: str) -> Node:
+    # In the POSIX dialect, `local` is an ordinary command.
+    argv = [SHFMT, "--language-dialect=bash", "--to-json"]
+    try:
+        done = subprocess.run(argv, input=text.encode(), capture_output=True, check=False)  # noqa: S603
+    except FileNotFoundError:
+        sys.exit("error: shfmt is not installed\n   -> run: make dev")
+    if done.returncode:
+        raise ShellSyntaxError(done.stderr.decode().strip())
+    return msgspec.json.decode(done.stdout, type=Node)
+
+
+def _literal(word: Node) -> str:
+    """The text of a word without its quotes, or nothing if it has an expansion."""
+    parts = [inner for part in word["Parts"] for inner in part.get("Parts", [part])]
+    plain = all(part["Type"] in {"Lit", "SglQuoted"} for part in parts)
+    return "".join(part.get("Value", "") for part in parts) if plain else ""
+
+
+def _children(node: Node) -> Iterator[Node]:
+    for value in node.values():
+        if isinstance(value, list):
+            yield from value
+        elif isinstance(value, dict) and "Offset" not in value:
+            yield value
+
+
+class _Reader:
+    def __init__(self, text: str) -> None:
+        self.text = text.encode()
+        self.lines = text.split("\n")
+        heading = takewhile(lambda line: line.startswith("#"), self.lines)
+        self.scopes = {TOP_LEVEL: Scope("\n".join(heading))}
+        self.visit(_parse(text), self.scopes[TOP_LEVEL])
+
+    def visit(self, node: Node, scope: Scope) -> None:
+        line = node.get("Pos", {}).get("Line", 0)
+        match node.get("Type"):
+            case "FuncDecl":
+                scope = self.function(node, line)
+            case "CallExpr":
+                self.command(node, scope, line)
+            case "DeclClause":
+                self.declaration(node, scope, line)
+            case "WordIter":
+                scope.sets.setdefault(node["Name"]["Value"], line)
+            case "ParamExp":
+                scope.reads.setdefault(node["Param"]["Value"], line)
+                if self.written(node).startswith(tuple(f"${{{node['Param']['Value']}{op}" for op in (":=", "="))):
+                    scope.sets.setdefault(node["Param"]["Value"], line)
+            case "ArithmExp" | "BinaryArithm" | "UnaryArithm" | "ParenArithm":
+                operands = (_literal(node[side]) for side in "XY" if "Parts" in node.get(side, {}))
+                scope.reads = dict.fromkeys(filter(_NAME.fullmatch, operands), line) | scope.reads
+        for child in _children(node):
+            self.visit(child, scope)
+
+    def function(self, node: Node, line: int) -> Scope:
+        above = takewhile(lambda text: text.lstrip().startswith("#"), reversed(self.lines[: line - 1]))
+        comment = "\n".join(text.strip() for text in reversed(list(above)) if "# shellcheck " not in text)
+        scope = Scope(comment, line, in_subshell=node["Body"]["Cmd"]["Type"] == "Subshell")
+        return self.scopes.setdefault(node["Name"]["Value"], scope)
+
+    def declaration(self, node: Node, scope: Scope, line: int) -> None:
+        for argument in (argument for argument in node.get("Args", []) if "Name" in argument):
+            if node["Variant"]["Value"] == "local":
+                scope.local.add(argument["Name"]["Value"])
+            if not argument.get("Naked"):
+                scope.sets.setdefault(argument["Name"]["Value"], line)
+
+    def command(self, node: Node, scope: Scope, line: int) -> None:
+        words = [_literal(word) for word in node.get("Args", [])]
+        if not words:  # otherwise, the assignments are only the command's environment
+            for assignment in node["Assigns"]:
+                scope.sets.setdefault(assignment["Name"]["Value"], line)
+            return
+        scope.calls.append(Call(line, words))
+        if words[0] == "read":
+            for name in filter(_NAME.fullmatch, words[1:]):
+                scope.sets.setdefault(name, line)
+        elif words[0] == ".":
+            scope.sourced.append(self.written(node["Args"][1]))
+        elif words[0] in {"trap", "on_exit", "eval"} and words[1:]:
+            self.code_in_string(node["Args"][1], scope, line)
+
+    def code_in_string(self, word: Node, scope: Scope, line: int) -> None:
+        code = _Reader(_literal(word) or self.written(word).removeprefix('"').removesuffix('"')).scopes[TOP_LEVEL]
+        scope.calls += (Call(line, call.words) for call in code.calls)
+        scope.reads = dict.fromkeys(code.reads, line) | scope.reads
+
+    def written(self, node: Node) -> str:
+        return self.text[node["Pos"]["Offset"] : node["End"]["Offset"]].decode()
