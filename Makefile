@@ -20,8 +20,8 @@ dev:
 	@tools/venv.sh dev
 
 demo: product  ## Plan, review and apply an upgrade on a simulated cluster
+	@echo "This needs no installation. To use the plugin with kubectl, run: pipx install ."
 	@$(BIN)/kubectl-upgrade_cp rehearse >/dev/null
-	@echo "To install the plugin for kubectl, run: pipx install .   (or add $(CURDIR)/$(BIN) to your PATH)"
 
 test: dev  ## Run the tests that need neither root nor a cluster
 	$(PYTEST) -m 'not slow and not root and not lab and not full'

@@ -17,13 +17,11 @@ from pathlib import Path
 import pyte
 
 ROOT = Path(__file__).parents[1]
-ARGUMENTS = ("rehearse", "--pace", "15")
-COLUMNS, ROWS = 110, 32
+ARGUMENTS = ("rehearse", "--pace", "30")
+COLUMNS, ROWS = 80, 28
 # Seconds
-LENGTH = 26.0  # of the whole recording
-WAIT = 1.5  # longer pauses are shortened to this
 STEP = 0.6  # minimum time between two frames
-HOLD = 4.5  # minimum time for the last frame
+HOLD = 8.0  # of the last frame
 QUIET = 0.02  # a frame is complete after this much silence
 # Pixels
 FONT, ROW, CELL = 13, 18, 8  # CELL: the widest of the usual fonts
@@ -114,26 +112,14 @@ def _run(colour: str, text: str, *, bold: bool) -> str:
 
 
 def moments(frames: list[tuple[float, list[str]]]) -> list[tuple[float, list[str]]]:
-    """The frames that differ from their predecessor, at a limited rate, with their times in the recording."""
-    kept: list[tuple[float, list[str]]] = []
-    last = now = 0.0
-    for moment, rows in frames:
-        if kept and rows == kept[-1][1]:
-            continue
-        now += min(moment - last, WAIT)
-        last = moment
-        kept.append((now, rows))
-    factor = min(1, (LENGTH - HOLD) / now)
-    timeline: list[tuple[float, list[str]]] = []
-    for moment, rows in kept:
-        if not timeline or moment * factor - timeline[-1][0] >= STEP or moment == now:
-            timeline.append((moment * factor, rows))
-    return timeline
+    """The frames that differ from their predecessor. They keep their times, so the review stays as long as it did."""
+    return [next(same) for _, same in groupby(frames, key=lambda frame: frame[1])]
 
 
 def svg(frames: list[tuple[float, list[str]]]) -> str:
     """The animation: all frames are stacked vertically, and the viewport shows one at a time."""
-    turns = {f"{moment / LENGTH:.1%}".removesuffix("%"): number for number, (moment, _) in enumerate(frames)}
+    length = round(frames[-1][0] + HOLD)
+    turns = {f"{moment / length:.1%}".removesuffix("%"): number for number, (moment, _) in enumerate(frames)}
     turns = {"0.0": 0, **turns}
     texts = (
         f'<text y="{(number * ROWS + line) * ROW + FONT}">{row}</text>'
@@ -142,11 +128,11 @@ def svg(frames: list[tuple[float, list[str]]]) -> str:
         if row
     )
     return SVG.format(
-        name=f"kubectl upgrade-cp {' '.join(ARGUMENTS)} (long waits cut)",
+        name=f"kubectl upgrade-cp {' '.join(ARGUMENTS)}",
         keyframes="\n".join(f"{at}% {{ transform: translateY(-{by * ROWS * ROW}px) }}" for at, by in turns.items()),
         rows="\n".join(texts),
         end=(len(frames) - 1) * ROWS * ROW,
-        length=LENGTH,
+        length=length,
         font=FONT,
         width=WIDTH,
         height=HEIGHT,

@@ -12,7 +12,7 @@ from bench.upgrade.results import Measured
 from bench.upgrade.run import Run
 from bench.upgrade.versions import TO
 from kubectl_upgrade.engine.run_state.history import JournalState
-from kubectl_upgrade.report.figures import times_of
+from kubectl_upgrade.report.times import times_of
 from kubectl_upgrade.world.journal import read_entries
 from tests.e2e.operator import WAIVER
 from tests.lab.errors import LabError

@@ -30,6 +30,7 @@ from kubectl_upgrade.report.figures import (
 from kubectl_upgrade.report.operating_system import NODE_COLUMNS, PACKAGE_COLUMNS, node_rows, packages
 from kubectl_upgrade.report.run_report import Apply, RunReport, TargetReport
 from kubectl_upgrade.report.timeline import LEGEND, NOTES, timeline
+from kubectl_upgrade.report.times import TIME_COLUMNS, TIMES_TITLE, time_rows
 
 _NOT_ENDED = " shows whether this run is still in progress. If it is not, run apply again to continue where it stopped."
 
@@ -171,6 +172,8 @@ def _sections(report: RunReport) -> Iterator[Element]:
         lists = (_packages(names, found) for names, found in packages(report))
         yield tag("section", tag("h2", "Operating system"), _plain_table(NODE_COLUMNS, rows), *lists, class_="every")
     yield tag("section", tag("h2", "Stages"), _stages(report), class_="stages")
+    if report.times:
+        yield tag("section", tag("h2", TIMES_TITLE), _times(report))
     yield tag(
         "section",
         tag("h2", "Applies"),
@@ -202,6 +205,12 @@ def _stages(report: RunReport) -> Element:
             (tag("th", f"{hop}/", tag("wbr"), name, scope="row"), done, _number(clock(stage.began)), _number(took))
         )
     return _table(("Stage", "Targets done", "Started", "Duration"), rows)
+
+
+def _times(report: RunReport) -> Element:
+    rows = time_rows(report.times, report.times)
+    cells = [(tag("th", name, scope="row"), *map(_number, seconds)) for name, *seconds in rows]
+    return _table(tuple(name if name == "kubeadm" else name.capitalize() for name in TIME_COLUMNS), cells)
 
 
 def _apply(report: RunReport, apply: Apply) -> Element:

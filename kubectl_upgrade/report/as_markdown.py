@@ -24,6 +24,7 @@ from kubectl_upgrade.report.operating_system import NODE_COLUMNS, PACKAGE_COLUMN
 from kubectl_upgrade.report.review import DEPARTURES, FINDINGS, Review
 from kubectl_upgrade.report.run_report import RunReport
 from kubectl_upgrade.report.stage_details import StageReview
+from kubectl_upgrade.report.times import TIME_COLUMNS, TIMES_TITLE, time_rows
 
 # characters with a meaning in CommonMark or GitHub's Markdown; both show numeric references as plain text
 _SPECIAL = re.compile(r"[\\`*_{}\[\]<>#|~&!$]")
@@ -96,6 +97,9 @@ def _lines(report: RunReport) -> Iterator[str]:
     yield "\n## Nodes\n"
     rows = ((one.name, one.result, duration(one.seconds)) for one in report.targets)
     yield from table(("node", "result", "time"), rows)
+    if report.times:
+        yield f"\n## {TIMES_TITLE}\n"
+        yield from table(TIME_COLUMNS, time_rows(report.times, report.times))
 
 
 def review_markdown(review: Review, stages: Iterable[StageReview], file: str, max_bytes: int | None = None) -> str:

@@ -3,70 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
 from datetime import datetime
-from typing import Literal, TypeAlias
 
-from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model.text import some_of
-from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.targets import left_behind
 from kubectl_upgrade.repair.plan import RepairPlan
 from kubectl_upgrade.repair.summary import repairs
 from kubectl_upgrade.report.run_report import Apply, RunReport, TargetReport
-from kubectl_upgrade.steps import STEPS
 
 REHEARSAL = "REHEARSAL: nothing was changed"
 NOT_UPGRADED = "the network plugin (CNI), storage drivers (CSI) and cloud controller manager"
-
-Kind: TypeAlias = Literal["prepare", "kubeadm", "drain", "waits", "rest"]
-
-
-def kind_of(step: str) -> Kind:
-    """The kind of work that a step belongs to. Repairs and steps that a plan renames with `as` have only a name."""
-    if step not in STEPS:
-        return "waits" if step.startswith("wait-") else "rest"
-    work = STEPS[step].WORK
-    return "rest" if work == "housekeeping" else work
-
-
-@dataclass(slots=True)
-class NodeTimes:
-    """Seconds of one target over all its stages."""
-
-    prepare: float = 0.0
-    """packages, images and backup, before anything is changed"""
-    kubeadm: float = 0.0
-    """kubeadm itself, and the restart with what it has written"""
-    drain: float = 0.0
-    waits: float = 0.0
-    """the plan's wait steps, and the gate before the target starts"""
-    rest: float = 0.0
-    """everything else: packages, kubelet restart, hooks, labels, lock and fences"""
-
-    @property
-    def total(self) -> float:
-        return self.prepare + self.kubeadm + self.drain + self.waits + self.rest
-
-
-def times_of(past: JournalState) -> dict[str, NodeTimes]:
-    """Name of a target → its times, in the order of the upgrade."""
-    times: dict[str, NodeTimes] = {}
-    for subject, seconds in past.seconds.items():
-        step_id = StepId.parse(subject)
-        node = times.setdefault(step_id.target, NodeTimes())
-        kind = kind_of(step_id.step)
-        setattr(node, kind, getattr(node, kind) + seconds)
-    preparing = {str(one.target_id) for one in map(StepId.parse, past.seconds) if kind_of(one.step) == "prepare"}
-    for subject, seconds in past.between.items():
-        node = times.setdefault(TargetId.parse(subject).target, NodeTimes())
-        node.waits += past.gates.get(subject, 0.0)
-        if subject in preparing:
-            node.prepare += seconds
-        else:
-            node.rest += seconds
-    return times
 
 
 def ended(report: RunReport, apply: Apply) -> str:

@@ -23,6 +23,7 @@ from kubectl_upgrade.repair.plan import HOP, RepairPlan
 from kubectl_upgrade.repair.plan_file import load_any
 from kubectl_upgrade.report.excuses import health_excuses, health_verdict, skipped_test_excuses
 from kubectl_upgrade.report.skipped_trials import SkippedTrial, skipped_trials
+from kubectl_upgrade.report.times import NodeTimes, times_of
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Target, Worker
 from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
@@ -110,6 +111,8 @@ class RunReport:
     applies: list[Apply] = field(default_factory=list)
     stages: list[StageReport] = field(default_factory=list)
     targets: list[TargetReport] = field(default_factory=list)
+    times: dict[str, NodeTimes] = field(default_factory=dict)
+    """target → its seconds for each kind of work; empty for a repair"""
     measured: list[Measured] = field(default_factory=list)
     unmeasured: list[Unmeasured] = field(default_factory=list)
     outages: list[Outage] = field(default_factory=list)
@@ -153,6 +156,7 @@ def run_report_of(run: str, entries: Sequence[Json]) -> RunReport | None:
     past = JournalState.of(entries)
     report.backups, report.neighbours = list(kept_backups(plan, past, run)), past.neighbours
     report.measured, report.unmeasured = past.availability.measured, past.availability.unmeasured
+    report.times = times_of(past)
     report.outages = past.availability.outages
     report.skipped = skipped_trials(past.not_tried)
     report.health = health_verdict(past.health) if past.health else ""

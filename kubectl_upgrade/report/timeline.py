@@ -9,8 +9,9 @@ from xml.etree.ElementTree import Element
 
 from kubectl_upgrade.model.text import duration, several
 from kubectl_upgrade.report.elements import tag
-from kubectl_upgrade.report.figures import clock, kind_of
+from kubectl_upgrade.report.figures import clock
 from kubectl_upgrade.report.run_report import RunReport, TargetReport, Work
+from kubectl_upgrade.report.times import kind_of
 
 LEGEND = (
     ("prepare", "download and back up"),

@@ -221,8 +221,10 @@ def test_a_simulated_run_that_never_succeeds_fails() -> None:
 def test_rehearse_plans_and_applies_a_sample(rehearsed: tuple[Path, str]) -> None:
     file, message = rehearsed
     assert len(load_unchecked(file.read_bytes(), str(file)).control_planes) == 3
-    assert lines_with(message, "ended at v1.37.3", "removed", "backups")
-    assert re.search(r"stay on cp1, cp2, cp3: /var/backups/upgrade-cp/RUN-v1\.37\.3 on each; they hold", message)
+    assert lines_with(message, "ended at v1.37.3", "removed")
+    assert lines_with(message, "cp1, cp2, cp3", "/var/backups/upgrade-cp/RUN-v1.37.3", "Secret")
+    assert [message.count(check) for check in ("etcd-minimum", "package-holds")] == [1, 1]
+    assert lines_with(message.splitlines()[-1], "Simulated", "Upgraded 6 nodes")
 
 
 def test_rehearse_takes_a_plan_and_goes_on_after_a_pause(rehearsed: tuple[Path, str], tmp_path: Path) -> None:
@@ -287,7 +289,7 @@ def test_backup_to_needs_a_writable_folder(rehearsed: tuple[Path, str], tmp_path
     without.write_text(text[:start] + text[end:])
     message = _run("apply", str(without), "--yes", "--backup-to", str(tmp_path), code=2).stderr
     assert "the plan makes no backups" in " ".join(message.split())
-    assert "files of this run were removed\n" in _run("rehearse", "--pace", "0", str(without)).stdout
+    assert "/var/backups" not in _run("rehearse", "--pace", "0", str(without)).stdout
 
 
 def test_validate_prints_the_digest_that_apply_accepts(rehearsed: tuple[Path, str]) -> None:

@@ -245,5 +245,5 @@ def test_a_whole_run_leaves_the_terminal_as_it_was() -> None:
     assert "\x1b[3" not in screen  # because of NO_COLOR
     golden.check_lines(screen.rpartition("\x1b")[2], "v1.37.3")
     # a summary is shown in place of the plan's text
-    assert "v1.37.3/other-control-planes  cp2, cp3" in screen
+    assert "Upgrade of sample" in screen
     assert "apiVersion" not in screen

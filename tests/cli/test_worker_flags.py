@@ -89,4 +89,4 @@ def test_a_simulated_run_goes_on_when_the_window_opens(tmp_path: Path) -> None:
     assert done.returncode == 0, done.stderr
     golden.check_lines(done.stdout, "2026-01-01", "Europe/Berlin")
     golden.check_lines(done.stdout, "v1.37.3/canary")
-    golden.check_lines(done.stdout, "v1.37.3", "cordons")
+    golden.check_lines(done.stdout, "v1.37.3", "locks")

@@ -82,8 +82,8 @@ def test_a_broken_cni_stops_the_run_while_the_workload_still_serves(tmp_path: Pa
 
         lab.run("w1", f"mv {BRIDGE}.off {BRIDGE}")
         summary = colleague.run(*apply).stderr.splitlines()
-        assert summary[-2].startswith("Upgraded 3 nodes")
-        assert summary[-1].strip() == "Deployment default/canary (redeployed during the run)"
+        assert summary[-1].startswith("Upgraded 3 nodes")
+        assert lines_with("\n".join(summary), "redeployed", "Deployment default/canary")
         assert ready(lab, "shop") == 4
         assert lab.api.ask("GET", BASELINE_PATH)[0] == 404
         assert_upgraded(lab, installed_bundle=True)

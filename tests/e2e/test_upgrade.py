@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from kubectl_upgrade.report.figures import times_of
+from kubectl_upgrade.report.times import times_of
 from tests.e2e.disturbed_upgrade import REPLACE, UpgradeRecord, packages
 from tests.e2e.figures import figure
 from tests.e2e.operator import FROM, TO, WAIVER

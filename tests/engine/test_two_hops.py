@@ -14,7 +14,7 @@ from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.report.figures import times_of
+from kubectl_upgrade.report.times import times_of
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import from_plan, sample

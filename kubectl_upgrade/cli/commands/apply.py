@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Sequence
 from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
@@ -25,6 +26,7 @@ from kubectl_upgrade.cli.waves.flags import MaxFailures, Parallel, require_no_si
 from kubectl_upgrade.model.errors import StoppedError, UpgradeError, UsageError
 
 if TYPE_CHECKING:
+    from kubectl_upgrade.checks import CheckResult
     from kubectl_upgrade.engine.preflight.take_over import FoundRun
     from kubectl_upgrade.engine.run_state.history import History
     from kubectl_upgrade.engine.run_state.run import ApplyOptions
@@ -108,7 +110,9 @@ def apply(
     parallel: Parallel = None,
     max_failures: MaxFailures = None,
     progress: ProgressFlag = ProgressForm.AUTO,
-    verbose: Annotated[bool, typer.Option("--verbose", help="Show the output of the scripts on the nodes.")] = False,
+    verbose: Annotated[
+        bool, typer.Option("--verbose", help="Show the output of the scripts, and the times of each node.")
+    ] = False,
 ) -> None:
     """Check the cluster again, then run exactly the steps of the plan. After a stop, run it again to continue.
 
@@ -176,7 +180,7 @@ def _apply_file(file: Path, connection: Connection, flags: ApplyFlags, outcome: 
             error.apply_again += f" --campaign {flags.campaign.name}" if flags.campaign else ""
             error.apply_again += f" --approve {error.approval}" if error.approval else ""
         raise
-    print_summary(plan, history)
+    print_summary(plan, history, verbose=flags.verbose)
     outcome.add_run(plan, history)
 
 
@@ -187,7 +191,7 @@ def _apply_directory(  # noqa: PLR0917 - the command's arguments
 
     def apply_one(world: World, plan: Plan) -> None:
         history = _run(world, plan, replace(flags, confirm=False), flags.backup_directory(world.context))
-        print_summary(plan, history)
+        print_summary(plan, history, verbose=flags.verbose)
 
     options = WaveOptions(
         parallel=parallel,
@@ -222,14 +226,20 @@ def _run(world: World, plan: Plan, flags: ApplyFlags, backups: BackupDirectory |
 
 
 async def perform(
-    world: World, plan: Plan, apply_options: ApplyOptions, *, confirm: bool, take_over: str = ""
+    world: World,
+    plan: Plan,
+    apply_options: ApplyOptions,
+    *,
+    confirm: bool,
+    take_over: str = "",
+    shown: Sequence[CheckResult] = (),
 ) -> History:
-    """Check the cluster, ask for confirmation, run the plan."""
+    """Check the cluster, ask for confirmation, run the plan. `shown`: findings that were already printed."""
     from kubectl_upgrade.engine.apply import execute, preflight
 
     ready = await preflight(world, plan, take_over, apply_options.campaign)
     if ready.examined is not None:
-        print_check_results(ready.examined.check_results)
+        print_check_results([one for one in ready.examined.check_results if one not in shown])
         for note in ready.examined.notes:
             notify(f"  note  {note}")
     if ready.takeover is not None:

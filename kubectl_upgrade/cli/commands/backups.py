@@ -13,8 +13,9 @@ import typer
 
 from kubectl_upgrade.cli.completion import kept_runs
 from kubectl_upgrade.cli.connecting.connection import Connection, connected
-from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, notify, write_data, write_table
+from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, notify, write_data
 from kubectl_upgrade.cli.terminal.signals import ask, wait_for
+from kubectl_upgrade.cli.terminal.tables import write_table
 from kubectl_upgrade.model.errors import AccessError, StoppedError, UsageError
 from kubectl_upgrade.model.text import duration, several
 

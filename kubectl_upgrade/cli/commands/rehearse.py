@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager, nullcontext, redirect_stderr
 from datetime import timedelta
 from functools import partial
@@ -20,7 +20,9 @@ from kubectl_upgrade.cli.terminal.output import ProgressFlag, ProgressForm, noti
 from kubectl_upgrade.model.errors import PlanError, StepError, UpgradeError, UsageError, WindowClosedError
 
 if TYPE_CHECKING:
+    from kubectl_upgrade.checks import CheckResult
     from kubectl_upgrade.engine.run_state.events import Watch
+    from kubectl_upgrade.engine.run_state.history import History
     from kubectl_upgrade.planfile.plan import Plan
     from kubectl_upgrade.simulation.cluster import ModelCluster
     from kubectl_upgrade.simulation.faults import Fault
@@ -28,7 +30,6 @@ if TYPE_CHECKING:
 # opens the progress output of one apply
 Show: TypeAlias = "Callable[..., AbstractContextManager[Watch]]"
 
-FROM, TO = "v1.36.3", "v1.37.3"
 # stop rehearsing after so many failed applies
 _MAX_FAILURES = 10
 # simulated seconds between an error and the next apply; a rebooting node is back by then
@@ -64,7 +65,9 @@ def rehearse(
     report: Annotated[
         Path | None, typer.Option("--report", metavar="FILE", help="Write the rehearsal's report to FILE, as HTML.")
     ] = None,
-    verbose: Annotated[bool, typer.Option("--verbose", help="Show the output of the scripts on the nodes.")] = False,
+    verbose: Annotated[
+        bool, typer.Option("--verbose", help="Show the output of the scripts, and the times of each node.")
+    ] = False,
     v: Annotated[bool, typer.Option("-v", hidden=True)] = False,  # in other commands -v is kubectl's -v LEVEL
 ) -> None:
     """Run a plan on a simulated copy of its cluster, with realistic durations. Contacts no real cluster.
@@ -72,8 +75,10 @@ def rehearse(
     The workloads are invented, and the timestamps are simulated. If a fault makes an apply fail, the rehearsal
     continues with the next apply. With a PLAN, the output goes to stdout if that is a file or a pipe.
     """
+    from kubectl_upgrade.cli.commands.demo import FROM
     from kubectl_upgrade.cli.commands.faults import check_faults, parsed, print_faults
     from kubectl_upgrade.cli.terminal.progress import watching
+    from kubectl_upgrade.cli.terminal.summary import print_facts, print_result
     from kubectl_upgrade.report.figures import REHEARSAL
     from kubectl_upgrade.simulation import loop
     from kubectl_upgrade.simulation.sample import fitted, from_plan, sample
@@ -93,10 +98,8 @@ def rehearse(
     in_use = plan is None or progress is ProgressForm.JSON or sys.stdout.isatty()
     with nullcontext() if in_use else redirect_stderr(sys.stdout):
         if plan is None:
-            notify(
-                "REHEARSAL on a simulated sample cluster of 3 control planes and 3 workers: no real cluster is changed"
-            )
-            work = _sample(model, planned, show)
+            notify("REHEARSAL on a simulated sample cluster of 6 nodes: no real cluster is changed")
+            work = _sample(model, planned, show, paced=pace > 0)
         else:
             notify(
                 "REHEARSAL on a simulated copy of the plan's cluster, with invented workloads; "
@@ -105,13 +108,16 @@ def rehearse(
             notify("Only the nodes and versions come from the plan. No real cluster is changed.")
             work = _apply(model, fitted(plan, model), planned, show)
         try:
-            loop.run(work, seed=seed, pace=pace)
+            applied, history = loop.run(work, seed=seed, pace=pace)
         except UpgradeError as error:
             error.message = f"{REHEARSAL}. It failed: {error.message}"
             raise
         except KeyboardInterrupt:
             notify(f"interrupted. {REHEARSAL}")
             raise
+        print_facts(
+            applied, history, "RUN", f"the simulated cluster ended at {applied.cluster.to}", verbose=verbose or v
+        )
         missed = print_faults(model, faults or [])
         if report is not None:
             _write_report(model, report)
@@ -119,6 +125,7 @@ def rehearse(
             notify(f"\n{REHEARSAL}. Next:")
             for words in _next_commands(file, plan):
                 notify(f"  kubectl upgrade-cp {words}")
+        print_result(applied, history, rehearsal=True)
     if missed:
         raise UsageError(
             f"{REHEARSAL}. The run succeeded, but --fault {' and '.join(missed)} never fired",
@@ -146,40 +153,21 @@ def _write_report(model: ModelCluster, file: Path) -> None:
         raise UsageError(f"--report: cannot write {file}: {error.strerror}") from error
 
 
-async def _sample(model: ModelCluster, planned: list[Fault], show: Show) -> None:
-    """Rehearse `plan`, `show` and `apply` on a sample cluster. Faults happen during `apply` only.
+async def _sample(model: ModelCluster, planned: list[Fault], show: Show, *, paced: bool) -> tuple[Plan, History]:
+    """Rehearse `plan`, `show` and `apply` on a sample cluster. Faults happen during `apply` only."""
+    from kubectl_upgrade.cli.commands.demo import plan_and_review
 
-    The plan's whole text goes to stdout, unless that is a terminal.
-    """
-    from kubectl_upgrade.cli.commands.plan import print_plan
-    from kubectl_upgrade.cli.commands.show import outline
-    from kubectl_upgrade.cli.terminal.findings import print_check_results
-    from kubectl_upgrade.gather_and_plan import check_upgrade, plan_upgrade
-    from kubectl_upgrade.model.versions import RequestedVersion
-    from kubectl_upgrade.planfile.write import write
-    from kubectl_upgrade.simulation.world import simulated_world
-
-    notify(f"$ kubectl upgrade-cp plan --to {TO} -o p.yaml")
-    checked = await check_upgrade(simulated_world(model), RequestedVersion.parse(TO))
-    for line in checked.why:
-        notify(line)
-    print_check_results(checked.check_results)
-    plan = plan_upgrade(checked)
-    print_plan(plan)
-    notify("$ kubectl upgrade-cp show p.yaml   # shortened")
-    print(outline(plan, write(plan).encode()), file=sys.stderr)
-    if not sys.stdout.isatty():
-        sys.stdout.write(write(plan))
-        sys.stdout.flush()
-    notify("$ kubectl upgrade-cp apply p.yaml")
-    await _apply(model, plan, planned, show)
+    plan, shown = await plan_and_review(model, paced=paced)
+    notify("\n$ kubectl upgrade-cp apply p.yaml")
+    return await _apply(model, plan, planned, show, shown)
 
 
-async def _apply(model: ModelCluster, plan: Plan, planned: list[Fault], show: Show) -> None:
+async def _apply(
+    model: ModelCluster, plan: Plan, planned: list[Fault], show: Show, shown: Sequence[CheckResult] = ()
+) -> tuple[Plan, History]:
     """Apply the plan, and apply it again after each pause or fault, as a user would."""
     from kubectl_upgrade.cli.commands.apply import perform
     from kubectl_upgrade.cli.commands.faults import Faults
-    from kubectl_upgrade.cli.terminal.summary import print_rehearsal_result
     from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
     from kubectl_upgrade.simulation.faults import ClientKilled
     from kubectl_upgrade.simulation.world import simulated_world
@@ -192,7 +180,7 @@ async def _apply(model: ModelCluster, plan: Plan, planned: list[Fault], show: Sh
         try:
             with show(world.clock, plan) as watch:
                 apply_options = ApplyOptions(who="rehearsal", watch=faults.watching(watch), stop=Stop())
-                history = await perform(world, plan, apply_options, confirm=False)
+                history = await perform(world, plan, apply_options, confirm=False, shown=shown)
         except ClientKilled:
             notify("the client was killed; rehearsing the next apply")
         except UpgradeError as error:
@@ -212,8 +200,7 @@ async def _apply(model: ModelCluster, plan: Plan, planned: list[Fault], show: Sh
                 model.epoch += max(error.opens - world.clock.now(), timedelta())
             await asyncio.sleep(_SECONDS_BEFORE_RETRY)
         else:
-            print_rehearsal_result(plan, history)
-            return
+            return plan, history
     raise last or StepError("the client was killed in every apply", fix="rehearse with fewer `times=`")
 
 

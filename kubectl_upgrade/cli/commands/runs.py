@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from kubectl_upgrade.cli.completion import kept_runs
-from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, notify, write_data, write_table
+from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, notify, write_data
+from kubectl_upgrade.cli.terminal.tables import write_table
 
 if TYPE_CHECKING:
     from kubectl_upgrade.world.stored_runs import StoredRun

@@ -19,7 +19,7 @@ from kubectl_upgrade.cli.terminal.findings import finding_lines
 from kubectl_upgrade.cli.terminal.output import as_text
 from kubectl_upgrade.cli.terminal.wrapping import wrapped
 from kubectl_upgrade.model.errors import UsageError
-from kubectl_upgrade.model.text import escape_for_terminal, some_of
+from kubectl_upgrade.model.text import escape_for_terminal
 
 if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan
@@ -198,17 +198,6 @@ def _stage(stage: StageReview, *, scripts: bool) -> Iterator[str]:
             arguments = f" ({step.arguments})" if step.arguments else ""
             yield from wrapped("    - ", f"{step.step}: {step.title}{arguments}", out)
             yield from wrapped("      script: ", step.action, out) if step.action and scripts else ()
-
-
-def outline(plan: Plan, file: bytes) -> str:
-    """A short review for stderr: the first screen, and the nodes of each stage without their steps."""
-    from kubectl_upgrade.report.review import review
-    from kubectl_upgrade.report.stage_details import stages
-
-    nodes = {stage.name: [name for _, names in stage.parts for name in names] for stage in stages(plan)}
-    width = max(map(len, nodes), default=0)
-    rows = (f"  {name:<{width}}  {some_of(on)}" for name, on in nodes.items())
-    return "\n".join([*first_screen(review(plan, file), sys.stderr), "\nStages:", *rows])
 
 
 def _bundle(details: list[StageReview]) -> None:

@@ -8,7 +8,8 @@ from pathlib import Path
 import typer
 
 from kubectl_upgrade.cli.plan_file import is_wave, name_of, plan_bytes
-from kubectl_upgrade.cli.terminal.output import as_text, notify, write_table
+from kubectl_upgrade.cli.terminal.output import as_text, notify
+from kubectl_upgrade.cli.terminal.tables import table_lines
 from kubectl_upgrade.cli.waves.directory import read_wave
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.repair.plan import RepairPlan
@@ -28,7 +29,8 @@ def show_downloads(file: Path, output: str, kubeadms: Sequence[Path]) -> None:
         downloads.add(plan)
     rows, notes, unknown = sorted(downloads.found), sorted(downloads.notes), sorted(downloads.unknown)
     if output == "text":
-        write_table(rows)
+        for line in table_lines(rows, 0):  # addresses are copied, so they are never wrapped
+            typer.echo(line)
         for note in notes:
             notify(f"note: {note}")
     else:

@@ -210,7 +210,7 @@ def _sides(left: str, right: str, width: int, style: str = "bold") -> Renderable
     """Two texts on one line, or on two lines if the terminal is narrow."""
     if width < _NARROW:
         return Group(_cut(left, style), _cut(f"    {right}"))
-    line = Table.grid(expand=True)
+    line = Table.grid(expand=True, padding=(0, 0, 0, 2))
     line.add_column(ratio=1, no_wrap=True, overflow="ellipsis")
     line.add_column(justify="right", no_wrap=True)
     line.add_row(Text(_clean(left), style=style), Text(right))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import suppress
 from enum import Enum
 from typing import Annotated, TypeAlias
@@ -73,18 +73,6 @@ def write_text(text: str) -> None:
 def write_data(data: object, output: Output) -> None:
     """Print data to stdout as JSON or YAML."""
     sys.stdout.write(as_text(data, output.value))
-
-
-def write_table(rows: Sequence[Sequence[str]]) -> None:
-    """Print a table to stdout. The first row has the names of the columns."""
-    for line in table_lines(rows):
-        typer.echo(line)
-
-
-def table_lines(rows: Sequence[Sequence[str]]) -> list[str]:
-    """The rows as lines, with columns as wide as their longest cell."""
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
 
 
 class ProgressForm(Enum):

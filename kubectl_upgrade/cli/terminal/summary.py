@@ -4,25 +4,24 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
-from shutil import get_terminal_size
 from typing import TYPE_CHECKING
 
 from kubectl_upgrade.cli.terminal.output import notify
-from kubectl_upgrade.cli.terminal.wrapping import wrapped
+from kubectl_upgrade.cli.terminal.tables import table_lines
+from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrapped
 from kubectl_upgrade.model.text import duration, natural, several, some_of
 
 if TYPE_CHECKING:
     from kubectl_upgrade.engine.run_state.history import History
     from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
     from kubectl_upgrade.planfile.plan import Plan
-    from kubectl_upgrade.report.figures import NodeTimes
+    from kubectl_upgrade.report.times import NodeTimes
 
 # how many nodes the table of times lists, the slowest first
 _LISTED_NODES = 8
 # how many workloads are named for each excuse; the report has all of them
 _LISTED_EXCUSES = 10
-_COLUMNS = ("total", "prepare", "kubeadm", "drain", "waits", "rest")
-_CELL = 8
+_CELL = 7
 
 
 def left_behind_lines(plan: Plan) -> Iterator[str]:
@@ -34,28 +33,44 @@ def left_behind_lines(plan: Plan) -> Iterator[str]:
         yield f"kubelets that this plan does not upgrade: {some_of(names, 10)}"
 
 
-def print_summary(plan: Plan, history: History) -> None:
-    """Print the summary of a real run."""
+def print_summary(plan: Plan, history: History, *, verbose: bool = False) -> None:
+    """Print the summary of a real run. `verbose` adds the times of the nodes, and the add-ons that it did not touch."""
     run = history.journal.run[:8]
-    _print_run(plan, history, run, f"{plan.cluster.name} is at {plan.cluster.to}")
+    if verbose and not plan.is_maintenance and (others := list(_not_touched(history.neighbours))):
+        notify("\n".join(("\nNot upgraded:", *others)))
+    print_facts(plan, history, run, f"{plan.cluster.name} is at {plan.cluster.to}", verbose=verbose)
     if not plan.is_maintenance:
-        if others := list(_not_touched(history.neighbours)):
-            notify("\n".join(("\nNot upgraded:", *others)))
-        notify(
-            f"\nIf an installer manages this cluster, set its version to {plan.cluster.to.bare} before it runs again "
-            "(for example, kube_version of kubespray or versions.kubernetes of KubeOne)."
-        )
-    notify("\nNext:")
-    notify(f"  kubectl get nodes   # all Ready at {plan.cluster.to}?")
-    notify(f"  kubectl upgrade-cp report {run} -o html > {run}.html")
-    for line in ("", *result_lines(plan, history)):
+        for expiry in history.neighbours.serving_certificates if history.neighbours and not verbose else ():
+            notify(f"kubelet: {expiry}")
+        notify(f"If an installer such as kubespray manages the cluster, set {plan.cluster.to.bare} there too.")
+    details = "For details" if plan.is_maintenance else "For times, and add-ons that were not upgraded"
+    notify(f"{details}: kubectl upgrade-cp report {run}")
+    print_result(plan, history)
+
+
+def print_facts(plan: Plan, history: History, run: str, state: str, *, verbose: bool) -> None:
+    """Print the cluster's state, the availability of the API, and what remains on the cluster."""
+    from kubectl_upgrade.engine.on_nodes.backups import backup_directories
+    from kubectl_upgrade.report.availability import availability_lines
+    from kubectl_upgrade.report.times import times_of
+
+    for line in time_lines(times_of(history), columns_of(sys.stderr)) if verbose else ():
         notify(line)
+    notify(f"\n{state}; the run's locks were removed.")
+    for line in (*availability_lines(history), *left_behind_lines(plan)):
+        notify(line)
+    for directory, nodes in backup_directories(plan, history, run):
+        notify(f"Backups stay on {nodes} in {directory}. They contain every Secret; see `kubectl upgrade-cp backups`.")
 
 
-def print_rehearsal_result(plan: Plan, history: History) -> None:
-    """Print the summary of a rehearsal."""
-    _print_run(plan, history, "RUN", f"the simulated cluster ended at {plan.cluster.to}")
-    for line in result_lines(plan, history, rehearsal=True):
+def print_result(plan: Plan, history: History, *, rehearsal: bool = False) -> None:
+    """Print the last lines of a run. If the outcome is wider than the terminal, each sentence gets its own line."""
+    *exceptions, outcome = result_lines(plan, history, rehearsal=rehearsal)
+    if rehearsal:
+        outcome = f"Simulated: {outcome}"
+    if 0 < columns_of(sys.stderr) < len(outcome):
+        outcome = outcome.replace(". ", ".\n")
+    for line in ("", *exceptions, outcome):
         notify(line)
 
 
@@ -105,24 +120,6 @@ def _finished_rollouts(plan: Plan, history: History) -> str:
     return f" and {part}{several(len(planned), 'group')} of Machines" if planned else ""
 
 
-def _print_run(plan: Plan, history: History, run: str, where: str) -> None:
-    """Print the times of the nodes, the availability of the API, and what remains on the cluster."""
-    from kubectl_upgrade.engine.on_nodes.backups import kept_backups
-    from kubectl_upgrade.report.availability import availability_lines
-    from kubectl_upgrade.report.figures import times_of
-
-    for line in (
-        *time_lines(times_of(history), get_terminal_size().columns),
-        *availability_lines(history),
-    ):
-        notify(line)
-    backups = list(kept_backups(plan, history, run))
-    kept = " except its backups" if backups else ""
-    notify(f"\n{where}; all locks, labels, cordons and files of this run were removed{kept}")
-    for line in (*left_behind_lines(plan), *backups):
-        notify(line)
-
-
 def _not_touched(neighbours: UnmanagedAddOns | None) -> Iterator[str]:
     from kubectl_upgrade.report.figures import NOT_UPGRADED, other_add_ons
 
@@ -133,17 +130,14 @@ def _not_touched(neighbours: UnmanagedAddOns | None) -> Iterator[str]:
         yield from wrapped(f"  {kind:<18}", "\n".join(found), sys.stderr)
 
 
-def time_lines(times: dict[str, NodeTimes], width: int) -> Iterator[str]:
-    """A table of the slowest targets and their times, without empty columns. A narrow terminal shows fewer columns."""
+def time_lines(times: dict[str, NodeTimes], columns: int) -> Iterator[str]:
+    """A table of the slowest targets and their times, for a terminal with so many columns; 0 for no limit."""
+    from kubectl_upgrade.report.times import TIME_COLUMNS, TIMES_TITLE, time_rows
+
     slowest = sorted(times, key=lambda name: times[name].total, reverse=True)[:_LISTED_NODES]
-    first = max(map(len, ("seconds", *slowest)))
-    used = [name for name in _COLUMNS if name == "total" or any(getattr(times[node], name) for node in slowest)]
-    columns = used[: max(1, (width - first) // _CELL)]
-    yield ""
-    yield "Time spent on each kind of work:"
-    yield f"{'seconds':<{first}}" + "".join(f"{column:>{_CELL}}" for column in columns)
-    for name in sorted(slowest, key=natural):
-        yield f"{name:<{first}}" + "".join(f"{getattr(times[name], column):>{_CELL}.1f}" for column in columns)
+    rows = (tuple(map(str.upper, TIME_COLUMNS)), *time_rows(times, sorted(slowest, key=natural)))
+    yield f"\n{TIMES_TITLE}:"
+    yield from table_lines([(name, *(cell.rjust(_CELL) for cell in cells)) for name, *cells in rows], columns)
     if len(times) > _LISTED_NODES:
         mean = sum(node.total for node in times.values()) / len(times)
         yield f"{len(times) - _LISTED_NODES} faster not shown; the mean over all targets is {duration(mean)}"

@@ -100,7 +100,7 @@ class FleetCheck:
 
 
 def _table(clusters: Mapping[str, ClusterCheck]) -> Iterator[str]:
-    yield from cluster_table([_COLUMNS, *(_row(context, found) for context, found in clusters.items())])
+    yield from cluster_table([_COLUMNS, *(_row(context, found) for context, found in clusters.items())], sys.stdout)
     ended = sum(found.support.ended for found in clusters.values() if found.support)
     yield totals(found.state for found in clusters.values()) + (f"; {ended} out of support" if ended else "")
 

@@ -183,7 +183,7 @@ def _run(wave: Wave, queue: WaveQueue, runner: Runner, options: WaveOptions, las
     options.ended(wave, queue.states, queued)
     last_event |= wave_data(wave, queue.states)
     notify()
-    for line in wave_table(wave, queue.states, nodes=False):
+    for line in wave_table(wave, queue.states, sys.stderr, nodes=False):
         notify(line)
     if error := _outcome(queue, runner.signals, options.campaign):
         raise error

@@ -8,8 +8,8 @@ from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING, NamedTuple
 
-from kubectl_upgrade.cli.terminal.output import table_lines
-from kubectl_upgrade.cli.terminal.wrapping import wrapped
+from kubectl_upgrade.cli.terminal.tables import table_lines
+from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrapped
 from kubectl_upgrade.cli.waves.counter import Counter
 from kubectl_upgrade.cli.waves.directory import Wave, read_wave
 from kubectl_upgrade.model.text import escape_for_terminal, several, some_of
@@ -119,7 +119,8 @@ def overview_text(wave: Wave, reviews: Sequence[GroupReview]) -> Iterator[str]:
 def members_text(one: GroupReview) -> Iterator[str]:
     """What precedes the review of a group."""
     yield f"\n===== {one.heading} =====\n"
-    yield from map(escape_for_terminal, table_lines([[name.upper() for name in _MEMBER_COLUMNS], *one.member_rows]))
+    rows = [[name.upper() for name in _MEMBER_COLUMNS], *one.member_rows]
+    yield from map(escape_for_terminal, table_lines(rows, columns_of(sys.stdout)))
     yield f"\n{one.example}\n"
 
 

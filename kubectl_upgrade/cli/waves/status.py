@@ -25,7 +25,7 @@ def wave_status(directory: Path, connection: Connection, output: Output, *, watc
     while True:
         states = survey(wave, connection)
         if output is Output.TEXT:
-            text = "\n".join(wave_table(wave, states, nodes=True))
+            text = "\n".join(wave_table(wave, states, sys.stdout, nodes=True))
         elif output is Output.JSON:
             text = json.dumps(wave_data(wave, states))
         else:

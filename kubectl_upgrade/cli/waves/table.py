@@ -5,9 +5,10 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TextIO
 
-from kubectl_upgrade.cli.terminal.output import table_lines
+from kubectl_upgrade.cli.terminal.tables import table_lines
+from kubectl_upgrade.cli.terminal.wrapping import columns_of
 from kubectl_upgrade.model.text import escape_for_terminal, redacted, several
 
 if TYPE_CHECKING:
@@ -20,7 +21,7 @@ _LONGEST_DETAILS = 200
 _LEAD_IN = re.compile(r"(\. Last output|\. Its last lines)?:?$")
 
 
-def wave_table(wave: Wave, states: Mapping[str, ClusterState], *, nodes: bool) -> Iterator[str]:
+def wave_table(wave: Wave, states: Mapping[str, ClusterState], stream: TextIO, *, nodes: bool) -> Iterator[str]:
     """One row for each cluster, then the totals. `nodes`: add a column with the nodes at the target version."""
     rows = [("CONTEXT", "TARGET", *(["NODES"] if nodes else []), "STATE", "AT", "DETAILS")]
     for member in wave.members:
@@ -35,13 +36,14 @@ def wave_table(wave: Wave, states: Mapping[str, ClusterState], *, nodes: bool) -
             _details(found),
         )
         rows.append(cells)
-    yield from cluster_table(rows)
+    yield from cluster_table(rows, stream)
     yield totals(found.state for found in states.values())
 
 
-def cluster_table(rows: Iterable[Sequence[str]]) -> list[str]:
+def cluster_table(rows: Iterable[Sequence[str]], stream: TextIO) -> list[str]:
     """The lines of a table whose cells may quote clusters and kubeconfig files."""
-    return table_lines([[" ".join(escape_for_terminal(redacted(cell)).split()) for cell in row] for row in rows])
+    cells = [[" ".join(escape_for_terminal(redacted(cell)).split()) for cell in row] for row in rows]
+    return table_lines(cells, columns_of(stream))
 
 
 def totals(states: Iterable[str]) -> str:

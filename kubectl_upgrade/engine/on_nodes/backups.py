@@ -25,17 +25,22 @@ def backs_up(stage: Stage) -> bool:
     return bool(stage.steps_of(BackupEtcd))
 
 
-def kept_backups(plan: Plan, past: JournalState, run: str) -> Iterator[str]:
-    """One line for each hop that left backups on nodes."""
+def backup_directories(plan: Plan, past: JournalState, run: str) -> Iterator[tuple[str, str]]:
+    """For each hop that left backups on nodes: their directory, and the names of these nodes."""
     for hop in plan.hops:
         names = [target.name for stage in hop.stages for target in _saved(plan, hop, stage, past)]
         if names:
-            # `report -o json` has this text, which therefore stays as it was released
-            yield (
-                f"backups of etcd and /etc/kubernetes stay on {', '.join(dict.fromkeys(names))}: "
-                f"{BACKUPS}/{run[:8]}-{hop.to} on each; they hold every Secret of the cluster; "
-                "`kubectl upgrade-cp backups` lists and deletes them"
-            )
+            yield f"{BACKUPS}/{run[:8]}-{hop.to}", ", ".join(dict.fromkeys(names))
+
+
+def kept_backups(plan: Plan, past: JournalState, run: str) -> Iterator[str]:
+    """One line for each hop that left backups on nodes."""
+    for directory, nodes in backup_directories(plan, past, run):
+        # `report -o json` has this text, which therefore stays as it was released
+        yield (
+            f"backups of etcd and /etc/kubernetes stay on {nodes}: {directory} on each; "
+            "they hold every Secret of the cluster; `kubectl upgrade-cp backups` lists and deletes them"
+        )
 
 
 def _saved(plan: Plan, hop: Hop, stage: Stage, past: JournalState) -> Iterator[ControlPlane]:
