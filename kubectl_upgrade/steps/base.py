@@ -11,6 +11,7 @@ from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane, Pool, PoolNode
 from kubectl_upgrade.model.machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.steps.effects import Effects, Site
 from kubectl_upgrade.workloads.last_replicas import LastReplicas
 from kubectl_upgrade.world import Clock, Cluster, Machine, Nodes
 
@@ -236,6 +237,10 @@ class Step:
     PERMISSIONS: ClassVar[tuple[Permission, ...]]
     """the RBAC permissions that it needs, in addition to reading and patching its Node"""
 
+    def effects(self, site: Site) -> Effects:
+        """Everything that the step may change, for `show --node`. Every step except a wait has to implement this."""
+        return ()
+
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action | None:
         """The action to run on the node, derived from the plan alone; None for steps that only use the API."""
         return None
@@ -295,6 +300,8 @@ def step(  # noqa: PLR0913 - one argument for each attribute of Step
         raise TypeError(f"the step {title!r} restarts or changes software, so it cannot be a wait or non-disruptive")
 
     def register(cls: type[S]) -> type[S]:
+        if not waits and cls.effects is Step.effects:
+            raise TypeError(f"the step {title!r} does not declare what it changes: implement effects()")
         made = dataclass(frozen=True, slots=True, kw_only=True)(cls)
         made.NAME = re.sub("(?<!^)([A-Z])", r"-\1", cls.__name__).lower()
         made.TITLE, made.ON, made.UNDO, made.WAITS = title, on, undo, waits

@@ -13,6 +13,8 @@ from kubectl_upgrade.model.types import MinorLine, Pattern, Size
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.package_families import FAMILIES
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, StepContext, step
+from kubectl_upgrade.steps.effects import Effects, Site, packages
+from kubectl_upgrade.steps.effects.images import TRIAL_EFFECTS, pull_images
 from kubectl_upgrade.steps.restart import manifest_arguments
 
 
@@ -40,6 +42,9 @@ class FetchPackages(PackageStep):
     reinstalled. The node's package sources, installed packages and holds do not change.
     """
 
+    def effects(self, site: Site) -> Effects:
+        return packages.download(site.packages, "{kubeadm,kubelet,kubectl}", f"{self.version.bare}-*")
+
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(
             FAMILIES[target.packages].fetch_packages,
@@ -65,6 +70,9 @@ class PullImages(Step):
 
     version: Version
 
+    def effects(self, site: Site) -> Effects:
+        return pull_images(self.version, site)
+
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         etcd = "external" if configuration.etcd == "external" else configuration.etcd_image_tag
         role: Literal["control-plane", "worker"] = "control-plane" if isinstance(target, ControlPlane) else "worker"
@@ -84,6 +92,9 @@ class PullImages(Step):
 )
 class InstallKubeadm(PackageStep):
     """Switch the node's package repository to the target minor version if necessary, and install kubeadm."""
+
+    def effects(self, site: Site) -> Effects:
+        return packages.install_kubeadm(site.packages, self.version)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(
@@ -111,6 +122,9 @@ class InstallKubelet(PackageStep):
     The step restarts nothing. An old kubelet keeps running until restart-kubelet. After replace-kubelet, the running
     kubelet keeps its file, so that tools such as needrestart have no reason to restart it later.
     """
+
+    def effects(self, site: Site) -> Effects:
+        return packages.install_kubelet(site.packages, self.version)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(FAMILIES[target.packages].install_kubelet, (self.version.bare, *_allow_downgrade(self)), 900)
@@ -206,6 +220,9 @@ class TryControlPlane(Trial):
     add_ons: bool = True
     """false if kubeadm does not regenerate CoreDNS and kube-proxy, so that none of their settings can be lost"""
 
+    def effects(self, site: Site) -> Effects:
+        return TRIAL_EFFECTS
+
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         backup: tuple[str, ...] = ()
         if isinstance(target, ControlPlane) and target.backup != "none":
@@ -229,6 +246,9 @@ class TryKubelet(Trial):
     """Before anything changes, start the new kubelet for a second with this node's flags and the configuration that the
     new kubeadm would generate. It has no network, no kubeconfig and no container runtime.
     """
+
+    def effects(self, site: Site) -> Effects:
+        return ()
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (str(self.version), target.patches), 600)

@@ -9,6 +9,10 @@ from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.model.tagged_lines import Tag, tagged
 from kubectl_upgrade.model.types import ContainerdVersion, Sha256, Size
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, StepContext, step
+from kubectl_upgrade.steps.effects import Effects, Site, command, file, only, other, packages
+from kubectl_upgrade.steps.effects.restart import before_stop
+
+_TARBALL = "if containerd was installed from a tarball"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -44,6 +48,10 @@ class FetchContainerd(ContainerdStep):
     checksums: Annotated[tuple[Sha256, ...], Size(0, 16)] = ()
     """a tarball must have one of these checksums; packages are verified by the package manager"""
 
+    def effects(self, site: Site) -> Effects:
+        yield from packages.download_for_system(site.packages, "containerd*")
+        yield from only(_TARBALL, command("curl --output */containerd.tar.gz"))
+
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (self.containerd, *self.checksums), 1800)
 
@@ -64,6 +72,9 @@ class TryContainerd(ContainerdStep):
     the cgroup driver must keep their values, which are compared on the node.
     """
 
+    def effects(self, site: Site) -> Effects:
+        return ()
+
 
 @step(
     "keep the open-file limit of containers",
@@ -78,6 +89,10 @@ class KeepOpenFileLimit(ContainerdStep):
     """Write the current LimitNOFILE of containerd.service to a systemd drop-in, if the new package would change it. The
     unit of containerd 2 sets no limit, so containers would get a soft limit of 1024 open files.
     """
+
+    def effects(self, site: Site) -> Effects:
+        yield file("/etc/systemd/system/containerd.service.d/00-open-file-limit.conf")
+        yield command("systemctl daemon-reload")
 
 
 @step(
@@ -94,3 +109,15 @@ class InstallContainerd(ContainerdStep):
     images, pull the pause image and run a pod sandbox. Otherwise the node restores the previous files by itself, as it
     does after a power cut. The package is installed last; its hold and config.toml are kept.
     """
+
+    def effects(self, site: Site) -> Effects:
+        yield file("/var/backups/upgrade-cp-containerd.tar*", "the old files")
+        yield from before_stop(site.configuration) if site.is_control_plane else ()
+        yield file("/etc/systemd/system/*upgrade-cp-containerd.service", "temporary")
+        yield command("systemctl {daemon-reload,stop,start} [{kubelet,upgrade-cp-containerd.service}]")
+        yield file("*bin/{containerd*,ctr,runc}")
+        yield file("*/systemd/system/containerd.service")
+        yield command("systemctl {reset-failed,restart} containerd")
+        yield other("pulls the pause image and runs a pod sandbox, through CRI")
+        yield from packages.install_containerd(site.packages)
+        yield file("/etc/containerd/config.toml", "restores yours")

@@ -8,6 +8,9 @@ from kubectl_upgrade.model.types import EtcdTag, KubeadmError, MinorLine
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, step
 from kubectl_upgrade.steps.binaries import InstallKubeadm, older_binary
+from kubectl_upgrade.steps.effects import Effects, Site, file, kubeadm, only, packages
+from kubectl_upgrade.steps.effects.images import TRIAL_EFFECTS
+from kubectl_upgrade.steps.effects.restart import kubelet_binary, one_restart
 from kubectl_upgrade.steps.kubeadm import ignored, older_manifest
 from kubectl_upgrade.steps.restart import OneRestart
 from kubectl_upgrade.steps.rollback import PUTS_ITSELF_BACK, RestoreStaticPods
@@ -34,6 +37,10 @@ class KubeadmPreflight(Step):
     version: Version
     ignore_preflight_errors: tuple[KubeadmError, ...] = ()
 
+    def effects(self, site: Site) -> Effects:
+        yield from kubeadm.upgrade(f"apply phase preflight {self.version}", "none", self.ignore_preflight_errors)
+        yield kubeadm.HEALTH_CHECK
+
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (str(self.version), ignored(self.ignore_preflight_errors)), 900)
 
@@ -56,6 +63,13 @@ class ReplaceControlPlane(OneRestart):
     """
 
     version: Version
+
+    def effects(self, site: Site) -> Effects:
+        yield from kubeadm.upgrade("node", site.patches, note=f"kubelet-config only, {kubeadm.ON_A_COPY}")
+        yield from kubeadm.ON_COPY
+        yield from _replace_static_pods(self, site)
+        yield from (kubeadm.KUBELET_SETTINGS, kubelet_binary(site.packages))
+        yield from packages.install_kubelet(site.packages, self.version)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         args = (str(self.version), target.patches, target.packages, *self.hold_arguments)
@@ -85,6 +99,9 @@ class ReplaceStaticPods(OneRestart):
     emulated: MinorLine
     """the minor version that the new components emulate"""
 
+    def effects(self, site: Site) -> Effects:
+        return _replace_static_pods(self, site)
+
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         emulated = f"emulated={self.emulated.removeprefix('v')}"
         args = (str(self.version), target.patches, target.packages, emulated, *self.hold_arguments)
@@ -109,6 +126,10 @@ class ReplaceEtcd(OneRestart):
 
     tag: EtcdTag
 
+    def effects(self, site: Site) -> Effects:
+        yield from one_restart(site.configuration, hold=self.hold_connections)
+        yield file("/etc/kubernetes/manifests/etcd.yaml", f"image tag {self.tag}")
+
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (self.tag, *self.hold_arguments), _LIMIT_SECONDS)
 
@@ -128,7 +149,20 @@ class RestoreControlPlane(RestoreStaticPods):
     version. etcd's data is not changed.
     """
 
+    def effects(self, site: Site) -> Effects:
+        yield from one_restart(site.configuration, hold=self.hold_connections)
+        yield from (kubeadm.MANIFESTS, kubeadm.KUBELET_SETTINGS, kubelet_binary(site.packages))
+        yield kubeadm.SOCKET_ANNOTATION
+        yield from packages.install_kubelet(site.packages, self.version)
+
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         etcd = () if self.etcd_tag == "none" else (f"etcd={self.etcd_tag}",)
         args = (self.backup_of(target), str(self.version), target.packages, *etcd, *self.hold_arguments)
         return Action(self.NAME, args, _LIMIT_SECONDS)
+
+
+def _replace_static_pods(step: OneRestart, site: Site) -> Effects:
+    yield from kubeadm.RENEWAL
+    yield from only("if the manifests have changed since the trial", *TRIAL_EFFECTS)
+    yield from one_restart(site.configuration, hold=step.hold_connections)
+    yield kubeadm.MANIFESTS

@@ -12,6 +12,8 @@ from kubectl_upgrade.model.types import MinorLine
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG, PATCH_KUBEADM_CONFIG, change_kubeadm_config
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, StepContext, step
+from kubectl_upgrade.steps.effects import Effects, Site, api, kubeadm
+from kubectl_upgrade.steps.effects.restart import VIRTUAL_IP
 from kubectl_upgrade.steps.kubeadm import KUBELETS_GRACE, LIMIT_SECONDS, Grace, optional_arguments
 from kubectl_upgrade.world import Json
 
@@ -39,6 +41,9 @@ class EmulateVersion(Step):
     line: MinorLine
     """the minor to emulate: `v1.36`"""
 
+    def effects(self, site: Site) -> Effects:
+        yield api("patch", "configmaps", "kube-system/kubeadm-config", f"emulates {self.line}")
+
     async def done(self, context: StepContext) -> bool:
         return is_emulating(await read_configuration(context), context, self.line)
 
@@ -59,6 +64,9 @@ class EndEmulation(Step):
     """Remove the argument that emulate-version added to kubeadm's ClusterConfiguration. Each control plane keeps
     emulating the previous minor version until rewrite-manifests runs on it.
     """
+
+    def effects(self, site: Site) -> Effects:
+        yield api("patch", "configmaps", "kube-system/kubeadm-config", "ends the emulation")
 
     async def done(self, context: StepContext) -> bool:
         found = await read_configuration(context)
@@ -96,6 +104,13 @@ class RewriteManifests(Step):
     nudge_kubelet: bool = False
     """as in kubeadm-apply"""
 
+    def effects(self, site: Site) -> Effects:
+        yield from VIRTUAL_IP
+        yield from kubeadm.upgrade("node phase control-plane", site.patches)
+        yield from (kubeadm.MANIFESTS, kubeadm.KUBEADM_BACKUPS)
+        shortens_grace = self.apiserver_grace_seconds < KUBELETS_GRACE
+        yield from kubeadm.speed_ups(shortens_grace=shortens_grace, nudges=self.nudge_kubelet)
+
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         optional = optional_arguments(target, grace_seconds=self.apiserver_grace_seconds, nudge=self.nudge_kubelet)
         return Action(self.NAME, (str(self.version), target.patches, *optional), LIMIT_SECONDS)
@@ -109,6 +124,10 @@ class UpgradeAddOns(Step):
     """
 
     version: Version
+
+    def effects(self, site: Site) -> Effects:
+        yield from kubeadm.upgrade("node phase addon {all,coredns,kube-proxy}", site.patches)
+        yield from kubeadm.add_ons(site.configuration)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (str(self.version), target.patches), LIMIT_SECONDS)

@@ -11,6 +11,8 @@ from kubectl_upgrade.model.types import EtcdLine, EtcdTag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, StepContext, step
 from kubectl_upgrade.steps.binaries import pull_images_arguments
+from kubectl_upgrade.steps.effects import Effects, Site, command, file, only
+from kubectl_upgrade.steps.effects.images import TRIAL_EFFECTS, pull_images
 
 # More than the time limits of etcdctl and etcdutl in the action together.
 _LIMIT_SECONDS = 6000
@@ -44,6 +46,11 @@ class BackupEtcd(Step):
 
     version: Version = field(metadata=spelled("before"))
     """the hop's target version, which is part of the backup's name"""
+
+    def effects(self, site: Site) -> Effects:
+        yield file(f"/var/backups/upgrade-cp/*-{self.version}{{,.partial}}/", "stays")
+        if site.configuration.etcd == "external":
+            yield from only("if the node lacks etcdctl", command("{crictl,ctr} [images] pull */etcd:*"), *TRIAL_EFFECTS)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action("backup-etcd", (str(self.version),), _LIMIT_SECONDS)
@@ -81,6 +88,9 @@ class PullEtcd(Step):
     """the current version of the control plane"""
     tag: EtcdTag
 
+    def effects(self, site: Site) -> Effects:
+        return pull_images(self.version, site, f"etcd {self.tag}")
+
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         args = pull_images_arguments(self.version, self.tag, configuration, "control-plane")
         return Action(self.ACTION, args, 1800)
@@ -103,6 +113,14 @@ class AllowEtcdDowngrade(Step):
 
     line: EtcdLine
     """the minor to roll back to: `3.6`"""
+
+    def effects(self, site: Site) -> Effects:
+        yield command(f"etcdctl downgrade enable {self.line}")
+        yield from only(
+            "if you abort the run",
+            command("etcdctl downgrade cancel"),
+            command("curl --data */v3/maintenance/downgrade", "the same for etcd 3.5"),
+        )
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (self.line,), 600)

@@ -12,6 +12,7 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules.replacements import argument_changes, replaced_flags
 from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG, PATCH_KUBEADM_CONFIG, change_kubeadm_config
 from kubectl_upgrade.steps.base import Step, StepContext, step
+from kubectl_upgrade.steps.effects import Effects, Site, api
 from kubectl_upgrade.world import Json
 
 ComponentFlag = Annotated[
@@ -37,6 +38,9 @@ class ReplaceFlags(Step):
     """
 
     flags: Annotated[tuple[ComponentFlag, ...], Size(1, 50)]
+
+    def effects(self, site: Site) -> Effects:
+        yield api("patch", "configmaps", "kube-system/kubeadm-config", "extraArgs")
 
     async def done(self, context: StepContext) -> bool:
         return not self._still_set(await context.cluster.get(PATH))

@@ -8,6 +8,8 @@ from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
 from kubectl_upgrade.model.types import Seconds
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import SHOWN, Action, NodeTarget, Step, step
+from kubectl_upgrade.steps.effects import Effects, Site
+from kubectl_upgrade.steps.effects.images import TRIAL_EFFECTS
 
 # enough to copy a database of 8 GiB, and for an API server to read it
 _START_SECONDS = 7200
@@ -32,6 +34,9 @@ class ForecastDrains(Step):
     version: Version
     limit_seconds: Seconds = field(default=90, metadata=SHOWN)
     """how long the rehearsal may take once the copy runs; if that is too short for all drains, it takes a sample"""
+
+    def effects(self, site: Site) -> Effects:
+        return TRIAL_EFFECTS if site.is_control_plane else ()
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action | None:
         if not isinstance(target, ControlPlane):

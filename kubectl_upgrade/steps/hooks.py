@@ -8,6 +8,7 @@ from typing import ClassVar, Literal
 from kubectl_upgrade.model.types import Seconds, Sha256
 from kubectl_upgrade.steps.base import SHOWN, Step, step
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode, UnmarkNode
+from kubectl_upgrade.steps.effects import Effects, Site, other
 
 _UNDO = "only by your own scripts"
 
@@ -20,6 +21,9 @@ class Hook(Step):
     """hash of the file; `apply` refuses a file with a different hash"""
     timeout_seconds: Seconds = field(default=600, metadata=SHOWN)
     """after this time the script is stopped, and the step fails"""
+
+    def effects(self, site: Site) -> Effects:
+        yield other(f"runs your script {self.NAME} on the machine that runs apply")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -14,6 +14,8 @@ from kubectl_upgrade.model.types import KubeadmError, MinorLine, Pattern, Range,
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, step
 from kubectl_upgrade.steps.binaries import InstallKubeadm
+from kubectl_upgrade.steps.effects import Effects, Site, kubeadm
+from kubectl_upgrade.steps.effects.restart import before_stop
 
 # longer than the sum of kubeadm's own timeouts (kubeadm-config.v1beta4, Timeouts): preflight, image pulls, 5 min for
 # each of 4 static pods, the rollback of one, kubelet-config and add-ons
@@ -40,6 +42,18 @@ class KubeadmUpgrade(Step):
     """the minor version that the new components emulate; if set, upgrade-add-ons upgrades CoreDNS and kube-proxy later
     """
 
+    def kubeadm_effects(self, site: Site) -> Effects:
+        """What both commands change. They leave the static pods alone if an earlier step has replaced them."""
+        yield from (kubeadm.KUBELET_SETTINGS, kubeadm.KUBEADM_BACKUPS, kubeadm.SOCKET_ANNOTATION)
+        if not site.is_control_plane:
+            return
+        if self.emulated == "none":
+            yield from kubeadm.add_ons(site.configuration)
+        shortens_grace = self.apiserver_grace_seconds < KUBELETS_GRACE
+        yield from kubeadm.speed_ups(shortens_grace=shortens_grace, nudges=self.nudge_kubelet)
+        yield from before_stop(site.configuration)
+        yield from (kubeadm.MANIFESTS, *kubeadm.CERTIFICATES, *kubeadm.STALE_PODS, *kubeadm.ETCD_ROLLBACK)
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ConfiguresWorker(Step):
@@ -60,6 +74,12 @@ class KubeadmApply(KubeadmUpgrade):
 
     preflight: bool = field(default=True, metadata=spelled("repeatPreflight"))
     """false if kubeadm-preflight has already run kubeadm's preflight checks"""
+
+    def effects(self, site: Site) -> Effects:
+        yield from kubeadm.upgrade(f"apply {self.version}", site.patches, self.ignore_preflight_errors)
+        yield from (kubeadm.HEALTH_CHECK,) if self.preflight else ()
+        yield from kubeadm.CLUSTER_CONFIGURATION
+        yield from self.kubeadm_effects(site)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         args = (str(self.version), target.patches, ignored(self.ignore_preflight_errors))
@@ -86,6 +106,10 @@ class KubeadmNode(KubeadmUpgrade, ConfiguresWorker):
     """Upgrade this node to the cluster's configuration: the kubelet's configuration, and on a control plane also the
     static pods. `apiserverGraceSeconds`, `nudgeKubelet` and `emulated` apply only to control planes.
     """
+
+    def effects(self, site: Site) -> Effects:
+        yield from kubeadm.upgrade("node", site.patches, self.ignore_preflight_errors)
+        yield from self.kubeadm_effects(site)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         args = (target.patches, ignored(self.ignore_preflight_errors))
@@ -122,6 +146,9 @@ class KeepSettings(Step):
     settings: Annotated[tuple[KeptSetting, ...], Size(0, 90)]
     lost: Annotated[tuple[LostSetting, ...], Size(0, 90)] = ()
     """settings of API objects that the upgrade is allowed to overwrite; the trial fails if it finds others"""
+
+    def effects(self, site: Site) -> Effects:
+        return ()
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (*self.settings, *(f"lost={name}" for name in self.lost)), 600)

@@ -11,6 +11,8 @@ from kubectl_upgrade.model.types import KubeadmError, OneOf, Size
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, step
 from kubectl_upgrade.steps.binaries import InstallKubeadm, InstallKubelet, older_binary
+from kubectl_upgrade.steps.effects import Effects, Site, command, file, kubeadm, only, packages
+from kubectl_upgrade.steps.effects.restart import RESTART_KUBELET, before_stop, exchange, kubelet_binary
 from kubectl_upgrade.steps.kubeadm import ConfiguresWorker, ignored
 
 _POD_INFRA = "pod-infra-container-image"
@@ -42,6 +44,10 @@ class PrepareKubelet(ConfiguresWorker):
     version: Version
     ignore_preflight_errors: tuple[KubeadmError, ...] = ()
 
+    def effects(self, site: Site) -> Effects:
+        yield from kubeadm.upgrade("node", site.patches, self.ignore_preflight_errors, kubeadm.ON_A_COPY)
+        yield from kubeadm.ON_COPY
+
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         args = (str(self.version), target.patches, target.packages, ignored(self.ignore_preflight_errors))
         return Action(self.NAME, args, 900)
@@ -64,6 +70,12 @@ class ReplaceKubelet(Step):
     """
 
     version: Version
+
+    def effects(self, site: Site) -> Effects:
+        yield from exchange()
+        yield from (kubelet_binary(site.packages), kubeadm.KUBELET_SETTINGS)
+        again = kubeadm.upgrade("node", site.patches, note=kubeadm.ON_A_COPY)
+        yield from only("if the prepared files are out of date", *again, kubeadm.SOCKET_ANNOTATION)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (str(self.version),), 1800)
@@ -90,6 +102,9 @@ class CleanKubeletFlags(Step):
     flags: Annotated[tuple[Flag, ...], Size(1, 10)]
     """names without dashes"""
 
+    def effects(self, site: Site) -> Effects:
+        yield file("/var/lib/kubelet/kubeadm-flags.env")
+
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, self.flags, 60)
 
@@ -113,6 +128,11 @@ class RestartKubelet(Step):
 
     version: Version
 
+    def effects(self, site: Site) -> Effects:
+        yield from before_stop(site.configuration) if site.is_control_plane else ()
+        yield from (command("systemctl daemon-reload"), RESTART_KUBELET)
+        yield from only("if the new kubelet fails", *packages.reinstall_kubelet(site.packages))
+
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action("restart-kubelet", (str(self.version), target.packages), 900)
 
@@ -130,6 +150,9 @@ class KubeletViaEndpoint(Step):
     """Point kubelet.conf at the controlPlaneEndpoint and restart the kubelet. If this node cannot use that endpoint,
     nothing changes.
     """
+
+    def effects(self, site: Site) -> Effects:
+        return (file("/etc/kubernetes/kubelet.conf", "its server"), RESTART_KUBELET)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         endpoint = configuration.control_plane_endpoint
@@ -158,6 +181,9 @@ class KubeletViaOwnApiserver(Step):
     """Restore the server that kubelet-via-endpoint replaced in kubelet.conf, unless kubeadm has done so, and restart
     the kubelet.
     """
+
+    def effects(self, site: Site) -> Effects:
+        return (file("/etc/kubernetes/kubelet.conf", "its server"), RESTART_KUBELET)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action("kubelet-via-own-apiserver", (), ENDPOINT_LIMIT)

@@ -25,6 +25,8 @@ from kubectl_upgrade.model.wait_limit import WaitLimit
 from kubectl_upgrade.steps.api_objects import read_node
 from kubectl_upgrade.steps.base import SHOWN, Action, NodeTarget, Step, StepContext, machine, step
 from kubectl_upgrade.steps.draining.evictions import pod_name
+from kubectl_upgrade.steps.effects import Effects, Site, command, packages
+from kubectl_upgrade.steps.effects.restart import before_stop
 from kubectl_upgrade.world import Json
 
 Take: TypeAlias = Literal["security", "all"]
@@ -59,6 +61,9 @@ class FetchUpdates(UpdateStep):
     runtime to another minor version.
     """
 
+    def effects(self, site: Site) -> Effects:
+        return packages.download_for_system(site.packages, "*")
+
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, _arguments(self), 1800)
 
@@ -81,6 +86,9 @@ class InstallUpdates(UpdateStep):
     including the container runtime, so the node must be drained first.
     """
 
+    def effects(self, site: Site) -> Effects:
+        return packages.install_updates(site.packages)
+
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, _arguments(self), 3600)
 
@@ -99,6 +107,10 @@ class RebootNode(Step):
     """`always`, or `needed`: only if there is a new kernel or containerd, or a core library or service was updated"""
     timeout_seconds: Seconds = field(default=900, metadata=SHOWN)
     """how long to wait for the node to become reachable again"""
+
+    def effects(self, site: Site) -> Effects:
+        yield from before_stop(site.configuration) if site.is_control_plane else ()
+        yield command("systemctl reboot", "if needed" if self.when == "needed" else "")
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (self.when,), self.timeout_seconds, reboots=True)

@@ -9,6 +9,7 @@ from kubectl_upgrade.model.types import Seconds
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps import managed_object
 from kubectl_upgrade.steps.base import SHOWN, Step, StepContext, step
+from kubectl_upgrade.steps.effects import Effects, Site, api
 from kubectl_upgrade.steps.managed_rollout import RolloutWait, is_rolled_out
 
 
@@ -39,6 +40,9 @@ class UpgradeMachineDeployment(Rollout):
     is waiting for. It stops immediately if a new Machine runs the wrong kubelet. The controllers continue the rollout.
     """
 
+    def effects(self, site: Site) -> Effects:
+        yield api("patch", "machinedeployments", site.object_name, f"version {self.version}, and a label")
+
     async def done(self, context: StepContext) -> bool:
         return await is_rolled_out(context, self.version)
 
@@ -61,6 +65,9 @@ class UpgradeClusterTopology(Rollout):
     Its controllers revert a version that is set on a MachineDeployment itself
     (https://cluster-api.sigs.k8s.io/tasks/experimental-features/cluster-class/operate-cluster).
     """
+
+    def effects(self, site: Site) -> Effects:
+        yield api("patch", "clusters", site.object_name, f"version {self.version}, and a label")
 
     async def done(self, context: StepContext) -> bool:
         return await is_rolled_out(context, self.version)

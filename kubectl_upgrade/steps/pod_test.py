@@ -5,13 +5,16 @@ from __future__ import annotations
 from dataclasses import field
 
 from kubectl_upgrade.model.inventory import ClusterConfiguration
+from kubectl_upgrade.model.names import TEST_POD_NAMESPACES
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.types import Seconds
 from kubectl_upgrade.steps.base import SHOWN, Action, NodeTarget, Step, StepContext, Worker, step
+from kubectl_upgrade.steps.effects import Effects, Site, api, only
 
 _UNDO = "not needed: the step deletes its pod, and the end of the run deletes the pod of an interrupted step"
 # how long the action may take beyond its waits for the pod
 _SPARE_SECONDS = 300
+_TEST_POD = api("{create,delete}", "pods", f"{{{','.join(TEST_POD_NAMESPACES)}}}/upgrade-cp-try-pod-*")
 
 
 @step(
@@ -35,6 +38,12 @@ class TakePodBaseline(Step):
     would receive evicted pods. Control planes among those nodes run the pod if no worker has started it. Without this
     field, or with `--waive 'take-pod-baseline=REASON@until=YYYY-MM-DD'`, the run only warns
     """
+
+    def effects(self, site: Site) -> Effects:
+        if not site.is_control_plane:
+            yield _TEST_POD
+        elif self.required:
+            yield from only("if no worker starts the test pod", _TEST_POD)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action | None:
         return Action(self.NAME, (), _SPARE_SECONDS) if isinstance(target, Worker) else None
@@ -66,6 +75,9 @@ class TryPod(Step):
     """
     final: bool = False
     """the plan is rejected if a later step of the hop changes the worker's software"""
+
+    def effects(self, site: Site) -> Effects:
+        return () if site.is_control_plane else (_TEST_POD,)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action | None:
         if not isinstance(target, Worker):

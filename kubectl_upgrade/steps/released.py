@@ -20,6 +20,8 @@ from kubectl_upgrade.model.types import EtcdTag, Pattern, Size
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG, PATCH_KUBEADM_CONFIG, change_kubeadm_config
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, StepContext, step
+from kubectl_upgrade.steps.effects import Effects, Site, api, kubeadm
+from kubectl_upgrade.steps.effects.restart import before_stop
 from kubectl_upgrade.steps.kubeadm import LIMIT_SECONDS
 from kubectl_upgrade.world import Json
 
@@ -44,6 +46,9 @@ class KeepDnsResources(Step):
 
     resources: Annotated[tuple[Resource, ...], Size(1, 4)]
 
+    def effects(self, site: Site) -> Effects:
+        yield api("update", "deployments", "kube-system/coredns", "its resources")
+
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, self.resources, 600)
 
@@ -66,6 +71,9 @@ class PinEtcd(Step):
     """
 
     tag: EtcdTag
+
+    def effects(self, site: Site) -> Effects:
+        yield api("patch", "configmaps", "kube-system/kubeadm-config", "etcd.local.imageTag")
 
     async def done(self, context: StepContext) -> bool:
         pin = await read_pin(context)
@@ -96,6 +104,11 @@ class MoveEtcd(Step):
     """the current version of the control plane, and of kubeadm on the node"""
     tag: EtcdTag
 
+    def effects(self, site: Site) -> Effects:
+        yield from before_stop(site.configuration)
+        yield from kubeadm.upgrade("node phase control-plane", site.patches)
+        yield from (kubeadm.MANIFESTS, kubeadm.KUBEADM_BACKUPS, *kubeadm.ETCD_ROLLBACK)
+
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (str(self.version), self.tag, target.patches), LIMIT_SECONDS)
 
@@ -123,6 +136,9 @@ class UnpinEtcd(Step):
     the pinned version. Upgraded members keep their version, because kubeadm never downgrades etcd. New plans use
     replace-etcd.
     """
+
+    def effects(self, site: Site) -> Effects:
+        yield api("patch", "configmaps", "kube-system/kubeadm-config", "etcd.local.imageTag")
 
     async def done(self, context: StepContext) -> bool:
         pin = await read_pin(context)

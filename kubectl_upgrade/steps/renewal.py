@@ -9,6 +9,8 @@ from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.types import CertificateName, Size
 from kubectl_upgrade.steps.base import Action, NodeTarget, StepContext, step
+from kubectl_upgrade.steps.effects import Effects, Site, command, file, kubeadm
+from kubectl_upgrade.steps.effects.restart import exchange, one_restart
 from kubectl_upgrade.steps.restart import OneRestart, manifest_arguments
 from kubectl_upgrade.steps.rollback import PUTS_ITSELF_BACK
 
@@ -50,6 +52,19 @@ class ReconfigureNode(Renewal):
     renew_certificates: bool = False
     """renew all certificates in the same restart"""
 
+    def effects(self, site: Site) -> Effects:
+        yield from kubeadm.upgrade("node", site.patches, note=f"kubelet-config only, {kubeadm.ON_A_COPY}")
+        yield from (*kubeadm.ON_COPY, kubeadm.KUBELET_SETTINGS)
+        if not site.is_control_plane:
+            yield from exchange()
+            return
+        if self.names:
+            yield command("kubeadm init phase certs apiserver", kubeadm.ON_A_COPY)
+            yield file("/etc/kubernetes/pki/apiserver.{crt,key}")
+        yield from kubeadm.RENEWAL if self.renew_certificates else ()
+        yield from one_restart(site.configuration, hold=self.hold_connections)
+        yield kubeadm.MANIFESTS
+
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         files = ["kubelet", *manifest_arguments(target)]
         if isinstance(target, ControlPlane):
@@ -73,6 +88,10 @@ class RenewCertificates(Renewal):
     """Run `kubeadm certs renew all` on a copy of this control plane's files, then restart its components once with the
     new certificates. This also renews admin.conf, and super-admin.conf if it exists. CAs are not renewed.
     """
+
+    def effects(self, site: Site) -> Effects:
+        yield from kubeadm.RENEWAL
+        yield from one_restart(site.configuration, hold=self.hold_connections)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.ACTION, ("none", "certificates", *self.hold_arguments), _LIMIT_SECONDS)

@@ -7,6 +7,7 @@ from typing import Annotated
 from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.model.types import Pattern
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, step
+from kubectl_upgrade.steps.effects import Effects, Site, file
 
 
 @step(
@@ -28,6 +29,10 @@ class RefreshRepositoryKey(Step):
 
     line: Annotated[str, Pattern(r"v1\.(0|[1-9][0-9]{0,3})", "a minor such as v1.35")]
     """the minor version whose repository is asked first, and is verified with the refreshed key"""
+
+    def effects(self, site: Site) -> Effects:
+        if site.packages == "apt":
+            yield file("{/etc/apt,/usr/share/keyrings}/*.{gpg,asc,sources}", "the repository's keyring")
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (self.line,), 900)

@@ -8,6 +8,8 @@ from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
 from kubectl_upgrade.model.types import EtcdTagOrNone
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, step
+from kubectl_upgrade.steps.effects import Effects, Site, api, kubeadm
+from kubectl_upgrade.steps.effects.restart import one_restart
 from kubectl_upgrade.steps.kubeadm import KUBELETS_GRACE, Grace, optional_arguments
 from kubectl_upgrade.steps.restart import OneRestart
 
@@ -40,6 +42,11 @@ class RestoreObjects(FromBackup):
     runs before the API servers are rolled back, because kube-proxy must not be newer than they are.
     """
 
+    def effects(self, site: Site) -> Effects:
+        yield api("{create,update}", "configmaps", "kube-system/{kubeadm,kubelet}-config")
+        yield api("update", "{configmaps,deployments}", "kube-system/coredns")
+        yield api("update", "{configmaps,daemonsets}", "kube-system/kube-proxy")
+
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (self.backup_of(target),), 600)
 
@@ -49,6 +56,9 @@ class RestoreKubeletSettings(FromBackup):
     """Restore the configuration and flags of a control plane's kubelet from the node's backup. Workers have no backup;
     the older kubeadm regenerates their configuration instead.
     """
+
+    def effects(self, site: Site) -> Effects:
+        yield kubeadm.KUBELET_SETTINGS
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (self.backup_of(target),), 300)
@@ -83,6 +93,10 @@ class RestoreManifests(RestoreStaticPods):
     """ignored, because all static pods are replaced in one restart; accepted for plans of earlier releases"""
     nudge_kubelet: bool = False
     """ignored; accepted for plans of earlier releases"""
+
+    def effects(self, site: Site) -> Effects:
+        yield from one_restart(site.configuration, hold=self.hold_connections)
+        yield from (kubeadm.MANIFESTS, kubeadm.SOCKET_ANNOTATION)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         optional = optional_arguments(target, grace_seconds=self.apiserver_grace_seconds, nudge=self.nudge_kubelet)

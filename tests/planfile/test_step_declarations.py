@@ -27,6 +27,9 @@ def problems_with_new_step(**declared):
     class NewStep(Step):
         """Only this test has it."""
 
+        def effects(self, _site):
+            return ()
+
     del REGISTERED[NewStep.NAME]
     hop = PLAN.hops[-1]
     extra = Stage(stage="new", targets=(PLAN.pools[0].nodes[0].name,), steps=(PlannedStep(NewStep()),))
@@ -38,6 +41,12 @@ def problems_with_new_step(**declared):
 def test_a_step_cannot_omit_a_declaration(omitted):
     with pytest.raises(TypeError, match=omitted):
         step("do something", **{name: value for name, value in DECLARED.items() if name != omitted})
+
+
+def test_a_step_cannot_omit_what_it_changes():
+    with pytest.raises(TypeError, match="effects"):
+        step("do something", **DECLARED)(type("Secretive", (Step,), {}))
+    assert "secretive" not in REGISTERED
 
 
 @pytest.mark.parametrize("harmless", ["waits", "non_disruptive"])

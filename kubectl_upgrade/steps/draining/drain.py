@@ -28,6 +28,7 @@ from kubectl_upgrade.steps.base import SHOWN, EvictionRefusedError, Permission, 
 from kubectl_upgrade.steps.draining.evictions import Evictions, pod_name
 from kubectl_upgrade.steps.draining.surge import cancel_restarts, surged_deployment
 from kubectl_upgrade.steps.draining.unfinished_work import UnfinishedWork, UnfinishedWorkError
+from kubectl_upgrade.steps.effects import NODE, Effects, Site, api
 from kubectl_upgrade.workloads.holds import may_need_majority
 from kubectl_upgrade.world import Json
 
@@ -86,6 +87,12 @@ class DrainNode(Step):
     """what to do if a rolling restart does not replace the only pod of a Deployment in `surge`. `evict`: cancel the
     restart and evict the pod, unless the new pod's containers could not even be started
     """
+
+    def effects(self, site: Site) -> Effects:
+        yield api("patch", "nodes", NODE, "cordons it")
+        yield api("create", "pods/eviction", "*/*", "the pods on this node")
+        for name in site.surge:
+            yield api("patch", "deployments", name, "a rolling restart")
 
     @property
     def cap_seconds(self) -> int:
@@ -159,6 +166,9 @@ class DrainNode(Step):
 @step("uncordon", work="housekeeping", seconds=1, restarts=(), software="none", requires=None, changes={"cordoned"})
 class UncordonNode(Step):
     """Uncordon the node if this run cordoned it. A node that somebody else cordoned stays cordoned."""
+
+    def effects(self, site: Site) -> Effects:
+        yield api("patch", "nodes", NODE, "uncordons it")
 
     async def done(self, context: StepContext) -> bool:
         node = await read_node(context)
@@ -255,6 +265,9 @@ def _budgets(found: Mapping[PdbMatcher, Sequence[MovingPod]]) -> Iterator[str]:
 class MarkNode(Step):
     """Label the node with this run. Other runs refuse to plan or apply while the label is there."""
 
+    def effects(self, site: Site) -> Effects:
+        yield api("patch", "nodes", NODE, "adds the label")
+
     async def done(self, context: StepContext) -> bool:
         node = await read_node(context)
         return bool(node["metadata"].get("labels", {}).get(RUN_LABEL) == context.short_run_id)
@@ -266,6 +279,9 @@ class MarkNode(Step):
 @step("remove the run ID label", work="housekeeping", seconds=1, restarts=(), software="none", requires=None)
 class UnmarkNode(Step):
     """Remove the label that mark-node set, and no other run's."""
+
+    def effects(self, site: Site) -> Effects:
+        yield api("patch", "nodes", NODE, "removes the label")
 
     async def done(self, context: StepContext) -> bool:
         return not _marks(await read_node(context), context.short_run_id)

@@ -1,0 +1,20 @@
+"""What it changes to pull and to mount container images."""
+
+from __future__ import annotations
+
+from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.steps.effects import Effects, Site, command, only
+
+# node/lib/containerd-snapshots.sh. Everything else that a trial does stays in its own namespaces.
+TRIAL_EFFECTS = (command("ctr snapshots {unpack,view,label,rm} *", "temporary views of images"),)
+
+
+def pull_images(version: Version, site: Site, note: str = "") -> Effects:
+    """node/actions/pull-images.sh."""
+    through_kubeadm = command("kubeadm config images pull", note or f"those of {version}")
+    if site.is_control_plane:
+        yield through_kubeadm
+        yield from only("if the kubelet has a separate image service", command("crictl pull *"))
+    else:
+        yield command(f"{{crictl,ctr}} [images] pull */{{kube-proxy:{version},coredns:*,pause:*}}")
+        yield from only("if crictl or ctr cannot pull an image", through_kubeadm)

@@ -1,0 +1,53 @@
+"""What it changes to restart a kubelet or a control plane's components."""
+
+from __future__ import annotations
+
+from kubectl_upgrade.model.inventory import ClusterConfiguration
+from kubectl_upgrade.steps.effects import Effect, Effects, command, file, only, other
+from kubectl_upgrade.steps.effects.kubeadm import STALE_PODS
+
+RESTART_KUBELET = command("systemctl restart kubelet")
+# node/lib/virtual-ip-move.sh
+VIRTUAL_IP = tuple(
+    only(
+        "if this node holds the endpoint's virtual IP",
+        file("/etc/kubernetes/manifests/*{vip,keepalived}*", "hidden meanwhile"),
+        command("systemctl {stop,start} {keepalived,upgrade-cp-virtual-ip.service}"),
+        command("systemctl daemon-reload"),
+        file("/etc/systemd/system/*upgrade-cp-virtual-ip.service", "temporary"),
+        file("/etc/systemd/system/keepalived.service.d/99-upgrade-cp.conf"),
+    )
+)
+# node/lib/connection-hold.sh
+CONNECTION_HOLD = (
+    command("{iptables,ip6tables} -t mangle {-I,-D} INPUT * upgrade-cp-hold", "delays new connections to the API"),
+    command("etcdctl del */masterleases/*", "this API server's lease"),
+)
+
+
+def kubelet_binary(family: str) -> Effect:
+    """The file that the kubelet's unit starts."""
+    return file("*/kubelet{,-*}", "where it is installed") if family == "binary" else file("/usr/bin/kubelet")
+
+
+def before_stop(configuration: ClusterConfiguration) -> Effects:
+    """node/lib/before-stop.sh, on a control plane."""
+    if configuration.etcd == "stacked":
+        yield command("etcdctl move-leader *", "if it leads")
+    yield from VIRTUAL_IP
+
+
+def exchange() -> Effects:
+    """node/lib/one-restart.sh, on any node."""
+    yield command("systemctl {daemon-reload,stop,reset-failed,start} [kubelet]")
+    yield file("/etc/systemd/system/kubelet.service.d/99-upgrade-cp.conf", "temporary")
+    yield from only("if you abort an interrupted replacement", RESTART_KUBELET)
+
+
+def one_restart(configuration: ClusterConfiguration, *, hold: bool) -> Effects:
+    """node/lib/one-restart.sh, on a control plane."""
+    yield from before_stop(configuration)
+    yield from CONNECTION_HOLD if hold else ()
+    yield from exchange()
+    yield other("stops the old components with SIGTERM, or SIGKILL if they hang")
+    yield from STALE_PODS
