@@ -33,6 +33,7 @@ from kubectl_upgrade.model.errors import (
     StoppedError,
     UpgradeError,
 )
+from kubectl_upgrade.model.journal_event import JournalEvent
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.world import Journal, World
 
@@ -63,7 +64,7 @@ async def execute(world: World, ready: ReadyPlan, apply_options: ApplyOptions) -
         if run is not None:
             with suppress(UpgradeError):  # the first error matters more
                 how = "stopped" if isinstance(error, StoppedError) else "failed"
-                await run.history.record("apply-ends", how, message=str(error), fix=error.fix)
+                await run.history.record(JournalEvent.APPLY_ENDS, how, message=str(error), fix=error.fix)
         raise
     else:
         return run.history
@@ -104,7 +105,7 @@ async def _run_plan(run: Run, held: lock.Holder, ready: ReadyPlan, limits: Limit
     # the journal of a new run is complete, so it can prove that no node was changed
     fresh = ready.journal is None and ready.takeover is None
     for pause in set(held.paused) - run.history.pauses:
-        await run.history.record("pause", pause)
+        await run.history.record(JournalEvent.PAUSE, pause)
     try:
         # fence first in a takeover: while the API server is down, only fences stop the old client
         taking_over = run.fence.epoch > 1 and str(run.fence.epoch) not in run.history.taken_over
@@ -142,12 +143,12 @@ async def _examine_under_lock(run: Run, ready: ReadyPlan) -> Examined:
 async def _adopt(run: Run, examined: Examined) -> None:
     """Add to the journal what the nodes show of this run and the journal lacks."""
     for name in sorted(examined.changed - run.history.changed_nodes(run.plan)):
-        await run.history.record("adopted", name)
+        await run.history.record(JournalEvent.ADOPTED, name)
     for name in sorted(examined.visited - run.history.nodes_visited()):
-        await run.history.record("prepared", name)
+        await run.history.record(JournalEvent.PREPARED, name)
     for subject in examined.finished:
         if subject not in run.history.targets_done:
-            await run.history.record("target-done", subject, between=0)
+            await run.history.record(JournalEvent.TARGET_DONE, subject, between=0)
 
 
 async def _record_unmanaged_add_ons(run: Run, examined: Examined) -> None:
@@ -157,7 +158,7 @@ async def _record_unmanaged_add_ons(run: Run, examined: Examined) -> None:
             lambda: read_unmanaged_add_ons(run.world.cluster, run.plan.containerd), PREFLIGHT_RETRY_SECONDS
         )
         found = replace(found, serving_certificates=examined.serving_certificates)
-        await run.history.record("neighbours", "", **asdict(found))
+        await run.history.record(JournalEvent.NEIGHBOURS, "", **asdict(found))
 
 
 async def _clean_up_unchanged(run: Run) -> None:

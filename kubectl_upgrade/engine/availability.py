@@ -14,6 +14,7 @@ from kubectl_upgrade.engine.run_state.measurements import DELAY_SECONDS, Kind
 from kubectl_upgrade.engine.run_state.retry import unanswered
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import AccessError, ApiError, ConflictError, ConnectTimeoutError, UpgradeError
+from kubectl_upgrade.model.journal_event import JournalEvent
 from kubectl_upgrade.model.names import LOCK_COLLECTION, PROBE_NAME, PROBE_PATH
 from kubectl_upgrade.world import Clock, Cluster, Json
 
@@ -174,7 +175,7 @@ async def measured(run: Run, run_began: str) -> AsyncIterator[None]:
 
     async def record(**details: object) -> None:
         with suppress(UpgradeError):  # the run's own entries report a journal that cannot be written
-            await history.record("availability", wanted.write, **probe.figures(), **earlier, **details)
+            await history.record(JournalEvent.AVAILABILITY, wanted.write, **probe.figures(), **earlier, **details)
 
     task = asyncio.create_task(probe.run(uid))
     recorder = asyncio.create_task(_record_periodically(run.world.clock, probe, partial(record, interim=True)))

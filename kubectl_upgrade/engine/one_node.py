@@ -19,6 +19,7 @@ from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.engine.visit import Visit
 from kubectl_upgrade.engine.worker_queue import Turn
 from kubectl_upgrade.model.errors import LockedError, NodeSkippedError, StoppedError, UpgradeError
+from kubectl_upgrade.model.journal_event import JournalEvent
 from kubectl_upgrade.planfile.targets import StageTarget
 
 
@@ -76,7 +77,7 @@ async def _skipping_if_necessary(run: Run, visit: Visit) -> AsyncIterator[None]:
         if not gone or run.stop.reason:
             raise
         await remove_marks_of_skipped(run, stage_target.target)
-        await run.history.record("target-done", stage_target, between=0, left=True)
+        await run.history.record(JournalEvent.TARGET_DONE, stage_target, between=0, left=True)
         if gone in {LEFT, REPLACED}:
             await require_harmless_departure(run, stage_target.target.name, replaced=gone == REPLACED)
         run.note(f"{stage_target.target.name} {gone}: skipped")

@@ -28,7 +28,7 @@ from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.records import LastOutput, RunRecord, UnitRecord
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import image_version
-from kubectl_upgrade.planfile.ids import StepId, TargetId
+from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_unchecked
 from kubectl_upgrade.planfile.targets import node_targets
@@ -196,7 +196,7 @@ def _is_relevant(node: NodeObject) -> bool:
 
 
 def _known_plan(known: Sequence[KnownRun], api: str) -> Plan:
-    plans = [entry["plan"] for run in known for entry in run.entries if entry["event"] == "run-begins"]
+    plans = [plan for run in known if (plan := JournalState.of(run.entries).plan)]
     if len(plans) != 1:
         raise unknown_nodes(api, len(plans))
     return load_unchecked(plans[0].encode(), "the run's plan")
@@ -204,12 +204,8 @@ def _known_plan(known: Sequence[KnownRun], api: str) -> Plan:
 
 def _machines(plan: Plan, known: Sequence[KnownRun]) -> list[Machine]:
     """Control planes, and workers that are in progress according to the journal."""
-    states: dict[str, str] = {}
-    for run in known:
-        for entry in run.entries:
-            if entry["event"] in {"target-begins", "target-done", "target-skipped"}:
-                states[TargetId.parse(entry["subject"]).target] = entry["event"]
-    names = {node.name for node in plan.control_planes} | {n for n, s in states.items() if s == "target-begins"}
+    names = {node.name for node in plan.control_planes}
+    names.update(*(JournalState.of(run.entries).in_progress for run in known))
     return [Machine(target.name, target.address) for target in node_targets(plan) if target.name in names]
 
 

@@ -12,6 +12,7 @@ from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import ApplyOptions
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import PlanError, StepError, StoppedError, UpgradeError, UsageError
+from kubectl_upgrade.model.journal_event import JournalEvent
 from kubectl_upgrade.model.names import PLAN_REPAIR, REPAIR_RUN_SUFFIX
 from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.model.unknown import Unknown
@@ -111,22 +112,24 @@ async def _take_over(world: World, plan: RepairPlan, options: ApplyOptions, want
             fix=f"pass that plan, or end the repair first: kubectl upgrade-cp abort --run {wanted} PLAN",
         )
     run = await _open(world, plan, options, fences[0].run)
-    await run.history.record("takes-over", str(1 + max(run.history.epoch, *(fence.epoch for fence in fences))))
+    await run.history.record(
+        JournalEvent.TAKES_OVER, str(1 + max(run.history.epoch, *(fence.epoch for fence in fences)))
+    )
     return run
 
 
 async def _in_journal(run: RepairRun, work: Callable[[RepairRun], Awaitable[T]]) -> T:
     history, cluster = run.history, run.plan.cluster
     try:
-        await history.record("apply-begins", run.options.who)
+        await history.record(JournalEvent.APPLY_BEGINS, run.options.who)
         if not history.digest:
             about = {"cluster": cluster.name, "to": str(cluster.version)}
-            await history.record("run-begins", digest(run.plan), plan=write_repair(run.plan), **about)
+            await history.record(JournalEvent.RUN_BEGINS, digest(run.plan), plan=write_repair(run.plan), **about)
         return await work(run)
     except UpgradeError as error:
         with suppress(UpgradeError):  # the first error matters more
             how = "stopped" if isinstance(error, StoppedError) else "failed"
-            await history.record("apply-ends", how, message=str(error), fix=error.fix)
+            await history.record(JournalEvent.APPLY_ENDS, how, message=str(error), fix=error.fix)
         raise
     finally:
         await history.journal.close()
@@ -190,10 +193,10 @@ async def _test_writes(run: RepairRun) -> None:
     run.note("testing a write through each API server")
     stopped = run.plan.renewal.keep_stopped if run.plan.renewal and not run.plan.restore else ()
     await run_limited(test, [node for node in run.plan.control_planes if node.name not in stopped])
-    await run.history.record("writes-tested", "", errors=errors)
+    await run.history.record(JournalEvent.WRITES_TESTED, "", errors=errors)
 
 
 async def _recorded_write_errors(run: RepairRun) -> dict[str, str]:
     """From the journal, because the client may have been killed after the test, while it released the nodes."""
-    tests = [entry for entry in await run.history.journal.entries() if entry["event"] == "writes-tested"]
+    tests = [entry for entry in await run.history.journal.entries() if entry["event"] == JournalEvent.WRITES_TESTED]
     return dict(tests[-1]["errors"]) if tests else {}

@@ -6,6 +6,7 @@ import re
 from dataclasses import dataclass
 
 from kubectl_upgrade.engine.on_nodes.actions import unit_stem
+from kubectl_upgrade.model.journal_event import JournalEvent
 from kubectl_upgrade.model.text import redacted
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.world import Json
@@ -32,15 +33,16 @@ def failed_steps(run: StoredRun) -> list[FailedStep]:
     failures: list[Json] = []
     is_new_apply = False
     for entry in run.entries:
-        is_new_apply |= entry["event"] == "apply-begins"
-        if entry["event"] == "step-failed":
+        is_new_apply |= entry["event"] == JournalEvent.APPLY_BEGINS
+        if entry["event"] == JournalEvent.STEP_FAILED:
             failures, is_new_apply = [entry] if is_new_apply else [*failures, entry], False
     return [_failed_step(run, entry) for entry in failures]
 
 
 def last_error(run: StoredRun) -> str:
     """The message with which the last apply has stopped; empty if it has not."""
-    last = next((one for one in reversed(run.entries) if one["event"] in {"apply-begins", "apply-ends"}), {})
+    of_applies = {JournalEvent.APPLY_BEGINS, JournalEvent.APPLY_ENDS}
+    last = next((one for one in reversed(run.entries) if one["event"] in of_applies), {})
     return redacted(last.get("message", ""))
 
 

@@ -14,6 +14,7 @@ from kubectl_upgrade.engine.run_state.measurements import Measured, Outage, Unme
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model.excuse import Excuse
 from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.model.journal_event import JournalEvent
 from kubectl_upgrade.model.text import redacted
 from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.plan import Plan
@@ -141,7 +142,7 @@ def run_report_of(run: str, entries: Sequence[Json]) -> RunReport | None:
 
     Raises PlanError if this version cannot read the plan.
     """
-    begins = next((entry for entry in entries if entry["event"] == "run-begins"), None)
+    begins = next((entry for entry in entries if entry["event"] == JournalEvent.RUN_BEGINS), None)
     if begins is None:
         return None
     plan = load_any(begins["plan"].encode(), "the run's plan", checked=False)
@@ -167,7 +168,9 @@ def run_report_of(run: str, entries: Sequence[Json]) -> RunReport | None:
 
 
 def _of_repair(plan: RepairPlan, report: RunReport, entries: Sequence[Json]) -> RunReport:
-    source = next((entry["subject"] for entry in reversed(entries) if entry["event"] == "restore-source"), "")
+    source = next(
+        (entry["subject"] for entry in reversed(entries) if entry["event"] == JournalEvent.RESTORE_SOURCE), ""
+    )
     stages = {f"{HOP}/{stage.stage}": list(targets_of(plan, stage, source)) for stage in plan.stages}
     counts = Counter(name for names in stages.values() for name in names)
     report.targets = [
@@ -209,7 +212,7 @@ class _Replay:
     def all(self, entries: Sequence[Json]) -> None:
         for entry in entries:
             at = datetime.fromisoformat(entry["at"])
-            begins = entry["event"] == "apply-begins"
+            begins = entry["event"] == JournalEvent.APPLY_BEGINS
             if begins or not self._report.applies:  # the first entries may be lost, or older versions wrote none
                 # steps that the last apply left open stay open: the journal does not know when they ended
                 self._open.clear()
@@ -220,18 +223,18 @@ class _Replay:
     def _take(self, event: str, subject: str, entry: Json, at: datetime) -> None:
         last = self._report.applies[-1]
         match event:
-            case "step-begins" | "step-done" | "step-failed":
+            case JournalEvent.STEP_BEGINS | JournalEvent.STEP_DONE | JournalEvent.STEP_FAILED:
                 self._step(event, subject, entry, at)
-            case "target-begins" | "target-done" | "target-skipped":
+            case JournalEvent.TARGET_BEGINS | JournalEvent.TARGET_DONE | JournalEvent.TARGET_SKIPPED:
                 self._target(event, subject, entry)
-            case "apply-ends":
+            case JournalEvent.APPLY_ENDS:
                 last.how = "stopped" if subject == "stopped" else "failed"
                 last.message, last.fix = redacted(entry["message"]), redacted(entry["fix"])
-            case "run-ending":
+            case JournalEvent.RUN_ENDING:
                 self._ending = subject
-            case "run-ends" if self._ending:
+            case JournalEvent.RUN_ENDS if self._ending:
                 last.how = self._report.state = "aborted" if self._ending == "aborted" else "done"
-            case "run-ends":
+            case JournalEvent.RUN_ENDS:
                 self._report.state = "withdrawn"
 
     def _step(self, event: str, subject: str, entry: Json, at: datetime) -> None:
@@ -239,7 +242,7 @@ class _Replay:
         target = self._targets.get(step_id.target)
         if target is None:
             return
-        if event == "step-begins":
+        if event == JournalEvent.STEP_BEGINS:
             stage = str(step_id.target_id.stage_id)
             self._open[subject] = Work(stage=stage, target=step_id.target, step=step_id.step, began=at)
             target.works.append(self._open[subject])
@@ -248,7 +251,7 @@ class _Replay:
         if work is None:
             return
         work.ended = at
-        if event == "step-failed":
+        if event == JournalEvent.STEP_FAILED:
             work.how, work.message = "failed", redacted(entry["message"])
             target.result, target.why = "failed", work.message
         else:
@@ -259,9 +262,9 @@ class _Replay:
         target = self._targets.get(TargetId.parse(subject).target)
         if target is None:
             return
-        if event == "target-begins":
+        if event == JournalEvent.TARGET_BEGINS:
             target.result, target.why = "begun", ""
-        elif event == "target-skipped":
+        elif event == JournalEvent.TARGET_SKIPPED:
             target.result, target.why = "skipped", redacted(entry["message"])
         else:
             target.done += 1
@@ -269,8 +272,8 @@ class _Replay:
 
 
 def _stages(stages: dict[str, list[str]], report: RunReport, entries: Sequence[Json]) -> Iterator[StageReport]:
-    done = {entry["subject"] for entry in entries if entry["event"] == "target-done"}
-    skipped = {entry["subject"] for entry in entries if entry["event"] == "target-skipped"} - done
+    done = {entry["subject"] for entry in entries if entry["event"] == JournalEvent.TARGET_DONE}
+    skipped = {entry["subject"] for entry in entries if entry["event"] == JournalEvent.TARGET_SKIPPED} - done
     works: dict[str, list[Work]] = {}
     for target in report.targets:
         for work in target.works:

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from kubectl_upgrade.model.errors import LockedError, StepError, UsageError
+from kubectl_upgrade.model.journal_event import JournalEvent
 from kubectl_upgrade.world import Json
 from kubectl_upgrade.world.journal import read_entries
 from kubectl_upgrade.world.state import DirectoryState
@@ -34,33 +35,34 @@ class StoredRun:
     @property
     def cluster(self) -> str:
         """The cluster's name, or its uid if the journal does not have the name."""
-        return str(self._last_entry("run-begins").get("cluster", self.cluster_uid))
+        return str(self._last_entry(JournalEvent.RUN_BEGINS).get("cluster", self.cluster_uid))
 
     @property
     def to(self) -> str:
         """The target version; empty when the run was interrupted before it began."""
-        return str(self._last_entry("run-begins").get("to", ""))
+        return str(self._last_entry(JournalEvent.RUN_BEGINS).get("to", ""))
 
     @property
     def plan(self) -> str:
         """The digest of the run's first plan; empty when the run was interrupted before it began."""
-        return str(self._last_entry("run-begins").get("subject", ""))
+        return str(self._last_entry(JournalEvent.RUN_BEGINS).get("subject", ""))
 
     @property
     def plan_text(self) -> str:
         """The text of that plan; empty when the run was interrupted before it began."""
-        return str(self._last_entry("run-begins").get("plan", ""))
+        return str(self._last_entry(JournalEvent.RUN_BEGINS).get("plan", ""))
 
     @property
     def state(self) -> str:
         """`done`, `aborted`, `ended elsewhere`, `not begun` or `unfinished`."""
         if self.resumable:
             return "unfinished"
-        if ending := self._last_entry("run-ending").get("subject"):
+        if ending := self._last_entry(JournalEvent.RUN_ENDING).get("subject"):
             return str(ending)
-        return "ended elsewhere" if self._last_entry("run-ends").get("subject") == "elsewhere" else "not begun"
+        where = self._last_entry(JournalEvent.RUN_ENDS).get("subject")
+        return "ended elsewhere" if where == "elsewhere" else "not begun"
 
-    def _last_entry(self, event: str) -> Json:
+    def _last_entry(self, event: JournalEvent) -> Json:
         return next((entry for entry in reversed(self.entries) if entry["event"] == event), {})
 
     @property

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 from typing import TypeAlias
@@ -24,9 +24,8 @@ from kubectl_upgrade.model.errors import (
     UpgradeError,
     WindowClosedError,
 )
-from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.world import Json, World
+from kubectl_upgrade.world import World
 
 # runs one plan, as the command does for a single file
 Work: TypeAlias = Callable[[World, Plan], None]
@@ -97,24 +96,6 @@ async def _with_journal(found: ClusterState, world: World, plan: Plan) -> Cluste
         return found
     try:
         history = await History.load(journal, world.clock)
-        at = _last_stage(await journal.entries())
     finally:
         await journal.close()
-    return replace(found, run=journal.run, at=at, changed=bool(history.changed_nodes(plan)))
-
-
-def _last_stage(entries: Iterable[Json]) -> str:
-    """The stage that the run has reached. Nodes of the next one may have prepared while one of its steps was open."""
-    stage, open_steps = "", set[str]()
-    for entry in entries:
-        event, subject = entry["event"], entry["subject"]
-        if event in {"target-begins", "step-begins"} and not open_steps:
-            target = TargetId.parse(subject) if event == "target-begins" else StepId.parse(subject).target_id
-            stage = str(target.stage_id)
-        if event == "step-begins":
-            open_steps.add(subject)
-        elif event == "step-done":
-            open_steps.discard(subject)
-        elif event in {"apply-begins", "target-skipped", "target-done"}:
-            open_steps.clear()
-    return stage
+    return replace(found, run=journal.run, at=history.stage_reached, changed=bool(history.changed_nodes(plan)))

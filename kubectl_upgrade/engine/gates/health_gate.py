@@ -14,6 +14,7 @@ from kubectl_upgrade.engine.gates.recovery import Key, Recovery
 from kubectl_upgrade.engine.on_nodes.evidence import prepared_among
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.excuse import Excuse, Kind
+from kubectl_upgrade.model.journal_event import JournalEvent
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.steps.base import Managed, Target, Worker
 from kubectl_upgrade.workloads.excuses.scope import SETTLE_SECONDS, Scope
@@ -123,7 +124,9 @@ async def require_health_at_end(run: Run) -> None:
     excuses = {*baseline.excuses, *comparison.excuses, *(too_recent(one.workload) for one in found)}
     named = {one.subject for one in excuses}
     excuses.update(one for one in uncounted(baseline, comparison.health) if one.subject not in named)
-    await run.history.record("health", "", workloads=_count(baseline), excuses=[*map(asdict, sorted(excuses))])
+    await run.history.record(
+        JournalEvent.HEALTH, "", workloads=_count(baseline), excuses=[*map(asdict, sorted(excuses))]
+    )
 
 
 def _count(baseline: Baseline) -> int:

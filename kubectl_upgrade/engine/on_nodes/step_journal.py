@@ -9,6 +9,7 @@ from kubectl_upgrade.engine.on_nodes.failure_causes import FailureCauses
 from kubectl_upgrade.engine.run_state.events import Note, StepBegins, StepEnds, Watch
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.model.errors import StepError, UpgradeError
+from kubectl_upgrade.model.journal_event import JournalEvent
 from kubectl_upgrade.model.names import RUNS_OUTPUT
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.world import Machine, World
@@ -40,7 +41,7 @@ class StepJournal:
         clock, record = self.world.clock, self.history.record
         self.watch(StepBegins(step_id, title))
         began = clock.monotonic()
-        await record("step-begins", step_id)
+        await record(JournalEvent.STEP_BEGINS, step_id)
         try:
             result = await work()
         except UpgradeError as error:
@@ -50,12 +51,12 @@ class StepJournal:
                 saved = await self._save_output(step_id, error)
                 await self.causes().explain(error, step_id, node)
             self.watch(StepEnds(step_id, "failed", seconds))
-            await record("step-failed", step_id, seconds=round(seconds, 3), message=str(error), **saved)
+            await record(JournalEvent.STEP_FAILED, step_id, seconds=round(seconds, 3), message=str(error), **saved)
             raise
         seconds = clock.monotonic() - began
         self.watch(StepEnds(step_id, "already" if result.already else "done", seconds))
         details = {"told": result.lines} if result.lines else {}
-        await record("step-done", step_id, seconds=round(seconds, 3), already=result.already, **details)
+        await record(JournalEvent.STEP_DONE, step_id, seconds=round(seconds, 3), already=result.already, **details)
         return seconds
 
     async def _save_output(self, step_id: StepId, error: StepError) -> dict[str, str]:

@@ -26,6 +26,7 @@ from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import AccessError, StepError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.model.journal_event import JournalEvent
 from kubectl_upgrade.model.pod_test import PodTest
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.planfile.plan import PARALLEL
@@ -71,7 +72,7 @@ async def take_baseline(run: Run, worker: StageTarget) -> None:
         return StepResult(call.recorded)
 
     if str(worker) not in run.history.targets_begun:
-        await run.history.record("target-begins", worker)  # so that the end of the run removes the fence
+        await run.history.record(JournalEvent.TARGET_BEGINS, worker)  # so that the end of the run removes the fence
     journal = StepJournal(run.world, run.history, run.watch, partial(FailureCauses.of, run))
     try:
         await journal.run(call.id, call.step.TITLE, work, None)

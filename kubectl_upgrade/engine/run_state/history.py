@@ -9,6 +9,7 @@ from datetime import datetime
 
 from kubectl_upgrade.engine.run_state.measurements import Measurements
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
+from kubectl_upgrade.model.journal_event import JournalEvent
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.planfile.ids import StageId, StepId, TargetId
 from kubectl_upgrade.planfile.plan import Hop, Plan
@@ -73,6 +74,12 @@ class JournalState:
     """of all applies, without the time between them"""
     shared: bool = False
     """other clients have done a part of the run, whose time this journal lacks"""
+    stage_reached: str = ""
+    """`hop/stage` that the run has reached, even if nodes of the next one have prepared during one of its steps"""
+    in_progress: set[str] = field(default_factory=set)
+    """names of the targets that have started, and were neither finished nor skipped since"""
+    _holding_stage: set[str] = field(default_factory=set)
+    """ids of the steps that keep the run in `stage_reached`: those that have started and not succeeded"""
     _applies: int = 0
     _last_at: datetime | None = None
     _in_steps: Counter[str] = field(default_factory=Counter)
@@ -88,34 +95,35 @@ class JournalState:
 
     def take(self, entry: Json) -> None:
         """Update the state from one entry. Its subject is a step's id, `hop/stage/target` or `hop/stage`."""
-        kinds = {
-            "step-done": self.steps_done,
-            "step-failed": self.steps_failed,
-            "target-done": self.targets_done,
-            "target-begins": self.targets_begun,
-            "pause": self.pauses,
-            "adopted": self.adopted,
-            "prepared": self.visited,
-            "taken-over": self.taken_over,
+        kinds: dict[str, set[str]] = {
+            JournalEvent.STEP_DONE: self.steps_done,
+            JournalEvent.STEP_FAILED: self.steps_failed,
+            JournalEvent.TARGET_DONE: self.targets_done,
+            JournalEvent.TARGET_BEGINS: self.targets_begun,
+            JournalEvent.PAUSE: self.pauses,
+            JournalEvent.ADOPTED: self.adopted,
+            JournalEvent.PREPARED: self.visited,
+            JournalEvent.TAKEN_OVER: self.taken_over,
         }
         self._take_of_run(entry)
+        self._take_position(entry["event"], entry["subject"])
         self.availability.take(entry)
-        if entry["event"] == "step-begins":
+        if entry["event"] == JournalEvent.STEP_BEGINS:
             self.steps_open[entry["subject"]] = datetime.fromisoformat(entry["at"])
             self.steps_begun.setdefault(entry["subject"], self.steps_open[entry["subject"]])
-        if entry["event"] in {"step-done", "step-failed"}:
+        if entry["event"] in {JournalEvent.STEP_DONE, JournalEvent.STEP_FAILED}:
             self.steps_open.pop(entry["subject"], None)
-        if entry["event"] == "step-done":
+        if entry["event"] == JournalEvent.STEP_DONE:
             self.seconds[entry["subject"]] = entry["seconds"]
             self.not_tried[entry["subject"]] = Tag.NOT_TRIED.texts(entry.get("told", ()))
             self._in_steps[str(StepId.parse(entry["subject"]).target_id)] += entry["seconds"]
-        if entry["event"] == "step-undone":
+        if entry["event"] == JournalEvent.STEP_UNDONE:
             self.steps_done.discard(entry["subject"])
-        if entry["event"] == "target-done":
+        if entry["event"] == JournalEvent.TARGET_DONE:
             self.gates[entry["subject"]] = entry.get("gate", 0.0)
             self._target_done(entry["subject"], entry["between"])
             self.left.update([entry["subject"]] if entry.get("left") else [])
-        if entry["event"] == "target-skipped":
+        if entry["event"] == JournalEvent.TARGET_SKIPPED:
             self.skipped[entry["subject"]] = entry["message"]
         kind = kinds.get(entry["event"])
         if kind is not None:
@@ -124,28 +132,49 @@ class JournalState:
     def _take_of_run(self, entry: Json) -> None:
         """An entry about the run as a whole."""
         at = datetime.fromisoformat(entry["at"])
-        if self._last_at is not None and entry["event"] != "apply-begins":
+        if self._last_at is not None and entry["event"] != JournalEvent.APPLY_BEGINS:
             self.total_seconds += (at - self._last_at).total_seconds()
         self._last_at = at
         match entry["event"]:
-            case "run-begins":
+            case JournalEvent.RUN_BEGINS:
                 self.digest, self.plan = entry["subject"], entry["plan"]
-            case "apply-begins":
+            case JournalEvent.APPLY_BEGINS:
                 self._applies += 1
-            case "takes-over":
+            case JournalEvent.TAKES_OVER:
                 # each apply of a campaign raises the epoch by one, also on the same machine
                 self.shared |= self._applies <= 1 or int(entry["subject"]) > self.epoch + 1
                 self.epoch = max(self.epoch, int(entry["subject"]))
-            case "apply-ends" if entry["subject"] == "failed":
+            case JournalEvent.APPLY_ENDS if entry["subject"] == "failed":
                 self.failures[entry["message"]] = at
-            case "run-ending":
+            case JournalEvent.RUN_ENDING:
                 self.ending = entry["subject"]
-            case "baseline":
+            case JournalEvent.BASELINE:
                 self.baseline = entry["baseline"]
-            case "health":
+            case JournalEvent.HEALTH:
                 self.health = entry
-            case "neighbours":
+            case JournalEvent.NEIGHBOURS:
                 self.neighbours = UnmanagedAddOns.of(entry)
+
+    def _take_position(self, event: str, subject: str) -> None:
+        """Follow where the run is."""
+        match event:
+            case JournalEvent.TARGET_BEGINS:
+                self.in_progress.add(TargetId.parse(subject).target)
+                self._reach(TargetId.parse(subject))
+            case JournalEvent.STEP_BEGINS:
+                self._reach(StepId.parse(subject).target_id)
+                self._holding_stage.add(subject)
+            case JournalEvent.STEP_DONE:
+                self._holding_stage.discard(subject)
+            case JournalEvent.TARGET_DONE | JournalEvent.TARGET_SKIPPED:
+                self.in_progress.discard(TargetId.parse(subject).target)
+                self._holding_stage.clear()
+            case JournalEvent.APPLY_BEGINS:
+                self._holding_stage.clear()
+
+    def _reach(self, target: TargetId) -> None:
+        if not self._holding_stage:
+            self.stage_reached = str(target.stage_id)
 
     def _target_done(self, subject: str, between: float) -> None:
         """Record a finished target. It is not timed if `between` is 0: another client finished it, or it was
@@ -207,10 +236,10 @@ class History(JournalState):
             history.take(entry)
         return history
 
-    async def record(self, event: str, subject: StepId | StageTarget | str, **details: object) -> None:
+    async def record(self, event: JournalEvent, subject: StepId | StageTarget | str, **details: object) -> None:
         """Append an entry to the journal, then update the state. The entry is on disk when this returns."""
         at = self.clock.now().isoformat(timespec="milliseconds")
-        entry = {"at": at, "event": event, "subject": str(subject), **details}
+        entry = {"at": at, "event": str(event), "subject": str(subject), **details}
         await self.journal.append(entry)
         self.take(entry)
 

@@ -8,6 +8,7 @@ from datetime import datetime
 from itertools import pairwise
 from typing import Literal, TypeAlias
 
+from kubectl_upgrade.model.journal_event import JournalEvent
 from kubectl_upgrade.world import Json
 
 Kind: TypeAlias = Literal["reads", "writes"]
@@ -81,18 +82,18 @@ class Measurements:
     def take(self, entry: Json) -> None:
         """Update the state from any entry of the journal."""
         event, at = entry["event"], datetime.fromisoformat(entry["at"])
-        if event == "apply-begins" or not self._applies:
+        if event == JournalEvent.APPLY_BEGINS or not self._applies:
             self._applies.append(_Apply(at, at))
         apply = self._applies[-1]
-        apply.ended, apply.closed = at, apply.closed or event in {"apply-ends", "run-ending"}
-        if event == "availability":
+        apply.ended, apply.closed = at, apply.closed or event in {JournalEvent.APPLY_ENDS, JournalEvent.RUN_ENDING}
+        if event == JournalEvent.AVAILABILITY:
             apply.probing = entry.get("interim", False)
             self._take_figures(entry)
-        if event == "step-begins" and self._first is None:
+        if event == JournalEvent.STEP_BEGINS and self._first is None:
             self._first = at
-        if event == "run-ending" and entry["subject"] == "done":
+        if event == JournalEvent.RUN_ENDING and entry["subject"] == "done":
             self._done = True
-        if not self._done and event not in {"apply-ends", "neighbours"}:
+        if not self._done and event not in {JournalEvent.APPLY_ENDS, JournalEvent.NEIGHBOURS}:
             self._last = at
 
     def _take_figures(self, entry: Json) -> None:

@@ -15,6 +15,7 @@ from kubectl_upgrade.engine.run_state.lock import GuardedCluster
 from kubectl_upgrade.engine.run_state.node_list import SharedNodeList
 from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, retry_api, until
 from kubectl_upgrade.model.errors import LockedError, StoppedError
+from kubectl_upgrade.model.journal_event import JournalEvent
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage, digest
 from kubectl_upgrade.planfile.write import write
@@ -195,12 +196,12 @@ async def open_run(world: World, plan: Plan, journal: Journal, apply_options: Ap
     history = await History.load(journal, world.clock)
     if journal.damaged:
         apply_options.watch(Note(f"the journal was damaged; the unreadable part was saved in {journal.damaged}"))
-    await history.record("apply-begins", apply_options.who)
+    await history.record(JournalEvent.APPLY_BEGINS, apply_options.who)
     if not history.digest:
         about = {"cluster": plan.cluster.name, "to": str(plan.cluster.to)}
-        await history.record("run-begins", digest(plan), plan=write(plan), **about)
+        await history.record(JournalEvent.RUN_BEGINS, digest(plan), plan=write(plan), **about)
     if epoch > history.epoch:
-        await history.record("takes-over", str(epoch))
+        await history.record(JournalEvent.TAKES_OVER, str(epoch))
     fence = Fence(journal.run, history.epoch, lock.owner(journal.nonce))
     return Run(
         world=world,
