@@ -95,7 +95,7 @@ def _require_all_workers(run: Run, hop: Hop, absent: frozenset[str], limits: Lim
     left = _unfinished(run, hop, absent) if limits.only else []
     if left:
         raise StoppedError(
-            f"the chosen workers are done; {len(left)} are left: {some_of(left)}",
+            f"the chosen workers are done; {len(left)} {'is' if len(left) == 1 else 'are'} left: {some_of(left)}",
             fix="to continue, run apply again without --only, or with other workers",
         )
 
@@ -109,10 +109,10 @@ def _require_none_skipped(run: Run, hop: Hop, absent: frozenset[str]) -> None:
     left = [str(one) for one in skipped if one.hop == str(hop.to) and one.target not in gone]
     if left:
         told = "\n".join(f"  {subject}: {run.history.skipped[subject]}" for subject in left)
+        workers = "1 worker was" if len(left) == 1 else f"{len(left)} workers were"
+        work = "maintained" if hop.is_maintenance else f"upgraded to {hop.to}"
         raise StepError(
-            f"{len(left)} workers were skipped and not maintained:\n{told}"
-            if hop.is_maintenance
-            else f"{len(left)} workers were skipped and not upgraded to {hop.to}:\n{told}",
+            f"{workers} skipped and not {work}:\n{told}",
             fix="make sure that the pods listed above can be evicted, then run apply again to retry these nodes",
         )
 
@@ -288,7 +288,8 @@ def _raise_errors(run: Run, stage: Stage, left: Sequence[StageTarget], errors: S
         told = "\n".join(f"  {error}" for error in [*failures, *further])
         done = sum(str(one) in history.targets_done and one.target.name not in run.failed for one in left)
         raise StepError(
-            f"{len(failures)} of {len(left)} targets of {stage.stage} failed, {done} are done:\n{told}",
+            f"{len(failures)} of {len(left)} targets of {stage.stage} failed, "
+            f"{done} {'is' if done == 1 else 'are'} done:\n{told}",
             fix=failures[0].fix,
             resumable=failures[0].resumable,
         )

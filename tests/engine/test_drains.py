@@ -39,7 +39,7 @@ async def test_a_worker_that_cannot_be_drained_is_skipped_and_the_next_apply_tri
 
     plan = await operator.plan(options=options(PoolOptions(on_drain_timeout="skip-node")))
     for _ in range(2):
-        with pytest.raises(StepError, match=r"(?s)1 workers were skipped.*v1.35.4/workers/w2: drain of w2") as left:
+        with pytest.raises(StepError, match=r"(?s)1 worker was skipped.*v1.35.4/workers/w2: drain of w2") as left:
             await operator.apply(plan)
         assert "PDB shop/solo (maxUnavailable: 0) allows 0 evictions now, it needs 1" in left.value.message
         assert "the node was uncordoned; its kubelet is still running" in left.value.message
