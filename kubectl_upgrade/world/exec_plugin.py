@@ -17,7 +17,7 @@ from typing import Any
 import yaml
 
 from kubectl_upgrade.documents.limits import load_limited, read_limited
-from kubectl_upgrade.world.kubeconfig import Entry
+from kubectl_upgrade.world.kubeconfig_file import Entry
 from kubectl_upgrade.world.pending import waiting
 
 _GROUP = "client.authentication.k8s.io"

@@ -1,26 +1,18 @@
-"""Finds the API server and the user in kubeconfig files and kubectl's flags, following client-go's rules.
-
-Like client-go, it reads files strictly: a number is not accepted as a string.
-"""
+"""Finds the API server and the user in kubeconfig files and kubectl's flags, following client-go's rules."""
 
 from __future__ import annotations
 
 import os
-from base64 import b64decode, b64encode
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Literal, TypeAlias
+from typing import Literal
 
-import yaml
-
-from kubectl_upgrade.documents.limits import MAX_KUBECONFIG_BYTES, load_limited, read_limited
 from kubectl_upgrade.model.errors import AccessError, UsageError
-from kubectl_upgrade.model.text import encoding_of, some_of
-
-Entry: TypeAlias = dict[str, Any]
+from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.world.kubeconfig_file import KINDS, Entry, read_file
 
 _FIX = "check kubectl config view, and whether kubectl get nodes works"
 _CA_KEYS = ("certificate-authority", "certificate-authority-data")
@@ -282,115 +274,3 @@ def _in_cluster(directory: Path, server: Entry, user: Entry) -> tuple[Entry, Ent
     ca = {} if server.get("insecure-skip-tls-verify") else {"certificate-authority": str(directory / "ca.crt")}
     token = {} if user.get("token") else {"tokenFile": str(directory / "token")}
     return {"server": url} | ca | server, token | user
-
-
-# one file
-
-KINDS = {"clusters": "cluster", "users": "user", "contexts": "context"}
-# https://kubernetes.io/docs/concepts/configuration/organize-cluster-access-kubeconfig/#file-references
-_PATHS = ("certificate-authority", "client-certificate", "client-key", "tokenFile")
-_BYTES = ("certificate-authority-data", "client-certificate-data", "client-key-data")
-_BOOLEANS = ("insecure-skip-tls-verify", "disable-compression")
-_TEXTS = {*_PATHS, *_BYTES, "server", "tls-server-name", "proxy-url", "token", "username", "password", "as", "as-uid"}
-_TEXTS |= {"cluster", "user", "namespace"}
-
-
-class _Loader(yaml.CSafeLoader):
-    """Reads dates as text: a context may be named `2026-01-01`."""
-
-    yaml_implicit_resolvers = {  # noqa: RUF012 - as in the class above
-        first: [(tag, form) for tag, form in resolvers if tag != "tag:yaml.org,2002:timestamp"]
-        for first, resolvers in yaml.CSafeLoader.yaml_implicit_resolvers.items()
-    }
-
-
-@dataclass(frozen=True, slots=True)
-class KubeconfigFile:
-    """The contents of a file, with absolute paths."""
-
-    current: str
-    entries: dict[str, dict[str, Entry]]
-    """by kind and name"""
-
-
-def read_file(path: Path) -> KubeconfigFile:
-    """Read the first YAML document, in any encoding that YAML allows. ValueError says what is wrong."""
-    data = read_limited(path, MAX_KUBECONFIG_BYTES)
-    try:
-        content = next(load_limited(data.decode(encoding_of(data)), _Loader), None) or {}
-    except UnicodeDecodeError as error:
-        line = data.count(b"\n", 0, error.start) + 1
-        raise ValueError(f"line {line} is not UTF-8: save the file as UTF-8") from error
-    except yaml.YAMLError as error:
-        raise ValueError(" ".join(str(error).split())) from error
-    if not isinstance(content, dict):
-        raise ValueError("it is not a mapping")  # noqa: TRY004 - the file's value is wrong
-    current = _text("current-context", content.get("current-context"))
-    directory = path.absolute().parent
-    return KubeconfigFile(current, {kind: _named(content.get(kind), key, directory) for kind, key in KINDS.items()})
-
-
-def _named(listed: object, key: str, directory: Path) -> dict[str, Entry]:
-    found: dict[str, Entry] = {}
-    for item in _mappings(f"{key}s", listed):
-        name = _text(f"the name of a {key}", item.get("name"))
-        if name in found:
-            raise ValueError(f'duplicate name "{name}" in list of {key}s')
-        found[name] = _entry(f'{key} "{name}"', item.get(key) or {}, directory)
-    return found
-
-
-def _entry(where: str, given: object, directory: Path) -> Entry:
-    if not isinstance(given, dict):
-        raise ValueError(f"{where} is not a mapping")  # noqa: TRY004 - the file's value is wrong
-    entry = dict(given)
-    for key, value in given.items():
-        if key in _TEXTS:
-            entry[key] = _text(f"{key} of {where}", value)
-        elif key in _BOOLEANS and not isinstance(value, bool | None):
-            raise ValueError(f"{key} of {where} has to be true or false, without quotes")
-        if key in _BYTES:
-            entry[key] = _base64(f"{key} of {where}", entry[key])
-        if key in _PATHS and value:
-            entry[key] = str(directory / value)
-    for key in ("exec", "auth-provider"):
-        if not isinstance(entry.get(key), dict | None):
-            raise ValueError(f"{key} of {where} is not a mapping")  # noqa: TRY004 - the file's value is wrong
-    if plugin := entry.get("exec"):
-        entry["exec"] = _exec(where, plugin, directory)
-    return entry
-
-
-def _exec(where: str, plugin: Entry, directory: Path) -> Entry:
-    command = _text(f"the plugin's command of {where}", plugin.get("command"))
-    if not isinstance(plugin.get("args"), list | None):
-        raise ValueError(f"the plugin's args of {where} are not a list")  # noqa: TRY004 - the file's value is wrong
-    for argument in plugin.get("args") or []:
-        _text(f"an argument of the plugin of {where}", argument)
-    for variable in _mappings(f"the plugin's env of {where}", plugin.get("env")):
-        _text(f"a variable of the plugin of {where}", variable.get("value"))
-    return plugin | {"command": str(directory / command) if os.sep in command else command}
-
-
-def _text(what: str, value: object) -> str:
-    """Reject a value that YAML did not parse as a string, because the token `007` would become 7.
-
-    The message does not include the value, which may be secret.
-    """
-    if not isinstance(value, str | None):
-        raise ValueError(f"{what} must be a string, not {type(value).__name__}: put it in quotes")  # noqa: TRY004 - the file's value is wrong
-    return value or ""
-
-
-def _mappings(what: str, listed: object) -> list[Entry]:
-    if not isinstance(listed, list | None) or not all(isinstance(item, dict) for item in listed or []):
-        raise ValueError(f"{what}: a list of mappings is expected")
-    return listed or []
-
-
-def _base64(what: str, text: str) -> str:
-    """Validate base64, and remove any line breaks in it."""
-    try:
-        return b64encode(b64decode("".join(text.split()), validate=True)).decode()
-    except ValueError as error:
-        raise ValueError(f"{what} is not base64: {error}") from error
