@@ -6,12 +6,12 @@ import os
 import re
 import select
 import time
-from collections.abc import Callable, Hashable
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from io import BufferedReader, BytesIO, RawIOBase
 from secrets import token_hex
-from threading import Event, Lock, Timer
+from threading import Event, Timer
 from typing import Any, BinaryIO, Literal
 
 from kubectl_upgrade.world.login.root_shell import BEGIN, IS_ROOT, SUDO_PID, SUDO_PROMPT
@@ -267,35 +267,3 @@ class _Stream:
 
     def text(self) -> str:
         return self.kept.decode(errors="replace")
-
-
-class IdleSessions:
-    """Open sessions that can be reused, the most recently used last."""
-
-    def __init__(self) -> None:
-        self._lock = Lock()
-        self._sessions: list[tuple[Hashable, Session]] = []
-
-    def take(self, key: Hashable) -> Session | None:
-        """Remove and return a session with this key that still seems connected; None without one."""
-        while True:
-            with self._lock:
-                found = next((kept for kept in reversed(self._sessions) if kept[0] == key), None)
-                if found is None:
-                    return None
-                self._sessions.remove(found)
-            if found[1].is_silent():
-                return found[1]
-            found[1].close()
-
-    def keep(self, key: Hashable, session: Session) -> None:
-        with self._lock:
-            self._sessions.append((key, session))
-
-    def shrink(self, most: int) -> None:
-        """Close the sessions that were unused longest, until at most `most` are left."""
-        with self._lock:
-            surplus = max(0, len(self._sessions) - max(0, most))
-            ended, self._sessions = self._sessions[:surplus], self._sessions[surplus:]
-        for _, session in ended:
-            session.close()
