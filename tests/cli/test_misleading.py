@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from kubectl_upgrade.cli.commands.faults import parsed
-from kubectl_upgrade.cli.flags.planning import whole_seconds
+from kubectl_upgrade.cli.flags.workers import whole_seconds
 from tests.cli.program import run_program
 from tests.support import golden
 

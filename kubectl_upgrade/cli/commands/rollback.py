@@ -17,7 +17,8 @@ from kubectl_upgrade.cli.connecting.connection import Connection, connected
 from kubectl_upgrade.cli.flag_groups import grouped
 from kubectl_upgrade.cli.flags.choices import Surge
 from kubectl_upgrade.cli.flags.hooks import NoHooks, print_hooks
-from kubectl_upgrade.cli.flags.planning import Force, Waive, WaiveUntil, WorkerFlags, waivers_of
+from kubectl_upgrade.cli.flags.planning import Force, Waive, WaiveUntil, waivers_of
+from kubectl_upgrade.cli.flags.workers import WorkerFlags
 from kubectl_upgrade.cli.plan_file import STDIN, load_plan, require_directory
 from kubectl_upgrade.cli.plan_origin import origin_of
 from kubectl_upgrade.cli.terminal.findings import print_check_results

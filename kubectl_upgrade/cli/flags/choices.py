@@ -26,10 +26,10 @@ from kubectl_upgrade.cli.flags.planning import (
     ToVersion,
     Waive,
     WaiveUntil,
-    WorkerFlags,
     requested_version,
     waivers_of,
 )
+from kubectl_upgrade.cli.flags.workers import WorkerFlags
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.options import Options

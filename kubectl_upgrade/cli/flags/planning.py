@@ -1,28 +1,21 @@
-"""Flags of `check`, `plan` and `rollback`: target version, accepted findings, and how workers are upgraded."""
+"""Flags of `check`, `plan` and `rollback`: the target version, the workers to probe, and accepted findings."""
 
 from __future__ import annotations
 
-import re
-from dataclasses import dataclass
 from datetime import UTC, date, datetime
 from difflib import get_close_matches
 from enum import Enum
-from typing import TYPE_CHECKING, Annotated, TypeAlias, get_args
+from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
 
 from kubectl_upgrade.cli import topics
-from kubectl_upgrade.cli.completion import nodes, targets, waivable
-from kubectl_upgrade.cli.config import seconds
+from kubectl_upgrade.cli.completion import targets, waivable
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.text import visible
-from kubectl_upgrade.model.types import TimeOfDay, TimeZone
-from kubectl_upgrade.model.window import DAYS, Window, zone_of
-from kubectl_upgrade.planner.options import PoolOptions, Selection
 
 if TYPE_CHECKING:
     from kubectl_upgrade.model.versions import RequestedVersion
-    from kubectl_upgrade.model.window import Day
     from kubectl_upgrade.planfile.plan import Waiver
 
 To: TypeAlias = Annotated[
@@ -178,208 +171,3 @@ def _day(flag: str, text: str) -> str:
     if day < datetime.now(UTC).date():
         raise UsageError(f"{flag}: {text} is in the past", fix="use a later date")
     return day.isoformat()
-
-
-_WINDOW = re.compile(r"(?:(?P<days>[A-Za-z,-]+) +)?(?P<from>[0-9:]+)-(?P<to>[0-9:]+) +(?P<zone>\S+)")
-_WINDOW_FIX = "such as '22:00-04:00 Europe/Berlin' or 'Mon-Thu,Sat 22:00-04:00 UTC'"
-
-
-_LONGEST = 86400
-
-
-def whole_seconds(text: str | int) -> int:
-    """Parse a duration as in Kubernetes: `900`, `15m`, `1h30m`; at most a day. A flag's default comes as a number."""
-    wanted = seconds(str(text))
-    if wanted != int(wanted) or not 1 <= wanted <= _LONGEST:
-        raise ValueError("expected: whole seconds, at least one and at most a day")
-    return int(wanted)
-
-
-class OnDrainTimeout(Enum):
-    """What to do when a worker cannot be drained in time."""
-
-    STOP = "stop"
-    SKIP_NODE = "skip-node"
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class WorkerFlags:
-    """Which workers are upgraded, how many at once, and when. A field's annotation defines its flag."""
-
-    max_unavailable: Annotated[
-        str,
-        typer.Option(
-            "--max-unavailable",
-            metavar="N|P%",
-            help="How many workers of a pool to upgrade at a time.",
-            rich_help_panel=topics.WORKERS,
-        ),
-    ] = "10%"
-    max_failures: Annotated[
-        int,
-        typer.Option(
-            "--max-failures",
-            min=0,
-            max=10000,
-            metavar="N",
-            help="Stop when more than N workers of a pool have failed.",
-            rich_help_panel=topics.WORKERS,
-        ),
-    ] = 0
-    canary: Annotated[
-        int,
-        typer.Option(
-            "--canary",
-            min=0,
-            max=10000,
-            metavar="N",
-            help="Upgrade N workers of each pool first, one at a time.",
-            rich_help_panel=topics.WORKERS,
-        ),
-    ] = 0
-    soak: Annotated[
-        int | None,
-        typer.Option(
-            "--soak",
-            parser=whole_seconds,
-            metavar="TIME",
-            help="Wait this long after the canaries, such as 10m.",
-            rich_help_panel=topics.WORKERS,
-        ),
-    ] = None
-    pause_after_canary: Annotated[
-        bool,
-        typer.Option(
-            "--pause-after-canary",
-            help="Stop after the canaries; the next `apply` continues.",
-            rich_help_panel=topics.WORKERS,
-        ),
-    ] = False
-    select: Annotated[
-        list[str] | None,
-        typer.Option(
-            "--select",
-            metavar="NODE|LABELS",
-            autocompletion=nodes,
-            help="Upgrade only these workers: a node name or a label selector; repeatable.",
-            rich_help_panel=topics.WORKERS,
-        ),
-    ] = None
-    exclude: Annotated[
-        list[str] | None,
-        typer.Option(
-            "--exclude",
-            metavar="NODE|LABELS",
-            autocompletion=nodes,
-            help="Do not upgrade these workers: a node name or a label selector; repeatable. With --repair: a control "
-            "plane that is gone.",
-            rich_help_panel=topics.WORKERS,
-        ),
-    ] = None
-    drain_timeout: Annotated[
-        int | None,
-        typer.Option(
-            "--drain-timeout",
-            parser=whole_seconds,
-            metavar="TIME",
-            help="Fixed time limit for the drain of one node, such as 900 or 15m. By default, it is 15m without "
-            "progress, which grace periods and probes can extend up to 2h.",
-            rich_help_panel=topics.DRAINS,
-        ),
-    ] = None
-    on_drain_timeout: Annotated[
-        OnDrainTimeout,
-        typer.Option(
-            "--on-drain-timeout",
-            help="When a drain times out: stop the run, or skip that worker.",
-            rich_help_panel=topics.DRAINS,
-        ),
-    ] = OnDrainTimeout.STOP
-    drain_limit: Annotated[
-        int | None,
-        typer.Option(
-            "--drain-limit",
-            parser=whole_seconds,
-            metavar="TIME",
-            help="Time limit for all drains of a pool in one apply.",
-            rich_help_panel=topics.RARE,
-            hidden=True,
-        ),
-    ] = None
-    window: Annotated[
-        str,
-        typer.Option(
-            "--window",
-            metavar="WINDOW",
-            help="Maintenance window for control planes and workers, " + _WINDOW_FIX,
-            rich_help_panel=topics.WORKERS,
-        ),
-    ] = ""
-
-    def pool_options(self) -> PoolOptions:
-        """Raise UsageError for values that a plan cannot contain."""
-        if not self.canary and (self.soak or self.pause_after_canary):
-            raise UsageError("--soak and --pause-after-canary need a canary", fix="add --canary 1")
-        return PoolOptions(
-            canary=self.canary,
-            soak_seconds=self.soak,
-            pause=self.pause_after_canary,
-            max_failures=self.max_failures,
-            on_drain_timeout=self.on_drain_timeout.value,
-            drain_limit_seconds=self.drain_limit,
-            window=window_of(self.window) if self.window else None,
-        )
-
-    def selection(self) -> Selection:
-        return Selection(select=tuple(self.select or ()), exclude=tuple(self.exclude or ()))
-
-    def share(self) -> str:
-        """The value of --max-unavailable. Raises UsageError if it is invalid."""
-        chosen = self.max_unavailable
-        if re.fullmatch("0+%?", chosen):
-            raise UsageError(
-                f"--max-unavailable {chosen} would never upgrade a worker",
-                fix="give 1 or more; to leave the workers for later, add --pause-after add-ons to `apply`",
-            )
-        if re.fullmatch(r"[1-9][0-9]{0,3}|[1-9][0-9]?%|100%", chosen) is None:
-            raise UsageError(
-                f"--max-unavailable {chosen!r} is neither a number up to 9999 nor a percentage up to 100%",
-                fix="such as 2 or 10%",
-            )
-        return chosen
-
-
-def window_of(text: str) -> Window:
-    """Parse `[DAYS] FROM-TO ZONE`. Raises UsageError if it is invalid."""
-    match = _WINDOW.fullmatch(text.strip())
-    if match is None:
-        hours = re.search(r"[0-9:]+-[0-9:]+(?P<rest>.*)", text.strip())
-        what = "has no time zone" if hours and not hours["rest"] else "is not in the form [DAYS] FROM-TO ZONE"
-        raise UsageError(f"--window {text!r} {what}", fix=_WINDOW_FIX)
-    for name, kind in (("from", TimeOfDay), ("to", TimeOfDay), ("zone", TimeZone)):
-        pattern = get_args(kind)[1]
-        if re.fullmatch(pattern.regex, match[name]) is None:
-            raise UsageError(f"--window {text!r}: {match[name]!r} is not {pattern.what}", fix=_WINDOW_FIX)
-    if match["from"] == match["to"]:
-        raise UsageError(f"--window {text!r} opens and closes at the same time", fix="leave it out to work at any hour")
-    try:
-        zone_of(match["zone"])
-    except ValueError as error:
-        raise UsageError(
-            f"--window: {error}", fix="correct the zone, or install tzdata; UTC works without it"
-        ) from error
-    return Window(days=_days(text, match["days"] or ""), from_=match["from"], to=match["to"], zone=match["zone"])
-
-
-def _days(text: str, words: str) -> tuple[Day, ...]:
-    """Parse days such as `Mon-Thu,Sat`. The result is in the order of the week."""
-    chosen: set[Day] = set()
-    for word in words.lower().split(",") if words else []:
-        first, dash, last = word.partition("-")
-        last = last if dash else first
-        if first not in DAYS or last not in DAYS:
-            raise UsageError(f"--window {text!r}: {word!r} is not a day", fix=f"one of {', '.join(DAYS)}, or mon-fri")
-        begin = DAYS.index(first)
-        span = (DAYS.index(last) - begin) % len(DAYS)
-        chosen |= {DAYS[(begin + offset) % len(DAYS)] for offset in range(span + 1)}
-    return tuple(day for day in DAYS if day in chosen)

@@ -9,7 +9,8 @@ from typing import Any
 
 from kubectl_upgrade.cli.flags.choices import PlanFlags
 from kubectl_upgrade.cli.flags.maintenance import OsUpdates, Reboot
-from kubectl_upgrade.cli.flags.planning import OnDrainTimeout, ProbeWorkers, waivers_of
+from kubectl_upgrade.cli.flags.planning import ProbeWorkers, waivers_of
+from kubectl_upgrade.cli.flags.workers import OnDrainTimeout
 from kubectl_upgrade.cli.policy.document import Limits, PolicyPool
 from kubectl_upgrade.cli.policy.read import PolicySource
 from kubectl_upgrade.cli.policy.rules import DURATIONS, seconds_of

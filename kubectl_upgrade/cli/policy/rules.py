@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from kubectl_upgrade.cli.flags.planning import whole_seconds, window_of
+from kubectl_upgrade.cli.flags.workers import whole_seconds, window_of
 from kubectl_upgrade.cli.policy.document import Limits, Policy, PolicyPool
 from kubectl_upgrade.documents.codec import camel
 from kubectl_upgrade.documents.problem import Problem, Where, shown
