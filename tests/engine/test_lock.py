@@ -9,7 +9,8 @@ from typing import Any, TypeVar
 import pytest
 
 from kubectl_upgrade.engine.run_state import lock
-from kubectl_upgrade.engine.run_state.lock import Claim, GuardedCluster
+from kubectl_upgrade.engine.run_state.guarded_cluster import GuardedCluster
+from kubectl_upgrade.engine.run_state.lock import Claim
 from kubectl_upgrade.model.errors import LockedError, PlanError
 from kubectl_upgrade.model.names import LOCK_COLLECTION, LOCK_PATH
 from kubectl_upgrade.simulation.sample import sample

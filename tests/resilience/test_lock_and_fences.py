@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
 from kubectl_upgrade.engine.run_state import lock
-from kubectl_upgrade.engine.run_state.lock import GuardedCluster
+from kubectl_upgrade.engine.run_state.guarded_cluster import GuardedCluster
 from kubectl_upgrade.model.errors import ConflictError, LockedError, StepError, UpgradeError
 from kubectl_upgrade.model.names import EPOCH_ANNOTATION, LOCK_PATH
 from kubectl_upgrade.simulation.loop import VirtualLoop

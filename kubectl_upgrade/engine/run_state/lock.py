@@ -6,14 +6,13 @@ import hashlib
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Any, TypeAlias, TypeVar
+from typing import TypeAlias
 
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign, CampaignState
 from kubectl_upgrade.model.errors import ConflictError, LockedError, NotFoundError, PlanError
 from kubectl_upgrade.model.names import LOCK_COLLECTION, LOCK_NAME, LOCK_PATH
 from kubectl_upgrade.world import Cluster, Fence, Json
 
-T = TypeVar("T")
 _Annotate: TypeAlias = Callable[["Holder"], Mapping[str, str]]
 
 _RUN, _EPOCH, _PLAN = "upgrade-cp/run", "upgrade-cp/epoch", "upgrade-cp/plan"
@@ -235,54 +234,6 @@ async def release(cluster: Cluster, fence: Fence) -> None:
         except ConflictError:
             continue
         return
-
-
-@dataclass(frozen=True, slots=True)
-class GuardedCluster:
-    """The Cluster that steps use. Every change first checks that this run still holds the lock; reads and dry runs do
-    not.
-    """
-
-    inner: Cluster
-    fence: Fence
-
-    async def get(self, path: str) -> Json:
-        return await self.inner.get(path)
-
-    async def list(self, path: str, *, labels: str = "", fields: str = "") -> list[Json]:
-        return await self.inner.list(path, labels=labels, fields=fields)
-
-    async def list_mapped(
-        self,
-        path: str,
-        keep: Callable[[Json], T | None],
-        *,
-        shape: type[Any] = dict,
-        labels: str = "",
-        fields: str = "",
-    ) -> tuple[T, ...]:
-        return await self.inner.list_mapped(path, keep, shape=shape, labels=labels, fields=fields)
-
-    async def dry_run_create(self, path: str, body: Json) -> Json:
-        return await self.inner.dry_run_create(path, body)
-
-    async def dry_run_patch(self, path: str, body: Json) -> Json:
-        return await self.inner.dry_run_patch(path, body)
-
-    async def create(self, path: str, body: Json) -> Json:
-        await require(self.inner, self.fence)
-        return await self.inner.create(path, body)
-
-    async def patch(self, path: str, body: Json) -> Json:
-        await require(self.inner, self.fence)
-        return await self.inner.patch(path, body)
-
-    async def delete(self, path: str, *, uid: str, version: str = "") -> None:
-        await require(self.inner, self.fence)
-        await self.inner.delete(path, uid=uid, version=version)
-
-    async def close(self) -> None:
-        await self.inner.close()
 
 
 async def _note(cluster: Cluster, fence: Fence, annotate: _Annotate) -> None:

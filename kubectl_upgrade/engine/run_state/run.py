@@ -10,8 +10,8 @@ from typing import Any, TypeVar, cast
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign, CampaignState
 from kubectl_upgrade.engine.run_state.events import Note, StepSays, StepWaits, Watch
+from kubectl_upgrade.engine.run_state.guarded_cluster import GuardedCluster
 from kubectl_upgrade.engine.run_state.history import History
-from kubectl_upgrade.engine.run_state.lock import GuardedCluster
 from kubectl_upgrade.engine.run_state.node_list import SharedNodeList
 from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, retry_api, until
 from kubectl_upgrade.model.errors import LockedError, StoppedError

@@ -1,0 +1,60 @@
+"""The cluster as steps see it: a change requires the run's lock."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any, TypeVar
+
+from kubectl_upgrade.engine.run_state.lock import require
+from kubectl_upgrade.world import Cluster, Fence, Json
+
+T = TypeVar("T")
+
+
+@dataclass(frozen=True, slots=True)
+class GuardedCluster:
+    """The Cluster that steps use. Every change first checks that this run still holds the lock; reads and dry runs do
+    not.
+    """
+
+    inner: Cluster
+    fence: Fence
+
+    async def get(self, path: str) -> Json:
+        return await self.inner.get(path)
+
+    async def list(self, path: str, *, labels: str = "", fields: str = "") -> list[Json]:
+        return await self.inner.list(path, labels=labels, fields=fields)
+
+    async def list_mapped(
+        self,
+        path: str,
+        keep: Callable[[Json], T | None],
+        *,
+        shape: type[Any] = dict,
+        labels: str = "",
+        fields: str = "",
+    ) -> tuple[T, ...]:
+        return await self.inner.list_mapped(path, keep, shape=shape, labels=labels, fields=fields)
+
+    async def dry_run_create(self, path: str, body: Json) -> Json:
+        return await self.inner.dry_run_create(path, body)
+
+    async def dry_run_patch(self, path: str, body: Json) -> Json:
+        return await self.inner.dry_run_patch(path, body)
+
+    async def create(self, path: str, body: Json) -> Json:
+        await require(self.inner, self.fence)
+        return await self.inner.create(path, body)
+
+    async def patch(self, path: str, body: Json) -> Json:
+        await require(self.inner, self.fence)
+        return await self.inner.patch(path, body)
+
+    async def delete(self, path: str, *, uid: str, version: str = "") -> None:
+        await require(self.inner, self.fence)
+        await self.inner.delete(path, uid=uid, version=version)
+
+    async def close(self) -> None:
+        await self.inner.close()
