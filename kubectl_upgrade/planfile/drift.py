@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass, fields
 
 from kubectl_upgrade.documents.codec import camel
 from kubectl_upgrade.model.etcd import Etcd
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm, ManifestFiles
 from kubectl_upgrade.model.inventory import ControlPlane, ReplacedObjects
-from kubectl_upgrade.model.machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS, CORDON_ANNOTATION
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.records import RunRecord
@@ -19,7 +18,7 @@ from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.planfile.expected import Expected, Progress, changed_in_turn, etcd_tags, expected, objects_restored
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.steps.base import Managed
+from kubectl_upgrade.planfile.skipped_targets import Skipped, managed_skipped, skipped_workers
 
 # kubeadm has had these fields since v1.31. The first release of this tool also recorded them for older clusters.
 _DISABLED, _DISABLED_SINCE = frozenset({"dns_disabled", "proxy_disabled"}), 31
@@ -37,14 +36,6 @@ class Drift:
 
     def __str__(self) -> str:
         return f"{self.field}: was {self.was}, is {self.now}"
-
-
-@dataclass(frozen=True, slots=True)
-class Skipped:
-    """A worker or a MachineDeployment that the run skips, and why."""
-
-    name: str
-    why: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,7 +69,7 @@ def drift_of(plan: Plan, facts: Facts, progress: Progress | None = None) -> Drif
         refused=tuple(refused),
         unknown=tuple(line for entry in plan.control_planes for line in _unknown(entry, facts, in_turn)),
         skipped=(
-            *_skipped(plan, nodes, progress.changed, facts.machines.owners),
+            *skipped_workers(plan, nodes, progress.changed, facts.machines.owners),
             *(Skipped(name, why) for name, why in managed_skipped(plan, facts, progress.changed)),
         ),
         new=tuple(
@@ -238,82 +229,6 @@ def _unknown(entry: ControlPlane, facts: Facts, changed: frozenset[str]) -> Iter
     for name, part in parts.items():
         if isinstance(part, Unknown):
             yield f"{entry.name}: {name}: {part.reason}"
-
-
-def _skipped(
-    plan: Plan, nodes: dict[str, NodeObject], changed: frozenset[str], owned: Collection[str]
-) -> Iterator[Skipped]:
-    """List the workers that this plan can no longer upgrade. `owned`: names of Nodes that belong to a Machine."""
-    for pool in plan.pools:
-        for worker in pool.nodes:
-            node = nodes.get(worker.name)
-            if node is None:
-                yield Skipped(worker.name, "has left the cluster")
-            elif worker.name in owned:
-                yield Skipped(worker.name, "belongs to a Machine, whose controller replaces it")
-            elif node.windows:
-                yield Skipped(worker.name, "runs Windows")
-            elif node.uid != worker.uid:
-                yield Skipped(worker.name, "was replaced since the plan was made")
-            elif node.internal_ip != worker.address:
-                yield Skipped(
-                    worker.name, f"changed its address from {worker.address} to {node.internal_ip or 'no address'}"
-                )
-            elif node.kubelet > plan.highest:
-                yield Skipped(worker.name, f"is now at {node.kubelet}, which is newer than the target version")
-            elif node.kubelet != pool.kubelet and worker.name not in changed:
-                yield Skipped(worker.name, f"is at {node.kubelet} now, and was at {pool.kubelet} in the plan")
-
-
-_ITSELF = "its own spec or annotation"
-
-
-def managed_skipped(plan: Plan, facts: Facts, changed: frozenset[str]) -> Iterator[tuple[str, str]]:
-    """List the objects that this plan can no longer upgrade, with reasons. Unreadable objects are not listed.
-
-    `changed`: the targets that the run has started to upgrade. During a rollout, an object may temporarily have
-    no Machine with a Node, and is then missing from the facts. Its step detects whether it was really deleted.
-    """
-    if facts.machines.unread:
-        return
-    found: dict[tuple[str, str, str], tuple[str, Version | None, str]] = {
-        ("MachineDeployment", one.namespace, one.name): (one.uid, one.version, one.paused)
-        for one in facts.machines.deployments
-    }
-    found |= {
-        ("Cluster", one.namespace, one.name): (one.uid, one.topology, _ITSELF if one.paused else "")
-        for one in facts.machines.topologies
-    }
-    for kind, entries in (("MachineDeployment", plan.machine_deployments), ("Cluster", plan.cluster_topologies)):
-        for entry in entries:
-            now = found.get((kind, entry.namespace, entry.name))
-            why = _why_skipped(plan, entry, now, changed)
-            if why:
-                yield Managed.of(entry).name, why
-
-
-def _why_skipped(
-    plan: Plan,
-    entry: MachineDeployment | ClusterTopology,
-    now: tuple[str, Version | None, str] | None,
-    changed: frozenset[str],
-) -> str:
-    started = Managed.of(entry).name in changed
-    if isinstance(entry, MachineDeployment) and entry.topology:
-        clusters = (one for one in plan.cluster_topologies if Managed.of(one).name in changed)
-        started = any((one.namespace, f"Cluster/{one.name}") == (entry.namespace, entry.owner) for one in clusters)
-    if now is None:
-        return "" if started else "has left the cluster"
-    uid, version, paused = now
-    if uid != entry.uid:
-        return "was replaced since the plan was made"
-    if version is None:
-        return "no longer has a version"
-    if version > plan.cluster.to:
-        return f"is now at {version}, which is newer than the target version"
-    if version != entry.version and not started:
-        return f"is at {version} now, and was at {entry.version} in the plan"
-    return f"is paused by {paused}" if paused and not started else ""
 
 
 def _compare(field: str, was: object, now: object) -> Iterator[Drift]:

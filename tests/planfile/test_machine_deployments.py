@@ -12,9 +12,9 @@ import pytest
 from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.model.machines import ClusterObject, ClusterTopology, DeploymentObject, Machines, Rollout
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.planfile.drift import managed_skipped
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_checked
+from kubectl_upgrade.planfile.skipped_targets import managed_skipped
 from kubectl_upgrade.planfile.targets import left_behind, targets_of
 from tests.support import golden
 from tests.support.sample_facts import sample_facts
