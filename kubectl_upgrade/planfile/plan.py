@@ -20,7 +20,7 @@ from kubectl_upgrade.model.inventory import (
     ReviewedConfiguration,
     nodes_of,
 )
-from kubectl_upgrade.model.machines import ClusterTopology, MachineDeployment
+from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.types import (
     Date,
     DeploymentName,

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from kubectl_upgrade.model.inventory import Pool
-from kubectl_upgrade.model.machines import ClusterTopology, MachineDeployment, needs_rollout
+from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment, needs_rollout
 from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.plan import Hop, Plan, PlannedStep, PoolTargets, Stage
 from kubectl_upgrade.steps.base import Managed, NodeTarget, Target, WholeCluster, Worker

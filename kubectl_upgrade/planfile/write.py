@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from kubectl_upgrade.documents.codec import encode
 from kubectl_upgrade.documents.yaml_writer import write_yaml
 from kubectl_upgrade.model.inventory import ControlPlane, Pool
-from kubectl_upgrade.model.machines import MachineDeployment
+from kubectl_upgrade.model.planned_machines import MachineDeployment
 from kubectl_upgrade.model.text import some_of, visible
 from kubectl_upgrade.planfile.checksums import checksum_comments
 from kubectl_upgrade.planfile.findings import grouped

@@ -14,7 +14,7 @@ from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.inventory import ControlPlane, Pool, kubelets_of
 from kubectl_upgrade.model.kubeadm_config import EMULATION_SINCE
-from kubectl_upgrade.model.machines import needs_rollout
+from kubectl_upgrade.model.planned_machines import needs_rollout
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import KUBELET_MAY_LAG, Version
 from kubectl_upgrade.planfile.plan import Hop

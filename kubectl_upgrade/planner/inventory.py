@@ -10,9 +10,10 @@ from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.etcd import Etcd
 from kubectl_upgrade.model.facts import Facts, Kubeadm, ManifestFiles
 from kubectl_upgrade.model.inventory import ComponentVersions, ControlPlane, Manifests, Pool, PoolNode
-from kubectl_upgrade.model.machines import ClusterTopology, DeploymentObject, MachineDeployment
+from kubectl_upgrade.model.machines import DeploymentObject
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.nodes import NodeObject, by_zone
+from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.system import Host, Packages
 from kubectl_upgrade.model.text import natural
 from kubectl_upgrade.model.unknown import Unknown

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.model.inventory import ControlPlane, Pool, kubelets_of
-from kubectl_upgrade.model.machines import ClusterTopology, MachineDeployment
+from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.planfile.plan import After, PlannedStep, Stage, planned
 from kubectl_upgrade.planner.base_order import BaseOrder, marked, only_if
 from kubectl_upgrade.steps.base import Step

@@ -9,7 +9,7 @@ from typing import ClassVar, Literal, Protocol, TypeAlias, TypeVar, dataclass_tr
 
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane, Pool, PoolNode
-from kubectl_upgrade.model.machines import ClusterTopology, MachineDeployment
+from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.effects import Effects, Site
 from kubectl_upgrade.workloads.last_replicas import LastReplicas

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from kubectl_upgrade.model.machines import MachineDeployment
+from kubectl_upgrade.model.planned_machines import MachineDeployment
 from kubectl_upgrade.model.types import Seconds
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps import managed_object

@@ -11,7 +11,8 @@ from kubectl_upgrade.facts.machines.progress import Group, read_deployments, rea
 from kubectl_upgrade.facts.machines.trouble import read_troubles, rollout_trouble
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model.errors import NotFoundError, StepError
-from kubectl_upgrade.model.machines import MachineDeployment, image_field
+from kubectl_upgrade.model.machines import image_field
+from kubectl_upgrade.model.planned_machines import MachineDeployment
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps import managed_object

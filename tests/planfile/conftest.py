@@ -11,7 +11,7 @@ import pytest
 from hypothesis import strategies as st
 
 from kubectl_upgrade.documents.codec import fields_of, members
-from kubectl_upgrade.model.machines import Owner
+from kubectl_upgrade.model.planned_machines import Owner
 from kubectl_upgrade.model.text import visible
 from kubectl_upgrade.model.types import Address, HostKey, NodeName, OneOf, Pattern, Range, Sha256, Size, Text, Uid
 from kubectl_upgrade.model.versions import Version

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kubectl_upgrade.model.machines import MachineDeployment
+from kubectl_upgrade.model.planned_machines import MachineDeployment
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.cluster import ModelCluster
 

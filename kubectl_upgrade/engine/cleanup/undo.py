@@ -18,7 +18,7 @@ from kubectl_upgrade.model.errors import ApiError, StepError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.kept_settings import is_in_api
-from kubectl_upgrade.model.machines import ClusterTopology, MachineDeployment
+from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.planfile.ids import StepId
