@@ -8,7 +8,7 @@ Where a behaviour is modelled:
 - `helper.py`: fences and the units of actions; `ssh.py`: how a client reaches them
 - `facts.py`, `control_plane_facts.py`: what a node answers when it is observed
 - `api.py`: the API server's answers; `store.py`, `objects.py`, `status.py`: the objects in it
-- `workloads.py`, `controllers.py`, `machines.py`: the controllers, which move pods and replace Machines
+- `workloads.py`, `rollouts.py`, `controllers.py`, `machines.py`: the controllers, which move pods and replace Machines
 - `restarts.py`: nodes, kubelets and static pods restart, networks are lost; `faults.py`: what goes wrong, and where
 
 `sample.py` makes clusters, `world.py` the World of one, and `loop.py` runs it all.

@@ -14,6 +14,7 @@ from kubectl_upgrade.simulation.client import Client
 from kubectl_upgrade.simulation.faults import Point, UnplannedError
 from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.simulation.pinned_pods import schedule_pinned
+from kubectl_upgrade.simulation.rollouts import deployment_changed
 from kubectl_upgrade.simulation.status import present, with_status
 from kubectl_upgrade.simulation.store import (
     CONFIG_MAPS,
@@ -129,7 +130,7 @@ class SimulatedApi:
             if at.collection == NODES and "unschedulable" in body.get("spec", {}):
                 self._cluster.workloads.cordon_changed(at.name)
             if at.collection == DEPLOYMENTS:
-                self._cluster.workloads.deployment_changed(obj)
+                deployment_changed(self._cluster, obj)
             if at.collection == CONFIG_MAPS:
                 self._cluster.read_configuration()
             self._cluster.machines.patched(at.collection, obj)

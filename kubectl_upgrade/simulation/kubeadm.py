@@ -21,6 +21,7 @@ from kubectl_upgrade.simulation.releases import (
     unknown_flags,
 )
 from kubectl_upgrade.simulation.restarts import replace_static_pod
+from kubectl_upgrade.simulation.rollouts import roll_out_daemon_set, roll_out_deployment
 from kubectl_upgrade.simulation.store import DEPLOYMENTS, JOBS, PODS, Location, copied
 
 # kubeadm's exit codes (cmd/kubeadm/app/util/error.go)
@@ -361,12 +362,12 @@ async def _add_ons(action: Action, target: Version) -> None:
             return
         configuration = action.cluster.configuration
         if not configuration.dns_disabled:
-            action.cluster.workloads.roll_out_deployment("coredns", configuration.coredns_image(target))
+            roll_out_deployment(action.cluster, "coredns", configuration.coredns_image(target))
             if not any(name.startswith("deployments/coredns/") for name in _kept_settings(action.node)):
                 give_dns_resources(action.cluster, DNS_RESOURCES)
         if not configuration.proxy_disabled:
             proxy = configuration.component_image("kube-proxy", target)
-            action.cluster.workloads.roll_out_daemon_set("kube-proxy", proxy)
+            roll_out_daemon_set(action.cluster, "kube-proxy", proxy)
 
 
 def _kept_settings(node: Node) -> set[str]:

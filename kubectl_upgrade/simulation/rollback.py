@@ -9,6 +9,7 @@ from kubectl_upgrade.simulation.action import Action
 from kubectl_upgrade.simulation.kubeadm import give_dns_resources
 from kubectl_upgrade.simulation.node import SavedState
 from kubectl_upgrade.simulation.objects import KUBE_SYSTEM
+from kubectl_upgrade.simulation.rollouts import roll_out_daemon_set, roll_out_deployment
 from kubectl_upgrade.simulation.store import CONFIG_MAPS, DEPLOYMENTS, copied
 from kubectl_upgrade.world import Json
 
@@ -52,11 +53,11 @@ async def restore_objects(action: Action, backup: str) -> None:
         configuration.version = saved.version
         _restore_config_maps(action, saved)
         if not configuration.dns_disabled:
-            action.cluster.workloads.roll_out_deployment("coredns", configuration.coredns_image(saved.version))
+            roll_out_deployment(action.cluster, "coredns", configuration.coredns_image(saved.version))
             give_dns_resources(action.cluster, saved.dns_resources)
         if not configuration.proxy_disabled:
             proxy = configuration.component_image("kube-proxy", saved.version)
-            action.cluster.workloads.roll_out_daemon_set("kube-proxy", proxy)
+            roll_out_daemon_set(action.cluster, "kube-proxy", proxy)
 
 
 def _restore_config_maps(action: Action, saved: SavedState) -> None:

@@ -1,8 +1,7 @@
-"""Simulates what moves pods: evictions, the scheduler, and rollouts of add-ons."""
+"""Simulates what moves pods: their controllers, evictions, and the scheduler."""
 
 from __future__ import annotations
 
-import asyncio
 from datetime import timedelta
 
 from kubectl_upgrade.model.errors import ApiError, ConflictError
@@ -16,7 +15,6 @@ from kubectl_upgrade.simulation.status import disruptions_allowed
 from kubectl_upgrade.simulation.store import (
     BUDGETS,
     DAEMON_SETS,
-    DEPLOYMENTS,
     JOBS,
     PODS,
     REPLICA_SETS,
@@ -28,7 +26,6 @@ from kubectl_upgrade.world import Json
 # seconds; the lab drained a node in 0 to 12
 ENDS_AFTER = 2.0
 READY_AFTER = 4.0
-OBSERVED_AFTER = 1.0
 # Kubernetes' default; most pods end sooner
 DEFAULT_GRACE = 30
 _CONTROLLERS = {"ReplicaSet": REPLICA_SETS, "DaemonSet": DAEMON_SETS, "StatefulSet": STATEFUL_SETS, "Job": JOBS}
@@ -101,7 +98,7 @@ class Workloads:
         store.touch(obj)
         self._pending.pop(obj["metadata"]["uid"], None)
         self._cluster.later(own or ENDS_AFTER, lambda: self._remove(obj))
-        owner = self._controller(obj)
+        owner = self.controller(obj)
         if owner is not None and owner["kind"] == "ReplicaSet":
             self.start(owner, anywhere="tolerations" in obj["spec"])
         elif owner is not None and owner["kind"] == "Job":
@@ -111,7 +108,7 @@ class Workloads:
         """Delete a pod whose machine is gone, without a grace period. Its ReplicaSet starts another pod."""
         store, metadata = self._cluster.store, obj["metadata"]
         store.delete(Location(PODS, metadata["namespace"], metadata["name"]), metadata["uid"])
-        owner = self._controller(obj)
+        owner = self.controller(obj)
         if owner is not None and owner["kind"] == "ReplicaSet" and "deletionTimestamp" not in metadata:
             self.start(owner, anywhere="tolerations" in obj["spec"])
 
@@ -143,7 +140,7 @@ class Workloads:
             self._cluster.later(ENDS_AFTER, lambda: self._remove(obj))
             return
         self._cluster.store.delete(Location(PODS, metadata["namespace"], metadata["name"]), metadata["uid"])
-        owner = self._controller(obj)
+        owner = self.controller(obj)
         if owner is not None and owner["kind"] == "DaemonSet":
             self.start(owner, obj["spec"]["nodeName"])
         elif owner is not None and owner["kind"] == "StatefulSet":
@@ -158,7 +155,7 @@ class Workloads:
         mirror = "kubernetes.io/config.mirror" in obj["metadata"].get("annotations", {})
         return node is None or mirror or (node.up and node.kubelet.active)
 
-    def _controller(self, obj: Json) -> Json | None:
+    def controller(self, obj: Json) -> Json | None:
         """The pod's controller. None for a custom resource, whose operator is not simulated."""
         for reference in obj["metadata"].get("ownerReferences", []):
             if collection := _CONTROLLERS.get(reference["kind"]):
@@ -227,22 +224,10 @@ class Workloads:
         else:
             objects.set_running(obj, running=True)
         self._cluster.store.touch(obj)
-        if (owner := self._controller(obj)) and owner["kind"] == "StatefulSet":
+        if (owner := self.controller(obj)) and owner["kind"] == "StatefulSet":
             controllers.sync_stateful_set(self._cluster, owner)
 
-    # rollouts
-
-    def roll_out_daemon_set(self, name: str, image: str) -> None:
-        """Give a DaemonSet in kube-system a new image, one node at a time (maxUnavailable: 1, the default)."""
-        obj = self._cluster.store.find(DAEMON_SETS, name, objects.KUBE_SYSTEM)
-        if obj is not None and self._new_template(obj, image):
-            self._cluster.spawn(self._replace_daemon_pods(obj))
-
-    def roll_out_deployment(self, name: str, image: str) -> None:
-        """Give a Deployment in kube-system a new image: a new ReplicaSet replaces the old one's pods one by one."""
-        obj = self._cluster.store.find(DEPLOYMENTS, name, objects.KUBE_SYSTEM)
-        if obj is not None and self._new_template(obj, image):
-            self._cluster.spawn(self._replace_replicas(obj))
+    # ReplicaSets
 
     def replica_set(self, deployment: Json) -> Json:
         """Return the ReplicaSet for a Deployment's current template, and create it if it is missing."""
@@ -262,81 +247,8 @@ class Workloads:
             made["spec"]["template"]["metadata"]["annotations"] = dict(annotations)
         return self._cluster.store.add(REPLICA_SETS, made)
 
-    def deployment_changed(self, deployment: Json) -> None:
-        """Roll out a patched Deployment with maxUnavailable 0: an old pod stops only when a new one is Ready."""
-        self._cluster.spawn(self._roll_out(deployment, deployment["metadata"]["generation"]))
-
-    async def _roll_out(self, deployment: Json, generation: int) -> None:
-        await self._observe(deployment)
-        while deployment["metadata"]["generation"] == generation:
-            current, wanted = self.replica_set(deployment), deployment["spec"]["replicas"]
-            current["spec"]["replicas"] = wanted
-            new = [pod for pod in self._replicas(deployment) if self._controller(pod) is current]
-            old = [pod for pod in self._replicas(deployment) if self._controller(pod) is not current]
-            for _ in range(wanted - len(new)):
-                self.start(current)
-            for pod in old:
-                if sum(map(objects.is_ready, new)) >= wanted or not objects.is_ready(pod):
-                    if owner := self._controller(pod):
-                        owner["spec"]["replicas"] = 0
-                    self._retire(pod)
-            if not old:
-                return
-            await asyncio.sleep(OBSERVED_AFTER)
-
-    def _new_template(self, obj: Json, image: str) -> bool:
-        if _image(obj["spec"]["template"]) == image:
-            return False
-        obj["spec"]["template"]["spec"]["containers"][0]["image"] = image
-        obj["metadata"]["generation"] += 1
-        self._cluster.store.touch(obj)
-        return True
-
-    async def _replace_daemon_pods(self, obj: Json) -> None:
-        await self._observe(obj)
-        for node in list(self._cluster.nodes):
-            for pod in self._cluster.store.pods_on(node):
-                if self._controller(pod) is obj and _image(pod) != _image(obj["spec"]["template"]):
-                    self.end(pod)
-                    await asyncio.sleep(ENDS_AFTER + READY_AFTER)
-
-    async def _replace_replicas(self, obj: Json) -> None:
-        await self._observe(obj)
-        while outdated := [pod for pod in self._replicas(obj) if _image(pod) != _image(obj["spec"]["template"])]:
-            # a drain may have replaced some meanwhile
-            if len(self._replicas(obj)) - len(outdated) < obj["spec"]["replicas"]:
-                self.start(self.replica_set(obj), anywhere="tolerations" in outdated[0]["spec"])
-                await asyncio.sleep(READY_AFTER)
-            # kubeadm sets maxUnavailable: 1, so a Ready pod stops only while all replicas are available
-            all_available = sum(map(objects.is_ready, self._replicas(obj))) >= obj["spec"]["replicas"]
-            if spare := [pod for pod in outdated if all_available or not objects.is_ready(pod)]:
-                self._retire(spare[0])
-            else:
-                await asyncio.sleep(READY_AFTER)
-
-    def _replicas(self, deployment: Json) -> list[Json]:
-        """The pods of a Deployment, without those that are being deleted."""
-        chosen = deployment["spec"]["selector"]["matchLabels"]
-        pods = self._cluster.store.within(PODS, deployment["metadata"]["namespace"])
-        return [pod for pod in pods if matches_labels(pod, chosen) and "deletionTimestamp" not in pod["metadata"]]
-
-    def _retire(self, pod: Json) -> None:
-        """Remove a pod that its Deployment no longer wants: nothing takes its place."""
-        if self._cluster.store.holds(PODS, pod):
-            pod["metadata"].pop("ownerReferences", None)
-            self.end(pod)
-
-    async def _observe(self, obj: Json) -> None:
-        await asyncio.sleep(OBSERVED_AFTER)
-        obj["status"]["observedGeneration"] = obj["metadata"]["generation"]
-
 
 def _pod_fields(template: Json) -> Json:
     """The fields of a template's spec that the simulation acts on, apart from the container."""
     keys = ("restartPolicy", "nodeSelector", "hostNetwork")
     return {key: template["spec"][key] for key in keys if key in template["spec"]}
-
-
-def _image(spec_holder: Json) -> str:
-    """The image of a pod, or of a workload's template."""
-    return str(spec_holder["spec"]["containers"][0]["image"])

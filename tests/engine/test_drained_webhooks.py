@@ -7,6 +7,7 @@ import pytest
 from kubectl_upgrade.model.errors import PreflightError, StepError, UpgradeError
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation import objects
+from kubectl_upgrade.simulation.rollouts import deployment_changed
 from kubectl_upgrade.simulation.store import DEPLOYMENTS, VALIDATING_WEBHOOKS
 from tests.support import golden, harm
 from tests.support.drains import small
@@ -33,7 +34,7 @@ async def test_a_second_replica_resolves_the_blocker_of_a_webhook_for_its_own_po
     with golden.raises(PreflightError, NAME, "policy/engine", "w1"):
         await operator.apply(plan)
     assert operator.model.landed == []
-    operator.model.workloads.deployment_changed(scaled(operator.model, 2))
+    deployment_changed(operator.model, scaled(operator.model, 2))
     await operator.world().clock.sleep(10)
     await operator.apply(plan)
     assert_upgraded(operator.model)

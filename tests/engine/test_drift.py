@@ -26,6 +26,7 @@ from kubectl_upgrade.planfile.drift import drift_of
 from kubectl_upgrade.planfile.expected import Progress
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
+from kubectl_upgrade.simulation.rollouts import roll_out_daemon_set
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support.operator import Operator
@@ -131,7 +132,7 @@ def _patches(operator: Operator) -> None:
 
 
 def _kube_proxy(operator: Operator) -> None:
-    operator.model.workloads.roll_out_daemon_set("kube-proxy", "registry.k8s.io/kube-proxy:v1.33.1")
+    roll_out_daemon_set(operator.model, "kube-proxy", "registry.k8s.io/kube-proxy:v1.33.1")
 
 
 CHANGES = {

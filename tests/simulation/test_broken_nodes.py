@@ -8,6 +8,7 @@ from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.restarts import BOOT, reboot, start_kubelet
+from kubectl_upgrade.simulation.rollouts import roll_out_deployment
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.store import PODS
 from kubectl_upgrade.simulation.world import simulated_world
@@ -47,7 +48,7 @@ async def test_a_rollout_of_coredns_keeps_an_old_pod_until_a_new_one_is_ready():
     old = serving()[0]
     for node in model.nodes.values():
         node.pod_network_faults["pod"] = ERROR
-    model.workloads.roll_out_deployment("coredns", "coredns:new")
+    roll_out_deployment(model, "coredns", "coredns:new")
     await asyncio.sleep(300)
     assert serving() == [old]
     for node in model.nodes.values():

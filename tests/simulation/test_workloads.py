@@ -6,6 +6,7 @@ import pytest
 
 from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError
 from kubectl_upgrade.simulation.faults import UnplannedError
+from kubectl_upgrade.simulation.rollouts import roll_out_deployment
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.world import Json
 from tests.support.node_operator import NodeOperator, Operate
@@ -125,7 +126,7 @@ async def test_pods_stay_pending_until_a_node_accepts_them(operate: Operate) -> 
 async def test_a_drain_during_a_rollout_leaves_the_wanted_number_of_pods(operate: Operate) -> None:
     operator = operate()
     before = await _pods(operator, "kube-dns")
-    operator.model.workloads.roll_out_deployment("coredns", "example.org/coredns:v2")
+    roll_out_deployment(operator.model, "coredns", "example.org/coredns:v2")
     for _ in before:
         await operator.world.clock.sleep(2)
         for pod in await _pods(operator, "kube-dns"):
