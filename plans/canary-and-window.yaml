@@ -12,7 +12,7 @@
 #   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
 apiVersion: upgrade-cp/v1
 kind: UpgradePlan
-madeBy: "0.1"
+madeBy: "0.2"
 cluster: {name: sample, from: v1.36.3, to: v1.37.3, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f}
 # Findings of the checks. Every check that is not listed here has passed.
 preflight:
@@ -229,7 +229,7 @@ pools:
 # Checksums of the generated plan. They are only comments, and `apply` does not execute them. Leave them as they are:
 # `show` uses them to list your edits. Values are spelled like TRUE and 1_2, so that a search and replace skips them.
 # fields: all=ad6c1bc2 availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d
-# fields: madeBy=5a4747fc pools=e53b4322 preflight=9a279a6e
+# fields: madeBy=10bc5b53 pools=e53b4322 preflight=9a279a6e
 # v1.37.3: prepare=824e3c9e prepare-etcd=074aa39a backup=339bf74f trial=b3d761a6 forecast=6c7a9fdc etcd-members=49f44995
 # v1.37.3: first-control-plane=dd64294a other-control-planes=d3827936 add-ons=bf02b1ca canary=b532af6f workers=f8816cd2
 # preflight: package-holds=89c7e625 etcd-minimum=c7f7eeb2

@@ -13,7 +13,7 @@
 #   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
 apiVersion: upgrade-cp/v1
 kind: UpgradePlan
-madeBy: "0.1"
+madeBy: "0.2"
 cluster: {name: sample, from: v1.36.3, to: v1.36.3, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f}
 # Findings of the checks. Every check that is not listed here has passed.
 preflight:
@@ -126,7 +126,7 @@ pools:
 # Checksums of the generated plan. They are only comments, and `apply` does not execute them. Leave them as they are:
 # `show` uses them to list your edits. Values are spelled like TRUE and 1_2, so that a search and replace skips them.
 # fields: all=77daff7f availability=ab3bf047 cluster=02262c9c clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d
-# fields: madeBy=5a4747fc pools=62f0a99a preflight=6841d9bf
+# fields: madeBy=10bc5b53 pools=62f0a99a preflight=6841d9bf
 # v1.36.3: prepare-containerd=cd8efd10 backup=16ff9e66 control-planes=440d3116 workers=a7cce35e
 # preflight: containerd-change=6841d9bf
 # clusterConfiguration: controlPlaneEndpoint=1f032d80 imageRepository=3f9e9c5c etcd=de983b70 etcdImageTag=30a0924a

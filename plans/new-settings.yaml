@@ -13,7 +13,7 @@
 #   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
 apiVersion: upgrade-cp/v1
 kind: UpgradePlan
-madeBy: "0.1"
+madeBy: "0.2"
 cluster: {name: sample, from: v1.36.3, to: v1.36.3, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f}
 # Findings of the checks. Every check that is not listed here has passed.
 preflight:
@@ -128,7 +128,7 @@ pools:
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
 # Checksums of the generated plan. They are only comments, and `apply` does not execute them. Leave them as they are:
 # `show` uses them to list your edits. Values are spelled like TRUE and 1_2, so that a search and replace skips them.
-# fields: all=208017c0 cluster=02262c9c clusterConfiguration=9cf5ef50 controlPlanes=d7c4a1c8 madeBy=5a4747fc
+# fields: all=208017c0 cluster=02262c9c clusterConfiguration=9cf5ef50 controlPlanes=d7c4a1c8 madeBy=10bc5b53
 # fields: pools=e8241fa5 preflight=d57a5c9a reviewedConfiguration=97eb0f7b
 # v1.36.3: prepare=169cf229 backup=16ff9e66 trial=113d980d control-planes=740e6636 workers=9b953945
 # preflight: reconfiguration=d57a5c9a

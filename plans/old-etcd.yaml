@@ -12,7 +12,7 @@
 #   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
 apiVersion: upgrade-cp/v1
 kind: UpgradePlan
-madeBy: "0.1"
+madeBy: "0.2"
 cluster: {name: sample, from: v1.33.4, to: v1.34.4, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f}
 # Findings of the checks. Every check that is not listed here has passed.
 preflight:
@@ -181,7 +181,7 @@ pools:
 # Checksums of the generated plan. They are only comments, and `apply` does not execute them. Leave them as they are:
 # `show` uses them to list your edits. Values are spelled like TRUE and 1_2, so that a search and replace skips them.
 # fields: all=a78730c6 availability=ab3bf047 cluster=f482bd00 clusterConfiguration=9cf5ef50 controlPlanes=399ecd8d
-# fields: madeBy=5a4747fc pools=4369aa2a preflight=d6b71310
+# fields: madeBy=10bc5b53 pools=4369aa2a preflight=d6b71310
 # v1.34.4: prepare=88f679fa prepare-etcd=514facf3 backup=572561a2 trial=32052251 forecast=77496a6d etcd-members=fcce7040
 # v1.34.4: first-control-plane=135df7d7 other-control-planes=4f6bc111 add-ons=757ed5b4 workers=b282a4fc
 # preflight: package-holds=89c7e625 etcd-minimum=98da5aed

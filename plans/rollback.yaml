@@ -12,7 +12,7 @@
 #   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
 apiVersion: upgrade-cp/v1
 kind: UpgradePlan
-madeBy: "0.1"
+madeBy: "0.2"
 cluster: {name: sample, from: v1.37.3, to: v1.36.3, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f}
 # Findings of the checks. Every check that is not listed here has passed.
 preflight:
@@ -179,7 +179,7 @@ pools:
 # Checksums of the generated plan. They are only comments, and `apply` does not execute them. Leave them as they are:
 # `show` uses them to list your edits. Values are spelled like TRUE and 1_2, so that a search and replace skips them.
 # fields: all=42ecc41d availability=ab3bf047 cluster=e61e7641 clusterConfiguration=9cf5ef50 controlPlanes=f8052ca9
-# fields: madeBy=5a4747fc pools=e2bbee70 preflight=89c7e625 replacedObjects=e5178bce
+# fields: madeBy=10bc5b53 pools=e2bbee70 preflight=89c7e625 replacedObjects=e5178bce
 # v1.36.3: prepare=9950f781 prepare-etcd=074aa39a backup=16ff9e66 trial=6e0a70c1 configuration=fd7e8023
 # v1.36.3: restored-add-ons=ffbf9c8a workers=fa3b7c62 last-trial=49b366ac etcd-downgrade=e84c85e6
 # v1.36.3: control-planes=836d92f4 etcd-members=f02d8b0c add-ons=7533e946

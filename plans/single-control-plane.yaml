@@ -12,7 +12,7 @@
 #   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
 apiVersion: upgrade-cp/v1
 kind: UpgradePlan
-madeBy: "0.1"
+madeBy: "0.2"
 cluster: {name: sample, from: v1.36.3, to: v1.36.8, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f}
 # Findings of the checks. Every check that is not listed here has passed.
 preflight:
@@ -109,7 +109,7 @@ pools:
 # Checksums of the generated plan. They are only comments, and `apply` does not execute them. Leave them as they are:
 # `show` uses them to list your edits. Values are spelled like TRUE and 1_2, so that a search and replace skips them.
 # fields: all=5bd1545a availability=ab3bf047 cluster=7a54376f clusterConfiguration=9cf5ef50 controlPlanes=0037d15a
-# fields: madeBy=5a4747fc pools=2c56401e preflight=c3c77f9c
+# fields: madeBy=10bc5b53 pools=2c56401e preflight=c3c77f9c
 # v1.36.8: prepare=33c0275d backup=7308a5c1 trial=060fc8e8 first-control-plane=7ffe5b2a add-ons=300eb161
 # v1.36.8: workers=0b2ab1f7
 # preflight: package-holds=89c7e625 quorum=78e7fe48 upgrade-notes=b3028c9d

@@ -12,7 +12,7 @@
 #   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
 apiVersion: upgrade-cp/v1
 kind: UpgradePlan
-madeBy: "0.1"
+madeBy: "0.2"
 cluster: {name: sample, from: v1.35.4, to: v1.37.3, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f}
 # Findings of the checks. Every check that is not listed here has passed.
 preflight:
@@ -256,7 +256,7 @@ pools:
 # Checksums of the generated plan. They are only comments, and `apply` does not execute them. Leave them as they are:
 # `show` uses them to list your edits. Values are spelled like TRUE and 1_2, so that a search and replace skips them.
 # fields: all=e5676cd1 availability=ab3bf047 cluster=975eec22 clusterConfiguration=9cf5ef50 controlPlanes=e7937699
-# fields: madeBy=5a4747fc pools=fe2c6676 preflight=0ac73226
+# fields: madeBy=10bc5b53 pools=fe2c6676 preflight=0ac73226
 # v1.36.8: pod-baseline=ad1fe7a8 prepare=a5274b3e backup=b5654271 trial=e57293d2 forecast=0fde37f5
 # v1.36.8: first-control-plane=7840f7fe other-control-planes=efdbd11a add-ons=3cfe1919
 # v1.37.3: prepare=4662e0cd prepare-etcd=9c7fc0b6 backup=f2dc35f0 trial=2c3eb8d3 forecast=50167aab etcd-members=229d6ece

@@ -1,4 +1,4 @@
-# Pushing a tag such as v0.1.0 runs `make dist` on each platform and publishes the results (see docs/internals.md).
+# Pushing a tag such as v0.2.0 runs `make dist` on each platform and publishes the results (see docs/internals.md).
 name: release
 on:
   push: {tags: ["v*"]}
@@ -23,12 +23,13 @@ jobs:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd  # v6.0.2
       # the Python builds in the image have no libpython, which PyInstaller needs
       - run: |
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"  # in a container, another user owns it
           pipx run uv==0.13.15 python install 3.13
           make dist GLIBC=2.28 PYTHON="$(pipx run uv==0.13.15 python find --managed-python 3.13)"
-      - name: Test the binary, and check that its version matches the tag
+      - name: Test the binary, and check that its version names the tag and the commit
         run: |
           tar -xzf dist/kubectl-upgrade_cp_*.tar.gz
-          test "v$(upgrade-cp/kubectl-upgrade_cp --version)" = "$GITHUB_REF_NAME"
+          test "v$(upgrade-cp/kubectl-upgrade_cp --version)" = "$GITHUB_REF_NAME+g$(git rev-parse HEAD | cut -c 1-8)"
           upgrade-cp/kubectl-upgrade_cp rehearse --pace 0 > rehearsed.yaml
           upgrade-cp/kubectl-upgrade_cp validate rehearsed.yaml
       - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a  # v7.0.1

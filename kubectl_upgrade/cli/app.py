@@ -10,7 +10,7 @@ from typing import Annotated, Any
 import typer
 from typer.core import TyperCommand, TyperGroup
 
-from kubectl_upgrade import __version__
+from kubectl_upgrade import full_version
 from kubectl_upgrade.cli.mistakes.hints import instead_of_command
 from kubectl_upgrade.cli.mistakes.misread_flags import check_flags
 from kubectl_upgrade.cli.mistakes.parser_errors import explained
@@ -157,7 +157,7 @@ def _has_value(following: list[str]) -> bool:
 
 def _print_version(*, requested: bool) -> None:
     if requested:
-        typer.echo(__version__)
+        typer.echo(full_version())
         raise typer.Exit
 
 
@@ -165,7 +165,8 @@ def _print_version(*, requested: bool) -> None:
 def _root(
     *,
     version: Annotated[
-        bool, typer.Option("--version", callback=_print_version, is_eager=True, help="Print the version.")
+        bool,
+        typer.Option("--version", callback=_print_version, is_eager=True, help="Print the version and its commit."),
     ] = False,
 ) -> None:
     del version

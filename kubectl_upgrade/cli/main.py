@@ -9,7 +9,7 @@ import threading
 from contextlib import suppress
 from pathlib import Path
 
-from kubectl_upgrade import __version__
+from kubectl_upgrade import full_version
 from kubectl_upgrade.cli.app import PROG, app
 from kubectl_upgrade.cli.connecting.password_sources import take_from_environment
 from kubectl_upgrade.cli.terminal.start_time import record_start
@@ -83,7 +83,7 @@ def keep_traceback() -> Path:
     from kubectl_upgrade.model.text import redacted
     from kubectl_upgrade.world.state import default_root, private_directory
 
-    text = f"upgrade-cp {__version__}, Python {sys.version}\n\n{traceback.format_exc()}"
+    text = f"upgrade-cp {full_version()}, Python {sys.version}\n\n{traceback.format_exc()}"
     try:
         directory = str(private_directory(default_root()))
     except (OSError, UpgradeError):

@@ -121,7 +121,7 @@ async def _take_over(world: World, plan: RepairPlan, options: ApplyOptions, want
 async def _in_journal(run: RepairRun, work: Callable[[RepairRun], Awaitable[T]]) -> T:
     history, cluster = run.history, run.plan.cluster
     try:
-        await history.record(JournalEvent.APPLY_BEGINS, run.options.who)
+        await history.record(JournalEvent.APPLY_BEGINS, run.options.who, tool=run.options.tool)
         if not history.digest:
             about = {"cluster": cluster.name, "to": str(cluster.version)}
             await history.record(JournalEvent.RUN_BEGINS, digest(run.plan), plan=write_repair(run.plan), **about)

@@ -9,7 +9,7 @@ from hashlib import sha256
 from importlib import resources
 from xml.etree.ElementTree import Element
 
-from kubectl_upgrade import __version__
+from kubectl_upgrade import full_version
 from kubectl_upgrade.model.text import duration, several
 from kubectl_upgrade.report.availability import api_availability, missing_figures
 from kubectl_upgrade.report.elements import document, tag
@@ -54,7 +54,7 @@ def html_of(report: RunReport) -> str:
     body = tag(
         "body",
         tag("main", *top, *_sections(report)),
-        tag("footer", f"kubectl upgrade-cp {__version__} · run {report.run} · all times are UTC"),
+        tag("footer", f"Report written by upgrade-cp {full_version()} · run {report.run} · all times are UTC"),
     )
     return document(tag("html", head, body, lang="en"))
 

@@ -6,6 +6,7 @@ import json
 from collections.abc import Iterable
 from dataclasses import asdict, replace
 
+from kubectl_upgrade import full_version
 from kubectl_upgrade.documents.codec import encode
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import left_behind
@@ -27,6 +28,7 @@ def json_of(report: RunReport) -> str:
         "cluster": {"name": cluster.name, "uid": cluster.uid, "from": str(cluster.from_), "to": str(cluster.to)},
         "plan": parts.pop("digest"),
         "state": parts.pop("state"),
+        "tool": full_version(),
         "seconds": round(report.seconds, 3),
         "nodes": {"done": done, "planned": planned},
         "etcd": [{"since": at, "healthy": count, "members": members} for at, count in parts.pop("etcd")],

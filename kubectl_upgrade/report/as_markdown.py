@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import accumulate
 from shlex import quote
 
+from kubectl_upgrade import full_version
 from kubectl_upgrade.model.text import duration, escape_for_terminal, some_of
 from kubectl_upgrade.report.availability import api_availability, missing_figures
 from kubectl_upgrade.report.excuses import excuse_lines
@@ -57,7 +58,7 @@ def table(names: Sequence[str], rows: Iterable[Sequence[str]]) -> Iterator[str]:
 
 def markdown_of(report: RunReport) -> str:
     """The report of a run as Markdown."""
-    return "\n".join(_lines(report)) + "\n"
+    return "\n".join(_lines(report)) + f"\n\nReport written by upgrade-cp {full_version()}\n"
 
 
 def _lines(report: RunReport) -> Iterator[str]:

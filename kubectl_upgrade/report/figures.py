@@ -40,8 +40,9 @@ def at_work(report: RunReport, began: datetime, ended: datetime) -> float:
 
 
 def begun(apply: Apply) -> str:
-    """When an apply began, and who started it."""
-    return f"{day(apply.began)} by {apply.who}" if apply.who else day(apply.began)
+    """When an apply began, who started it, and with which version of the tool."""
+    who = f" by {apply.who}" if apply.who else ""
+    return day(apply.began) + who + (f" with upgrade-cp {apply.tool}" if apply.tool else "")
 
 
 def headline(report: RunReport) -> str:

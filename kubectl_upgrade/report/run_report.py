@@ -56,6 +56,8 @@ class Apply:
 
     who: str
     """user and machine; empty if unknown"""
+    tool: str = ""
+    """the version and commit that it ran; empty if unknown"""
     began: datetime
     ended: datetime
     how: Literal["done", "aborted", "failed", "stopped", "open"] = "open"
@@ -216,7 +218,8 @@ class _Replay:
             if begins or not self._report.applies:  # the first entries may be lost, or older versions wrote none
                 # steps that the last apply left open stay open: the journal does not know when they ended
                 self._open.clear()
-                self._report.applies.append(Apply(who=entry["subject"] if begins else "", began=at, ended=at))
+                who, tool = (entry["subject"], entry.get("tool", "")) if begins else ("", "")
+                self._report.applies.append(Apply(who=who, tool=tool, began=at, ended=at))
             self._take(entry["event"], entry["subject"], entry, at)
             self._report.applies[-1].ended = at
 

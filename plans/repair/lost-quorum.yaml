@@ -3,7 +3,7 @@
 #   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
 apiVersion: upgrade-cp/v1
 kind: RepairPlan
-madeBy: "0.1"
+madeBy: "0.2"
 cluster: {name: prod, version: v1.36.3, caHash: sha256:cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc}
 waivers:
 - {check: control-plane-gone, reason: the machine has burnt out, until: "2999-12-31"}

@@ -78,7 +78,7 @@ def test_at_most_ten_errors_are_printed(three: str) -> None:
     assert lines[-1] == f"p.yaml: {faults - 10} more"
 
 
-@pytest.mark.parametrize("made_by", ["0.0", "0.2", "7.3"])
+@pytest.mark.parametrize("made_by", ["0.0", "0.3", "7.3"])
 def test_a_plan_by_another_version_of_the_tool_is_accepted(three: str, made_by: str) -> None:
     plan = load_checked(three.replace('madeBy: "0.1"', f'madeBy: "{made_by}"').encode(), "p.yaml")
     assert plan.made_by == made_by

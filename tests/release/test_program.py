@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from kubectl_upgrade import full_version
 from release.archive import name
 from release.krew import MANIFEST
 from tests.release import real_krew
@@ -72,10 +73,11 @@ def test_the_archive_is_small(archive: Path) -> None:
 def test_the_program_needs_no_python(minimal_debian: Path) -> None:
     assert not [*minimal_debian.glob("usr/bin/python*")]
     assert "Exit codes" in _run(minimal_debian, "--help")
+    assert _run(minimal_debian, "--version") == f"{full_version()}\n"
     plan = _run(minimal_debian, "rehearse", "--pace", "0")
     (minimal_debian / "p.yaml").write_text(plan)
     assert "valid" in _run(minimal_debian, "validate", "/p.yaml")
-    assert "of the API: fail_cgroup_v1" in _run(minimal_debian, "explain", "cgroup-v1")
+    assert "from the API: fail_cgroup_v1" in _run(minimal_debian, "explain", "cgroup-v1")
 
 
 def test_programs_that_it_starts_use_the_systems_libraries(minimal_debian: Path) -> None:

@@ -13,6 +13,8 @@ from zipfile import ZipFile
 import pytest
 from packaging.requirements import Requirement
 
+from kubectl_upgrade import full_version
+
 ROOT = Path(__file__).parents[2]
 
 
@@ -48,6 +50,7 @@ def test_the_wheel_works_in_a_clean_environment(wheel: Path, tmp_path: Path) -> 
         return subprocess.run(command, cwd=tmp_path, check=True, capture_output=True, text=True, timeout=120).stdout
 
     (tmp_path / "p.yaml").write_text(run("rehearse", "--pace", "0"))
+    assert run("--version") == f"{full_version()}\n"
     assert "valid" in run("validate", "p.yaml")
     assert "===== helper.sh =====" in run("show", "--text", "p.yaml")
     assert "from the API: fail_cgroup_v1" in run("explain", "cgroup-v1")
@@ -56,6 +59,7 @@ def test_the_wheel_works_in_a_clean_environment(wheel: Path, tmp_path: Path) -> 
 def test_the_wheel_contains_the_schema_and_the_licence(wheel: Path) -> None:
     ends = ("share/kubectl-upgrade-cp/schemas/plan.v1.schema.json", "licenses/LICENSE", "entry_points.txt")
     names = ZipFile(wheel).namelist()
+    assert len(names) == len(set(names))
     assert all(any(name.endswith(end) for name in names) for end in ends)
 
 

@@ -7,6 +7,7 @@ from typing import Annotated
 
 import typer
 
+from kubectl_upgrade import full_version
 from kubectl_upgrade.cli.completion import nodes, runs
 from kubectl_upgrade.cli.connecting.connection import Connection, connected, who
 from kubectl_upgrade.cli.repair.unfinished import upgrade_or_repair
@@ -59,7 +60,9 @@ def abort(
         from kubectl_upgrade.engine.cleanup.abort import abort as end
         from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 
-        apply_options = ApplyOptions(who=who(), watch=PlainProgress(world.clock, verbose=False), stop=Stop())
+        apply_options = ApplyOptions(
+            who=who(), tool=full_version(), watch=PlainProgress(world.clock, verbose=False), stop=Stop()
+        )
         await end(world, apply_options, frozenset(without or ()), run=wanted, plan=plan)
 
     wait_for(world, work())

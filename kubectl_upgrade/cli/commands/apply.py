@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from kubectl_upgrade import full_version
 from kubectl_upgrade.cli.after_apply import Outcome, reporting
 from kubectl_upgrade.cli.completion import runs, stages, workers
 from kubectl_upgrade.cli.connecting.connection import Connection, connected, who
@@ -214,6 +215,7 @@ def _run(world: World, plan: Plan, flags: ApplyFlags, backups: BackupDirectory |
     with watching(world.clock, plan, flags.progress, verbose=flags.verbose, context=world.context) as watch:
         apply_options = ApplyOptions(
             who=who(),
+            tool=full_version(),
             watch=watch,
             stop=Stop(sigterm_exits_143=flags.campaign is not None),
             limits=flags.limits(plan),

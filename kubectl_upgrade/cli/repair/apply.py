@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from contextlib import nullcontext
 
+from kubectl_upgrade import full_version
 from kubectl_upgrade.cli.connecting.connection import Connection, who
 from kubectl_upgrade.cli.flags.apply import ApplyFlags
 from kubectl_upgrade.cli.repair.leads import from_kubeconfig, with_known_nodes
@@ -39,7 +40,9 @@ def run_repair(world: World, plan: RepairPlan, connection: Connection, flags: Ap
     """Apply the plan with progress output. Prints the summary, and returns its lines."""
     events = JsonProgress(world.clock, world.context) if flags.progress is ProgressForm.JSON else None
     watch = events or PlainProgress(world.clock, verbose=flags.verbose)
-    options = ApplyOptions(who=who(), watch=watch, stop=Stop(), limits=Limits(pause_after=flags.pause_after))
+    options = ApplyOptions(
+        who=who(), tool=full_version(), watch=watch, stop=Stop(), limits=Limits(pause_after=flags.pause_after)
+    )
     with events.begin_and_end(plan) if events else nullcontext():
         leads = leads_of(plan, with_known_nodes(from_kubeconfig(connection)))
         summary = wait_for(world, perform(world, plan, leads, options, flags), options.stop)
@@ -82,6 +85,8 @@ async def perform(world: World, plan: RepairPlan, leads: Leads, options: ApplyOp
 
 def end_repair(world: World, plan: RepairPlan, wanted: str) -> None:
     """Abort this machine's repair, or the run `wanted`."""
-    options = ApplyOptions(who=who(), watch=PlainProgress(world.clock, verbose=False), stop=Stop(command="abort"))
+    options = ApplyOptions(
+        who=who(), tool=full_version(), watch=PlainProgress(world.clock, verbose=False), stop=Stop(command="abort")
+    )
     wait_for(world, abort_repair(world, plan, options, wanted))
     notify(f"the repair has ended. Control planes that it has stopped stay stopped until the next one: {PLAN_REPAIR}")

@@ -70,6 +70,8 @@ class ApplyOptions:
     ignored_workloads: frozenset[str] = frozenset()
     """names of workloads that neither the health gate nor a drain waits for"""
     campaign: Campaign | None = None
+    tool: str = ""
+    """the version and commit of this tool, as recorded in the journal"""
 
 
 @dataclass(slots=True, kw_only=True)
@@ -196,7 +198,7 @@ async def open_run(world: World, plan: Plan, journal: Journal, apply_options: Ap
     history = await History.load(journal, world.clock)
     if journal.damaged:
         apply_options.watch(Note(f"the journal was damaged; the unreadable part was saved in {journal.damaged}"))
-    await history.record(JournalEvent.APPLY_BEGINS, apply_options.who)
+    await history.record(JournalEvent.APPLY_BEGINS, apply_options.who, tool=apply_options.tool)
     if not history.digest:
         about = {"cluster": plan.cluster.name, "to": str(plan.cluster.to)}
         await history.record(JournalEvent.RUN_BEGINS, digest(plan), plan=write(plan), **about)

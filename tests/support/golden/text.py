@@ -15,6 +15,7 @@ _VOLATILE = [
         (r"(?:/[\w.-]+)*/pytest-of-[^/]+/pytest-\d+(?:/popen-gw\d+)?/[\w.-]*\w", "<tmp>"),
         (re.escape(str(Path(__file__).parents[3])) + "(?=/)", "<repository>"),
         (r"(?:(?<=127\.0\.0\.1:)|(?<=localhost:))[3-6]\d{4}\b", "<port>"),
+        (r"\b\d+\.\d+\.\d+\+(?:g[0-9a-f]{8}(?:\.dirty)?|unknown)\b", "<version>"),
         (r"\b\d{4}-\d\d-\d\d(?!\d)", "<date>"),
         (r"(?<![\d:])\d\d:\d\d:\d\d(?![\d:])", "<time>"),
         (r"\b[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\b", "<uid>"),

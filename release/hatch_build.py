@@ -1,0 +1,27 @@
+"""A hook of the build backend that writes the commit into wheels and sdists."""
+
+from __future__ import annotations
+
+import runpy
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+
+from hatchling.builders.hooks.plugin.interface import BuildHookInterface
+
+
+class CommitHook(BuildHookInterface):
+    """Replaces kubectl_upgrade/COMMIT in the built file. The source tree stays as it is."""
+
+    def initialize(self, version: str, build_data: dict[str, Any]) -> None:
+        if version == "editable":  # it follows the checkout, so it asks git when it runs
+            return
+        commit = runpy.run_path(str(Path(self.root, "kubectl_upgrade/commit.py")))["find_commit"]()
+        self._directory = TemporaryDirectory()
+        file = Path(self._directory.name, "COMMIT")
+        file.write_text(f"{commit}\n", encoding="utf-8")
+        build_data["force_include"][str(file)] = "kubectl_upgrade/COMMIT"
+
+    def finalize(self, version: str, *_: object) -> None:
+        if version != "editable":
+            self._directory.cleanup()
