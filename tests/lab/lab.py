@@ -122,6 +122,8 @@ class Lab:
             layout = LAYOUTS[self.spec.layout](self.place, self.spec, self.cache, parts.releases[self.spec.version])
             with self.timings.part("boot"):
                 self._each(lambda node: self._first_boot(node, parts, layout))
+            if self.spec.layout == "bare":
+                return
             cluster.make(layout, self.timings)
             layout.install_pod_network()
             self.wait_ready()

@@ -23,7 +23,7 @@ MOST_CONTROL_PLANES = FIRST_WORKER - FIRST_CONTROL_PLANE
 MOST_WORKERS = FIRST_VIRTUAL_MACHINE - FIRST_WORKER
 MOST_VIRTUAL_MACHINES = 30
 # layouts with nodes like Ubuntu's → the fewest workers that they need
-UBUNTU_LAYOUTS = {"typical": 2, "cilium": 3, "stock": 0}
+UBUNTU_LAYOUTS = {"typical": 2, "cilium": 3, "stock": 0, "bare": 0}
 # layouts that exist with one package family only
 LAYOUT_PACKAGES = {"kubespray": "binary", "kubeone": "apt"}
 
@@ -139,8 +139,8 @@ class Spec:
 
     @property
     def has_own_cni(self) -> bool:
-        """Whether the layout installs a CNI plugin. Otherwise nodes get the bridge plugin and static routes."""
-        return self.layout in {"typical", "cilium"}
+        """Whether a CNI plugin is installed later. Otherwise nodes get the bridge plugin and static routes."""
+        return self.layout in {"typical", "cilium", "bare"}
 
     @property
     def has_containers(self) -> bool:

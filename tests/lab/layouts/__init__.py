@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 
+from tests.lab.layouts.bare import Bare
 from tests.lab.layouts.base import Layout
 from tests.lab.layouts.cilium import Cilium
 from tests.lab.layouts.kubeone import KubeOne
@@ -18,4 +19,5 @@ LAYOUTS: Mapping[str, type[Layout]] = {
     "typical": Typical,
     "cilium": Cilium,
     "stock": Stock,
+    "bare": Bare,
 }

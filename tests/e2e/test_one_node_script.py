@@ -1,0 +1,70 @@
+"""tools/one-node-test.sh creates, upgrades and rolls back a cluster on a bare node, with the lab's mirrors."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+import tarfile
+from contextlib import suppress
+from pathlib import Path
+
+import pytest
+
+from release.archive import name
+from tests.e2e.clusters import OWN_SOURCES, new_cluster
+from tests.lab import kubeadm, machine
+from tests.lab.add_ons import images, manifests
+from tests.lab.spec import GATEWAY, REPOSITORY_PORT
+from tests.lab.versions import Version
+from tests.support.output import lines_with
+
+pytestmark = pytest.mark.full
+
+ROOT = Path(__file__).parents[2]
+ARCHIVE = ROOT / "dist" / name()
+# the script's defaults
+OLD, NEW = Version.parse("v1.33.4"), Version.parse("v1.34.3")
+COMMAND = (
+    f"sudo sh /srv/one-node-test.sh --destroy-this-machine --archive /srv/{ARCHIVE.name}"
+    f" --repository http://{GATEWAY}:{REPOSITORY_PORT} --image busybox:{images.TAG}"
+    " --cni-manifest /srv/flannel.yaml --kubeadm-config /srv/kubeadm.yaml"
+)
+
+
+def archive_is_current():
+    """Whether the archive in dist/ was built from the same product as the checkout has."""
+    with suppress(OSError, KeyError), tarfile.open(ARCHIVE) as archive:
+        commit = archive.extractfile("upgrade-cp/_internal/kubectl_upgrade/COMMIT").read().decode().strip()
+        compare = ["git", "diff", "--quiet", commit, "--", "kubectl_upgrade", "release", "pyproject.toml"]
+        return subprocess.run(compare, cwd=ROOT, capture_output=True, check=False).returncode == 0
+    return False
+
+
+def test_the_script_passes_and_then_refuses_the_cluster_that_it_has_created():
+    if not archive_is_current():
+        subprocess.run(["make", "dist", f"PYTHON={sys.executable}"], cwd=ROOT, check=True, timeout=1800)
+    spec = {"version": OLD, "also": (NEW,), "source": OWN_SOURCES, "has_endpoint": False}
+    with new_cluster("the one-node script", 1, 0, layout="bare", like_ubuntu=True, **spec) as lab:
+        # in a container, the script must leave the swap of the lab's machine alone
+        lab.run("cp1", "systemd-detect-virt --container && ! command -v kubeadm")
+        files = {
+            "one-node-test.sh": (ROOT / "tools/one-node-test.sh").read_bytes(),
+            ARCHIVE.name: ARCHIVE.read_bytes(),
+            "flannel.yaml": manifests.flannel(lab.place.kubectl).encode(),
+            "kubeadm.yaml": kubeadm.init_config(lab.spec, kubeadm.Secrets.new()).encode(),
+        }
+        for file, content in files.items():
+            (machine.root(lab.place, lab.nodes[0]) / "srv" / file).write_bytes(content)
+
+        done = lab.run("cp1", f"{COMMAND} 2>&1", user="ops", limit=3000, check=False)
+        sys.stdout.write(f"ops@cp1:~$ {COMMAND}\n{done.out}[exit {done.code}]\n")
+        assert done.code == 0
+        assert lines_with(done.out.splitlines()[-1], "PASSED", str(OLD), str(NEW))
+        assert lines_with(done.out, "Upgraded 1 node", "healthy")
+        assert lines_with(done.out, "Rolled back 1 node", "healthy")
+        assert str(OLD) in lab.run("cp1", "/proc/$(pgrep -xo kube-apiserver)/exe --version").out
+
+        again = lab.run("cp1", COMMAND, user="ops", check=False)
+        sys.stdout.write(f"ops@cp1:~$ {COMMAND}\n{again.err}[exit {again.code}]\n")
+        assert again.code == 2
+        assert "/etc/kubernetes/admin.conf" in again.err
