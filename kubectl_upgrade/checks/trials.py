@@ -18,9 +18,9 @@ _OLDEST_TARGET = Version.parse("v1.32.0")
 def trial_possible(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """The trial of the new control plane and the drain forecast can run.
 
-    They need a target of v1.32 or later, containerd or CRI-O, and a few binaries on the control plane nodes. Without
-    them an upgrade continues untested, and a rollback needs `--no-trial`. Whether a node has enough memory and disk
-    space is only known when `prepare` or `apply` runs them.
+    They need a target of v1.32 or later, containerd or CRI-O with the storage driver overlay, and a few binaries on the
+    control plane nodes. Without them an upgrade continues untested, and a rollback needs `--no-trial`. Whether a node
+    has enough memory and disk space is only known when `prepare` or `apply` runs them.
     """
     if context.same_version and not context.reconfigures:
         return
@@ -41,6 +41,9 @@ def trial_possible(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             alike[f"images cannot be mounted with {runtime}, so {effect}", "use containerd or CRI-O"].append(node.name)
         elif missing - {"gzip"}:
             alike[f"not installed: {', '.join(sorted(missing))}, so {effect}", install_hint(missing)].append(node.name)
+        elif system.unmountable:
+            fix = "test this version on a staging cluster first"
+            alike[f"images cannot be mounted, so {effect}: {system.unmountable}", fix].append(node.name)
         elif missing and not context.rollback:
             alike["not installed: gzip, so the drain forecast is skipped", install_hint(missing)].append(node.name)
     for (message, fix), names in alike.items():

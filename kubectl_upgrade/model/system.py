@@ -82,6 +82,8 @@ class System:
     noexec_mount: str = ""
     """the mount point of PACKAGES_FOLDER if it has the option noexec"""
     denied: tuple[DeniedAccess, ...] = ()
+    unmountable: str = ""
+    """why a control plane cannot mount the images of its container runtime; empty if it can"""
 
 
 @dataclass(frozen=True, slots=True)

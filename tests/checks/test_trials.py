@@ -47,3 +47,9 @@ def test_a_rollback_can_try_any_version_but_needs_the_binaries():
 
 def test_a_plan_that_only_reboots_needs_no_trial():
     assert findings_of(facts_with("docker://27.3.1", "cp1"), CHECK, same_version=True) == []
+
+
+def test_a_storage_that_cannot_be_mounted_is_named():
+    facts = with_system(facts_with("cri-o://1.34.1", "cp1"), "cp1", unmountable="the driver is btrfs")
+    (finding,) = findings_of(facts, CHECK)
+    assert (finding.node, "btrfs" in finding.message) == ("cp1", True)

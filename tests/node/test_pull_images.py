@@ -161,9 +161,7 @@ def test_a_registry_that_does_not_answer_is_an_error(node: Machine, role: str) -
 
 def test_a_worker_that_cannot_be_asked_says_so(node: Machine) -> None:
     node.file("/var/lib/kubelet/kubeadm-flags.env").write_text("")
-    node.file("/var/lib/kubelet/instance-config.yaml").write_text(
-        "containerRuntimeEndpoint: unix:///run/crio/crio.sock\n"
-    )
+    node.file("/var/lib/kubelet/instance-config.yaml").write_text("containerRuntimeEndpoint: tcp://localhost:1\n")
     done = pull(node, "worker")
     assert done.code == 0
     golden.check_lines(done.text, f"{PROXY} {DNS} {PAUSE}", "kubelet")

@@ -84,7 +84,10 @@ def test_a_crash_is_not_blamed_on_the_settings(node):
     done = node.run(f"component=kube-apiserver program='kill -SEGV $$'; {END}")
     assert (done.code, "settings" in done.text) == (1, False), done.text
     assert "SIGSEGV" in done.text
-    assert " rmi example.test/kube-apiserver:v1.37.3" in done.text
+    assert (" rmi example.test/kube-apiserver:v1.37.3" in done.text, "cri-tools" in done.text) == (True, False)
+    node.must("rm $(which -a crictl)")
+    node.write("/var/lib/kubelet/config.yaml", "containerRuntimeEndpoint: unix:///run/crio/crio.sock\n")
+    assert "cri-tools" in node.run(f"component=kube-apiserver program='kill -SEGV $$'; {END}").text
 
 
 @pytest.mark.parametrize(

@@ -10,10 +10,10 @@ def test_only_a_rollback_needs_its_trial(bare):
     """The node has no container runtime."""
     bare.must("rm -f $(which -a ctr)")
     upgrade = bare.act("try-control-plane", "v1.37.3")
-    assert (upgrade.code, "Not tried: neither containerd nor CRI-O" in upgrade.text) == (0, True), upgrade.text
+    assert (upgrade.code, "Not tried: " in upgrade.text, "ctr is" in upgrade.text) == (0, True, True), upgrade.text
     rollback = bare.act("try-control-plane", "v1.31.14", "1a2b3c4d-v1.32.13")
     assert rollback.code == 1
-    assert "v1.31.14 cannot be tried on today's data: neither containerd nor CRI-O" in rollback.text
+    assert "v1.31.14 cannot be tried on today's data: images" in rollback.text
     assert "rollback --no-trial -o FILE" in rollback.text
 
 

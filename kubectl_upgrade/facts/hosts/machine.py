@@ -91,6 +91,7 @@ def system(lines: Lines) -> System:
         missing_binaries=lines.all("missing"),
         noexec_mount="".join(lines.all("noexec")),
         denied=tuple(map(_denied, lines.all("denied"))),
+        unmountable="".join(lines.all("unmountable")),
     )
 
 

@@ -9,7 +9,7 @@ include repair-preflight image-files etcd-snapshot container-runtime repair repa
 mount_image_of() {
     image=$(manifest_image "$1") root=$UPGRADE_CP_KEEP/$1-image
     # After a reboot, the container runtime may start later than this action.
-    [ "$client" = none ] || retry_for 20 1 has_image "$image" || pull_image "$image" ||
+    retry_for 20 1 can_mount_image "$image" || pull_image "$image" ||
         fail "cannot pull $image: $(last_line "$(cat "$pull_log")")" "make the image available on this node, then apply again"
     output=$(mkdir -p "$root" && mount_image "$image" "$root" 2>&1) || fail "cannot mount $image: $(last_line "$output")" "$fix_error_above"
 }
@@ -36,7 +36,8 @@ case ${UPGRADE_CP_STAGE-} in
     isolated) try_empty_etcd; exit ;;
 esac
 require_replaceable_data
-find_image_mounter || fail "cannot read etcd's image, which needs containerd with ctr, or CRI-O" "install ctr, then apply again"
+find_image_mounter || fail "cannot read etcd's image: $unmountable" \
+    "a repair needs containerd with ctr, or CRI-O with the storage driver overlay; provide that, then apply again"
 # shellcheck disable=SC2016 # expanded on exit
 on_exit 'umount "$UPGRADE_CP_KEEP"/*-image 2>/dev/null; release_images'
 mount_image_of etcd

@@ -79,7 +79,7 @@ if [ -z "$missing" ]; then
     info "all images of $version are already on this node"
     exit 0
 fi
-if has_image_service && [ "$client" != crictl ]; then
+if has_image_service && [ "$client" != crictl ] && [ "$client" != curl ]; then
     # ctr and kubeadm would bypass the service
     [ "$role" = control-plane ] || client=none
     fix="install crictl on this node, which can pull through the kubelet's image service $image_endpoint; or $fix"
@@ -89,10 +89,10 @@ if [ "$role" = worker ] && [ "$client" = none ]; then
     exit 0
 fi
 info "pulling$missing"
-if [ "$role" = worker ] || { has_image_service && [ "$client" = crictl ]; }; then
+if [ "$role" = worker ] || [ "$client" = curl ] || { has_image_service && [ "$client" = crictl ]; }; then
     for image in $missing; do
         pull_image "$image" && continue
-        # ctr may lack the runtime's proxy or credentials
+        # ctr may lack the runtime's proxy or credentials, and curl may lack HTTP/2
         tail -n 3 "$pull_log"
         info "$client cannot pull $image: pulling all images of $version through the container runtime instead"
         pull_all && break

@@ -105,7 +105,7 @@ run_components() {
 }
 
 check_argument DATA "${1-}" 'current|older'
-[ "${UPGRADE_CP_STAGE-}" = start ] || find_image_mounter || not_tried "neither containerd nor CRI-O shows the files of an image"
+[ "${UPGRADE_CP_STAGE-}" = start ] || find_image_mounter || not_tried "images cannot be mounted on this node: $unmountable"
 case ${UPGRADE_CP_STAGE-} in
     copy) prepare_copy "$@" ;;
     start) run_components ;;
@@ -115,7 +115,7 @@ case ${UPGRADE_CP_STAGE-} in
         # The real API server may be down, so its memory is no guide. etcd and the API server's cache each hold the objects once.
         require_disk_and_memory "$disk" $((2 * (snapshot_bytes >> 20) + 512))
         # After a reboot, the container runtime may start later than this action.
-        [ "$client" = none ] || retry_for 20 1 has_image "$(manifest_image kube-apiserver)"
+        retry_for 20 1 can_mount_image "$(manifest_image kube-apiserver)"
         run_with_private_mounts "$@"
         ;;
 esac

@@ -193,7 +193,7 @@ cri_socket=$(runtime_endpoint | sed 's,^unix://,,')
 cri_seconds=8
 case $cri_socket in
     *containerd*) runtime=containerd ;;
-    *crio*) runtime=crio ;;
+    *crio* | *cri-o*) runtime=crio ;;
     *cri-dockerd*) runtime=cri-docker ;;
     *) runtime='' ;;
 esac

@@ -1,6 +1,6 @@
 # What the client needs to create a test pod for this worker: its image, and the baseline of the run that holds the fence.
 
-include common container-runtime
+include common container-runtime crio
 
 # Print the image that the container runtime uses for every pod's sandbox, so that nothing has to be pulled. Other images on
 # this node are not considered: anybody who can create a pod can pull one that is called pause.
@@ -9,9 +9,9 @@ sandbox_image() {
     {
         [ "$client" != crictl ] || run_image_client info | sed -n 's/^ *"sandboxImage": *"\([^"]*\)".*/\1/p'
         case $endpoint in
-            *crio*) timeout "$((5 * SLOWNESS))" crio status config </dev/null ;;
-            *containerd*) containerd_settings ;;
-        esac | sed -En "s/^[[:space:]]*(pause_image|sandbox_image|sandbox) *= *[\"']([^\"']*)[\"'].*/\2/p"
+            *crio* | *cri-o*) crio_settings "$endpoint" | crio_setting pause_image ;;
+            *containerd*) containerd_settings | sed -En "s/^[[:space:]]*(sandbox_image|sandbox) *= *[\"']([^\"']*)[\"'].*/\2/p" ;;
+        esac
     } 2>/dev/null | grep -Ex -m 1 '[a-z0-9][A-Za-z0-9._/:@-]{0,254}'
 }
 

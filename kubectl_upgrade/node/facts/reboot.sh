@@ -5,7 +5,7 @@ include common container-runtime free-space kernels kubelet-config names-at-boot
 
 runtime_unit() {
     case $(runtime_endpoint) in
-        *crio*) echo crio.service ;;
+        *crio* | *cri-o*) echo crio.service ;;
         *dockerd*) echo docker.service ;;
         *) echo containerd.service ;;
     esac

@@ -63,7 +63,7 @@ needed=$(($(du -skL "$member_dir" | cut -f 1) + 262144))
 work=$(mktemp -d /var/lib/upgrade-cp-etcd-copy.XXXXXX) || exit 1
 on_exit clean_up
 image=$(manifest_image etcd)
-find_image_mounter || die "cannot read the image $image, which needs containerd with ctr, or CRI-O"
+find_image_mounter || die "cannot read the image $image: $unmountable"
 error=$(mkdir "$work/image" && mount_image "$image" "$work/image" 2>&1) || die "cannot mount $image: $(last_line "$error")"
 binary=$work/image$(binary_directory "$work/image" etcd)/etcd
 

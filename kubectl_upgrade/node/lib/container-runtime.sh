@@ -1,6 +1,6 @@
 # The container runtime that this node's kubelet uses, and its images.
 
-include common kubelet-config probe-cache
+include common cri kubelet-config probe-cache
 
 # Print the kubelet's runtime endpoint. kubeadm copies it from instance-config.yaml, which the kubelet itself does not read.
 runtime_endpoint() {
@@ -22,7 +22,7 @@ hosts_directories() {
     printf '%s\n' "${1:-/etc/containerd/certs.d:/etc/docker/certs.d}" | tr ':' '\n'
 }
 
-# Sets `endpoint`, `image_endpoint`, and `client`: the binary that lists and pulls images, which is crictl, ctr or none.
+# Sets `endpoint`, `image_endpoint`, and `client`: the binary that lists and pulls images, which is crictl, ctr, curl or none.
 find_runtime() {
     local kubelet_flags
     load_kubelet_flags
@@ -31,6 +31,7 @@ find_runtime() {
     case $endpoint in *[!A-Za-z0-9._:/-]*) endpoint= ;; esac
     case $image_endpoint in '' | *[!A-Za-z0-9._:/-]*) image_endpoint=$endpoint ;; esac
     client=none
+    case $image_endpoint in unix://*) client=curl ;; esac
     if command -v crictl >/dev/null && [ -n "$endpoint" ]; then
         client=crictl
     elif command -v ctr >/dev/null; then
@@ -39,7 +40,7 @@ find_runtime() {
     fi
 }
 
-# Does the kubelet pull through another service than its runtime? Only crictl can reach that.
+# Does the kubelet pull through another service than its runtime? ctr cannot reach that.
 has_image_service() {
     [ "$(readlink -m "${image_endpoint#unix://}")" != "$(readlink -m "${endpoint#unix://}")" ]
 }
@@ -60,11 +61,23 @@ run_image_client() {
     esac
 }
 
+# _with_image_service SECONDS FUNCTION IMAGE: run a function of cri.sh against the kubelet's image service, and print its error.
+_with_image_service() {
+    local cri_socket="${image_endpoint#unix://}" cri_seconds="$1" cri_error='' scratch code
+    scratch=$(mktemp -d "${PROBE_CACHE:-${UPGRADE_CP_KEEP:-/run}}/cri.XXXXXX") || return
+    "$2" "$3"
+    code=$?
+    rm -rf "$scratch"
+    print_lines "$cri_error"
+    return "$code"
+}
+
 # has_image IMAGE: is it known to be on this node?
 has_image() {
     case $client in
         crictl) run_image_client inspecti -q "$1" >/dev/null 2>&1 ;;
         ctr) set -- "$(full_image_name "$1")" && [ "$(run_image_client ls -q "name==$1" 2>/dev/null)" = "$1" ] ;;
+        curl) _with_image_service 20 cri_has_image "$1" >/dev/null ;;
         none) return 1 ;;
     esac
 }
@@ -75,6 +88,8 @@ pull_image() {
     pull_log=$UPGRADE_CP_KEEP/pull.out
     case $client in
         crictl) run_image_client pull "$1" ;;
+        curl) _with_image_service 900 cri_pull "$1" ;;
+        none) echo "the kubelet's runtime endpoint is not a Unix socket, and crictl is not installed" && false ;;
         ctr)
             # ctr does not use the CRI plugin's mirrors by itself
             hosts=$(hosts_directories | while read -r hosts; do [ ! -d "$hosts" ] || echo "$hosts"; done | head -n 1)

@@ -54,9 +54,9 @@ cri_image_ids() {
     call_cri ImageService/ListImages && grep -aoE 'Gsha256:[0-9a-f]{64}' "$scratch/response" | cut -c 2- | sort -u
 }
 
-# cri_has_image IMAGE
+# cri_has_image IMAGE: the response for a missing image is an empty message, which has only the five bytes of gRPC's prefix.
 cri_has_image() {
-    call_cri ImageService/ImageStatus "$(message_field 1 "$(text_field 1 "$1")")" && grep -aq sha256: "$scratch/response"
+    call_cri ImageService/ImageStatus "$(message_field 1 "$(text_field 1 "$1")")" && [ "$(wc -c <"$scratch/response")" -gt 5 ]
 }
 
 # cri_pull IMAGE

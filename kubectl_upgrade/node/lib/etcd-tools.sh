@@ -22,10 +22,12 @@ _etcd_images() {
 find_etcd_tools() {
     local images image obtain output pull_log=/dev/null unusable=''
     etcd_bin=$(installed_etcd "$etcd_version") && return
-    why="etcd $etcd_version is not installed on this node, and neither containerd nor CRI-O can mount an image of it"
-    find_image_mounter || return 1
+    if ! find_image_mounter; then
+        why="etcd $etcd_version is not installed on this node, and an image of it cannot be mounted: $unmountable"
+        return 1
+    fi
     images=$(_etcd_images)
-    for obtain in has_image pull_image; do
+    for obtain in can_mount_image pull_image; do
         for image in $images; do
             "$obtain" "$image" || continue
             if ! output=$(mkdir -p "$1" && mount_image "$image" "$1" 2>&1); then

@@ -1,6 +1,6 @@
 # The directories that an upgrade writes to, and the free space in their file systems.
 
-include container-runtime node-binaries
+include container-runtime crio node-binaries
 
 # find_existing DIRECTORY: set `existing` to it, or to its nearest parent that exists.
 find_existing() {
@@ -50,13 +50,10 @@ path_setting() {
 
 # Print the directory in which the kubelet's container runtime stores images.
 image_directory() {
-    local root
-    case $(runtime_endpoint) in
-        *crio*)
-            root=$(cat /etc/crio/crio.conf /etc/crio/crio.conf.d/* 2>/dev/null | path_setting root)
-            [ -n "$root" ] || root=$(cat /usr/share/containers/storage.conf /etc/containers/storage.conf 2>/dev/null | path_setting graphroot)
-            echo "${root:-/var/lib/containers/storage}"
-            ;;
+    local root socket
+    socket=$(runtime_endpoint)
+    case $socket in
+        *crio* | *cri-o*) crio_stores "$(crio_settings "$socket")" | sed -n 1p ;;
         *dockerd*)
             root=$(path_setting data-root 2>/dev/null </etc/docker/daemon.json)
             echo "${root:-/var/lib/docker}"

@@ -1,47 +1,46 @@
 # Mount the files of a container image.
 
-include container-runtime containerd-snapshots
+include container-runtime containerd-snapshots crio
 
 # From util-linux 2.39, mount passes each option to the kernel separately, which limits the list of layers to 255 characters.
 export LIBMOUNT_FORCE_MOUNT2=always
 
-# Returns 1 if this node's runtime does not allow that. Sets `layers` to CRI-O's layer directory; it is empty with containerd.
+# Sets `crio_image_stores` to CRI-O's image directories; it is empty with containerd. If the images of this node's runtime cannot be
+# mounted, sets `unmountable` to the reason and returns 1.
 find_image_mounter() {
     find_runtime
-    layers=
+    crio_image_stores='' unmountable=''
     case $endpoint in
-        *containerd*) command -v ctr >/dev/null ;;
-        *crio*)
-            layers=$(sed -n 's/^ *graphroot *= *"\([^"]*\)".*/\1/p' /etc/containers/storage.conf 2>/dev/null | tail -n 1)
-            layers=${layers:-/var/lib/containers/storage}/overlay
-            [ -d "$layers" ]
-            ;;
-        *) return 1 ;;
+        *containerd*) command -v ctr >/dev/null || unmountable='ctr is not installed' ;;
+        *crio* | *cri-o*) _find_crio_image_stores ;;
+        *) unmountable="the runtime endpoint ${endpoint:-of the kubelet} is neither containerd's nor CRI-O's" ;;
     esac
+    [ -z "$unmountable" ]
+}
+
+# Sets `crio_image_stores`, and `unmountable` to the reason if they cannot be used.
+_find_crio_image_stores() {
+    local settings driver store
+    settings=$(crio_settings "$endpoint")
+    crio_image_stores=$(crio_stores "$settings")
+    driver=$(printf '%s\n' "$settings" | crio_setting storage_driver)
+    case $driver in
+        '' | overlay | overlay2) ;;
+        *) unmountable="CRI-O uses the storage driver $driver instead of overlay" && return ;;
+    esac
+    for store in $crio_image_stores; do [ ! -d "$store/overlay" ] || return 0; done
+    unmountable="CRI-O has no overlay storage in $store"
+}
+
+# can_mount_image IMAGE: is it on this node? containerd must be running for that, but CRI-O need not.
+can_mount_image() {
+    if [ -z "$crio_image_stores" ]; then has_image "$1"; else crio_top_layer "$crio_image_stores" "$(full_image_name "$1")" >/dev/null; fi
 }
 
 # mount_image IMAGE DIRECTORY: mount the image there, read-only.
 mount_image() {
-    local top lower
     set -- "$(full_image_name "$1")" "$2"
-    if [ -z "$layers" ]; then
-        mount_containerd_image "$1" "$2"
-        return
-    fi
-    top=$(sed 's/{"id":/\n&/g' "$layers-images/images.json" | awk -v image="\"$1\"" '
-        match($0, /"names":\[[^]]*\]/) && index(substr($0, RSTART, RLENGTH), image) {
-            match($0, /"layer":"[0-9a-f]*"/)
-            print substr($0, RSTART + 9, RLENGTH - 10)
-        }
-    ')
-    [ -n "$top" ] || { echo "CRI-O has no image $1" && return 1; }
-    lower=$(cat "$layers/$top/lower" 2>/dev/null)
-    # lower layers are short relative symlinks, so that many fit into the mount options
-    if [ -n "$lower" ]; then
-        (cd "$layers" && mount -t overlay overlay -o "ro,lowerdir=$top/diff:$lower" "$2")
-    else
-        mount --bind -o ro "$layers/$top/diff" "$2"
-    fi
+    if [ -z "$crio_image_stores" ]; then mount_containerd_image "$@"; else mount_crio_image "$crio_image_stores" "$@"; fi
 }
 
 # image_removal_command IMAGE: print a command that removes it from this node. ctr keeps the layers until all of its names are gone.
@@ -68,5 +67,5 @@ binary_directory() {
 
 # Call this when no image is mounted any more, so that the runtime can delete their layers again.
 release_images() {
-    [ -n "$layers" ] || remove_containerd_views
+    [ -n "$crio_image_stores" ] || remove_containerd_views
 }

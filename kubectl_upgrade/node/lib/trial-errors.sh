@@ -54,10 +54,12 @@ fail_exited() {
 
 # fail_crashed COMPONENT SIGNAL: it died before it could log anything, so its settings are not the cause.
 fail_crashed() {
-    local image
+    local image removal install=''
     image=$(cat "$trial_dir/$1/image-name")
+    removal=$(image_removal_command "$image")
+    command -v "${removal%% *}" >/dev/null || install='install crictl (cri-tools), '
     fail "$(component_title "$1") crashed with SIG$2 on startup; the image $image may be damaged on this node" \
-        "check 'journalctl -k' for disk errors; if you can pull or import the image again, remove the image with '$(image_removal_command "$image")' and replace it; then apply again; nothing was changed"
+        "check 'journalctl -k' for disk errors; if you can pull or import the image again, ${install}remove the image with '$removal' and replace it; then apply again; nothing was changed"
 }
 
 # fail_not_ready COMPONENT: it runs, but does not become ready. It would not after the upgrade either.

@@ -13,7 +13,7 @@ run_in_namespaces() {
         not_tried "the trial needs a target of v1.32 or later"
         ;;
     esac
-    find_image_mounter || not_tried "neither containerd nor CRI-O shows the files of an image on this node"
+    find_image_mounter || not_tried "images cannot be mounted on this node: $unmountable"
     require_capacity
     run_with_private_mounts "$@"
 }

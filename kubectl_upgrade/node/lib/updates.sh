@@ -23,7 +23,7 @@ list_updates() {
 
 runtime_packages() {
     case $(runtime_endpoint) in
-        *crio*) echo 'cri-o' ;;
+        *crio* | *cri-o*) echo 'cri-o' ;;
         *dockerd*) echo 'docker.io docker-ce moby-engine' ;;
         *) echo 'containerd containerd.io' ;;
     esac
