@@ -95,7 +95,7 @@ def components(_: ModelCluster, node: Node) -> list[str]:
 def endpoint(cluster: ModelCluster, node: Node) -> list[str]:
     """Simulates endpoint.sh: where the kubelet and the cluster's endpoint lead."""
     if not node.control_plane:
-        raise NotObservedError("no /etc/kubernetes/admin.conf with one server in it on this node")
+        raise NotObservedError("no /etc/kubernetes/admin.conf with a server https://HOST:PORT on this node")
     endpoint = cluster.configuration.endpoint
     refused = f"curl: (7) Failed to connect to {endpoint}: Connection refused"
     holds = (f"virtual-ip {endpoint.rpartition(':')[0]}", f"virtual-ip-managers {node.virtual_ip_manager}")

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from tests.support.node.etcd_member import MANIFEST
+from tests.support.node.kubeconfigs import kubeconfig
 
 FOLDERS = {
     "/etc/apt/sources.list.d": ".list",
@@ -18,9 +19,10 @@ FOLDERS = {
 # one file of each kind; a payload replaces VALUE
 VALUES = {
     "/etc/os-release": "ID=VALUE\nVERSION_ID='VALUE'\n",
-    "/var/lib/kubelet/config.yaml": "clientCAFile: VALUE\nhealthzBindAddress: VALUE\nhealthzPort: VALUE\nport: VALUE\n",
+    "/var/lib/kubelet/config.yaml": "authentication:\n  x509:\n    clientCAFile: VALUE\n"
+    "healthzBindAddress: VALUE\nhealthzPort: VALUE\nport: VALUE\n",
     "/var/lib/kubelet/kubeadm-flags.env": 'KUBELET_KUBEADM_ARGS="--container-runtime-endpoint=VALUE --x=VALUE"\n',
-    "/etc/kubernetes/kubelet.conf": "    server: https://VALUE\n    client-certificate: VALUE\n    client-key: VALUE\n",
+    "/etc/kubernetes/kubelet.conf": kubeconfig("https://VALUE", client_certificate="VALUE", client_key="VALUE"),
     "/etc/kubernetes/manifests/etcd.yaml": MANIFEST + "    - --advertise-client-urls=VALUE\n    - --name=VALUE\n",
     "/etc/kubernetes/manifests/kube-apiserver.yaml": "    - --advertise-address=VALUE\n    - --secure-port=VALUE\n"
     "    - --etcd-servers=VALUE\n    - --etcd-cafile=VALUE\n    - --etcd-certfile=VALUE\n    - --etcd-keyfile=VALUE\n",

@@ -82,16 +82,19 @@ def test_an_interrupted_attempt_is_finished(worker: Machine) -> None:
 @pytest.mark.parametrize(
     ("before", "after"),
     [
-        (f'A="{FLAG}"', 'A=""'),
-        (f'A="{FLAG} --b=c"', 'A="--b=c"'),
-        (f'A="--b=c {FLAG} --d=e"', 'A="--b=c  --d=e"'),
-        (f'A="--b=c {FLAG}"', 'A="--b=c"'),
-        (f"A='{FLAG} --b=c'", "A='--b=c'"),
-        (f"A={FLAG}", "A="),
-        (f'A="--b=c --{NAME} registry.k8s.io/pause:3.10.1 --d=e"', 'A="--b=c  --d=e"'),
-        (f'A="--b=c --{NAME} --d=e"', 'A="--b=c  --d=e"'),
-        (f'A="{FLAG} --b=c {FLAG}"', 'A="--b=c"'),
-        (f'# {FLAG}\nA="{FLAG} --b=c"', f'# {FLAG}\nA="--b=c"'),
+        (f'KUBELET_KUBEADM_ARGS="{FLAG}"', 'KUBELET_KUBEADM_ARGS=""'),
+        (f'KUBELET_KUBEADM_ARGS="{FLAG} --b=c"', 'KUBELET_KUBEADM_ARGS="--b=c"'),
+        (f'KUBELET_KUBEADM_ARGS="--b=c {FLAG} --d=e"', 'KUBELET_KUBEADM_ARGS="--b=c --d=e"'),
+        (f'KUBELET_KUBEADM_ARGS="--b=c {FLAG}"', 'KUBELET_KUBEADM_ARGS="--b=c"'),
+        (f"KUBELET_KUBEADM_ARGS='{FLAG} --b=c'", 'KUBELET_KUBEADM_ARGS="--b=c"'),
+        (f"KUBELET_KUBEADM_ARGS={FLAG}", 'KUBELET_KUBEADM_ARGS=""'),
+        (
+            f'KUBELET_KUBEADM_ARGS="--b=c --{NAME} registry.k8s.io/pause:3.10.1 --d=e"',
+            'KUBELET_KUBEADM_ARGS="--b=c --d=e"',
+        ),
+        (f'KUBELET_KUBEADM_ARGS="--b=c --{NAME} --d=e"', 'KUBELET_KUBEADM_ARGS="--b=c --d=e"'),
+        (f'KUBELET_KUBEADM_ARGS="{FLAG} --b=c {FLAG}"', 'KUBELET_KUBEADM_ARGS="--b=c"'),
+        (f'# {FLAG}\nKUBELET_KUBEADM_ARGS="{FLAG} --b=c"', f'# {FLAG}\nKUBELET_KUBEADM_ARGS="--b=c"'),
     ],
 )
 def test_nothing_else_changes(worker: Machine, before: str, after: str) -> None:
@@ -101,7 +104,17 @@ def test_nothing_else_changes(worker: Machine, before: str, after: str) -> None:
     assert worker.file(FILE).read_text() == f"{after}\n"
 
 
-@pytest.mark.parametrize("text", [CLEAN, f'A="--x-{NAME}=y"\n', f'A="--{NAME}-too=y"\n', f"# {FULL}", ""])
+@pytest.mark.parametrize(
+    "text",
+    [
+        CLEAN,
+        f'KUBELET_KUBEADM_ARGS="--x-{NAME}=y"\n',
+        f'KUBELET_KUBEADM_ARGS="--{NAME}-too=y"\n',
+        f"# {FULL}",
+        f"{FLAG}\n",
+        "",
+    ],
+)
 def test_a_clean_file_stays_unchanged(worker: Machine, text: str) -> None:
     _write(worker, text)
     done = _act(worker)
@@ -120,14 +133,6 @@ def test_mode_and_owner_stay(worker: Machine) -> None:
     worker.must(f"chown 7:8 {FILE} && chmod 640 {FILE}")
     assert _act(worker).code == 0
     assert worker.must(f"stat -c '%u %g %a' {FILE}").strip() == "7 8 640"
-
-
-def test_an_unusual_file_is_reported_and_left_alone(worker: Machine) -> None:
-    _write(worker, f"{FLAG}\n")
-    done = _act(worker)
-    assert done.code == 1
-    assert f"Failed: --{NAME} is still in {FILE}" in done.text
-    assert done.text.splitlines()[-1].startswith("What to do: ")
 
 
 @pytest.mark.parametrize("flags", [(), ("node-ip",), (NAME, "x y")])

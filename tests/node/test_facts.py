@@ -19,6 +19,7 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from tests.node.manifests import manifest
 from tests.support.node.etcd_member import MANIFEST, SIDECAR, URL, etcd, running
+from tests.support.node.kubeconfigs import kubeconfig
 from tests.support.node.machine import PORT_1_REFUSED, Machine
 from tests.support.output import lines_with
 
@@ -161,7 +162,7 @@ def test_certificates_are_read_with_their_expiry(bare: Machine) -> None:
         f'printf "users:\\n- user:\\n    client-certificate-data: %s\\n" "$(base64 -w 0 {PKI}/apiserver.crt)" '
         "> /etc/kubernetes/admin.conf"
     )
-    bare.write("/etc/kubernetes/scheduler.conf", "    client-certificate: /somewhere/else.crt\n")
+    bare.write("/etc/kubernetes/scheduler.conf", kubeconfig(client_certificate="/somewhere/else.crt"))
     found = bare.fact("certificates")
     assert isinstance(found, Certificates)
     assert [(one.name, one.authority) for one in found.certificates] == [

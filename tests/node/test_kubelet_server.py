@@ -141,10 +141,11 @@ def test_nothing_but_the_address_changes(control_plane: Machine, line: str) -> N
     assert _conf(control_plane) == KUBECONFIG.format(line=line.format(OWN))
 
 
-def test_the_server_may_be_the_first_key(control_plane: Machine) -> None:
-    control_plane.file(CONF).write_text(f"clusters:\n  - cluster: {{}}\n  - server: {OWN}\n")
+def test_only_the_cluster_of_the_current_context_changes(control_plane: Machine) -> None:
+    text = _conf(control_plane).replace("clusters:\n", f"clusters:\n- {{name: dev, cluster: {{server: '{OWN}'}}}}\n")
+    control_plane.file(CONF).write_text(text)
     assert _to_endpoint(control_plane).code == 0
-    assert _conf(control_plane) == f"clusters:\n  - cluster: {{}}\n  - server: {ENDPOINT}\n"
+    assert _conf(control_plane) == text.replace(f"server: {OWN}", f"server: {ENDPOINT}")
 
 
 def test_mode_owner_and_a_link_stay(control_plane: Machine) -> None:
@@ -160,16 +161,12 @@ def test_mode_owner_and_a_link_stay(control_plane: Machine) -> None:
 @pytest.mark.parametrize(
     "text",
     [
-        f"clusters:\n- cluster: {{server: {OWN}}}\n",
-        f'{{"clusters":[{{"cluster":{{"server":"{OWN}"}}}}]}}\n',
-        f"    server: {OWN}\n    server: {OWN}\n",
-        f"    server: {OWN}\n- cluster:\n    server: https://other:6443\n",
-        f"    server: {OWN}\r\n",
-        f"    server: {OWN}/prefix\n",
-        "    server: http://10.99.0.11:8080\n",
+        KUBECONFIG.format(line=f"server: &own {OWN}\n    proxy-url: *own"),
+        KUBECONFIG.format(line=f"server: {OWN}/prefix"),
+        KUBECONFIG.format(line="server: http://10.99.0.11:8080"),
         "clusters: []\n",
     ],
-    ids=["flow", "JSON", "twice", "two clusters", "CRLF", "a path", "no https", "none"],
+    ids=["an anchor", "a path", "no https", "none"],
 )
 def test_an_unusual_kubeconfig_stays_unchanged(control_plane: Machine, text: str) -> None:
     control_plane.file(CONF).write_bytes(text.encode())
@@ -322,7 +319,7 @@ def test_an_endpoint_that_cannot_be_asked_is_unknown(control_plane: Machine) -> 
     control_plane.must("rm /etc/kubernetes/admin.conf")
     missing = control_plane.fact("endpoint")
     assert isinstance(missing, Unknown)
-    assert "no /etc/kubernetes/admin.conf with one server in it" in missing.reason
+    assert "no /etc/kubernetes/admin.conf with a server https://HOST:PORT" in missing.reason
 
 
 def test_the_kernel_knows_its_own_addresses(bare: Machine) -> None:

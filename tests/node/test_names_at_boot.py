@@ -7,6 +7,7 @@ import pytest
 from kubectl_upgrade.model.system import LostName
 from tests.node.manifests import manifest
 from tests.support.checks import findings_of, with_host
+from tests.support.node.kubeconfigs import kubeconfig
 from tests.support.sample_facts import sample_facts
 
 NAME = "api.k8s.example"
@@ -51,7 +52,7 @@ def node(bare):
         "/etc/hosts": HOSTS,
         "/etc/resolv.conf": "nameserver 127.0.0.53\n",
         "/run/systemd/resolve/resolv.conf": "nameserver 192.0.2.53\n",
-        "/etc/kubernetes/kubelet.conf": f"    server: https://{NAME}:6443\n",
+        "/etc/kubernetes/kubelet.conf": kubeconfig(f"https://{NAME}:6443"),
     }
     for path, text in files.items():
         bare.write(path, text)

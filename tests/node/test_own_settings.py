@@ -67,7 +67,7 @@ def test_fields_of_a_kubelet_are_kept(bare):
     done = bare.act("keep-settings", "kubelet/evictionHard", "kubelet/clusterDNS", "kubelet/resolvConf")
     assert (done.code, done.text.partition(":")[0]) == (0, "recorded")
     assert bare.file(f"{KEEP}/kept-kubelet.yaml").read_text() == (
-        "evictionHard:\n  a: b\nclusterDNS:\n- 10.0.0.1\nresolvConf: null\n"
+        'evictionHard: {"a": "b"}\nclusterDNS: ["10.0.0.1"]\nresolvConf: null\n'
     )
 
 

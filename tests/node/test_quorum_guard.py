@@ -7,6 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from tests.support.node.etcd_member import MANIFEST, SIDECAR, URL, running
+from tests.support.node.kubeconfigs import kubeconfig
 from tests.support.node.machine import CLOCK, KEEP, KUBERNETES, Machine
 from tests.support.node.replace_kubelet import SYSTEMCTL
 
@@ -91,7 +92,8 @@ def test_a_member_that_does_not_run_may_be_restarted(node: Machine) -> None:
     ],
 )
 def test_nothing_is_stopped_without_quorum(member: Machine, action: str, state: str) -> None:
-    member.must(f"{state}; echo '    server: https://10.99.0.11:6443' >/etc/kubernetes/kubelet.conf")
+    member.must(state)
+    member.write("/etc/kubernetes/kubelet.conf", kubeconfig("https://10.99.0.11:6443"))
     member.must("touch /etc/kubernetes/admin.conf")
     done = member.act(*action.split())
     assert done.code == 1

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from tests.support.node.kubeconfigs import kubeconfig
 from tests.support.node.kubelet_unit import KUBELET
 from tests.support.node.machine import CLOCK, KEEP, KUBERNETES, Machine, Result, action_line
 from tests.support.node.replace_kubelet import FLAGS, JOURNAL, LEFT, NEW, OLD, PROGRAM, SETTINGS, SYSTEMCTL, UNIT
@@ -94,7 +95,7 @@ echo >>/attempts
     worker.program("kubeadm", kubeadm)
     worker.write(f"{KEEP}/kubeadm", kubeadm)
     worker.program("curl", f"#!/bin/sh\n{is_up} && printf 'ok\\n200' || printf 'refused\\n000'\n")
-    worker.write("/etc/kubernetes/kubelet.conf", "server: https://127.0.0.1:6443\n")
+    worker.write("/etc/kubernetes/kubelet.conf", kubeconfig())
     worker.must(f"echo 0 >/slept; echo 20 >/pace; touch /etc/kubernetes/admin.conf; sed -i 's/ {REMOVED}//' {FLAGS}")
     worker.must(f"sed -i '1a case $* in *nobody.sock*) echo Error: nobody.sock; exit 1 ;; esac' {KEEP}/kubelet-*")
     done = worker.act(action[0], f"v{NEW}", *action[1:])

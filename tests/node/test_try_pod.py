@@ -9,6 +9,7 @@ import pytest
 
 from kubectl_upgrade.model.pod_test import PodBaseline, PodTest
 from tests.support import golden
+from tests.support.node.kubeconfigs import kubeconfig
 from tests.support.node.machine import CLOCK, KEEP, Machine, Result
 
 pytestmark = pytest.mark.root
@@ -70,7 +71,7 @@ PROGRAMS = {
 }
 FILES = {
     "/var/lib/kubelet/config.yaml": "kind: KubeletConfiguration\n",
-    "/etc/kubernetes/kubelet.conf": "    server: https://api.test:6443\n    client-certificate: /none\n",
+    "/etc/kubernetes/kubelet.conf": kubeconfig("https://api.test:6443", client_certificate="/none"),
     "/etc/resolv.conf": "search upgrade-cp-test-pods.svc.corp.test svc.corp.test\nnameserver 10.96.0.10\n",
     "/cni-error": CNI_ERROR,
     "/service": "10.96.0.1",

@@ -6,6 +6,7 @@ import pytest
 
 from kubectl_upgrade.model.endpoint import EndpointSeen
 from tests.node.manifests import manifest
+from tests.support.node.kubeconfigs import kubeconfig
 from tests.support.node.machine import CLOCK, KEEP, Machine
 
 ADDRESS = "192.0.2.5"
@@ -50,7 +51,7 @@ def holder(bare: Machine, request: pytest.FixtureRequest) -> Machine:
         bare.program(name, text)
     bare.write(f"{MANIFESTS}/kube-apiserver.yaml", manifest("kube-apiserver", "--advertise-address=192.0.2.11"))
     for name in ("admin", "kubelet"):
-        bare.write(f"/etc/kubernetes/{name}.conf", f"    server: https://{ADDRESS}:6443\n")
+        bare.write(f"/etc/kubernetes/{name}.conf", kubeconfig(f"https://{ADDRESS}:6443"))
     if request.param == "vip.yaml":
         bare.write(f"{MANIFESTS}/vip.yaml", KUBE_VIP)
     else:

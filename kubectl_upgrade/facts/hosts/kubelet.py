@@ -7,9 +7,7 @@ from base64 import b64decode
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
 
-import yaml
-
-from kubectl_upgrade.facts.hosts.files import kubelet_patches
+from kubectl_upgrade.facts.hosts.files import first_document, kubelet_patches
 from kubectl_upgrade.facts.hosts.lines import Lines, UnreadableError, parser
 from kubectl_upgrade.facts.kubelet_capacity import shrinking_fields
 from kubectl_upgrade.facts.kubelet_config import fields
@@ -70,11 +68,7 @@ def _unread(written: Mapping[str, str], read: Mapping[str, str], encoded: str) -
 
 
 def _configuration(encoded: str) -> dict[str, str]:
-    try:
-        return fields(yaml.load(b64decode(encoded, validate=True), yaml.CSafeLoader) or {})
-    except yaml.YAMLError as error:
-        # the parser's message might quote a secret
-        raise ValueError("the kubelet's configuration is not valid YAML") from error
+    return fields(first_document(b64decode(encoded, validate=True), "the kubelet's configuration") or {})
 
 
 def _date(seconds: float) -> str:

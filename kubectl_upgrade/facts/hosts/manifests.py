@@ -73,12 +73,10 @@ def _pod_name(file: NodeFile) -> str:
     return name if isinstance(name, str) and _POD_NAME.fullmatch(name) else ""
 
 
-def _references(value: object, seen: set[int] | None = None) -> Iterator[str]:
-    """The fields that refer to an API object. YAML aliases are followed once."""
-    seen = set() if seen is None else seen
-    if isinstance(value, dict | list) and id(value) not in seen:
-        seen.add(id(value))
+def _references(value: object) -> Iterator[str]:
+    """The fields that refer to an API object."""
+    if isinstance(value, dict | list):
         for key, below in value.items() if isinstance(value, dict) else enumerate(value):
             if below and _REFERENCE.fullmatch(str(key)):
                 yield str(key)
-            yield from _references(below, seen)
+            yield from _references(below)

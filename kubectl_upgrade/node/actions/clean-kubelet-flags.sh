@@ -17,8 +17,6 @@ for flag; do
         continue
     fi
     [ -e "$kept_flags" ] || save_state kubeadm-flags.env <"$flags_file" || exit 1
-    replace_file "$flags_file" without_flag "$flag"
-    ! has_flag "$flag" || fail "--$flag is still in $flags_file, whose format differs from what kubeadm writes" \
-        "remove the flag from that file by hand, then apply again"
+    edit_flags "$flags_file" KUBELET_KUBEADM_ARGS "$flag" ''
     info "removed --$flag from $flags_file; the original is $kept_flags"
 done

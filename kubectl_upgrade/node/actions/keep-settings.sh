@@ -27,7 +27,10 @@ for setting; do
     kept="$kept$setting
 "
 done
-named kubelet | cut -d / -f 2- | kubelet_fields >"$kept_fields" || fail_to_write "$kept_fields"
+fields=$(named kubelet | cut -d / -f 2- | kubelet_fields /var/lib/kubelet/config.yaml) ||
+    fail "cannot read the settings to keep from /var/lib/kubelet/config.yaml, which is missing or uses unsupported YAML syntax" \
+        "rewrite it as plain YAML or JSON, then apply again; nothing was changed"
+print_lines "$fields" >"$kept_fields" || fail_to_write "$kept_fields"
 record_manifests "$(named "$static_pods")"
 found=
 if named "$objects" >"$kept_objects.names"; then

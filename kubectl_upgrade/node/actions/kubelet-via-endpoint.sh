@@ -3,7 +3,7 @@
 # slower when the kubelet has no API server. Nothing changes if this node cannot use the endpoint.
 
 . "${0%/*}/../lib/action.sh"
-include kubelet-server before-stop endpoint etcd-quorum kubelet-health
+include kubelet-server before-stop endpoint etcd-quorum kubelet-health kubeconfig
 
 check_argument HOST "$1" '[A-Za-z0-9][A-Za-z0-9.:-]{0,252}'
 check_argument PORT "$2" '[1-9][0-9]{0,4}'
@@ -15,8 +15,8 @@ skip() {
 
 case $1 in *:*) endpoint="https://[$1]:$2" ;; *) endpoint=https://$1:$2 ;; esac
 
-server=$(server_of "$conf")
-[ -n "$server" ] || skip "$conf has no line \`server:\` of the usual form"
+server=$(server_of "$conf") || skip "$conf has no server of the form https://HOST:PORT"
+with_server "$conf" "$endpoint" >/dev/null || skip "the server in $conf cannot be changed without changing another value"
 kubelet_keeps_static_pods || quorum_holds || fail_for_quorum "restart the kubelet, which recreates the static pods"
 if [ ! -e "$server_record" ]; then
     [ "$server" != "$endpoint" ] || skip "the kubelet already uses $endpoint"

@@ -18,7 +18,7 @@ upgrade_node_copy() {
     restore_runtime_annotation "$version"
     sources=$(kubelet_sources)
     begin_node_copy
-    run_in_node_copy env -u KUBECONFIG "$kubeadm" "$@"
+    run_kubeadm_in_node_copy "$@"
 }
 
 [ -z "$(local_components)" ] || fail "this node is a control plane" "use replace-control-plane to upgrade its kubelet"
@@ -32,6 +32,7 @@ find_patches "$with_patches"
 info "kubeadm $*, on a copy of this node's files"
 retry_after_api_outage upgrade_node_copy "$@" ||
     fail "kubeadm exited with code $?" "$fix_error_above; nothing was changed"
+require_kept_fields "$node_copy/var/lib/kubelet/config.yaml" "nothing was changed"
 pause=
 if is_older "$version" v1.35 && ! is_older "$(node_version)" v1.35; then
     # pull-images has recorded the image repository there

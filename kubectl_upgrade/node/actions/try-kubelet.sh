@@ -4,7 +4,7 @@
 # A trial that cannot run here is reported in a line `Not tried: …`, and is not a failure.
 
 . "${0%/*}/../lib/action.sh"
-include api-outage error-logs find-kubeadm kubelet-config render-kubelet kept-settings kubelet-args
+include api-outage error-logs find-kubeadm kubelet-config render-kubelet kept-settings kubelet-args yaml
 
 check_argument VERSION "$1" "v$version_pattern"
 check_argument PATCHES "$2" 'none|standard'
@@ -52,7 +52,7 @@ source_of_error() {
         echo "$file on this node"
         return
     fi
-    key=$(sed -n 's/^ *\([A-Za-z]\{5,\}\):.*/\1/p' "$config" | ERROR=$1 awk 'index(ENVIRON["ERROR"], $0) { print; exit }')
+    key=$(yaml_json "$config" '' | grep -Eo '"[A-Za-z]{5,}":' | tr -d '":' | ERROR=$1 awk 'index(ENVIRON["ERROR"], $0) { print; exit }')
     if [ "$config" != "$rendered" ]; then
         file="$config on this node"
     elif [ -n "$key" ]; then
@@ -84,6 +84,7 @@ case $? in
     *) fail "kubeadm $version cannot write this node's kubelet configuration: $(tr '\n' ' ' <"$rendered")" \
         "fix that error, then apply again; nothing was changed" ;;
 esac
+require_kept_fields "$rendered" "nothing was changed"
 config=$rendered tried=configuration
 kubelet_reads_kubeadm_config || { config=$(kubelet_flag config) && tried=$config; }
 output=$(start_isolated_kubelet "$@")

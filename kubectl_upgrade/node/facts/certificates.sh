@@ -29,7 +29,7 @@ print_kubeadm_certificates() {
     for name in admin super-admin controller-manager scheduler; do
         file=/etc/kubernetes/$name.conf
         # kubeadm renews only embedded certificates
-        ! grep -qs 'client-certificate-data:' "$file" ||
+        [ -z "$(kubeconfig_value "$file" client-certificate-data)" ] ||
             print_certificate "$name.conf" ca "$(kubeconfig_pem "$file" client-certificate | first_certificate)"
     done
 }

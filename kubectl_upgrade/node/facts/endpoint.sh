@@ -2,9 +2,9 @@
 
 include common endpoint virtual-ip
 
-kubelet=$(server_of /etc/kubernetes/kubelet.conf | grep .) || die "no /etc/kubernetes/kubelet.conf with one server in it on this node"
+kubelet=$(server_of /etc/kubernetes/kubelet.conf) || die "no /etc/kubernetes/kubelet.conf with a server https://HOST:PORT on this node"
 # kubeadm writes the controlPlaneEndpoint there, and the local address into its other kubeconfigs
-endpoint=$(server_of /etc/kubernetes/admin.conf | grep .) || die "no /etc/kubernetes/admin.conf with one server in it on this node"
+endpoint=$(server_of /etc/kubernetes/admin.conf) || die "no /etc/kubernetes/admin.conf with a server https://HOST:PORT on this node"
 is_local_address "$(host_of "$endpoint")"
 case $? in
     0) own=yes ;;

@@ -102,7 +102,7 @@ was_oom_killed() {
 # test_component COMPONENT: print why it is down, if it is. Meanwhile, `scratch` is a directory of its own.
 test_component() {
     local journal="$scratch/journal" scratch="$scratch/$1" answer='' line log
-    line=$(manifest_value "$1" 'unreadable line')
+    line=$(static_pod "$manifests/$1.yaml" "$1" | sed -n 's/^unreadable line //p')
     if [ -z "$line" ]; then
         [ -z "$(pids_of "$1")" ] || ! responds "$1" || return
         # It listens on its port, although its process cannot be identified.

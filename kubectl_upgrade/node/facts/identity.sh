@@ -15,7 +15,7 @@ else
     [ -n "$user" ] || die "no client certificate can be read in $conf"
     user="kubelet $user"
 fi
-ca=$(kubelet_path clientCAFile client-ca-file)
+ca=$(kubelet_path authentication/x509/clientCAFile client-ca-file)
 ca=${ca:-$(certificates_directory)/ca.crt}
 [ -r "$ca" ] || die "no $ca on this node"
 echo "$user"

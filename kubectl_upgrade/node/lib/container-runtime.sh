@@ -1,12 +1,12 @@
 # The container runtime that this node's kubelet uses, and its images.
 
-include common cri kubelet-config probe-cache
+include common cri kubelet-config probe-cache yaml
 
 # Print the kubelet's runtime endpoint. kubeadm copies it from instance-config.yaml, which the kubelet itself does not read.
 runtime_endpoint() {
     local socket
     socket=$(kubelet_setting containerRuntimeEndpoint container-runtime-endpoint)
-    [ -n "$socket" ] || socket=$(echo /var/lib/kubelet/instance-config.yaml | config_value containerRuntimeEndpoint)
+    [ -n "$socket" ] || socket=$(yaml_value /var/lib/kubelet/instance-config.yaml containerRuntimeEndpoint)
     case ${socket:=/run/containerd/containerd.sock} in /*) socket=unix://$socket ;; esac
     printf '%s\n' "$socket"
 }

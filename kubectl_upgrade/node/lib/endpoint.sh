@@ -1,11 +1,10 @@
 # The API server that a kubeconfig names, as seen from this node.
 
-include common static-pod
+include common static-pod kubeconfig
 
-# server_of KUBECONFIG: print its server. Prints nothing if it has several, or if the line has an unusual form.
+# server_of KUBECONFIG: print its server. Returns 1 unless that has the form https://HOST[:PORT].
 server_of() {
-    [ "$(grep -c "server[\"']\{0,1\} *:" "$1")" = 1 ] || return 1
-    sed -n "s|^ *\(- \)\{0,1\}server: *\([\"']\{0,1\}\)\(https://[][A-Za-z0-9.:-]*\)\2 *\(#.*\)\{0,1\}\$|\3|p" "$1"
+    kubeconfig_value "$1" server | grep -x -m 1 'https://[][A-Za-z0-9.:-]*'
 }
 
 # host_of URL: print the host of https://HOST:PORT, without brackets.

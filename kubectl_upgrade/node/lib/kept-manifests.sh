@@ -1,7 +1,7 @@
 # Keep manual edits of static pod manifests. A plan names them, such as kube-apiserver/--v or etcd/env:TZ. They reach kubeadm as
 # patches, so it writes the same manifests whether it restarts the components itself or not.
 
-include render-manifests kept-settings
+include render-manifests kept-settings yaml
 
 kept_manifests=$UPGRADE_CP_KEEP/kept-manifests
 
@@ -12,7 +12,7 @@ edited_components() {
 # Turn the manifest on stdin into a merge patch that replaces the whole pod.
 replacing_patch() {
     printf '%s\n' '{"metadata": null, "spec": null}' ---
-    sed '/^---[[:space:]]*$/d'
+    first_document -
 }
 
 # record_manifests NAMES: save the names, one per line, and the manifests that they refer to. These may be in any style of YAML.

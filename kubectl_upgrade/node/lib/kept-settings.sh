@@ -1,6 +1,6 @@
 # Preserve the settings of the kubelet and of API objects that keep-settings has recorded in this run.
 
-include saved-objects kubeadm-objects
+include saved-objects kubeadm-objects yaml
 
 # lines of compare_objects
 kept_objects=$UPGRADE_CP_KEEP/kept-objects
@@ -9,23 +9,33 @@ kept_fields=$UPGRADE_CP_KEEP/kept-kubelet.yaml
 # shellcheck disable=SC2034 # keep-settings and the trial use it
 lost_names=$UPGRADE_CP_KEEP/lost-settings
 
-# Print the fields of this node's config.yaml that are named on stdin, as a merge patch. A missing field becomes `null`.
+# kubelet_fields FILE: print the fields of this config.yaml that are named on stdin, one per line. A missing field becomes `null`.
+# Returns 1 if the file cannot be read.
 kubelet_fields() {
-    local name
+    local name json
     while read -r name; do
-        awk -v name="$name" '
-            /^[^ #-]/ { on = index($0, name ":") == 1; found += on }
-            on { print }
-            END { if (!found) print name ": null" }
-        ' /var/lib/kubelet/config.yaml
+        json=$(yaml_json "$1" "$name") && printf '%s: %s\n' "$name" "$json" || return 1
     done
+}
+
+# require_kept_fields FILE OUTCOME: fail the action unless the config.yaml that kubeadm has written has the recorded fields.
+require_kept_fields() {
+    local name lost=''
+    [ -s "$kept_fields" ] || return 0
+    for name in $(yaml_keys "$kept_fields"); do
+        [ "$(yaml_json "$1" "$name")" = "$(yaml_json "$kept_fields" "$name")" ] || lost="${lost:+$lost, }$name"
+    done
+    [ -z "$lost" ] || fail "kubeadm does not keep these settings of /var/lib/kubelet/config.yaml, although a patch sets them: $lost; $2" \
+        "remove them from /var/lib/kubelet/instance-config.yaml, which overrides patches, then apply again"
 }
 
 # find_patches none|standard: set `all_patches` to the directory for kubeadm's --patches, or to nothing.
 find_patches() {
     all_patches=
     [ "$1" = none ] || all_patches=/etc/kubernetes/patches
-    [ ! -s "$kept_fields" ] || add_patch kubeletconfiguration "$(cat "$kept_fields")"
+    # the first document removes the fields, so that a map does not gain the keys that it has in kubelet-config
+    [ ! -s "$kept_fields" ] ||
+        add_patch kubeletconfiguration "$(yaml_keys "$kept_fields" | sed 's/$/: null/' && echo --- && cat "$kept_fields")"
 }
 
 # add_patch TARGET TEXT: add a merge patch to `all_patches`, which becomes a copy of the node's directory. kubeadm reads patches in

@@ -1,42 +1,75 @@
-# The flags that kubeadm sets for this node's kubelet, in one line `KUBELET_KUBEADM_ARGS="--a=b --c=d"`.
+# The flags that kubeadm sets for this node's kubelet: KUBELET_KUBEADM_ARGS in kubeadm-flags.env.
+
+include files kubelet-args systemd-files yaml
 
 flags_file=/var/lib/kubelet/kubeadm-flags.env
 
-# has_flag FLAG: with a value, without one, or with the value as a word of its own.
-has_flag() {
-    grep -v '^[[:space:]]*[#;]' "$flags_file" 2>/dev/null | grep -Eq -e "(^|[[:space:]\"'=])--$1([[:space:]\"'=]|\$)"
+# _kubeadm_flags FILE: print its flags like as_flags.
+_kubeadm_flags() {
+    printf '%s\n' "EnvironmentFile=$1" "ExecStart=kubelet \$KUBELET_KUBEADM_ARGS" | parse_unit | as_flags
 }
 
-# without_flag FLAG: print the file without the flag and its value.
-without_flag() {
-    sed -e '/^[[:space:]]*[#;]/b' -e "s/\([[:space:]\"'=]\)--$1=[^[:space:]\"']*/\1/g" \
-        -e "s/\([[:space:]\"'=]\)--$1[[:space:]]\{1,\}[^-[:space:]\"'][^[:space:]\"']*/\1/g" \
-        -e "s/\([[:space:]\"'=]\)--$1\([[:space:]\"']\|\$\)/\1\2/g" \
-        -e "s/=\([\"']\)[[:space:]]\{1,\}/=\1/" -e "s/[[:space:]]\{1,\}\([\"']\)\$/\1/" "$flags_file"
+# has_flag NAME
+has_flag() {
+    _kubeadm_flags "$flags_file" | cut -f 1 | grep -Fxq -e "$1"
+}
+
+# edit_flags FILE VARIABLE REMOVED ADDED: replace an environment file with the output of with_flags, or fail the action.
+edit_flags() {
+    with_flags "$@" >/dev/null || fail "cannot change $2 in $1 without changing another setting" \
+        "rewrite it as one line, $2=\"--name=value …\", then apply again"
+    replace_file "$1" with_flags "$@"
+}
+
+# _plain_flags FILE: print NAME=VALUE for each flag that kubeadm can read. Of a repeated flag, print the last.
+_plain_flags() {
+    _kubeadm_flags "$1" | awk -F '\t' '
+        { name[NR] = $1; flag[NR] = $1 "=" $2; last[$1] = NR }
+        END { for (n = 1; n <= NR; n++) if (last[name[n]] == n && flag[n] !~ /[ "\047\\`$]/) print flag[n] }'
+}
+
+# with_plain_flags ROOT FUNCTION ARGUMENT…: run kubeadm's command line through FUNCTION. ROOT is empty, or the node's copy that it uses.
+# kubeadm removes old flags from kubeadm-flags.env, but only understands one line of --name=value. It fails on a comment, drops or
+# joins flags without a value, splits quoted values, and reorders repeated flags. So it sees a plain version of an edited file, and
+# what it changes in that version is then changed in the real file.
+with_plain_flags() {
+    local file="$1$flags_file" runner="$2" plain="$UPGRADE_CP_KEEP/plain-flags.env" before after line code
+    shift 2
+    before=$(_plain_flags "$file")
+    line="KUBELET_KUBEADM_ARGS=\"$(print_lines "$before" | sed 's/^/--/' | paste -s -d ' ')\""
+    if [ ! -f "$file" ] || [ "$(cat "$file")" = "$line" ]; then
+        "$runner" "$@"
+        return
+    fi
+    printf '%s\n' "$line" >"$plain" || fail_to_write "$plain"
+    # shellcheck disable=SC2016 # the inner shell expands these
+    "$runner" unshare --mount --propagation slave /bin/sh -c 'mount --bind "$1" "$2" && shift 2 && exec "$@"' sh "$plain" "$flags_file" "$@"
+    code=$?
+    # an empty file means that kubeadm could not write it
+    [ -s "$plain" ] || return "$code"
+    after=$(_plain_flags "$plain")
+    set -- "$(print_lines "$before" | grep -Fxv -e "$after" | cut -d = -f 1)" "$(print_lines "$after" | grep -Fxv -e "$before" | sed 's/^/--/')"
+    [ -z "$1$2" ] || edit_flags "$file" KUBELET_KUBEADM_ARGS "$1" "$2"
+    return "$code"
 }
 
 # Since v1.34, kubeadm keeps the runtime's socket in instance-config.yaml and writes it into config.yaml. An earlier kubeadm does
 # neither, and its kubelet would default to containerd, so restore the flag.
 restore_runtime_flag() {
     local socket
-    socket=$(sed -n 's/^containerRuntimeEndpoint: *["'\'']\{0,1\}\([^"'\'' ]*\).*/\1/p' /var/lib/kubelet/instance-config.yaml 2>/dev/null)
-    if [ -z "$socket" ] || has_flag container-runtime-endpoint || grep -q '^containerRuntimeEndpoint: *["'\'']\{0,1\}[^"'\'' ]' /var/lib/kubelet/config.yaml; then
-        return
-    fi
-    add_flag "container-runtime-endpoint=$socket"
-    info "restored the kubelet flag --container-runtime-endpoint=$socket"
+    socket=$(yaml_value /var/lib/kubelet/instance-config.yaml containerRuntimeEndpoint)
+    [ -z "$socket" ] || [ -n "$(yaml_value /var/lib/kubelet/config.yaml containerRuntimeEndpoint)" ] ||
+        _restore_flag container-runtime-endpoint "$socket"
 }
 
 # restore_pause_image_flag IMAGE: restore the flag that kubeadm v1.35 removes. It stops an earlier kubelet from garbage-collecting the image.
 restore_pause_image_flag() {
-    if [ -z "$1" ] || has_flag pod-infra-container-image; then return; fi
-    add_flag "pod-infra-container-image=$1"
-    info "restored the kubelet flag --pod-infra-container-image=$1"
+    [ -z "$1" ] || _restore_flag pod-infra-container-image "$1"
 }
 
-# add_flag FLAG=VALUE
-add_flag() {
-    local rest
-    rest=$(sed -n 's/^KUBELET_KUBEADM_ARGS="\{0,1\}\([^"]*\)"\{0,1\}$/\1/p' "$flags_file")
-    replace_file "$flags_file" echo "KUBELET_KUBEADM_ARGS=\"${rest:+$rest }--$1\""
+# _restore_flag NAME VALUE
+_restore_flag() {
+    ! has_flag "$1" || return 0
+    edit_flags "$flags_file" KUBELET_KUBEADM_ARGS '' "--$1=$2"
+    info "restored the kubelet flag --$1=$2"
 }

@@ -1,7 +1,7 @@
 # Run `kubeadm upgrade`. Only its exit code decides whether it has succeeded.
 
 include manifest-hashes before-stop apiserver-grace require-version stale-pods nudge-kubelet render-manifests kept-settings
-include kept-manifests kubeadm-health-check etcd-quorum exchange-undo virtual-ip-move
+include kept-manifests kubeadm-health-check etcd-quorum exchange-undo virtual-ip-move kubeadm-flags
 
 # set by read_optional_arguments
 grace='' nudge='' emulated='' preflight_done=''
@@ -31,7 +31,7 @@ kubeadm_upgrade() {
     if [ -n "$grace" ] && find_apiserver; then start_helper shorten_grace "$grace"; fi
     [ -z "$nudge" ] || start_helper nudge_kubelet
     while :; do
-        run_kubeadm with_proxies kubeadm upgrade "$@"
+        run_kubeadm with_plain_flags '' with_proxies kubeadm upgrade "$@"
         code=$?
         should_repeat_kubeadm || break
         _before_restart "$restarted"
@@ -45,6 +45,7 @@ kubeadm_upgrade() {
         resume_virtual_ip
         restart_stale_pods
         restore_kept_objects
+        [ "${2-}" = phase ] || require_kept_fields /var/lib/kubelet/config.yaml "the kubelet has not been restarted"
         return 0
     fi
     report_failure "kubeadm upgrade exited with code $code" \

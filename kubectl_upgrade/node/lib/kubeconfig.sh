@@ -1,29 +1,75 @@
-# Read a kubeconfig on this node and call the API as its user.
+# Read a kubeconfig on this node by its current context, as client-go does, and call the API as its user.
 
-include common
+include common yaml
 
 # shellcheck disable=SC2034 # not every script uses it
 config_maps=/api/v1/namespaces/kube-system/configmaps
 
-# kubeconfig_value FILE KEY: print the value of a key, without quotes.
-kubeconfig_value() {
-    awk -v key="$2" 'sub("^ *" key ": *[\"\047]?", "") { sub(/["\047 ].*/, ""); print; exit }' "$1" 2>/dev/null </dev/null || true
+# _parse_kubeconfig FILE PROGRAM [AWK_OPTION…]: parse_yaml, with the nodes `cluster` and `user` of the current context.
+_parse_kubeconfig() {
+    local file="$1" program="$2"
+    shift 2
+    KUBECONFIG_FILE=$file parse_yaml "$file" '
+        function entry(what, name,    list, i) {
+            list = find(root, what "s")
+            for (i = 1; i <= size[list]; i++) if (get(items[list, i], "name") == name) return find(items[list, i], what)
+            return 0
+        }
+        function setting(name,    s, directory) {
+            s = get(name ~ /^(server|certificate-authority(-data)?)$/ ? cluster : user, name)
+            if (s == "") return s
+            if (name == "server") { sub(/\/+$/, "", s); return s ~ /:\/\// ? s : "https://" s }
+            if (name ~ /-data$/ || s ~ /^\//) return s
+            directory = ENVIRON["KUBECONFIG_FILE"]; sub(/[^\/]*$/, "", directory)
+            return directory s
+        }
+        END {
+            context = entry("context", get(parse(), "current-context"))
+            cluster = entry("cluster", get(context, "cluster")); user = entry("user", get(context, "user"))
+        }
+    '"$program" "$@"
 }
 
-# kubeconfig_pem FILE NAME: print the PEM that is embedded as NAME-data, or else the file that NAME points to, as client-go does.
+# kubeconfig_value FILE KEY: print `server`, or the path or the data of certificate-authority, client-certificate or client-key.
+kubeconfig_value() {
+    _parse_kubeconfig "$1" 'END { if (setting(wanted) != "") print setting(wanted) }' -v wanted="$2" || true
+}
+
+# kubeconfig_pem FILE NAME: print the PEM that is embedded as NAME-data, or else the file that NAME points to.
 kubeconfig_pem() {
-    local pem_data
-    pem_data=$(kubeconfig_value "$1" "$2-data")
-    if [ -n "$pem_data" ]; then
-        printf '%s' "$pem_data" | base64 -d
-    else
-        cat -- "$(kubeconfig_value "$1" "$2")"
-    fi 2>/dev/null
+    local pem
+    pem=$(_parse_kubeconfig "$1" 'END { s = setting(wanted "-data"); print (s != "" ? "data " s : "file " setting(wanted)) }' -v wanted="$2")
+    case $pem in
+        data*) printf '%s' "${pem#data }" | base64 -d ;;
+        *) cat -- "${pem#file }" ;;
+    esac 2>/dev/null
 }
 
 # lacks_client_certificate FILE: does this kubeconfig authenticate with a token or a credential plugin? curl_as cannot use those.
 lacks_client_certificate() {
-    ! grep -qs client-certificate "$1" && grep -Eqs '(^|[ {,-])(exec|token|tokenFile):' "$1"
+    _parse_kubeconfig "$1" 'END {
+        if (setting("client-certificate") setting("client-certificate-data") != "") exit 1
+        exit (is_null(find(user, "exec")) && get(user, "token") get(user, "tokenFile") == "")
+    }'
+}
+
+# with_server FILE URL: print the kubeconfig with this server, and no other change. Returns 1 if that is not possible.
+with_server() {
+    _parse_kubeconfig "$1" 'END { change(find(cluster, "server"), url); print_changed() }' -v url="$2"
+}
+
+# with_client_certificate FILE PATH: the same for a file that has the user's certificate and key, which replaces embedded ones.
+with_client_certificate() {
+    PEM_FILE=$2 _parse_kubeconfig "$1" 'END {
+        for (n = 1; n <= size[user]; n++) {
+            field = value[keys[user, n]]
+            if (field !~ /^client-(certificate|key)(-data)?$/ || get(items[user, n]) == "") continue
+            if (sub(/-data$/, "", field)) change(keys[user, n], field)
+            change(items[user, n], ENVIRON["PEM_FILE"])
+        }
+        if (setting("client-certificate") != ENVIRON["PEM_FILE"] || setting("client-key") != ENVIRON["PEM_FILE"]) exit 1
+        print_changed()
+    }'
 }
 
 # kubectl_as_kubelet ARGUMENT…: run kubectl with kubelet.conf, however that authenticates.

@@ -1,7 +1,7 @@
 # The settings that this node's kubelet uses: its flags override its drop-ins (--config-dir), which override its --config file.
 # That file need not be kubeadm's. No other script may assume where a setting of the kubelet is.
 
-include kubelet-args probe-cache
+include kubelet-args probe-cache yaml
 
 # Sets `kubelet_flags`, so that the functions below do not query systemd each time.
 load_kubelet_flags() {
@@ -36,26 +36,14 @@ kubelet_drop_ins() {
     [ -z "$directory" ] || find -H "$directory" -name '*.conf' ! -type d 2>/dev/null | LC_ALL=C sort
 }
 
-# config_value FIELD: print the last value of a field in the YAML or JSON files whose paths are on stdin. It must be a scalar without
-# blanks, and no other field of KubeletConfiguration may have the same name at any depth.
-config_value() {
-    awk -v field="$1" '
-        $0 != "" { while ((getline line < $0) > 0) {
-            sub(/(^|[ \t])#.*/, "", line)
-            gsub(/["\047 \t\r]/, "", line)
-            count = split(line, entry, /[,{}]/)
-            for (i = 1; i <= count; i++) if (index(entry[i], field ":") == 1) value = substr(entry[i], length(field) + 2)
-        } }
-        END { if (value !~ /^(null|~)?$/) print value }
-    '
-}
-
-# kubelet_setting FIELD [FLAG]: print the value of a field of KubeletConfiguration, or of the flag that overrides it; nothing if the
-# kubelet uses its default.
+# kubelet_setting FIELD [FLAG]: print the value of a field of KubeletConfiguration, such as authentication/x509/clientCAFile, or of
+# the flag that overrides it; nothing if the kubelet uses its default.
 kubelet_setting() {
-    local kubelet_flags="${kubelet_flags-}"
+    local kubelet_flags="${kubelet_flags-}" file
     [ -n "$kubelet_flags" ] || load_kubelet_flags
-    kubelet_flag "${2-}" || { kubelet_flag config && kubelet_drop_ins; } | config_value "$1"
+    kubelet_flag "${2-}" || { kubelet_flag config && kubelet_drop_ins; } | tac | while IFS= read -r file; do
+        ! yaml_value "$file" "$1" </dev/null || break
+    done
 }
 
 # kubelet_path FIELD FLAG: the same for a path. The kubelet resolves a relative one against the directory of its --config file.

@@ -1,14 +1,15 @@
 # Switch the API server that this node's kubelet uses.
 # The run's file `kubelet-server` has two lines: the original server, and its replacement.
 
-include endpoint kubelet-health
+include endpoint kubeconfig kubelet-health
 
 conf=/etc/kubernetes/kubelet.conf
 server_record=$UPGRADE_CP_KEEP/kubelet-server
 
 # write_server URL: change the server in kubelet.conf, and nothing else.
 write_server() {
-    replace_file "$conf" sed "/^ *\(- \)\{0,1\}server:/s|https://[][A-Za-z0-9.:-]*|$1|"
+    with_server "$conf" "$1" >/dev/null || fail "cannot change the server in $conf" "set it to $1 by hand, then apply again"
+    replace_file "$conf" with_server - "$1"
 }
 
 # Restore the original server in kubelet.conf, unless kubeadm has already written the local address there.

@@ -1,6 +1,6 @@
 # Let kubeadm write this node's new files into a copy, `node_copy`, which has the same directories as /. Nothing on the node changes.
 
-include static-pod find-kubeadm render-manifests kept-settings kept-manifests certificate-names read-only-systemctl
+include static-pod find-kubeadm kubeadm-flags render-manifests kept-settings kept-manifests certificate-names read-only-systemctl
 
 node_copy=$UPGRADE_CP_KEEP/next
 
@@ -113,10 +113,15 @@ run_in_node_copy() {
     return "$code"
 }
 
-# kubeadm_in_node_copy ARGUMENT…: run the binary `kubeadm`, which the caller has chosen, in the copy; fail if it fails.
+# run_kubeadm_in_node_copy ARGUMENT…: run the binary `kubeadm`, which the caller has chosen, in the copy.
+run_kubeadm_in_node_copy() {
+    with_plain_flags "$node_copy" run_in_node_copy env -u KUBECONFIG "$kubeadm" "$@"
+}
+
+# kubeadm_in_node_copy ARGUMENT…: the same without output, but an error fails the action.
 kubeadm_in_node_copy() {
     local output
-    output=$(run_in_node_copy env -u KUBECONFIG "$kubeadm" "$@" 2>&1) ||
+    output=$(run_kubeadm_in_node_copy "$@" 2>&1) ||
         fail "kubeadm $1 $2 cannot write this node's files: $(printf '%s' "$output" | tail -n 3 | tr '\n' ' ')" \
             "fix that error, then apply again; nothing was changed"
 }
@@ -125,6 +130,7 @@ kubeadm_in_node_copy() {
 renew_kubelet_settings() {
     find_patches "$1"
     kubeadm_in_node_copy upgrade node --skip-phases=preflight,control-plane,addon ${all_patches:+--patches "$all_patches"}
+    require_kept_fields "$node_copy/var/lib/kubelet/config.yaml" "nothing was changed"
 }
 
 # Without --cert-dir, the flag's default would override certificatesDir.

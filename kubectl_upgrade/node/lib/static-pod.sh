@@ -1,7 +1,7 @@
 # The reader and the writer of static pod manifests, in YAML or JSON. A container is selected by its name.
 # FILE defaults to the component's manifest on this node. If a file or a value is missing, nothing is printed.
 
-include common probe-cache
+include common probe-cache yaml
 
 manifests=/etc/kubernetes/manifests
 
@@ -19,12 +19,12 @@ manifests=/etc/kubernetes/manifests
 #   unreadable REASON        a syntax error, or a value of several lines, which is left out
 # With an empty CONTAINER, print only the images of all containers.
 static_pod() {
-    _parse_manifest "$1" "$2" ''
+    _print_pod "$1" "$2" -v on_error='unreadable line '
 }
 
 # manifest_value COMPONENT KEY [FILE]: print the values of the lines of static_pod that start with KEY.
 manifest_value() {
-    _parse_manifest "${3:-$manifests/$1.yaml}" "$1" '' "$2 " || true
+    _print_pod "${3:-$manifests/$1.yaml}" "$1" -v prefix="$2 " || true
 }
 
 # manifest_image COMPONENT [FILE]
@@ -78,7 +78,12 @@ flag_value() {
 # set_manifest_image COMPONENT IMAGE FILE: change the image and no other byte. Pass a copy: the write is not atomic.
 set_manifest_image() {
     local text
-    text=$(_parse_manifest "$3" "$1" "$2" && echo .) && printf '%s' "${text%.}" >"$3"
+    text=$(parse_yaml "$3" 'END {
+        containers = find(parse(), "spec/containers")
+        for (n = 1; get(items[containers, n], "name") != wanted; n++) if (n >= size[containers]) exit 1
+        change(find(items[containers, n], "image"), image)
+        print_changed()
+    }' -v wanted="$1" -v image="$2" && echo .) && printf '%s' "${text%.}" >"$3"
 }
 
 # set_manifest_tag COMPONENT TAG FILE: also drops a digest, which would override the tag.
@@ -88,134 +93,53 @@ set_manifest_tag() {
     set_manifest_image "$1" "$repository:$2" "$3"
 }
 
-# _parse_manifest FILE CONTAINER NEW_IMAGE [PREFIX]: with PREFIX, print only the lines that start with that pattern, without it.
-# Nodes have no YAML parser, so this one fills `found` with every value by its
-# path, such as /spec/containers/1/name. `rest` is the text that is left to read, and `column` where that starts.
-_parse_manifest() {
-    [ -r "$1" ] || return 1
-    LC_ALL=C awk -v wanted="$2" -v image="$3" -v prefix="${4-}" '
+# _print_pod FILE CONTAINER AWK_OPTION…: with the variable `prefix`, print only the lines that start with that pattern, without it.
+_print_pod() {
+    local file="$1" container="$2"
+    shift 2
+    parse_yaml "$file" '
         function emit(line) { if (prefix == "" || sub("^" prefix, "", line)) print line }
-        function take(count,    taken, i) {
-            taken = substr(rest, 1, count); rest = substr(rest, count + 1)
-            for (i = count; i > 0 && substr(taken, i, 1) != "\n"; i--) continue
-            column = i ? count - i : column + count
-            return taken
+        function show(what, s) { if (s != "") emit(index(what s, "\n") ? "unreadable a value of several lines" : what " " s) }
+        # Store the items of a list in the array found, and return their number.
+        function each(id, path, found,    i) {
+            id = find(id, path)
+            for (i = 1; i <= size[id]; i++) found[i] = items[id, i]
+            return i - 1
         }
-        function refuse() {
-            if (image == "") emit("unreadable line " split(substr(text, 1, length(text) - length(rest) + 1), lines, "\n"))
-            exit 1
-        }
-        # Skip white space and comments, and return the next character.
-        function peek() {
-            while (match(rest, /^([ \t\r\n]+|#[^\n]*)/) || (!column && match(rest, /^(---|\.\.\.)[ \r\n]/))) take(RLENGTH)
-            return substr(rest, 1, 1)
-        }
-        function at_item() { return rest ~ /^-[ \t\r\n]/ }
-        function at_key() { return rest ~ /^("[^"\n]*"|\047[^\047\n]*\047|[^"\047#: \n]([^ :\n]|:+[^ :\r\n]| +[^ #:\n])*) *:[ \t\r\n]/ }
-        function fold(s) {
-            gsub(/[ \t\r]*\n[ \t\r]*/, "\n", s)
-            if (s !~ /\n\n/) gsub(/\n/, " ", s)
-            return s
-        }
-        function unescape(s,    result, code) {
-            gsub(/\\\r?\n[ \t]*/, "", s)
-            for (s = fold(s); match(s, /\\(u00[2-7].|.)/); s = substr(s, RSTART + RLENGTH)) {
-                code = substr(s, RSTART + 1, RLENGTH - 1)
-                if (RLENGTH > 2) code = sprintf("%c", 16 * substr(code, 4, 1) + index("123456789abcdef", tolower(substr(code, 5))))
-                else if (code !~ /["\\\/ ]/) code = code == "t" ? "\t" : "\n"
-                result = result substr(s, 1, RSTART - 1) code
+        function show_container(container,    found, count, i, user, id, name) {
+            show("image", get(container, "image"))
+            count = each(container, "command", found)
+            for (i = 1; i <= count; i++) show("word", get(found[i]))
+            count = each(container, "args", found)
+            for (i = 1; i <= count; i++) show("word", get(found[i]))
+            count = each(container, "env", found)
+            for (i = 1; i <= count; i++) {
+                show("env", get(found[i], "name"))
+                if (get(found[i], "value") ~ /^[^\n]+$/) show("env-value", get(found[i], "name") "=" get(found[i], "value"))
             }
-            return result s
-        }
-        # A scalar continues on the lines that are indented by at least `indent`.
-        function continues(indent) { return match(rest, /^[ \t\r]*\n[ \r\n]*[^ \r\n]/) && match(substr(rest, 1, RLENGTH), / *[^ \r\n]$/) && RLENGTH > indent }
-        function scalar(indent, flow,    s, head) {
-            if (match(rest, /^"([^"\\]|\\.)*"/)) { s = take(RLENGTH); return unescape(substr(s, 2, length(s) - 2)) }
-            if (match(rest, /^\047([^\047]|\047\047)*\047/)) {
-                s = take(RLENGTH); s = substr(s, 2, length(s) - 2); gsub(/\047\047/, "\047", s)
-                return fold(s)
+            user = get(container, "securityContext/runAsUser")
+            show("user", user == "" ? get(pod, "spec/securityContext/runAsUser") : user)
+            show("grace", get(pod, "spec/terminationGracePeriodSeconds"))
+            id = find(pod, "metadata/annotations")
+            for (i = 1; i <= size[id]; i++)
+                if (member(id, name = value[keys[id, i]]) == items[id, i] && get(items[id, i]) !~ /\n/) show("annotation " name, get(items[id, i]))
+            count = each(container, "volumeMounts", found)
+            for (i = 1; i <= count; i++) {
+                show("mount " get(found[i], "name") (json(find(found[i], "readOnly")) == "true" ? " ro" : " rw"), get(found[i], "mountPath"))
+                show("subpath", get(found[i], "subPath"))
             }
-            if (rest ~ /^["\047]/) refuse()
-            if (match(rest, /^[|>][^\n]*/)) {
-                for (head = take(RLENGTH); continues(indent); s = s (s == "" ? "" : head ~ /^>/ ? " " : "\n") take(RLENGTH)) {
-                    match(rest, /^[ \t\r\n]*/); take(RLENGTH); match(rest, /^[^\r\n]*/)
-                }
-                return s (head ~ /^.[0-9]?-/ ? "" : "\n")
+            count = each(pod, "spec/volumes", found)
+            for (i = 1; i <= count; i++) {
+                name = get(found[i], "hostPath/type")
+                show("volume " get(found[i], "name") " " (name == "" ? "-" : name), get(found[i], "hostPath/path"))
             }
-            while (flow ? match(rest, /^[ \t\r\n]*([^]}, \t\r\n#:]|:+[^]}, \t\r\n:])([^]}, \t\r\n:]|:+[^]}, \t\r\n:])*/) \
-                : (rest ~ /^[ \t]*[^ \t\r\n]/ || continues(indent)) && match(rest, /^[ \t\r\n]*([^ \t\r\n#:]|:+[^ \t\r\n:])([^ \t\r\n:]|:+[^ \t\r\n:])*/))
-                s = s take(RLENGTH)
-            return s ~ /^(~|null)$/ ? "" : fold(s)
         }
-        function key(path, flow,    name) {
-            name = scalar(length(text), flow)
-            if (peek() != ":") refuse()
-            take(1)
-            return name == "<<" ? path : path "/" name
-        }
-        function alias(source, path,    p, copies) {
-            if (source == "") refuse()
-            for (p in found) if (index(p "/", source "/") == 1) copies[path substr(p, length(source) + 1)] = found[p]
-            for (p in copies) if (!(p in found)) found[p] = copies[p]
-        }
-        # The items of a list may be indented one column less than `indent` if the list is the value of a key.
-        function node(path, indent, flow, of_key,    first, own, count) {
-            first = peek(); own = column
-            if (!flow && (first == "" || own < indent - (of_key && at_item()))) return
-            if (match(rest, /^[&!][^ \t\r\n]*/)) { anchors[take(RLENGTH)] = path; node(path, indent, flow, of_key) }
-            else if (match(rest, /^\*[^]}, \t\r\n]*/)) alias(anchors["&" substr(take(RLENGTH), 2)], path)
-            else if (first == "[" || first == "{") {
-                for (take(1); peek() !~ /[]}]/; take(peek() == ",")) {
-                    node(first == "[" ? path "/" (++count) : key(path, 1), 0, 1)
-                    if (peek() !~ /[]},]/) refuse()
-                }
-                take(1)
-            } else if (!flow && at_item()) {
-                do { take(1); node(path "/" (++count), own + 1) } while (peek() != "" && column == own && at_item())
-            } else if (!flow && at_key()) {
-                do node(key(path), own + 1, 0, 1); while (peek() != "" && column == own && at_key())
-            } else { from[path] = length(text) - length(rest); found[path] = scalar(indent, flow); after[path] = length(rest) }
-            if (!(path in found)) found[path] = ""
-        }
-        function get(path) { return path in found ? found[path] : "" }
-        function show(what, value) { if (value != "") emit(index(what value, "\n") ? "unreadable a value of several lines" : what " " value) }
-        function show_container(container,    i, p, user) {
-            show("image", get(container "/image"))
-            for (i = 1; (p = container "/command/" i) in found; i++) show("word", found[p])
-            for (i = 1; (p = container "/args/" i) in found; i++) show("word", found[p])
-            for (i = 1; (p = container "/env/" i) in found; i++) {
-                show("env", get(p "/name"))
-                if (get(p "/value") ~ /^[^\n]+$/) show("env-value", get(p "/name") "=" found[p "/value"])
-            }
-            user = get(container "/securityContext/runAsUser")
-            show("user", user == "" ? get("/spec/securityContext/runAsUser") : user)
-            show("grace", get("/spec/terminationGracePeriodSeconds"))
-            for (p in found) if (p ~ /^\/metadata\/annotations\// && found[p] !~ /\n/) show("annotation " substr(p, 23), found[p])
-            for (i = 1; (p = container "/volumeMounts/" i) in found; i++) {
-                show("mount " get(p "/name") (tolower(get(p "/readOnly")) ~ /^(true|yes|on)$/ ? " ro" : " rw"), get(p "/mountPath"))
-                show("subpath", get(p "/subPath"))
-            }
-            for (i = 1; (p = "/spec/volumes/" i) in found; i++)
-                show("volume " get(p "/name") " " (get(p "/hostPath/type") == "" ? "-" : found[p "/hostPath/type"]), get(p "/hostPath/path"))
-        }
-        { text = text $0 "\n" }
         END {
-            rest = text
-            sub(/^\357\273\277/, "", rest)
-            node("", 0)
-            if (peek() != "") refuse()
-            for (n = 1; (container = "/spec/containers/" n) in found; n++) {
-                path = container "/image"
-                if (wanted == "") show("image", get(path))
-                else if (get(container "/name") != wanted) continue
-                else if (image == "") show_container(container)
-                else if (path in from) {
-                    quote = match(substr(text, from[path] + 1, 1), /["\047]/) ? substr(text, from[path] + 1, 1) : ""
-                    printf "%s", substr(text, 1, from[path]) quote image quote substr(text, length(text) - after[path] + 1)
-                    exit 0
-                }
+            total = each(pod = parse(), "spec/containers", containers)
+            for (n = 1; n <= total; n++) {
+                if (wanted == "") show("image", get(containers[n], "image"))
+                else if (get(containers[n], "name") == wanted) show_container(containers[n])
             }
-            exit image != ""
         }
-    ' "$1"
+    ' -v wanted="$container" "$@"
 }
