@@ -168,6 +168,13 @@ hops:
     - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true, final: true}}
     - {do: uncordon-node}
     - {do: unmark-node}
+  # All 11 nodes, control planes one at a time, workers 2 at a time: delete old images and kubeadm's copies of etcd.
+  - stage: clean-up
+    targets: all
+    workersInParallel: true
+    workersAtOnce: 2
+    steps:
+    - {do: clean-up, with: {after: v1.37.3, keepImagesFrom: v1.36.3}}
 # The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
 clusterConfiguration: {controlPlaneEndpoint: 192.0.2.1:6443, imageRepository: registry.k8s.io, etcd: stacked, etcdImageTag: none}
 controlPlanes:
@@ -228,10 +235,11 @@ pools:
   - {name: w8, uid: 4d5b9691-5fc7-4cb3-a087-0af7531e0c83, address: 192.0.2.108}
 # Checksums of the generated plan. They are only comments, and `apply` does not execute them. Leave them as they are:
 # `show` uses them to list your edits. Values are spelled like TRUE and 1_2, so that a search and replace skips them.
-# fields: all=ad6c1bc2 availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d
+# fields: all=9ef0003d availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d
 # fields: madeBy=10bc5b53 pools=e53b4322 preflight=9a279a6e
 # v1.37.3: prepare=824e3c9e prepare-etcd=074aa39a backup=339bf74f trial=b3d761a6 forecast=6c7a9fdc etcd-members=49f44995
 # v1.37.3: first-control-plane=dd64294a other-control-planes=d3827936 add-ons=bf02b1ca canary=b532af6f workers=f8816cd2
+# v1.37.3: clean-up=cf8a2bee
 # preflight: package-holds=89c7e625 etcd-minimum=c7f7eeb2
 # clusterConfiguration: controlPlaneEndpoint=1f032d80 imageRepository=3f9e9c5c etcd=de983b70 etcdImageTag=30a0924a
 # controlPlanes: cp1=3c442abf cp2=16e0c8fa cp3=adf58bcd
@@ -240,7 +248,7 @@ pools:
 # targets: try_control_plane=3 forecast_drains=1 mark_node=11 replace_etcd=3 wait_control_plane=3 wait_etcd=3
 # targets: unmark_node=11 install_kubeadm=11 kubeadm_preflight=1 drain_node=11 replace_control_plane=3 wait_node=11
 # targets: uncordon_node=11 kubeadm_apply=1 kubeadm_node=2 wait_kubelet_config_access=1 wait_add_ons=1 prepare_kubelet=8
-# targets: replace_kubelet=8 install_kubelet=8 try_pod=8 canary=1 drainLimitSeconds=8 pause=1 soakSeconds=1
+# targets: replace_kubelet=8 install_kubelet=8 try_pod=8 canary=1 drainLimitSeconds=8 pause=1 soakSeconds=1 clean_up=11
 # values: parallel=TRUE at_once=2 take_pod_baseline.required=TRUE pull_etcd.tag="3.6.1_1-0"
 # values: window={"DAYS":["MON","TUE","WED","THU"],"FROM":"2_2:0_0","TO":"0_4:0_0","ZONE":"eUROPE/bERLIN"}
 # values: replace_etcd.tag="3.6.1_1-0" wait_etcd.members=3 drain_node.max_timeout_seconds=7_2_0_0
@@ -248,3 +256,4 @@ pools:
 # values: prepare_ahead=TRUE wait_add_ons.timeout_seconds=7_6_5 targets={"POOL":"WORKERS","COUNT":1}
 # values: drain_limit_seconds=7_2_0_0 after.soak_seconds=6_0_0 after.pause=TRUE drain_node.on_timeout="SKIP-NODE"
 # values: try_pod.every_worker=TRUE try_pod.final=TRUE max_unavailable="2_5_%" max_failures=1
+# values: clean_up.previous="V1.3_6.3"

@@ -125,6 +125,13 @@ hops:
     - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true, final: true}}
     - {do: uncordon-node}
     - {do: unmark-node}
+  # All 6 nodes, control planes one at a time, workers 2 at a time: delete old images and kubeadm's copies of etcd.
+  - stage: clean-up
+    targets: all
+    workersInParallel: true
+    workersAtOnce: 2
+    steps:
+    - {do: clean-up, with: {after: v1.37.3, keepImagesFrom: v1.36.3}}
 # The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
 clusterConfiguration: {controlPlaneEndpoint: 192.0.2.1:6443, imageRepository: registry.k8s.io, etcd: stacked, etcdImageTag: none}
 controlPlanes:
@@ -180,10 +187,11 @@ pools:
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
 # Checksums of the generated plan. They are only comments, and `apply` does not execute them. Leave them as they are:
 # `show` uses them to list your edits. Values are spelled like TRUE and 1_2, so that a search and replace skips them.
-# fields: all=b4aa6827 availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d
+# fields: all=62445bea availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d
 # fields: madeBy=10bc5b53 pools=62f0a99a preflight=9a279a6e
 # v1.37.3: prepare=824e3c9e prepare-etcd=074aa39a backup=f2dc35f0 trial=2c3eb8d3 forecast=50167aab etcd-members=83b41218
 # v1.37.3: first-control-plane=14695312 other-control-planes=3d61fdfd add-ons=8d51ad36 workers=4525420a
+# v1.37.3: clean-up=cf8a2bee
 # preflight: package-holds=89c7e625 etcd-minimum=c7f7eeb2
 # clusterConfiguration: controlPlaneEndpoint=1f032d80 imageRepository=3f9e9c5c etcd=de983b70 etcdImageTag=30a0924a
 # controlPlanes: cp1=3c442abf cp2=16e0c8fa cp3=adf58bcd
@@ -192,8 +200,9 @@ pools:
 # targets: try_control_plane=3 forecast_drains=1 mark_node=6 replace_etcd=3 wait_control_plane=3 wait_etcd=3
 # targets: unmark_node=6 install_kubeadm=6 kubeadm_preflight=1 drain_node=6 replace_control_plane=3 wait_node=6
 # targets: uncordon_node=6 kubeadm_apply=1 kubeadm_node=2 wait_kubelet_config_access=1 wait_add_ons=1 prepare_kubelet=3
-# targets: replace_kubelet=3 install_kubelet=3 try_pod=3
+# targets: replace_kubelet=3 install_kubelet=3 try_pod=3 clean_up=6
 # values: parallel=TRUE at_once=2 take_pod_baseline.required=TRUE pull_etcd.tag="3.6.1_1-0" replace_etcd.tag="3.6.1_1-0"
 # values: wait_etcd.members=3 drain_node.max_timeout_seconds=7_2_0_0 drain_node.unfinished_work="WAIT"
 # values: drain_node.keep_majority=TRUE kubeadm_apply.preflight=FALSE prepare_ahead=TRUE
 # values: wait_add_ons.timeout_seconds=6_9_0 max_unavailable="1_0_%" try_pod.every_worker=TRUE try_pod.final=TRUE
+# values: clean_up.previous="V1.3_6.3"

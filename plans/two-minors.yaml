@@ -100,6 +100,13 @@ hops:
     steps:
     - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
     - {do: wait-add-ons, with: {version: v1.36.8, timeoutSeconds: 690}}
+  # cp1, cp2, cp3, one at a time: delete old images and kubeadm's copies of etcd.
+  - stage: clean-up
+    targets: [cp1, cp2, cp3]
+    workersInParallel: true
+    workersAtOnce: 2
+    steps:
+    - {do: clean-up, with: {after: v1.36.8, keepImagesFrom: v1.35.4}}
 - from: v1.36.8
   to: v1.37.3
   stages:
@@ -200,6 +207,13 @@ hops:
     - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true, final: true}}
     - {do: uncordon-node}
     - {do: unmark-node}
+  # All 6 nodes, control planes one at a time, workers 2 at a time: delete old images and kubeadm's copies of etcd.
+  - stage: clean-up
+    targets: all
+    workersInParallel: true
+    workersAtOnce: 2
+    steps:
+    - {do: clean-up, with: {after: v1.37.3, keepImagesFrom: v1.36.8}}
 # The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
 clusterConfiguration: {controlPlaneEndpoint: 192.0.2.1:6443, imageRepository: registry.k8s.io, etcd: stacked, etcdImageTag: none}
 controlPlanes:
@@ -255,12 +269,13 @@ pools:
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
 # Checksums of the generated plan. They are only comments, and `apply` does not execute them. Leave them as they are:
 # `show` uses them to list your edits. Values are spelled like TRUE and 1_2, so that a search and replace skips them.
-# fields: all=e5676cd1 availability=ab3bf047 cluster=975eec22 clusterConfiguration=9cf5ef50 controlPlanes=e7937699
+# fields: all=182a34f9 availability=ab3bf047 cluster=975eec22 clusterConfiguration=9cf5ef50 controlPlanes=e7937699
 # fields: madeBy=10bc5b53 pools=fe2c6676 preflight=0ac73226
 # v1.36.8: pod-baseline=ad1fe7a8 prepare=a5274b3e backup=b5654271 trial=e57293d2 forecast=0fde37f5
-# v1.36.8: first-control-plane=7840f7fe other-control-planes=efdbd11a add-ons=3cfe1919
+# v1.36.8: first-control-plane=7840f7fe other-control-planes=efdbd11a add-ons=3cfe1919 clean-up=b39ead10
 # v1.37.3: prepare=4662e0cd prepare-etcd=9c7fc0b6 backup=f2dc35f0 trial=2c3eb8d3 forecast=50167aab etcd-members=229d6ece
 # v1.37.3: first-control-plane=14695312 other-control-planes=3d61fdfd add-ons=8d51ad36 workers=4525420a
+# v1.37.3: clean-up=aaec3f86
 # preflight: package-holds=89c7e625 etcd-minimum=65d9e1ae
 # clusterConfiguration: controlPlaneEndpoint=1f032d80 imageRepository=3f9e9c5c etcd=de983b70 etcdImageTag=30a0924a
 # controlPlanes: cp1=d895c5ff cp2=385a1444 cp3=f56baf0c
@@ -268,9 +283,10 @@ pools:
 # targets: take_pod_baseline=6 fetch_packages=9 try_kubelet=9 pull_images=9 backup_etcd=6 try_control_plane=6
 # targets: forecast_drains=2 mark_node=9 install_kubeadm=9 kubeadm_preflight=2 drain_node=9 replace_control_plane=6
 # targets: wait_node=9 wait_control_plane=6 wait_etcd=6 uncordon_node=9 kubeadm_apply=2 unmark_node=9 kubeadm_node=4
-# targets: wait_kubelet_config_access=2 wait_add_ons=2 pull_etcd=3 replace_etcd=3 prepare_kubelet=3 replace_kubelet=3
-# targets: install_kubelet=3 try_pod=3
+# targets: wait_kubelet_config_access=2 wait_add_ons=2 clean_up=9 pull_etcd=3 replace_etcd=3 prepare_kubelet=3
+# targets: replace_kubelet=3 install_kubelet=3 try_pod=3
 # values: parallel=TRUE at_once=2 take_pod_baseline.required=TRUE drain_node.max_timeout_seconds=7_2_0_0
 # values: drain_node.unfinished_work="WAIT" drain_node.keep_majority=TRUE wait_etcd.members=3
-# values: kubeadm_apply.preflight=FALSE prepare_ahead=TRUE wait_add_ons.timeout_seconds=6_9_0 pull_etcd.tag="3.6.1_1-0"
-# values: replace_etcd.tag="3.6.1_1-0" max_unavailable="1_0_%" try_pod.every_worker=TRUE try_pod.final=TRUE
+# values: kubeadm_apply.preflight=FALSE prepare_ahead=TRUE wait_add_ons.timeout_seconds=6_9_0
+# values: clean_up.previous="V1.3_5.4" pull_etcd.tag="3.6.1_1-0" replace_etcd.tag="3.6.1_1-0" max_unavailable="1_0_%"
+# values: try_pod.every_worker=TRUE try_pod.final=TRUE clean_up.previous="V1.3_6.8"

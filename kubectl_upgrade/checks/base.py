@@ -164,6 +164,8 @@ class CheckContext:
     """uids of outdated MachineDeployments, MachinePools and Clusters that the plan does not upgrade"""
     one_restart: bool = False
     """the plan replaces each control plane in one restart, unless something prevents that; only set while planning"""
+    cleans_up: bool = False
+    """every hop ends with clean-up on all control planes"""
     rollback: bool = False
     """the plan is a rollback, so checks of kubeadm's upgrade procedure are skipped"""
     same_version: bool = False

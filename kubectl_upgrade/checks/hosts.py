@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, systems
 from kubectl_upgrade.checks.cgroup_advice import cgroup_advice
@@ -113,30 +114,54 @@ _BACKUP_MARGIN = 64
 _MIB = 1 << 20
 
 
-@Check(levels=(Level.BLOCKER, Level.WARN), reads=("kubeadm_config", "nodes"), on_nodes=("host", "etcd", "system"))
+@Check(
+    levels=(Level.BLOCKER, Level.WARN), reads=("kubeadm_config", "nodes"), on_nodes=("host", "etcd", "images", "system")
+)
 def disk_room(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Every node has enough free disk space for the upgrade.
 
     If a disk fills up while etcd's data is copied, etcd stops. If it fills up while images are pulled, the kubelet
     evicts pods and deletes images, including those that a rollback needs. kubeadm does not check free space.
+    Later hops reuse the space that the step clean-up frees.
     """
-    # each hop needs additional space, because kubelets delete old images only when the disk is nearly full
     hops = max(1, context.target.minors_above(facts.kubeadm_config.kubernetes_version))
     # kubeadm copies etcd's data before each change of its version
-    etcd_upgrades = hops + sum(isinstance(tag, str) for tag in context.etcd_tags.values())
+    copies = 1 if context.cleans_up else hops + sum(isinstance(tag, str) for tag in context.etcd_tags.values())
     for node, host, system in systems(facts):
         if not system.free_space:
             yield Finding(Level.WARN, "could not determine the free disk space: df did not respond", node.name)
-        yield from _full_disks(node, host, system, hops, etcd_upgrades)
+        peak = _Peak(images=_image_sets(node, host, hops, context), backups=hops, kubeadm_copies=copies)
+        yield from _full_disks(node, host, system, peak)
 
 
-def _full_disks(node: NodeObject, host: HostFacts, system: System, hops: int, etcd_upgrades: int) -> Iterator[Finding]:
+class _Peak(NamedTuple):
+    """How many of each a node holds at most, in addition to what it has now."""
+
+    images: int
+    backups: int
+    kubeadm_copies: int
+
+
+def _image_sets(node: NodeObject, host: HostFacts, hops: int, context: CheckContext) -> int:
+    """Without a cleanup every version stays, because kubelets delete old images only when the disk is nearly full."""
+    if not node.control_plane:
+        # a kubelet may be three minor versions behind, so workers are upgraded only in every third hop
+        return -(-hops // KUBELET_MAY_LAG)
+    # only `plan` asks the registries; other runtimes than containerd may lack a tool that removes images
+    can_pull_again = isinstance(host.images, Unknown) or all(image.there for image in host.images.values())
+    if context.cleans_up and can_pull_again and node.runtime.startswith("containerd"):
+        # a hop adds its images to those of the running and the previous version, which have replaced the first
+        return min(hops, 2)
+    return hops
+
+
+def _full_disks(node: NodeObject, host: HostFacts, system: System, peak: _Peak) -> Iterator[Finding]:
     free: dict[str, int] = {}
     wanted = defaultdict[str, dict[str, int]](dict)
     for room in system.free_space:
         free[room.mount] = room.mib
         ours = {PACKAGES_FOLDER: _PACKAGES, **dict.fromkeys(system.programs, _PROGRAMS)}.get(room.folder)
-        needs = {"packages": ours} if ours else _needs(room.folder, node, host, hops, etcd_upgrades)
+        needs = {"packages": ours} if ours else _needs(room.folder, node, host, peak)
         for what, mib in needs.items():
             wanted[room.mount][what] = wanted[room.mount].get(what, 0) + mib
     for mount, needs in wanted.items():
@@ -152,18 +177,15 @@ def _full_disks(node: NodeObject, host: HostFacts, system: System, hops: int, et
             )
 
 
-def _needs(folder: str, node: NodeObject, host: HostFacts, hops: int, etcd_upgrades: int) -> dict[str, int]:
+def _needs(folder: str, node: NodeObject, host: HostFacts, peak: _Peak) -> dict[str, int]:
     if folder not in {KUBEADM_FOLDER, BACKUPS_FOLDER}:
-        # a kubelet may be three minor versions behind, so workers are upgraded only in every third hop
-        intermediate_versions = hops if node.control_plane else -(-hops // KUBELET_MAY_LAG)
-        return {
-            "images": intermediate_versions * (_IMAGES_OF_CONTROL_PLANE if node.control_plane else _IMAGES_OF_WORKER)
-        }
+        return {"images": peak.images * (_IMAGES_OF_CONTROL_PLANE if node.control_plane else _IMAGES_OF_WORKER)}
     if not isinstance(host.etcd, Etcd):
         return {}  # etcd is external, or node-answers reports that it does not answer
     database = -(-host.etcd.db_size // _MIB)
-    copies = hops * (database + _BACKUP_MARGIN) if folder == BACKUPS_FOLDER else etcd_upgrades * database
-    return {"copies of etcd": copies}
+    if folder == BACKUPS_FOLDER:
+        return {"copies of etcd": peak.backups * (database + _BACKUP_MARGIN)}
+    return {"copies of etcd": peak.kubeadm_copies * database}
 
 
 _KUBELET = "kubelet.service"

@@ -32,6 +32,9 @@ async def work_on(run: Run, stage_target: StageTarget, turn: Turn | None = None)
     if str(stage_target) in run.history.targets_done:
         return
     run.raise_if_stopped(str(stage_target))
+    if stage_target.stage.only_cleans_up and await reason_to_leave_out(run, stage_target.target):
+        await run.history.record(JournalEvent.TARGET_DONE, stage_target, between=0)
+        return
     visit = run.state(NextStage).visits.pop(str(stage_target), None) or await Visit.of(run, stage_target)
     try:
         async with _skipping_if_necessary(run, visit):
@@ -71,7 +74,11 @@ async def _skipping_if_necessary(run: Run, visit: Visit) -> AsyncIterator[None]:
         raise
     except NodeSkippedError as skipped:
         await skip_node(run, visit.past, skipped)
-    except UpgradeError:
+    except UpgradeError as error:
+        if stage_target.stage.only_cleans_up:
+            await run.history.record(JournalEvent.TARGET_DONE, stage_target, between=0)
+            run.note(f"{stage_target.target.name}: not cleaned up, which does not affect the upgrade: {error.message}")
+            return
         gone = await reason_to_leave_out(run, stage_target.target)
         # a gate that has stopped the whole run did not fail because of this worker
         if not gone or run.stop.reason:

@@ -21,6 +21,8 @@ class Tag(Enum):
     """a trial, a forecast or a part of one was skipped"""
     NOT_SAVED = "Not saved: "
     """a part that a backup lacks"""
+    CLEANED = "Cleaned: "
+    """what a cleanup has freed, or kept and why"""
     # The others are followed by fields, separated by spaces.
     UPDATE = "update "
     """PACKAGE OLD NEW"""

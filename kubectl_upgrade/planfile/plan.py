@@ -42,6 +42,7 @@ from kubectl_upgrade.model.window import SECONDS_BESIDE_DRAIN, Window
 from kubectl_upgrade.planfile.ids import StageId
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Step
+from kubectl_upgrade.steps.clean_up import CleanUp
 from kubectl_upgrade.steps.containerd import InstallContainerd
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.emulation import EmulateVersion, EndEmulation, UpgradeAddOns
@@ -300,7 +301,12 @@ class Stage:
     @property
     def follows_hop(self) -> bool:
         """Does the stage only start once all nodes of its hop are done?"""
-        return bool(self.steps_of(AfterHop))
+        return bool(self.steps_of(AfterHop)) or self.only_cleans_up
+
+    @property
+    def only_cleans_up(self) -> bool:
+        """Does the stage only free disk space? Its failure never stops a run."""
+        return all(isinstance(planned.step, CleanUp) for planned in self.steps)
 
     @property
     def works_on_pool(self) -> bool:

@@ -22,6 +22,7 @@ from kubectl_upgrade.planner.label_pools import limits_of, members_of
 from kubectl_upgrade.planner.options import Options, drain_cap_seconds
 from kubectl_upgrade.planner.workers import left_out_of
 from kubectl_upgrade.steps.base import Managed
+from kubectl_upgrade.steps.clean_up import CleanUp
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
@@ -45,6 +46,7 @@ def context_of_options(options: Options, facts: Facts, target: Version, *, rollb
         surge=frozenset(options.surged),
         etcd_tags=choose_etcd_tags(facts, target) if moves_etcd else {},
         storage_settings=storage_settings(facts, target) if upgrades else {},
+        cleans_up=upgrades,
         rollback=rollback,
         same_version=options.same_version,
         updates=(maintenance and maintenance.updates) or "",
@@ -80,6 +82,7 @@ def context_of_plan(plan: Plan, facts: Facts, run: str = "") -> CheckContext:
         surge=frozenset(plan.surge),
         etcd_tags=dict(_etcd_tags(plan)),
         storage_settings={node.name: node.storage_settings for node in plan.control_planes if node.storage_settings},
+        cleans_up=not (plan.is_rollback or plan.is_maintenance or is_empty) and _cleans_up(plan),
         rollback=plan.is_rollback,
         same_version=plan.is_maintenance or is_empty,
         updates=next((step.take for step in plan.steps_of(InstallUpdates)), ""),
@@ -90,6 +93,13 @@ def context_of_plan(plan: Plan, facts: Facts, run: str = "") -> CheckContext:
         left_out=frozenset(node.name for node in facts.workers) - planned - set(facts.machines.owners),
     )
     return _with_rollouts(context, facts, _skipped_rollouts(plan, facts))
+
+
+def _cleans_up(plan: Plan) -> bool:
+    cleaned = {
+        (hop.to, one.name) for hop, stage, targets in stages_of(plan) if stage.steps_of(CleanUp) for one in targets
+    }
+    return all((hop.to, node.name) in cleaned for hop in plan.hops for node in plan.control_planes)
 
 
 def _caps_of_options(options: Options, facts: Facts, left_out: frozenset[str]) -> dict[str, int]:

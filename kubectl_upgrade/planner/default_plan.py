@@ -19,6 +19,7 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.expected import etcd_before_hop
 from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PoolTargets
 from kubectl_upgrade.planner.base_order import BaseOrder
+from kubectl_upgrade.planner.clean_up import with_clean_up
 from kubectl_upgrade.planner.connection_hold import with_connection_hold
 from kubectl_upgrade.planner.hops import hops_of
 from kubectl_upgrade.planner.inventory import ManagedEntries
@@ -67,7 +68,7 @@ def default_plan(plan: Plan) -> DefaultPlan:
     # a plan does not pin whether it has left out workers, and earlier releases did not test control planes
     only_control_planes = not plan.pools and bool(plan.steps_of(TakePodBaseline))
     hops = with_pod_test(hops, node_count(plan), only_control_planes=only_control_planes)
-    made = replace(plan, availability=PROBE, surge=(), hops=hops)
+    made = replace(plan, availability=PROBE, surge=(), hops=with_clean_up(hops))
     return DefaultPlan(with_connection_hold(made), tuple(_variants(plan)))
 
 

@@ -29,6 +29,7 @@ from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PlanCluster, Preflig
 from kubectl_upgrade.planfile.read import MADE_BY
 from kubectl_upgrade.planner.base_order import BaseOrder
 from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags
+from kubectl_upgrade.planner.clean_up import with_clean_up
 from kubectl_upgrade.planner.connection_hold import with_connection_hold
 from kubectl_upgrade.planner.containerd import needs_nothing
 from kubectl_upgrade.planner.hooks import with_hooks
@@ -188,7 +189,7 @@ def assembled(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, ...])
         availability=PROBE if options.availability_probe and hops else None,
         surge=options.surged if any(hop.steps_of(DrainNode) for hop in hops) else (),
         hops=with_window(
-            with_hooks(with_key_refresh(tested, facts), options.hooks or {}),
+            with_clean_up(with_hooks(with_key_refresh(tested, facts), options.hooks or {})),
             options.pool_options.window,
             basis.control_planes,
         ),

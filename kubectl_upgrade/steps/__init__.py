@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from kubectl_upgrade.steps import (  # noqa: F401 - importing a module registers its steps
     binaries,
+    clean_up,
     containerd,
     control_plane,
     emulation,

@@ -16,12 +16,13 @@ from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.model.etcd import Etcd
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.kubelet_config import KubeletConfig, Setting
+from kubectl_upgrade.model.system import ImageSeen
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support import golden
-from tests.support.checks import findings_of, found, free_space, host_of, levels_of, with_host, with_system
+from tests.support.checks import findings_of, found, free_space, host_of, levels_of, with_etcd, with_host, with_system
 from tests.support.sample_facts import sample_facts
 
 
@@ -88,6 +89,24 @@ def test_backups_of_several_hops_add_up() -> None:
     findings = [str(f.message) for f in findings_of(facts, "disk-room", "v1.36.3")]
     assert len(findings) == 1
     golden.check(findings[0], "899", "900")
+
+
+@pytest.mark.parametrize(
+    ("cleans_up", "state", "runtime", "needs"),
+    [
+        (True, "offered", "containerd://2.1.5", "images 900, copies of etcd 592"),
+        (True, "guarded", "containerd://2.1.5", "images 1350, copies of etcd 592"),
+        (True, "offered", "cri-o://1.34.1", "images 1350, copies of etcd 592"),
+        (False, "offered", "containerd://2.1.5", "images 1350, copies of etcd 792"),
+    ],
+)
+def test_later_hops_reuse_the_space_that_a_cleanup_frees(cleans_up, state, runtime, needs):
+    single = tuple(replace(room, mount="/", mib=0) for room in free_space())
+    facts = with_etcd(with_system(sample_facts(), "cp1", free_space=single), "cp1", db_size=100 << 20)
+    facts = with_host(facts, "cp1", images={"registry.k8s.io/kube-proxy:v1.37.3": ImageSeen(state)})
+    facts = replace(facts, nodes=tuple(replace(node, runtime=runtime) for node in facts.nodes))
+    (finding,) = findings_of(facts, "disk-room", "v1.37.3", cleans_up=cleans_up)
+    assert needs in finding.message
 
 
 def test_a_worker_needs_no_space_for_etcd() -> None:

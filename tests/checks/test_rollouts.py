@@ -120,7 +120,7 @@ async def test_apply_repeats_the_dry_run_unless_the_rollout_was_removed_from_the
     model.admission.add(Webhook(name="machines.example", kinds=frozenset({"MachineDeployment"})))
     with pytest.raises(PreflightError, match="machine-rollouts"):
         await operator.apply(plan)
-    await operator.apply(replace(plan, hops=(replace(plan.hops[0], stages=plan.hops[0].stages[:-1]),)))
+    await operator.apply(replace(plan, hops=(replace(plan.hops[0], stages=plan.hops[0].stages[:-2]),)))
     assert kubelets(model)["cp1"] == TO
 
 

@@ -98,14 +98,14 @@ def test_etcd_has_three_healthy_members(lab: Lab, record: UpgradeRecord) -> None
 
 def test_kubeadm_ran_exactly_once_on_each_node(lab: Lab, record: UpgradeRecord) -> None:
     """Each time it runs on a control plane, kubeadm makes a folder for a backup of the kubelet's configuration, and one
-    of etcd. On workers it runs on a copy of the node's files, and leaves nothing.
+    of etcd, which the cleanup deletes. On workers it runs on a copy of the node's files, and leaves nothing.
     """
     assert record.finished
     for node in lab.nodes:
         listed = lab.run(node.name, "ls -A /etc/kubernetes/tmp 2>/dev/null || true").out.split()
         counts = {kind: sum(kind in name for name in listed) for kind in ("kubelet-config", "backup-etcd")}
         runs = 1 if node in lab.spec.control_plane_nodes else 0
-        assert counts == {"kubelet-config": runs, "backup-etcd": runs}, f"{node.name}: {listed}"
+        assert counts == {"kubelet-config": runs, "backup-etcd": 0}, f"{node.name}: {listed}"
 
 
 def test_nothing_is_left_behind(lab: Lab, record: UpgradeRecord) -> None:

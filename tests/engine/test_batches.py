@@ -200,7 +200,7 @@ async def test_a_removed_pool_does_not_block_the_next_one() -> None:
         kubelet.version = kubelet.reported = Version.parse("v1.34.1")
 
     plan = await operator.plan(options=options(PoolOptions(canary=1, soak_seconds=600)))
-    stages = [stage.stage for stage in plan.hops[0].stages[-4:]]
+    stages = [stage.stage for stage in plan.hops[0].stages[-5:-1]]
     assert stages == ["workers-1-canary", "workers-1", "workers-2-canary", "workers-2"]
     for name in ("w1", "w2"):
         leave(operator.model, operator.model.nodes[name])

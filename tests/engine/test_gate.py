@@ -211,7 +211,7 @@ async def test_a_control_plane_waits_for_another_one_that_recovers() -> None:
 )
 async def test_max_unavailable_gives_the_number_of_workers_at_a_time(share: str | None, size: int, most: int) -> None:
     plan = await Operator(sample(3, 1)).plan()
-    assert replace(plan.hops[0].stages[-1], max_unavailable=share).most_unavailable(size) == most
+    assert replace(plan.hops[0].stages[-2], max_unavailable=share).most_unavailable(size) == most
 
 
 @dataclass
@@ -226,7 +226,7 @@ class Pool:
 
     async def ask(self, name: str, *, disrupted: bool = False) -> float:
         (worker,) = (t for t in node_targets(self.plan) if isinstance(t, Worker) and t.name == name)
-        stage = replace(self.plan.hops[0].stages[-1], max_unavailable=str(self.most))
+        stage = replace(self.plan.hops[0].stages[-2], max_unavailable=str(self.most))
         began = self.run.world.clock.monotonic()
         await wait_for_capacity(self.run, worker, stage, disrupted=disrupted)
         return self.run.world.clock.monotonic() - began
@@ -334,7 +334,7 @@ async def _pass(*, disrupted: bool = False, history: History | None = None, spen
     pool = await _pool()
     hop = pool.plan.hops[0]
     stage_target = StageTarget(
-        hop, replace(hop.stages[-1], **stage), next(t for t in node_targets(pool.plan) if t.name == "w1")
+        hop, replace(hop.stages[-2], **stage), next(t for t in node_targets(pool.plan) if t.name == "w1")
     )
     pool.run.history = history or _history()
     pool.run.state(DrainTimes).seconds[f"{hop.to}/{stage_target.stage.stage}"] = spent

@@ -31,7 +31,7 @@ async def test_machine_deployments_of_a_kubeone_cluster_are_upgraded() -> None:
     await operator.apply(plan)
     assert [node.name for pool_ in plan.pools for node in pool_.nodes] == ["w1"], "nodes of Machines belong to no pool"
     assert [entry.name for entry in plan.machine_deployments] == ["pool1", "pool2"]
-    assert plan.hops[0].stages[-1].stage == "machine-deployments"
+    assert plan.hops[0].stages[-2].stage == "machine-deployments"
     assert load_checked(write(plan).encode(), "p") == plan
     assert set(kubelets(model).values()) == {TO}
     assert len(model.nodes) == 3 + 1 + 3
@@ -149,7 +149,7 @@ async def test_a_topology_is_upgraded_through_its_cluster_object() -> None:
     operator = Operator(model)
     plan = await operator.plan(TO)
     await operator.apply(plan)
-    assert [stage.targets for stage in plan.hops[0].stages][-1] == "clusterTopologies"
+    assert [stage.targets for stage in plan.hops[0].stages][-2] == "clusterTopologies"
     assert set(kubelets(model).values()) == {TO}
     patched = {landed.what.rpartition("/")[0].rpartition("/")[2] for landed in model.landed if "x-k8s" in landed.what}
     assert patched == {"clusters"}

@@ -190,7 +190,7 @@ async def test_a_kubelet_that_does_not_stay_up_is_rolled_back_and_tried_again(op
     assert await leftovers(operator.model) == []
     assert_upgraded(operator.model)
     runs = [r.action for r in operator.model.trace if r.node == "w1"]
-    assert runs[-4:] == ["replace-kubelet", "replace-kubelet", "apt-install-kubelet", "try-pod"]
+    assert runs[-5:-1] == ["replace-kubelet", "replace-kubelet", "apt-install-kubelet", "try-pod"]
 
 
 async def test_control_planes_prepare_one_after_another(operator: Operator) -> None:

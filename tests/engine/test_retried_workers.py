@@ -131,7 +131,7 @@ async def test_a_node_of_a_machine_is_not_upgraded_in_place_whatever_the_plan_sa
 def _as_released(plan: Plan) -> Plan:
     """The plan with the steps of workers as released versions wrote them: kubeadm and two more on a drained node."""
     (hop,) = plan.hops
-    *others, workers = hop.stages
+    *others, workers, _ = hop.stages
     steps: list[PlannedStep] = []
     for entry in workers.steps:
         if isinstance(entry.step, ReplaceKubelet):

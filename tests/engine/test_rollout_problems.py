@@ -86,7 +86,7 @@ async def test_the_kubelets_decide_whether_a_rollout_may_skip_a_hop():
     model.machines.image = Version.parse("v1.32.3")
     model.machines.add_deployment(pool())
     plan = await Operator(model).plan("v1.36.3", Options(via=(Version.parse(TO),)))
-    assert [hop.stages[-1].stage for hop in plan.hops] == ["machine-deployments"] * 2
+    assert [hop.stages[-2].stage for hop in plan.hops] == ["machine-deployments"] * 2
     golden.check(reported(plan, "warn"), "v1.32.3")
 
 

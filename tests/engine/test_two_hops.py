@@ -117,9 +117,9 @@ async def test_a_worker_that_skips_a_hop_needs_its_kubelet_flags_cleaned() -> No
     operator = Operator(model)
     plan = await _planned(operator)
     last = plan.hops[1]
-    workers = last.stages[-1]
+    workers = last.stages[-2]
     steps = tuple(one for one in workers.steps if not isinstance(one.step, CleanKubeletFlags))
-    stages = (*last.stages[:-1], replace(workers, steps=steps))
+    stages = (*last.stages[:-2], replace(workers, steps=steps), last.stages[-1])
     edited = replace(plan, hops=(plan.hops[0], replace(last, stages=stages)))
     with pytest.raises(PlanError, match="clean-kubelet-flags"):
         load_checked(write(edited).encode(), "p.yaml")

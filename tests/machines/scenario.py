@@ -67,7 +67,7 @@ class Scenario(Operator):
 
     async def show_plan(self, to: str, *waived: str) -> Plan:
         plan = await self.plan(to, Options(availability_probe=False, waivers=waivers(*waived)))
-        self.notify(f"plan --to {to}: the last stage is {plan.hops[-1].stages[-1].stage}")
+        self.notify(f"plan --to {to}: the stage before the cleanup is {plan.hops[-1].stages[-2].stage}")
         for one in plan.preflight:
             if one.result == "blocker" or (one.message and one.check.startswith("machine-")):
                 self.notify(f"{one.result} {one.check}: {one.message}")

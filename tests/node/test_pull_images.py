@@ -64,6 +64,15 @@ def pulled(machine: Machine) -> list[str]:
     return machine.must("cat /pulled").splitlines()
 
 
+@pytest.mark.parametrize(("installed", "is_recorded"), [("v1.34.4", True), ("v1.35.4", False)])
+def test_the_images_of_an_older_installed_kubeadm_are_recorded_for_the_cleanup(node, installed, is_recorded):
+    node.program("kubeadm", f'#!/bin/sh\n[ "$1" = version ] && echo {installed} || echo "k8s.example/kube-proxy:$5"\n')
+    assert pull(node, "worker").code == 0
+    assert "registry.k8s.io/etcd:3.6.6-0" in node.must(f"cat {KEEP}/images-v1.35.4").split()
+    before = node.run(f"cat {KEEP}/images-before-v1.35.4 2>/dev/null").text.split()
+    assert before == ([f"k8s.example/kube-proxy:{installed}"] if is_recorded else [])
+
+
 def test_a_control_plane_pulls_all_images_that_kubeadm_lists(node: Machine) -> None:
     done = pull(node, "control-plane")
     assert done.code == 0, done.text

@@ -21,7 +21,7 @@ from tests.support import golden
 from tests.support.sample_facts import sample_facts
 
 TEXT = (Path(__file__).parents[2] / "plans" / "machine-deployments.yaml").read_text()
-STAGE = TEXT[TEXT.index("  # MachineDeployments kube-system") : TEXT.index("# The cluster when the plan was made")]
+STAGE = TEXT[TEXT.index("  # MachineDeployments kube-system") : TEXT.rindex("  # All 4 nodes")]
 ENTRIES = TEXT[TEXT.index("\nmachineDeployments:\n") :]
 SETTLED = Rollout(observed=True, wanted=2, replicas=2, updated=2, ready=2, available=2)
 
@@ -40,7 +40,7 @@ def test_the_example_is_valid_and_explains_its_stages() -> None:
     plan = plan_of()
     assert [entry.name for entry in plan.machine_deployments] == ["prod-pool1", "prod-pool2"]
     assert "kube-system/prod-pool1 (2 Machines, maxSurge 1, maxUnavailable 0)" in STAGE
-    (_, stage) = (plan.hops[0], plan.hops[0].stages[-1])
+    (_, stage) = (plan.hops[0], plan.hops[0].stages[-2])
     names = [target.name for target in targets_of(plan, plan.hops[0], stage)]
     assert names == ["kube-system:prod-pool1", "kube-system:prod-pool2"]
     assert left_behind(plan) == ()

@@ -31,6 +31,6 @@ def test_either_name_gives_the_same_digest_and_both_are_refused(new, old, separa
 @pytest.mark.parametrize("name", ["workersInParallel", "parallel"])
 def test_an_unsafe_edit_is_reported_at_the_name_in_the_file(name):
     text = TEXT.replace("stage: other-control-planes\n", f"stage: other-control-planes\n    {name}: true\n")
-    line = text[: text.rindex(f"{name}: true")].count("\n") + 1
+    line = text[: text.index("stage: other-control-planes\n")].count("\n") + 2
     with pytest.raises(PlanError, match=rf"p:{line}:\d+: \S+\.{name}: "):
         validate(text.encode(), "p")

@@ -116,7 +116,7 @@ def test_control_planes_stop_at_every_minor_and_workers_only_at_the_last() -> No
     first, last = plan.hops
     assert (first.from_, first.to, last.from_, last.to) == _versions("v1.34.4 v1.35.4 v1.35.4 v1.36.3")
     assert "control-plane-kubelets" in _stages(first)
-    assert ["pod-baseline", *_stages(last)] == [*_stages(first), "workers"]
+    assert ["pod-baseline", *_stages(last)] == [*_stages(first)[:-1], "workers", "clean-up"]
     assert first.stages[1].targets == ("cp1", "cp2", "cp3")
     assert last.stages[0].targets == "all"
     assert check(plan) == []
@@ -125,7 +125,7 @@ def test_control_planes_stop_at_every_minor_and_workers_only_at_the_last() -> No
 
 
 def test_workers_that_skip_a_minor_get_their_kubelet_flags_cleaned() -> None:
-    workers = _plan(sample_facts(), "v1.36.3", "v1.35.4").hops[1].stages[-1]
+    workers = _plan(sample_facts(), "v1.36.3", "v1.35.4").hops[1].stages[-2]
     (clean,) = workers.steps_of(CleanKubeletFlags)
     assert clean.flags == ("pod-infra-container-image",)
     names = [planned.name for planned in workers.steps]
@@ -144,8 +144,8 @@ def test_workers_stop_in_between_when_the_version_skew_requires_it() -> None:
     plan = _plan(facts, "v1.36.3", "v1.35.4")
     assert [pool.kubelet for pool in plan.pools] == list(_versions("v1.32.9 v1.33.9"))
     first, last = plan.hops
-    assert _stages(first)[-1] == "workers-1"
-    assert _stages(last)[-2:] == ["workers-1", "workers-2"]
+    assert _stages(first)[-2] == "workers-1"
+    assert _stages(last)[-3:-1] == ["workers-1", "workers-2"]
     assert first.stages[0].targets == "all"
     assert check(plan) == []
 

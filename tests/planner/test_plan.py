@@ -85,6 +85,7 @@ def test_static_pods_come_first_then_kubelets_then_workers() -> None:
         "add-ons",
         "control-plane-kubelets",
         "workers",
+        "clean-up",
     ]
     assert stages["backup"].targets == ("cp1", "cp2", "cp3")
     assert stages["backup"].steps == planned(BackupEtcd(version=Version.parse("v1.35.4")))

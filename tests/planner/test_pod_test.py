@@ -40,7 +40,8 @@ def test_the_pod_follows_the_restart(to: Version, options: Options, baseline: st
     assert check(plan) == []
     assert stages_with(plan, "take-pod-baseline") == [f"{to}/{baseline}"]
     assert stages_with(plan, "try-pod") == [f"{to}/workers"]
-    assert f"{before} try-pod {after}" in " ".join(one.name for one in plan.hops[0].stages[-1].steps)
+    (workers,) = (stage for stage in plan.hops[0].stages if stage.works_on_pool)
+    assert f"{before} try-pod {after}" in " ".join(one.name for one in workers.steps)
 
 
 def test_the_baseline_precedes_a_first_hop_that_leaves_workers_alone() -> None:

@@ -56,7 +56,7 @@ def test_a_canary_comes_first_and_tolerates_no_failure() -> None:
     pool_options = PoolOptions(
         canary=2, soak_seconds=60, pause=True, max_failures=3, drain_limit_seconds=600, window=window
     )
-    canary, rest = plan_of(sample_facts(workers=6), pool_options, at_once="50%").hops[0].stages[-2:]
+    canary, rest = plan_of(sample_facts(workers=6), pool_options, at_once="50%").hops[0].stages[-3:-1]
     assert (canary.stage, canary.targets) == ("canary", PoolTargets(pool="workers", count=2))
     assert canary.after == After(soak_seconds=60, pause=True)
     assert (canary.max_unavailable, canary.max_failures) == (None, 0)
@@ -75,7 +75,7 @@ def test_a_canary_never_takes_the_whole_pool() -> None:
 def test_each_pool_has_its_own_canary() -> None:
     nodes = {"w1": {"kubelet": Version.parse("v1.33.1")}, "w2": {"kubelet": Version.parse("v1.33.1")}}
     stages = plan_of(sample_facts(workers=4, nodes=nodes), PoolOptions(canary=1)).hops[0].stages
-    assert [s.stage for s in stages][-4:] == ["workers-1-canary", "workers-1", "workers-2-canary", "workers-2"]
+    assert [s.stage for s in stages][-5:-1] == ["workers-1-canary", "workers-1", "workers-2-canary", "workers-2"]
 
 
 @pytest.mark.parametrize(

@@ -31,7 +31,7 @@ def test_the_example_makes_a_plan_that_passes_a_strict_validation():
     assert done.returncode == 0, done.stderr
     golden.check([line for line in done.stderr.splitlines() if line.startswith("pool ")], "w2, w4", "gpu", "w3")
     plan = load_checked(Path("p.yaml").read_bytes(), "p.yaml")
-    assert [stage.stage for stage in plan.hops[0].stages[-4:]] == ["web-canary", "web", "storage", "workers"]
+    assert [stage.stage for stage in plan.hops[0].stages[-5:-1]] == ["web-canary", "web", "storage", "workers"]
     assert run_program("validate", "--strict", "p.yaml").returncode == 0
 
 

@@ -123,7 +123,7 @@ def test_a_removed_pool_stage_hides_no_removed_hook():
     hook = Stage(stage="hook", targets="cluster", steps=(PlannedStep(STEPS["after-hop"](file=f"sha256:{'0' * 64}")),))
     (hop,) = PLAN.hops
     file = write(replace(PLAN, hops=(replace(hop, stages=(*hop.stages, hook)),))).encode()
-    edited = replace(PLAN, hops=(replace(hop, stages=hop.stages[:-1]),))
+    edited = replace(PLAN, hops=(replace(hop, stages=(*hop.stages[:-2], hop.stages[-1])),))
     assert [one.name for one in warnings_of(edited, file, date(2027, 1, 1))] == ["nodes-left-behind", "edited/hook"]
 
 

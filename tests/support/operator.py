@@ -67,7 +67,7 @@ def assert_upgraded(model: ModelCluster, to: str = "v1.35.4") -> None:
 def changed_nodes(model: ModelCluster) -> set[str]:
     """Nodes where more than preparation has run."""
     non_disruptive = {"apt-fetch-packages", "pull-images", "backup-etcd", "try-kubelet", "try-control-plane"}
-    non_disruptive |= {"take-pod-baseline", "forecast-drains"}
+    non_disruptive |= {"take-pod-baseline", "forecast-drains", "clean-up"}
     return {record.node for record in model.trace if record.action not in non_disruptive}
 
 

@@ -56,6 +56,15 @@ pull_all() {
     timeout "$((1500 * SLOWNESS))" "$kubeadm" config images pull --config "$config" >"$pull_log" 2>&1 </dev/null
 }
 
+# Record which images this version and the installed kubeadm need. Without these records, clean-up removes no image.
+record_images() {
+    local installed listed
+    printf '%s\n' "$images" >"$UPGRADE_CP_KEEP/images-$version"
+    installed=$(run_go 10 kubeadm version -o short 2>/dev/null) && is_older "$installed" "$version" &&
+        listed=$(run_go 10 kubeadm config images list --kubernetes-version "$installed" 2>/dev/null) &&
+        printf '%s\n' "$listed" >"$UPGRADE_CP_KEEP/images-before-$version"
+}
+
 find_kubeadm "$version"
 find_runtime
 # kubeadm v1.30 refuses v1beta4, and later ones drop old versions
@@ -68,6 +77,7 @@ images=$("$kubeadm" config images list --config "$config" 2>&1 </dev/null) || {
     fail "kubeadm $version cannot list its images" "$fix_error_above"
 }
 images=$(printf '%s\n' "$images" | grep -Ex '[A-Za-z0-9._/:@-]+')
+record_images
 # CoreDNS may move to any node when kubeadm upgrades it
 [ "$role" = control-plane ] || images=$(printf '%s\n' "$images" | grep -E '/(kube-proxy|coredns|pause):')
 

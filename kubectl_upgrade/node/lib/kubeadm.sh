@@ -1,7 +1,7 @@
 # Run `kubeadm upgrade`. Only its exit code decides whether it has succeeded.
 
 include manifest-hashes before-stop apiserver-grace require-version stale-pods nudge-kubelet render-manifests kept-settings
-include kept-manifests kubeadm-health-check etcd-quorum exchange-undo virtual-ip-move kubeadm-flags
+include kept-manifests kubeadm-health-check kubeadm-copies etcd-quorum exchange-undo virtual-ip-move kubeadm-flags
 
 # set by read_optional_arguments
 grace='' nudge='' emulated='' preflight_done=''
@@ -9,7 +9,7 @@ grace='' nudge='' emulated='' preflight_done=''
 # kubeadm_upgrade RESTARTS PATCHES IGNORED ARGUMENT…: run `kubeadm upgrade ARGUMENT…`. RESTARTS is what that restarts: etcd,
 # apiserver or none. PATCHES is none or standard. IGNORED is none, or the names of preflight errors, separated by commas.
 kubeadm_upgrade() {
-    local restarted="$1" ignored="$3" skipped code helpers=''
+    local restarted="$1" ignored="$3" skipped code copies helpers=''
     [ "$2" = none ] || [ -d /etc/kubernetes/patches ] || fail "no /etc/kubernetes/patches on this node" \
         "put the cluster's kubeadm patches there, or plan again without patches"
     find_patches "$2"
@@ -30,12 +30,14 @@ kubeadm_upgrade() {
     rm -f "$UPGRADE_CP_KEEP/manifests"
     if [ -n "$grace" ] && find_apiserver; then start_helper shorten_grace "$grace"; fi
     [ -z "$nudge" ] || start_helper nudge_kubelet
+    copies=$(kubeadm_copies)
     while :; do
         run_kubeadm with_plain_flags '' with_proxies kubeadm upgrade "$@"
         code=$?
         should_repeat_kubeadm || break
         _before_restart "$restarted"
     done
+    record_kubeadm_copies "$copies"
     stop_helpers
     remove_nudges
     if [ "$code" -eq 0 ]; then

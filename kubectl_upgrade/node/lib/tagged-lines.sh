@@ -26,6 +26,11 @@ report_not_saved() {
     printf 'Not saved: %s\n' "$*"
 }
 
+# report_cleaned TEXT: what a cleanup has freed, or kept and why.
+report_cleaned() {
+    printf 'Cleaned: %s\n' "$*"
+}
+
 # report_kernel OLD NEW
 report_kernel() {
     printf 'kernel %s %s\n' "$1" "$2"

@@ -148,13 +148,16 @@ def control_planes_are_in_reach(resolved: ResolvedPlan) -> Iterator[Problem]:
 
 
 def steps_name_the_hop(resolved: ResolvedPlan) -> Iterator[Problem]:
-    """Steps refer to the hop's `to` version, except those that only replace etcd, which refer to its `from`."""
+    """Steps refer to the hop's `to` version. Those that only replace etcd refer to its `from`, and so does the
+    version whose images a cleanup keeps.
+    """
     for stage in resolved.stages:
         before = stage.stage.steps_of(PullEtcd, MoveEtcd, ReplaceEtcd)
-        wanted, how = (stage.hop.from_, "from") if before else (stage.hop.to, "to")
         for index, step in stage.steps(Step):
             for field in fields(step):
                 version = getattr(step, field.name)
+                is_from = before or field.name == "previous"
+                wanted, how = (stage.hop.from_, "from") if is_from else (stage.hop.to, "to")
                 if isinstance(version, Version) and version != wanted:
                     where = stage.at(index, "with", camel(field.name))
                     yield Problem(where, f"{version} is not {wanted}, this hop's `{how}` version")

@@ -19,6 +19,7 @@ from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Step, Worker
 from kubectl_upgrade.steps.binaries import TryControlPlane
+from kubectl_upgrade.steps.clean_up import CleanUp
 from kubectl_upgrade.steps.containerd import ContainerdStep
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
 from kubectl_upgrade.steps.draining.drain import DrainNode
@@ -96,4 +97,4 @@ def _uses(plan: Plan, hop: Hop) -> Counter[_Use]:
 def _is_safeguard(step: Step) -> bool:
     """Tests, downloads, backups and waits, and the steps that the summary promises but no invariant requires."""
     promised = needs_drain(step) or isinstance(step, DrainNode | ContainerdStep | Renewal)
-    return step.NON_DISRUPTIVE or step.WAITS or promised
+    return (step.NON_DISRUPTIVE and not isinstance(step, CleanUp)) or step.WAITS or promised

@@ -1,0 +1,110 @@
+# Find and remove Kubernetes images that are older than those that a node needs. The caller runs find_runtime, and sets `hosts_roots`
+# as registry.sh describes.
+#
+# An image is one line: its ID, then all of its names, and `pinned` if the runtime protects it.
+
+include container-runtime registry
+
+# Print why this node cannot remove images, if it cannot.
+image_removal_obstacle() {
+    case $client in
+        crictl) ;;
+        ctr) ! has_image_service || echo "only crictl can reach the kubelet's image service, and it is not installed" ;;
+        *) echo "crictl is not installed" ;;
+    esac
+}
+
+list_images() {
+    local listed
+    if [ "$client" = ctr ]; then
+        listed=$(run_image_client ls 2>/dev/null) || return 1
+        printf '%s\n' "$listed" | awk '
+            NR > 1 { names[$3] = names[$3] " " $1 (/io\.cri-containerd\.pinned=pinned/ ? " pinned" : "") }
+            END { for (digest in names) print digest names[digest] }
+        '
+    else
+        listed=$(run_image_client images --verbose 2>/dev/null) || return 1
+        printf '%s\n' "$listed" | awk '
+            $1 == "ID:" { id = $2 }
+            $1 == "RepoTags:" || $1 == "RepoDigests:" { names[id] = names[id] " " $2 }
+            $0 == "Pinned: true" { names[id] = names[id] " pinned" }
+            END { for (id in names) print id names[id] }
+        '
+    fi
+}
+
+# Print the names and IDs of the images of all containers, including those that have exited.
+used_images() {
+    local listed
+    if [ "$client" = ctr ]; then
+        listed=$(timeout "$((30 * SLOWNESS))" ctr --address "${endpoint#unix://}" --namespace k8s.io containers ls 2>/dev/null </dev/null) &&
+            printf '%s\n' "$listed" | awk 'NR > 1 { print $2 }'
+    else
+        listed=$(run_image_client ps --all --output json 2>/dev/null) &&
+            printf '%s\n' "$listed" | sed -En 's/^ *"(image|imageId|imageRef)": *"([^"]+)".*/\2/p'
+    fi
+}
+
+# superseded_images REPOSITORIES NEEDED: filter the images on stdin. Removing an image removes all of its names, so each of them must
+# be in one of REPOSITORIES, and each tag must be a release that is older than every entry of NEEDED (etcd:3.6.5-0) for that component.
+superseded_images() {
+    awk -v repositories="$1" -v needed="$2" '
+        function number(tag,    parts) {
+            sub(/^v/, "", tag)
+            split(tag, parts, /[^0-9]/)
+            return (parts[1] * 10000 + parts[2]) * 10000 + parts[3]
+        }
+        BEGIN {
+            for (i = split(repositories, words, " "); i; i--) known[words[i]] = 1
+            for (i = split(needed, words, " "); i; i--) {
+                split(words[i], pair, ":")
+                if (!(pair[1] in oldest) || number(pair[2]) < oldest[pair[1]]) oldest[pair[1]] = number(pair[2])
+            }
+        }
+        {
+            tags = 0
+            for (i = 2; i <= NF; i++) {
+                if ($i ~ /^sha256:/ || $i == "pinned") continue
+                repository = tag = $i
+                by_digest = sub(/@.*/, "", repository)
+                if (!by_digest) sub(/:[^:\/]*$/, "", repository)
+                if (!(repository in known)) next
+                if (by_digest) continue
+                sub(/.*:/, "", tag)
+                sub(/.*\//, "", repository)
+                if (tag !~ /^v?[0-9]+\.[0-9]+\.[0-9]+(-[0-9]+)?$/ || number(tag) >= oldest[repository] + 0) next
+                tags++
+            }
+            if (tags) print
+        }
+    '
+}
+
+# image_tags ID NAME…
+image_tags() {
+    printf '%s\n' "$@" | grep -v -e @ -e '^sha256:' | grep /
+}
+
+# is_used USED ID NAME…: USED is the output of used_images.
+is_used() {
+    local used="$1"
+    shift
+    printf '%s\n' "$@" | grep -Fxq -e "${used:-pinned}" -e pinned
+}
+
+# pull_evidence ID NAME…: print `same` if a registry offers this very image under each of its tags. Otherwise print `different`, or
+# the answer of registry_has. An image that was imported or built on the node may have a tag that a registry has too.
+pull_evidence() {
+    local tag digest answer message
+    for tag in $(image_tags "$@"); do
+        registry_has "${tag%:*}" "${tag##*:}" 4 || { echo "$answer" && return; }
+        digest=$(printf '%s\n' "$answer" | grep -i '^docker-content-digest:' | grep -Eo 'sha256:[0-9a-f]{64}' | tail -n 1)
+        case "$* " in *[@\ ]"${digest:-none} "* | "${digest:-none} "*) ;; *) echo different && return ;; esac
+    done
+    echo same
+}
+
+# remove_image ID NAME…: containerd keeps the layers until all names are gone.
+remove_image() {
+    if [ "$client" = ctr ]; then shift && run_image_client rm --sync "$@"; else run_image_client rmi "$1"; fi
+}

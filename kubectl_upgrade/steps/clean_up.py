@@ -1,0 +1,61 @@
+"""The step that frees disk space after a hop."""
+
+from __future__ import annotations
+
+from dataclasses import field
+
+from kubectl_upgrade.documents.codec import spelled
+from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
+from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.steps.base import Action, NodeTarget, Step, StepContext, step
+from kubectl_upgrade.steps.effects import Effects, Site, command, file, only
+
+# more than the limit that the action sets itself
+_LIMIT_SECONDS = 180
+
+
+@step(
+    "delete old images and kubeadm's copies of etcd",
+    work="rest",
+    seconds=1,
+    restarts=(),
+    software="none",
+    requires=None,
+    undo="not needed: the images can be pulled again, and the hop's backup replaces kubeadm's copies",
+    non_disruptive=True,
+)
+class CleanUp(Step):
+    """Delete the copies of etcd and of the manifests that this run's kubeadm has left in /etc/kubernetes/tmp, unless
+    the hop has no backup. Remove the images of Kubernetes, etcd and CoreDNS that are older than those that a rollback
+    of the hop needs. An image is kept if a container uses it, if it has another name too, or unless a registry confirms
+    that it has the same image. `pause` images are always kept. A failure is only a warning.
+    """
+
+    version: Version = field(metadata=spelled("after"))
+    """the hop's target version"""
+    previous: Version = field(metadata=spelled("keepImagesFrom"))
+    """the version that a rollback returns to; its images and all newer ones are kept"""
+
+    def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
+        return Action(self.NAME, (str(self.version), str(self.previous)), _LIMIT_SECONDS)
+
+    def effects(self, site: Site) -> Effects:
+        if site.is_control_plane:
+            yield file("/etc/kubernetes/tmp/kubeadm-backup-{etcd,manifests}*/", "deleted, if this run has made them")
+        note = f"of Kubernetes, etcd and CoreDNS, if older than those of {self.previous}"
+        yield command("crictl rmi *", f"images {note}")
+        yield from only("if the node lacks crictl", command("ctr images rm --sync *"))
+
+    async def run(self, context: StepContext) -> None:
+        try:
+            output = await context.act()
+        except StepError as error:
+            context.notify(f"not cleaned up, which does not affect the upgrade: {error.message}")
+            return
+        for line in Tag.CLEANED.texts(output.splitlines()):
+            context.record(Tag.CLEANED.line(line))
+            # workers are many, and free little: their lines are shown with --verbose
+            if isinstance(context.target, ControlPlane):
+                context.notify(line)

@@ -1,0 +1,97 @@
+"""The stage clean-up: where plans have it, and that it never stops a run."""
+
+from dataclasses import replace
+
+import pytest
+
+from kubectl_upgrade.engine.run_state.events import Note, StageBegins
+from kubectl_upgrade.engine.run_state.run import Limits
+from kubectl_upgrade.gather_and_plan import check_upgrade
+from kubectl_upgrade.model.errors import StoppedError
+from kubectl_upgrade.model.versions import RequestedVersion, Version
+from kubectl_upgrade.planner.check_context import context_of_plan
+from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.restarts import cut, leave
+from kubectl_upgrade.simulation.sample import sample
+from kubectl_upgrade.steps.clean_up import CleanUp
+from tests.support import golden
+from tests.support.operator import Operator, assert_upgraded, when_stage_begins
+
+TWO_HOPS = Options(availability_probe=False, via=(Version.parse("v1.35.4"),))
+
+
+def cleaned(operator):
+    return [(record.node, *record.args) for record in operator.model.trace if record.action == CleanUp.NAME]
+
+
+def notes(operator):
+    return [event.line for event in operator.events if isinstance(event, Note) and "cleaned" in event.line]
+
+
+async def test_each_hop_cleans_up_the_nodes_that_it_has_upgraded():
+    operator = Operator(sample(1, 1, "v1.34.4"))
+    plan = await operator.plan("v1.36.3", TWO_HOPS)
+    assert [hop.stages[-1].stage for hop in plan.hops] == ["clean-up"] * 2
+    await operator.apply(plan)
+    assert sorted(cleaned(operator)) == [
+        ("cp1", "v1.35.4", "v1.34.4"),
+        ("cp1", "v1.36.3", "v1.35.4"),
+        ("w1", "v1.36.3", "v1.35.4"),
+    ]
+
+
+async def test_checks_count_on_a_cleanup_only_if_every_hop_has_one():
+    operator = Operator(sample(1, 0, "v1.34.4"))
+    plan = await operator.plan("v1.36.3", TWO_HOPS)
+    facts = (await check_upgrade(operator.world(), RequestedVersion.parse("v1.36.3"), TWO_HOPS)).facts
+    first, last = plan.hops
+    edited = replace(plan, hops=(replace(first, stages=first.stages[:-1]), last))
+    assert (context_of_plan(plan, facts).cleans_up, context_of_plan(edited, facts).cleans_up) == (True, False)
+
+
+async def test_a_failed_cleanup_does_not_stop_the_upgrade():
+    operator = Operator(sample(1, 1, "v1.34.4"))
+    plan = await operator.plan("v1.36.3", TWO_HOPS)
+    operator.model.faults.add(Fault(kind="action-fails", action=CleanUp.NAME, node="cp1", text="Killed"))
+    await operator.apply(plan)
+    assert {str(node.kubelet.version) for node in operator.model.nodes.values()} == {"v1.36.3"}
+    golden.check(notes(operator), "cp1", "Killed")
+
+
+async def test_a_worker_that_the_cleanup_cannot_reach_does_not_stop_the_upgrade():
+    operator = Operator(sample(1, 2))
+    plan = await operator.plan()
+    worker = operator.model.nodes["w1"]
+
+    def on_event(event):
+        if isinstance(event, StageBegins) and event.stage == "clean-up":
+            cut(operator.model, worker, 3600)
+        if notes(operator):
+            worker.cut_until = 0
+
+    operator.on_event = on_event
+    await operator.apply(plan)
+    assert_upgraded(operator.model)
+    assert sorted(node for node, *_ in cleaned(operator)) == ["cp1", "w2"]
+    golden.check(notes(operator), "w1")
+
+
+async def test_a_worker_that_has_left_is_not_contacted():
+    operator = Operator(sample(1, 2))
+    plan = await operator.plan()
+    when_stage_begins(operator, "clean-up", lambda: leave(operator.model, operator.model.nodes["w1"]))
+    await operator.apply(plan)
+    assert (sorted(node for node, *_ in cleaned(operator)), notes(operator)) == (["cp1", "w2"], [])
+
+
+async def test_with_only_the_cleanup_waits_for_the_last_worker_and_covers_all():
+    operator = Operator(sample(1, 2))
+    plan = await operator.plan()
+    operator.limits = Limits(only=frozenset({"w1"}))
+    with pytest.raises(StoppedError, match="w2"):
+        await operator.apply(plan)
+    assert cleaned(operator) == []
+    operator.limits = Limits(only=frozenset({"w2"}))
+    await operator.apply(plan)
+    assert sorted(node for node, *_ in cleaned(operator)) == ["cp1", "w1", "w2"]
