@@ -16,7 +16,7 @@ from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.pods import read_static_pods
 from kubectl_upgrade.model.errors import StoppedError
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.records import Backup
+from kubectl_upgrade.model.records import Backup, RepairCopy
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.planfile.ids import StepId
@@ -70,6 +70,8 @@ class FoundBackups:
 
     backups: tuple[StoredBackup, ...]
     """the newest first"""
+    repair_copies: tuple[tuple[str, RepairCopy], ...]
+    """each with its control plane, the newest first"""
     unknown: Mapping[str, str]
     """control plane → why its backups could not be listed"""
     machines: Mapping[str, Machine]
@@ -85,7 +87,7 @@ async def find_backups(world: World) -> FoundBackups:
     cluster_ca = ca_hash(await cluster.get(CA_PATH))
     images = [pod.image for pod in await read_static_pods(cluster) if pod.component == "kube-apiserver"]
     newest = max(filter(None, map(image_version, images)), default=None)
-    hosts = await probe_nodes(world, nodes, ("identity", "backups"))
+    hosts = await probe_nodes(world, nodes, ("identity", "backups", "repair-copies"))
     found = {name: _backups(name, host, cluster_ca) for name, host in hosts.items()}
     known = {name: own for name, own in found.items() if not isinstance(own, Unknown)}
     names = dict.fromkeys(backup.name for own in known.values() for backup in own)
@@ -99,9 +101,16 @@ async def find_backups(world: World) -> FoundBackups:
         )
         for name in names
     ]
+    unknown = {name: own.reason for name, own in found.items() if isinstance(own, Unknown)}
+    copies = {name: host.repair_copies for name, host in hosts.items() if name in known and isinstance(host, HostFacts)}
+    unknown |= {
+        name: f"the copies of repairs: {own.reason}" for name, own in copies.items() if isinstance(own, Unknown)
+    }
+    listed = [(name, copy) for name, own in copies.items() if not isinstance(own, Unknown) for copy in own]
     return FoundBackups(
         backups=tuple(sorted(backups, key=lambda backup: backup.made, reverse=True)),
-        unknown={name: own.reason for name, own in found.items() if isinstance(own, Unknown)},
+        repair_copies=tuple(sorted(listed, key=lambda pair: pair[1].made, reverse=True)),
+        unknown=unknown,
         machines={node.name: Machine(node.name, node.internal_ip) for node in nodes},
         ca_hash=cluster_ca,
     )
@@ -120,11 +129,13 @@ def _backups(name: str, host: Maybe[HostFacts], cluster_ca: str) -> Maybe[tuple[
 async def delete_backups(
     world: World, found: FoundBackups, names: Collection[str], stop: Stop, notify: Callable[[str], None]
 ) -> None:
-    """Delete these backups from all nodes. Raises LockedError if a run holds the lock or has fenced a node."""
+    """Delete these backups and copies of repairs. Raises LockedError if a run holds the lock or has fenced a node."""
     await require_no_run(world)
     stop.finishes_step = True
     chosen = [backup for backup in found.backups if backup.name in names]
     parts = {node: [backup.name for backup in chosen if node in backup.parts] for node in found.machines}
+    for owner, name in dict.fromkeys((owner, copy.name) for owner, copy in found.repair_copies if copy.name in names):
+        parts[owner].append(name)
 
     async def delete(node: str) -> None:
         machine = found.machines[node]

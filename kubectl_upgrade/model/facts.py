@@ -27,7 +27,7 @@ from kubectl_upgrade.model.machines import Machines
 from kubectl_upgrade.model.names import KUBERNETES_PACKAGES, MANIFESTS_FOLDER
 from kubectl_upgrade.model.nodes import MovingPod, NodeObject, Pdb
 from kubectl_upgrade.model.pod_test import PodTest
-from kubectl_upgrade.model.records import Backup, LastOutput, RunRecord, SavedConfigMaps
+from kubectl_upgrade.model.records import Backup, LastOutput, RepairCopy, RunRecord, SavedConfigMaps
 from kubectl_upgrade.model.system import Boot, Host, ImageSeen, Offers, Packages, Reboot, System, Updates
 from kubectl_upgrade.model.unknown import NOT_ASKED, Maybe
 from kubectl_upgrade.model.versions import Version, image_version, package_version
@@ -188,6 +188,7 @@ class HostFacts:
     """the requested images by name: `registry.k8s.io/pause:3.10.1`"""
     backups: Maybe[tuple[Backup, ...]] = NOT_ASKED
     """oldest first"""
+    repair_copies: Maybe[tuple[RepairCopy, ...]] = NOT_ASKED
     saved_config_maps: Maybe[SavedConfigMaps] = NOT_ASKED
     """those in the requested backup"""
     updates: Maybe[Updates] = NOT_ASKED

@@ -65,6 +65,18 @@ class SavedConfigMaps:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class RepairCopy:
+    """A file or directory in which a repair has kept what it replaced (repair-copies.sh)."""
+
+    name: str
+    """`repair-etcd-20260301T093000`; the files of one step of a repair share it"""
+    made: int
+    """seconds since 1970, by the node's clock"""
+    kib: int
+    path: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Backup:
     """The backup of one control plane, which a run made before it changed anything there (backups.sh)."""
 

@@ -74,7 +74,7 @@ async def remove_backups(action: Action, *names: str) -> None:
 def _delete(action: Action, *names: str) -> None:
     for name in names:
         _forget(action.node, name)
-        action.log(f"deleted: /var/backups/upgrade-cp/{name}")
+        action.log(f"deleted: {action.node.repair_copies.pop(name, f'/var/backups/upgrade-cp/{name}')}")
 
 
 def _forget(node: Node, name: str) -> None:

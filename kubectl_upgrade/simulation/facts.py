@@ -204,6 +204,11 @@ def _backups(cluster: ModelCluster, node: Node) -> list[str]:
     ]
 
 
+def _repair_copies(cluster: ModelCluster, node: Node) -> list[str]:
+    made, kib = int(cluster.epoch.timestamp()), node.etcd_database // 1024
+    return [f"copy {name} {made} {kib} {path}" for name, path in node.repair_copies.items()]
+
+
 def _saved_config_maps(_: ModelCluster, node: Node, name: str) -> list[str]:
     saved = node.saved_states.get(name)
     if saved is None:
@@ -277,6 +282,7 @@ FACTS: dict[str, Callable[..., list[str]]] = {
     "configured-paths": _configured_paths,
     "images": packages.images_fact,
     "backups": _backups,
+    "repair-copies": _repair_copies,
     "saved-config-maps": _saved_config_maps,
     "pod-test": pod_test.fact,
     "updates": packages.updates_fact,

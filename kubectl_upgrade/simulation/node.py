@@ -263,6 +263,8 @@ class Node(NodeWithHelper):
     """RUN-VERSION → file → content; they stay after the run"""
     saved_states: dict[str, SavedState] = field(default_factory=dict)
     """RUN-VERSION → the state that this backup can restore"""
+    repair_copies: dict[str, str] = field(default_factory=dict)
+    """name → path; repairs are not simulated, so only tests add these"""
     partial_backups: set[str] = field(default_factory=set)
     """RUN-VERSION.partial: backups that are being written, or were interrupted by a reboot"""
     on_demand_backups: dict[str, bool] = field(default_factory=dict)

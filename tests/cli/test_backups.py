@@ -187,3 +187,38 @@ def test_wrong_words_are_refused_before_the_cluster_is_asked():
     ):
         done = run_program("backups", *words)
         assert (done.returncode, message in done.stderr) == (2, True), done.stderr
+
+
+OLD_DATA, OLD_KEYS = "repair-etcd-20260301T093000", "repair-certificates-1a2b3c4d"
+
+
+def repaired():
+    operator = Operator(sample(3, 0))
+    for name in NODES[:2]:
+        operator.model.nodes[name].repair_copies = {
+            OLD_DATA: "/var/lib/etcd/member.before-repair-20260301T093000",
+            OLD_KEYS: "/var/backups/upgrade-cp-repair/1a2b3c4d-certificates.tar",
+        }
+    return operator
+
+
+async def test_the_copies_of_repairs_are_listed(capsys):
+    operator = repaired()
+    printed = await listed(operator, capsys)
+    golden.check(printed.out + printed.err, OLD_DATA, OLD_KEYS, "cp2")
+    copies = json.loads((await listed(operator, capsys, Output.JSON)).out)["repairCopies"]
+    assert {(one["node"], one["name"]) for one in copies} == {
+        (node, name) for node in NODES[:2] for name in (OLD_DATA, OLD_KEYS)
+    }
+
+
+async def test_the_copies_of_repairs_are_deleted_only_by_name():
+    operator = repaired()
+    assert await pruned(operator) == await pruned(operator, older=0) == []
+    with pytest.raises(UsageError):
+        await pruned(operator, "1a2b3c4d")
+    with pytest.raises(StoppedError):
+        await pruned(operator, OLD_DATA, answer="no")
+    assert len(operator.model.nodes["cp1"].repair_copies) == 2
+    await pruned(operator, OLD_DATA)
+    assert [[*operator.model.nodes[name].repair_copies] for name in NODES] == [[OLD_KEYS], [OLD_KEYS], []]

@@ -95,3 +95,57 @@ def test_the_age_of_a_cluster_does_not_lengthen_its_facts(node: Machine) -> None
     read = [backup.name for backup in found if backup.images["etcd"] != "-"]
     assert (len(found), len(read)) == (107, 100)
     assert NAME not in read
+
+
+RECORDS, DATA = "/var/backups/upgrade-cp-repair", "/opt/etcd data"
+COPIES = {
+    f"{DATA}/member.before-repair-20260301T093000": "repair-etcd-20260301T093000",
+    f"{RECORDS}/1a2b3c4d-certificates.tar": "repair-certificates-1a2b3c4d",
+    "/etc/kubernetes/kubelet.conf.before-repair-2026-03-01-09-31-00": "repair-kubelet-2026-03-01-09-31-00",
+    "/var/lib/kubelet/pki/kubelet-client-current.pem.before-repair-2026-03-01-09-31-00": (
+        "repair-kubelet-2026-03-01-09-31-00"
+    ),
+}
+ETCD = f"""\
+spec:
+  containers:
+  - name: etcd
+    command: [etcd, --name=cp1, --data-dir=/var/lib/etcd, "--initial-advertise-peer-urls=https://192.0.2.11:2380"]
+    volumeMounts: [{{name: data, mountPath: /var/lib/etcd}}]
+  volumes: [{{name: data, hostPath: {{path: {DATA}}}}}]
+"""
+NO_COPIES = (f"{RECORDS}/revision", f"{DATA}/member/snap/db", f"{DATA}/member.mine/db", "/etc/kubernetes/kubelet.conf")
+
+
+@pytest.fixture
+def repaired(bare):
+    bare.write("/etc/kubernetes/manifests/etcd.yaml", ETCD)
+    for path in (*COPIES, *NO_COPIES):
+        file = bare.file(f"{path}/db" if "member.before" in path else path)
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text("content")
+    return bare
+
+
+def copies(machine):
+    return {copy.path: copy.name for copy in machine.fact("repair-copies")}
+
+
+def test_the_copies_of_repairs_are_listed_and_deleted_without_the_revision(repaired):
+    assert copies(repaired) == COPIES
+    first, *others = dict.fromkeys(COPIES.values())
+    assert repaired.act("remove-backups", first).code == 0
+    assert {*copies(repaired).values()} == {*others}
+    assert repaired.act("remove-backups", first, *others).code == 0
+    assert [path for path in (*COPIES, *NO_COPIES) if repaired.file(path).exists()] == [*NO_COPIES]
+
+
+@pytest.mark.parametrize(
+    "state",
+    [f"rm -r '{DATA}/member'", "install -D /dev/null /etc/systemd/system/kubelet.service.d/99-upgrade-cp-repair.conf"],
+)
+def test_the_old_data_of_an_unfinished_repair_is_not_deleted(repaired, state):
+    repaired.must(state)
+    done = repaired.act("remove-backups", "repair-etcd-20260301T093000")
+    assert (done.code, "--repair" in done.text) == (1, True)
+    assert copies(repaired) == COPIES

@@ -22,6 +22,7 @@ from kubectl_upgrade.model.text import duration, several
 if TYPE_CHECKING:
     from kubectl_upgrade.engine.run_state.run import Stop
     from kubectl_upgrade.engine.stored_backups import FoundBackups, StoredBackup
+    from kubectl_upgrade.model.records import Backup, RepairCopy
     from kubectl_upgrade.model.versions import Version
     from kubectl_upgrade.world import Json, World
 
@@ -29,6 +30,7 @@ _DAY = 86400
 # The fact `backups` opens the newest 100 on-demand backups, which include those that are never rotated.
 _KEEP, _MAX_KEEP = 5, 50
 _COLUMNS = ("BACKUP", "ROLLBACK", "NEEDED", "NODES", "AGE", "SIZE")
+_COPY_COLUMNS = ("KEPT BY A REPAIR", "NODE", "AGE", "SIZE", "PATH")
 
 
 class Action(Enum):
@@ -50,7 +52,7 @@ def backups(
             metavar="BACKUP|RUN",
             autocompletion=kept_runs,
             help="With prune: delete these backups, or all backups of a run. Default: all that no rollback needs, "
-            "except on-demand backups.",
+            "except on-demand backups and the copies that repairs have kept.",
             show_default=False,
         ),
     ] = None,
@@ -86,7 +88,7 @@ def backups(
     """List, save or delete the backups on control planes. They contain every Secret of the cluster.
 
     The NEEDED column shows whether `rollback` would currently use a backup. Nothing is saved or deleted while a run
-    holds the cluster's lock.
+    holds the cluster's lock. The data and keys that a repair has replaced are listed too, and are deleted only by name.
 
     `backups save` never prompts, so it can run on a schedule. It exits with code 0 only if every control plane has a
     new, verified backup.
@@ -147,22 +149,24 @@ async def prune(
 
     await require_no_run(world)
     found, now = await find_backups(world), world.clock.now()
+    copies = [(node, copy) for node, copy in found.repair_copies if copy.name in names]
+    copy_names = {copy.name for _, copy in copies}
+    if not names and found.repair_copies:
+        notify("keeping what repairs have replaced; to delete that, pass the names that `backups` lists")
     if older is not None:
         chosen = [backup for backup in found.backups if now.timestamp() - backup.made >= older * _DAY]
     elif names:
-        chosen = _named(found, names)
+        chosen = _named(found, [name for name in names if name not in copy_names])
     else:
         spared = [one for one in found.backups if one.on_demand and any(part.complete for part in one.parts.values())]
         chosen = [backup for backup in found.backups if not backup.needed and backup not in spared]
         if spared:
             notify(f"keeping {several(len(spared), 'on-demand backup')}; to delete those, pass names or --older-than")
-    if chosen:
-        write_table([_COLUMNS, *(_row(backup, now) for backup in chosen)])
-        for line in _losses(found, chosen):
-            notify(line)
-        if await answer(f"Type `yes` to permanently delete {several(len(chosen), 'backup')}: ") != "yes":
+    if doomed := {backup.name for backup in chosen} | copy_names:
+        _show_chosen(found, chosen, copies, now)
+        if await answer(f"Type `yes` to permanently delete {several(len(doomed), 'backup')}: ") != "yes":
             raise StoppedError("not confirmed; nothing was deleted", resumable=False)
-        await delete_backups(world, found, {backup.name for backup in chosen}, stop, notify)
+        await delete_backups(world, found, doomed, stop, notify)
     else:
         notify("there is nothing to delete")
     if found.unknown:
@@ -174,6 +178,18 @@ async def prune(
         )
 
 
+def _show_chosen(
+    found: FoundBackups, chosen: Sequence[StoredBackup], copies: Sequence[tuple[str, RepairCopy]], now: datetime
+) -> None:
+    if chosen:
+        write_table([_COLUMNS, *(_row(backup, now) for backup in chosen)])
+        for line in _losses(found, chosen):
+            notify(line)
+    _print_copies(copies, now)
+    if any(copy.name.startswith("repair-etcd-") for _, copy in copies):
+        notify("Objects that only etcd's old data contains cannot be recovered afterwards.")
+
+
 def _named(found: FoundBackups, names: Sequence[str]) -> list[StoredBackup]:
     """The backups with these names, or of these runs. Raises UsageError if a name matches no backup."""
     chosen = []
@@ -181,9 +197,9 @@ def _named(found: FoundBackups, names: Sequence[str]) -> list[StoredBackup]:
         matching = [one for one in found.backups if name == one.name or ("-" not in name and one.name[:8] == name[:8])]
         if not matching:
             where = "reachable " if found.unknown else ""
+            known = dict.fromkeys([*(one.name for one in found.backups), *(one.name for _, one in found.repair_copies)])
             raise UsageError(
-                f"no {where}control plane has a backup {name}",
-                fix=f"available backups: {', '.join(one.name for one in found.backups) or 'none'}",
+                f"no {where}control plane has a backup {name}", fix=f"available backups: {', '.join(known) or 'none'}"
             )
         chosen += [one for one in matching if one not in chosen]
     return chosen
@@ -210,8 +226,24 @@ def _print(found: FoundBackups, output: Output, now: datetime) -> None:
         write_table([_COLUMNS, *rows])
     else:
         notify("no control plane has a backup")
+    _print_copies(found.repair_copies, now)
+    if found.repair_copies:
+        notify("These contain Secrets or keys. To delete one, run: kubectl upgrade-cp backups prune NAME")
     for name, why in found.unknown.items():
         notify(f"{name}: cannot list its backups: {why}")
+
+
+def _print_copies(copies: Sequence[tuple[str, RepairCopy]], now: datetime) -> None:
+    if copies:
+        write_table([_COPY_COLUMNS, *((one.name, node, *_age_and_size(one, now), one.path) for node, one in copies)])
+
+
+def _age_and_size(saved: StoredBackup | RepairCopy, now: datetime) -> tuple[str, str]:
+    return duration(max(0, now.timestamp() - saved.made)), f"{-(-saved.kib // 1024)} MiB"
+
+
+def _made_and_bytes(saved: Backup | RepairCopy) -> Json:
+    return {"madeAt": datetime.fromtimestamp(saved.made, UTC).isoformat(timespec="seconds"), "bytes": saved.kib * 1024}
 
 
 def _row(backup: StoredBackup, now: datetime) -> tuple[str, ...]:
@@ -220,8 +252,7 @@ def _row(backup: StoredBackup, now: datetime) -> tuple[str, ...]:
         "{} to {}".format(*backup.rollback) if backup.rollback else "none (on demand)" if backup.on_demand else "none",
         "yes" if backup.needed else "no",
         ", ".join(backup.parts),
-        duration(max(0, now.timestamp() - backup.made)),
-        f"{-(-backup.kib // 1024)} MiB",
+        *_age_and_size(backup, now),
     )
 
 
@@ -239,16 +270,13 @@ def _data(found: FoundBackups) -> Json:
                 "needed": backup.needed,
                 "onDemand": backup.on_demand,
                 "rollback": _versions(*backup.rollback) if backup.rollback else None,
-                "nodes": [
-                    {
-                        "name": name,
-                        "madeAt": datetime.fromtimestamp(part.made, UTC).isoformat(timespec="seconds"),
-                        "bytes": part.kib * 1024,
-                    }
-                    for name, part in backup.parts.items()
-                ],
+                "nodes": [{"name": name, **_made_and_bytes(part)} for name, part in backup.parts.items()],
             }
             for backup in found.backups
+        ],
+        "repairCopies": [
+            {"name": copy.name, "node": node, "path": copy.path, **_made_and_bytes(copy)}
+            for node, copy in found.repair_copies
         ],
         "unknown": [{"node": name, "reason": why} for name, why in found.unknown.items()],
     }

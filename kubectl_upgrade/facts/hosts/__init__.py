@@ -81,6 +81,7 @@ FACTS: Mapping[str, Fact] = {
     "configured-paths": Fact(kubeadm.configured_paths, on="control-planes", on_demand=True),
     "images": Fact(packages.images, on="control-planes", on_demand=True),
     "backups": Fact(runs.backups, on="control-planes", on_demand=True),
+    "repair-copies": Fact(runs.repair_copies, on="control-planes", on_demand=True),
     "saved-config-maps": Fact(runs.saved_config_maps, on="control-planes", on_demand=True),
     "pod-test": Fact(pod_test.pod_test, on="all", on_demand=True),
     "updates": Fact(packages.updates, on="all", on_demand=True),

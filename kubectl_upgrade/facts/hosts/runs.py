@@ -15,7 +15,7 @@ from kubectl_upgrade.model.configuration import Settings
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
-from kubectl_upgrade.model.records import Backup, LastOutput, RunRecord, SavedConfigMaps, UnitRecord
+from kubectl_upgrade.model.records import Backup, LastOutput, RepairCopy, RunRecord, SavedConfigMaps, UnitRecord
 from kubectl_upgrade.model.text import visible
 from kubectl_upgrade.model.types import VERSION
 from kubectl_upgrade.model.unknown import Maybe, Unknown
@@ -110,6 +110,19 @@ def _backup(  # noqa: PLR0913, PLR0917 - the words of a line
 
 def _incomplete(name: str, made: str, kib: str) -> Backup:
     return Backup(name=name, made=int(made), kib=int(kib), complete=False)
+
+
+_REPAIR_COPY = re.compile(r"repair-(etcd|certificates|kubelet)-[0-9a-fT-]{8,19}")
+
+
+@parser
+def repair_copies(lines: Lines) -> tuple[RepairCopy, ...]:
+    """What repairs have kept on a control plane."""
+    return tuple(
+        RepairCopy(name=name, made=int(made), kib=int(kib), path=visible(path))
+        for name, made, kib, path in (line.split(" ", 3) for line in lines.all("copy"))
+        if _REPAIR_COPY.fullmatch(name)
+    )
 
 
 @parser

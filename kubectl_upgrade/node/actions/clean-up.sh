@@ -3,7 +3,7 @@
 # VERSION nor a rollback needs. The lines `Cleaned: …` say what was freed and kept. A failure is only a warning.
 
 . "${0%/*}/../lib/action.sh"
-include free-space image-removal kubeadm-copies
+include container-runtime free-space image-removal kubeadm-copies
 
 check_argument VERSION "$1" "v$version_pattern"
 check_argument PREVIOUS "$2" "v$version_pattern"
@@ -108,6 +108,7 @@ remove_judged_images() {
     ! grep -q '^removed ' "$scratch/images" || report_cleaned "freed $((freed > 0 ? freed >> 10 : 0)) MiB: $(names_of removed)"
 }
 
+# Sets `hosts_roots` to the directories that configure registries, for registry.sh.
 remove_old_images() {
     local obstacle images used
     find_runtime
