@@ -7,6 +7,7 @@ import pytest
 from kubectl_upgrade import node
 from tests.support import golden
 from tests.support.node.machine import KEEP, Machine
+from tests.support.node.spellings import seeded
 
 SWITCH = (
     f"export UPGRADE_CP_KEEP={KEEP}; "
@@ -80,6 +81,47 @@ def test_only_the_minor_of_used_sources_changes(bare: Machine, name: str, before
     assert bare.must(f"stat -c '%a %U' /etc/apt/sources.list.d/{name}") == "640 daemon\n"
     assert bare.file(f"{KEEP}/source").read_text() == before
     assert read(bare, "cri-o.list") == CRI_O
+
+
+# URIs and suites that apt prints in another spelling
+LOCATIONS = [
+    ("https://mirror.example/core%3A/stable%3A/MINOR/deb/", "/"),
+    ("file:///opt/kubernetes/MINOR/deb", "./"),
+    ("https://mirror.example/my%20mirror/MINOR/deb/", "/"),
+    ("https://user:p@ss@mirror.example:0443/MINOR/deb", "/"),
+    ("https://mirror.example/$(ARCH)/MINOR/deb/", "/"),
+    ("https://mirror.example/v1.2/kubernetes", "core:/stable:/MINOR/deb/"),
+]
+
+
+def _source(uri, suite, random):
+    """A file name and its text, in which v1.34 also occurs where it must not change."""
+    key = "/etc/apt/keyrings/v1.34/key.gpg"
+    if random.random() < 0.5:
+        blank, comment = random.choice([" ", "\t", "  "]), random.choice(["", " # since /v1.34/"])
+        entry = blank.join(["deb", f"[ signed-by={key} ]", uri, suite]) + f"{comment}\n"
+        name, parts = "k.list", [entry, f"# {entry.replace('MINOR', 'v1.34')}", CRI_O]
+    else:
+        uris = random.choice(["URIs: ", "uris:", "URIs:\n "])
+        entry = f"Types: deb\n{uris}{uri}\n# /v1.34/\nSuites: {suite}\nSigned-By: {key}\n\n"
+        name, parts = "k.sources", [entry, f"Enabled: no\n{entry.replace('MINOR', 'v1.34')}"]
+    random.shuffle(parts)
+    return name, "".join(parts).replace("\n", random.choice(["\n", "\r\n"]))
+
+
+def test_every_spelling_of_a_source_is_switched(bare: Machine) -> None:
+    uris = "apt-get update --print-uris -o Dir::Etc::sourceparts=- -o Dir::Etc::sourcelist="
+    for (uri, suite), random in zip(LOCATIONS * 2, seeded(12), strict=True):
+        name, text = _source(uri, suite, random)
+        write(bare, {name: text.replace("MINOR", "v1.34")})
+        alone = SWITCH.replace(
+            "switch_repository",
+            f'require_source $LINE; kubernetes_entries $LINE <"$source_file" >/{name}; switch_repository',
+        )
+        bare.must(f"LINE=v1.35; {alone}")
+        assert bare.file(f"/etc/apt/sources.list.d/{name}").read_bytes().decode() == text.replace("MINOR", "v1.35")
+        (index,) = (line for line in bare.must(f"{uris}/{name}").splitlines() if "/InRelease'" in line)
+        assert "/v1.35/deb/" in index, text
 
 
 def test_a_second_switch_keeps_the_original_file(bare: Machine) -> None:

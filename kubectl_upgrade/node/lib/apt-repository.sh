@@ -1,5 +1,7 @@
-# Find the apt source that serves Kubernetes. `apt-get --print-uris` interprets both file formats, comments and disabled
+# Find and switch the apt source that serves Kubernetes. `apt-get --print-uris` interprets both file formats, comments and disabled
 # entries. Needs no lock and no network.
+
+include common probe-cache
 
 # apt_uris FILE: print what `apt-get update` would download for this source file.
 apt_uris() {
@@ -10,7 +12,7 @@ apt_uris() {
 urls_in() {
     local uris url
     uris=$(apt_uris "$1") || return 1
-    printf '%s\n' "$uris" | sed -n "/cri-o/d; s#^'\([^']*/\)\(v1\.[0-9][0-9]*\)/.*#\1 \2#p" | sort -u |
+    printf '%s\n' "$uris" | sed -n "/cri-o/d; s/' .*//; s/ /%20/g; s#^'\(.*/\)\(v1\.[0-9][0-9]*\)/.*#\1 \2#p" | sort -u |
         while read -r url; do printf '%s %s\n' "$1" "$url"; done
 }
 
@@ -29,15 +31,50 @@ retired_apt_sources() {
     done
 }
 
-# stanzas_with URL v1.N: print the stanzas of the .sources file on stdin that have this URL and minor, without its other minors.
-stanzas_with() {
-    URL=$1$2 awk -v RS= -v ORS='\n\n' 'index($0, ENVIRON["URL"])' | URL=$1 awk -v minor="$2" '
-        index($0, ENVIRON["URL"]) && !/^#/ {
-            indent = /^[ \t]/ ? " " : ""
-            for (i = 1; i <= NF; i++) if (index($i, ENVIRON["URL"]) == 1 && !index($i, ENVIRON["URL"] minor)) $i = ""
-            if (/[^ \t]/) print indent $0
-            next
+# _places_of_minors SUFFIX TEXT: print `N URL MINOR` if apt uses the Nth `v1.*` in the text of a source file as the minor of a URL.
+# apt prints URLs in its own spelling, so they cannot be searched for. Instead it reads a copy in which these places are numbered.
+_places_of_minors() (
+    local scratch uris
+    make_scratch sources
+    printf '%s\n' "$2" | awk '{
+        for (line = ""; match($0, /v1\.[0-9]+/); $0 = substr($0, RSTART + RLENGTH)) line = line substr($0, 1, RSTART + RLENGTH - 1) "_place" (++n) "_"
+        print line $0
+    }' >"$scratch/numbered.$1" && uris=$(apt_uris "$scratch/numbered.$1") || exit 1
+    printf '%s\n' "$uris" | sed -n "s/' .*//; s/ /%20/g; s#^'\(.*/\)\(v1\.[0-9]*\)_place\([0-9]*\)_/.*#\3 \1 \2#p" | sed 's/_place[0-9]*_//g' | sort -u
+)
+
+# apt_with_minor list|sources URL OLD NEW [only]: copy a source file of this format from stdin to stdout, with the minor NEW instead
+# of OLD after URL, which is in the spelling of urls_in. With `only`, leave out all sources but those for URL and NEW.
+apt_with_minor() {
+    local text places
+    text=$(cat && echo .)
+    text=${text%.}
+    places=$(cached "apt-minors-$1-$(printf '%s' "$text" | cksum | tr ' ' -)" _places_of_minors "$1" "$text") || return 1
+    printf '%s' "$text" | PLACES=$places URL=$2 awk -v format="$1" -v old="$3" -v new="$4" -v only="${5-}" '
+        function end_entry() { if (wanted || !only) printf "%s", entry; entry = ""; wanted = 0 }
+        BEGIN {
+            for (i = split(ENVIRON["PLACES"], place, "\n"); i > 0; i--)
+                if (split(place[i], part, " ") && part[2] == ENVIRON["URL"]) used[part[1]] = 1
         }
-        { print }
+        {
+            line = ""
+            for (rest = $0; match(rest, /v1\.[0-9]+/); rest = substr(rest, RSTART + RLENGTH)) {
+                minor = substr(rest, RSTART, RLENGTH)
+                if ((++n) in used) {
+                    if (minor == old) minor = new
+                    if (minor == new) wanted = 1; else if (only) minor = "\001"
+                }
+                line = line substr(rest, 1, RSTART - 1) minor
+            }
+            line = line rest
+            # a stanza may list several minors; a line that becomes blank would end it
+            if (index(line, "\001") && format == "sources") {
+                sub(/^[A-Za-z]+:/, "& ", line); gsub(/[^ \t]*\001[^ \t\r]*/, "", line)
+                if (line !~ /[^ \t\r]/) next
+            }
+            entry = entry line "\n"
+            if (format == "list" || line ~ /^\r?$/) end_entry()
+        }
+        END { end_entry() }
     '
 }

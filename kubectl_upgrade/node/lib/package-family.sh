@@ -61,6 +61,10 @@ disabled_source() {
 
 # with_minor v1.N: copy a source file from stdin to stdout, with this minor in the URLs that find_source found.
 with_minor() {
+    if [ "$family" = apt ]; then apt_with_minor "${source_file##*.}" "$source_url" "$source_minor" "$1"; else _rpm_with_minor "$1"; fi
+}
+
+_rpm_with_minor() {
     URLS=$source_urls awk -v minor="$1" '
         BEGIN {
             count = split(ENVIRON["URLS"], line, "\n")
@@ -79,9 +83,9 @@ with_minor() {
 
 # kubernetes_entries v1.N: like with_minor, but without the file's other sources.
 kubernetes_entries() {
-    with_minor "$1" | case $source_file in
-        *.repo) sections_with "$source_url$1" ;;
-        *.sources) stanzas_with "$source_url" "$1" ;;
-        *) grep -F "$source_url$1" ;;
-    esac
+    if [ "$family" = apt ]; then
+        apt_with_minor "${source_file##*.}" "$source_url" "$source_minor" "$1" only
+    else
+        _rpm_with_minor "$1" | sections_with "$source_url$1"
+    fi
 }
