@@ -164,8 +164,8 @@ class KubeletViaEndpoint(Step):
 # What an operator runs on a node that `abort` cannot reach. The previous server is saved on the node; the plan has
 # neither its address nor its port.
 RESTORE_SERVER_BY_HAND = (
-    "sudo sh -c 'server=$(sed -n 1p /var/lib/upgrade-cp/keep-*/kubelet-server) && "
-    'sed -i "s|^\\( *server: \\).*|\\1$server|" /etc/kubernetes/kubelet.conf && systemctl restart kubelet\''
+    r"""sudo sh -c 'set -- $(sed "s/[][]/\\\\&/g" /var/lib/upgrade-cp/keep-*/kubelet-server) && """
+    """sed -i --follow-symlinks "s|$2|$1|" /etc/kubernetes/kubelet.conf && systemctl restart kubelet'"""
 )
 
 

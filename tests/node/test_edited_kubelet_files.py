@@ -55,19 +55,19 @@ def test_kept_fields_have_exactly_the_values_of_the_file(node, version):
     assert {name: written.get(name) for name in (*kept, "clusterDomain")} == {**kept, "clusterDomain": None}
 
 
-def test_a_field_that_kubeadm_overrides_fails_the_trial(node):
+def test_a_field_that_kubeadm_overrides_stops_each_step_before_a_change(node):
     node.write(CONFIG, f"{KUBELET}maxPods: 250\n")
     node.write(INSTANCE, f"containerRuntimeEndpoint: {SOCKET}\nmaxPods: 50\n")
     version = node.must("kubeadm version -o short").strip()
     kubelet = f'[ "$1" != --version ] || exec echo Kubernetes {version}\necho Error: no client provided\n'
     node.write(f"{KEEP}/binaries/kubelet", f"#!/bin/sh\n{kubelet}")
-    assert node.act("keep-settings", "kubelet/maxPods").code == 0
-    for done in (node.act("try-kubelet", version, "none"), node.run(f"{ACTION}; {COPY}")):
+    steps = [("keep-settings", "kubelet/maxPods"), ("try-kubelet", version, "none")]
+    for done in (*(node.act(*step) for step in steps), node.run(f"{ACTION}; {COPY}")):
         assert done.code == 1
         assert lines_with(done.text, "Failed", "maxPods")
         assert lines_with(done.text, "What to do", INSTANCE)
     node.write(INSTANCE, f"containerRuntimeEndpoint: {SOCKET}\n")
-    assert node.act("try-kubelet", version, "none").text.startswith("Tried: ")
+    assert [node.act(*step).text.partition(":")[0] for step in steps] == ["recorded", "Tried"]
 
 
 def test_fields_that_cannot_be_read_are_not_recorded_as_absent(bare):

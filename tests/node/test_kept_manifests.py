@@ -112,6 +112,20 @@ def test_edits_are_named_and_the_next_kubeadm_keeps_them(bare, version, target):
     assert edits_in(machine, target) == names
 
 
+def test_a_manifest_with_document_markers_and_an_alias_keeps_its_edits(bare):
+    machine = control_plane(bare, VERSION)
+    file = f"{MANIFESTS}/{MANAGER}.yaml"
+    pod = pod_in(machine, file)
+    pod["metadata"]["annotations"] = pod["metadata"]["labels"]
+    machine.write(file, f"%YAML 1.1\n# managed by Ansible\n--- # controllers\n{yaml.safe_dump(pod)}---\n")
+    names = edits_in(machine, VERSION)
+    assert sorted(names) == [f"{MANAGER}/annotation:component", f"{MANAGER}/annotation:tier"]
+    done = machine.act("keep-settings", *names)
+    assert done.code == 0, done.text
+    machine.must(f"{WRITE} {VERSION} /new")
+    assert pod_in(machine, f"/new/{MANAGER}.yaml")["metadata"] == pod["metadata"]
+
+
 def test_kubeadm_upgrade_gets_the_same_edits_and_the_nodes_patches(bare):
     machine = control_plane(bare, VERSION)
     edit(machine)

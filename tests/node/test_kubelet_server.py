@@ -9,6 +9,7 @@ import pytest
 from kubectl_upgrade import node
 from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.steps.kubelet import RESTORE_SERVER_BY_HAND
 from tests.support.node.machine import CLOCK, Machine, Result
 from tests.support.node.restart_kubelet import healthz
 
@@ -146,6 +147,18 @@ def test_only_the_cluster_of_the_current_context_changes(control_plane: Machine)
     control_plane.file(CONF).write_text(text)
     assert _to_endpoint(control_plane).code == 0
     assert _conf(control_plane) == text.replace(f"server: {OWN}", f"server: {ENDPOINT}")
+
+
+@pytest.mark.parametrize(("own", "host"), [(OWN, "192.0.2.1"), ("https://[fd00::1]:6443", "2001:db8::1")])
+def test_the_command_that_abort_suggests_restores_only_this_server(control_plane: Machine, own: str, host: str) -> None:
+    text = KUBECONFIG.format(line=f"server: '{own}'")
+    text = text.replace("clusters:\n", "clusters:\n- name: dev\n  cluster:\n    server: https://dev:6443\n")
+    control_plane.file(CONF).write_text(text)
+    control_plane.must("echo 'https://[2001:db8::1]:6443' >>/unit/ready")
+    assert _to_endpoint(control_plane, host).code == 0
+    assert host in _conf(control_plane)
+    control_plane.must(RESTORE_SERVER_BY_HAND.removeprefix("sudo "))
+    assert _conf(control_plane) == text
 
 
 def test_mode_owner_and_a_link_stay(control_plane: Machine) -> None:

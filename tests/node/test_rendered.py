@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
+import yaml
 
 from kubectl_upgrade import node
 from kubectl_upgrade.facts.hosts import FACTS
@@ -188,3 +191,10 @@ def test_nothing_is_left_when_it_is_killed(control_plane: Machine, signal: str) 
     started.wait(timeout=10)
     control_plane.must("rm /session")
     assert written(control_plane) == before
+
+
+def test_the_running_version_is_rendered_from_a_kubeadm_config_in_json(control_plane):
+    """If the version were not replaced, kubeadm would render other images."""
+    configure(control_plane, json.dumps({**yaml.safe_load(CONFIGURATION), "kubernetesVersion": f"{VERSION}9"}))
+    found = asked(control_plane)
+    assert (str(found.cluster), found.differences["kube-apiserver"]) == (f"{VERSION}9", ())

@@ -128,6 +128,8 @@ STYLES = {
     "json": json.dumps(POD, indent="\t").replace("<", "\\u003c"),
     "one line": json.dumps(POD, separators=(",", ":")),
     "edited": EDITED,
+    "markers": f"%YAML 1.1\n# by Ansible\n--- # etcd\n{yaml.safe_dump(POD)}---\nspec: {{containers: []}}\n",
+    "repeated key": yaml.safe_dump(POD).replace("    env:", "    env: [{name: a}, {name: b}]\n    env:"),
 }
 
 
@@ -147,7 +149,7 @@ def run(tmp_path):
 
 @pytest.mark.parametrize("text", STYLES.values(), ids=STYLES)
 def test_every_style_reads_the_same(run, text):
-    assert yaml.load(text, yaml.CSafeLoader) == POD
+    assert next(yaml.load_all(text, yaml.CSafeLoader)) == POD
     assert run(text, "static_pod etcd.yaml etcd").splitlines() == PARTS
 
 

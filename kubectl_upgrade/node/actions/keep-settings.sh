@@ -4,7 +4,7 @@
 # overwritten. Nothing on the node changes.
 
 . "${0%/*}/../lib/action.sh"
-include render-manifests kubeadm-objects kept-settings kept-manifests saved-objects
+include render-manifests kubeadm-objects kept-settings kept-manifests saved-objects render-kubelet
 
 objects='deployments/coredns|daemonsets/kube-proxy|services/kube-dns|(configmaps|serviceaccounts)/(coredns|kube-proxy)|clusterroles/system:coredns|clusterrolebindings/(system:coredns|kubeadm:node-proxier)|(roles|rolebindings)/kube-proxy'
 static_pods='etcd|kube-apiserver|kube-controller-manager|kube-scheduler'
@@ -31,6 +31,13 @@ fields=$(named kubelet | cut -d / -f 2- | kubelet_fields /var/lib/kubelet/config
     fail "cannot read the settings to keep from /var/lib/kubelet/config.yaml, which is missing or uses unsupported YAML syntax" \
         "rewrite it as plain YAML or JSON, then apply again; nothing was changed"
 print_lines "$fields" >"$kept_fields" || fail_to_write "$kept_fields"
+if [ -n "$fields" ]; then
+    # A dry run shows early whether kubeadm keeps them. If it fails, the steps that write the file still verify that.
+    find_patches none
+    if render_kubelet kubeadm --patches "$all_patches" >"$UPGRADE_CP_KEEP/dry-run.yaml" 2>/dev/null; then
+        require_kept_fields "$UPGRADE_CP_KEEP/dry-run.yaml" "nothing was changed"
+    fi
+fi
 record_manifests "$(named "$static_pods")"
 found=
 if named "$objects" >"$kept_objects.names"; then

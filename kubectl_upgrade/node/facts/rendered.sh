@@ -23,11 +23,13 @@ cluster=$(configuration_value kubernetesVersion)
 [ -n "$cluster" ] || die "no kubernetesVersion can be read in the ConfigMap kubeadm-config"
 kubeadm=$(kubeadm_version) || die "kubeadm does not print its version"
 present=$(present_manifests) || exit 1
-if printf '%s\n' "$configuration" | grep -q 'RootlessControlPlane: *true'; then
+if [ "$(configuration_value featureGates/RootlessControlPlane)" = true ]; then
     die "kubeadm's dry run leaves out what its feature gate RootlessControlPlane adds"
 fi
 # during an upgrade, kubeadm-config may be ahead of this node or behind it
-running=$(manifest_tag kube-apiserver | grep -Ex 'v[0-9]+\.[0-9]+\.[0-9]+') && set_configured_version "$running"
+if running=$(manifest_tag kube-apiserver | grep -Ex 'v[0-9]+\.[0-9]+\.[0-9]+'); then
+    set_configured_version "$running" || die "kubernetesVersion in the ConfigMap kubeadm-config cannot be changed: write it without a YAML anchor"
+fi
 if ! rendered=$(render_manifests kubeadm "$patches" 2>&1); then
     rendered="kubeadm $kubeadm failed: $(printf '%s' "$rendered" | tr '\n' ' ')"
     [ "$kubeadm" != "$cluster" ] || die "$rendered"

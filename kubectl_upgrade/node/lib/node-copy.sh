@@ -1,6 +1,6 @@
 # Let kubeadm write this node's new files into a copy, `node_copy`, which has the same directories as /. Nothing on the node changes.
 
-include static-pod find-kubeadm kubeadm-flags render-manifests kept-settings kept-manifests certificate-names read-only-systemctl
+include static-pod find-kubeadm kubeadm-flags render-manifests kept-settings kept-manifests certificate-names read-only-systemctl yaml
 
 node_copy=$UPGRADE_CP_KEEP/next
 
@@ -147,7 +147,9 @@ renew_apiserver_names() {
     wanted=$(certificate_names "$pki/apiserver.crt" "$node_copy$pki/apiserver.crt" | sort -u)
     [ -n "$(missing_names "$wanted")" ] || return 0
     # only certSANs of this section matters for the certificate
-    configuration=$(printf '%s\n' "$configuration" | awk '/^[^ #]/ { skip = /^apiServer:/ } !skip' &&
+    configuration=$(for key in $(printf '%s\n' "$configuration" | yaml_keys - | grep -vx apiServer); do
+        printf '%s: %s\n' "$key" "$(printf '%s\n' "$configuration" | yaml_json - "$key")"
+    done &&
         printf 'apiServer:\n  certSANs:\n' && printf '%s\n' "$wanted" | sed "s/.*/  - '&'/")
     issue_apiserver_certificate
     missing=$(missing_names "$wanted" | paste -s -d ' ')

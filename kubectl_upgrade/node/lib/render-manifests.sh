@@ -1,7 +1,7 @@
 # Render this control plane's files with a dry run of kubeadm. The plan, the trial and the upgrade all use this,
 # so they give kubeadm the same configuration and environment.
 
-include node-binaries local-apiserver saved-objects static-pod common kubeconfig probe-cache
+include node-binaries local-apiserver saved-objects static-pod common kubeconfig probe-cache yaml
 
 patches=/etc/kubernetes/patches
 
@@ -32,14 +32,15 @@ load_configuration() {
     configuration=$(cached cluster-configuration cluster_configuration "$server") && find_endpoint
 }
 
-# configuration_value KEY: print a top-level scalar of `configuration`.
+# configuration_value PATH: print a scalar of `configuration`.
 configuration_value() {
-    printf '%s\n' "$configuration" | sed -n "/^$1:/ { s/^$1: *[\"']\{0,1\}\([0-9A-Za-z./+-]*\).*/\1/p; q; }"
+    printf '%s\n' "$configuration" | yaml_value - "$1"
 }
 
-# set_configured_version VERSION: set kubernetesVersion in `configuration`.
+# set_configured_version VERSION: set kubernetesVersion in `configuration`. Returns 1 if that is not possible.
 set_configured_version() {
-    configuration=$(printf '%s\n' "$configuration" | sed "s/^kubernetesVersion:.*/kubernetesVersion: $1/")
+    configuration=$(printf '%s\n' "$configuration" |
+        parse_yaml - 'END { if (id = find(parse(), "kubernetesVersion")) change(id, version); print_changed() }' -v version="$1")
 }
 
 # read_configuration VERSION: wait for this node's API server, and load the configuration for that version or fail the action.
@@ -47,7 +48,8 @@ read_configuration() {
     local errors="$UPGRADE_CP_KEEP/kubeadm.errors"
     await_apiserver
     load_configuration 2>"$errors" || fail "cannot read kubeadm-config on this node: $(cat "$errors")" "$fix_apiserver"
-    set_configured_version "$1"
+    set_configured_version "$1" || fail "cannot change kubernetesVersion in kubeadm-config, which has unusual YAML syntax" \
+        "write it as plain YAML with 'kubectl -n kube-system edit cm kubeadm-config', then abort and plan again"
 }
 
 # Print systemd's proxy variables if this control plane uses a proxy. kubeadm copies them from its environment into manifests.
