@@ -22,7 +22,7 @@ case "$*" in
         echo "$*" >>/kubeadm-calls
         [ ! -e /preflight-fails ] || {{ echo '[ERROR SystemVerification]: cgroups v1'; exit 1; }}
         grep -q {NEW} {SETTINGS} || echo '# by {NEW}' >>{SETTINGS}
-        sed -i 's/ {REMOVED}//' {FLAGS} ;;
+        flags=$(sed 's/ {REMOVED}[^ "]*//' {FLAGS}) && echo "$flags" >{FLAGS} ;;
     *) exit 9 ;;
 esac
 """
