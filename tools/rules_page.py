@@ -95,7 +95,9 @@ def _removes(rules: Rules) -> Iterator[str]:
         lines.setdefault((what, f"[source]({replaced.source})"), []).append(f"`--{replaced.flag}` with {successor}")
     for gate in rules.removed_gates:
         of = f" of {', '.join(gate.components)}" if gate.components else ""
-        lines.setdefault((f"Removed feature gates{of}", f"[source]({gate.source})"), []).append(f"`{gate.gate}`")
+        name = gate.gate if gate.value is None else gate.setting
+        what = f"Removed feature gates{of}, with the value that becomes permanent"
+        lines.setdefault((what, f"[source]({gate.source})"), []).append(f"`{name}`")
     for locked in rules.locked_gates:
         what = f"Feature gates locked to {'true' if locked.value else 'false'}"
         lines.setdefault((what, f"[source]({locked.source})"), []).append(f"`{locked.gate}`")

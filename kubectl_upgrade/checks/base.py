@@ -166,6 +166,8 @@ class CheckContext:
     """the plan replaces each control plane in one restart, unless something prevents that; only set while planning"""
     cleans_up: bool = False
     """every hop ends with clean-up on all control planes"""
+    missed_gates: frozenset[str] = frozenset()
+    """removed feature gates that the plan could drop, but does not; always empty while planning"""
     rollback: bool = False
     """the plan is a rollback, so checks of kubeadm's upgrade procedure are skipped"""
     same_version: bool = False

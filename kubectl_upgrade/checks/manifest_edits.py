@@ -121,7 +121,8 @@ def _configured(facts: Facts, component: str) -> set[str]:
 
 def _unusable_flags(facts: Facts, host: HostFacts, component: str, target: Version) -> set[str]:
     """Flags of the manifest with which the target would not start, or which may conflict with their successors."""
-    found = {flag for given in _manifest_flags(host, component) for flag in refused_flags(given, target)}
+    current = facts.kubeadm_config.kubernetes_version
+    found = {flag for given in _manifest_flags(host, component) for flag in refused_flags(given, current, target)}
     exact = isinstance(host.rendered, Rendered) and host.rendered.same_minor
     configured = _configured(facts, component)
     for rule in replaced_flags(*ALL_VERSIONS):

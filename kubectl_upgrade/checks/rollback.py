@@ -7,12 +7,13 @@ import re
 from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
-from kubectl_upgrade.model.configuration import Settings
+from kubectl_upgrade.model.configuration import Settings, without_gates
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.kept_settings import manifest_setting
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, SECTIONS
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.rules import rules_between
 from kubectl_upgrade.rules.replacements import argument_changes, replaced_flags
 from kubectl_upgrade.rules.rule_types import ReplacedFlag
 
@@ -43,7 +44,7 @@ def changed_since_upgrade(facts: Facts, context: CheckContext) -> Iterator[Findi
     for node in facts.control_planes:
         host = facts.hosts.get(node.name)
         if isinstance(host, HostFacts):  # nodes-reachable reports the others
-            yield from _manual_edits(node.name, host)
+            yield from _manual_edits(node.name, host, context.target)
     if isinstance(today, Unknown) or isinstance(before, Unknown) or "kubeadm-config" not in before:
         unknown = next(
             (one.reason for one in (today, before) if isinstance(one, Unknown)), "they are missing from the backup"
@@ -64,8 +65,31 @@ def changed_since_upgrade(facts: Facts, context: CheckContext) -> Iterator[Findi
         elif isinstance(now, Unknown):
             yield _unknown(name, now.reason)
         else:
-            rules = replaced_flags(context.target, Version(context.target.major, context.target.minor + 1, 0))
-            yield from _reverted_changes(name, _with_replacements(was, rules), _with_replacements(now, rules))
+            rules = replaced_flags(context.target, _next_minor(context.target))
+            old, new = (_without_dropped_gates(_with_replacements(one, rules), context.target) for one in (was, now))
+            yield from _reverted_changes(name, old, new)
+
+
+def _next_minor(version: Version) -> Version:
+    return Version(version.major, version.minor + 1, 0)
+
+
+def _dropped_gates(target: Version) -> set[str]:
+    """The gates that the upgrade from `target` may have dropped. The rollback restores them."""
+    found = (gate for rules in rules_between(target, _next_minor(target)) for gate in rules.removed_gates)
+    return {gate.gate for gate in found if gate.value is not None}
+
+
+def _without_dropped_gates(settings: Settings, target: Version) -> Settings:
+    dropped, found = _dropped_gates(target), {}
+    for place, value in settings.items():
+        if place.endswith(".extraArgs.feature-gates"):
+            values = (str(json.loads(one[0])) for one in _JSON_STRING.finditer(value))
+            if rest := without_gates(",".join(values), dropped):
+                found[place] = rest
+        elif place.removeprefix("featureGates.") not in dropped:
+            found[place] = value
+    return found
 
 
 def _with_replacements(settings: Settings, rules: Sequence[ReplacedFlag]) -> Settings:
@@ -87,7 +111,7 @@ def _with_replacements(settings: Settings, rules: Sequence[ReplacedFlag]) -> Set
     return found
 
 
-def _manual_edits(node: str, host: HostFacts) -> Iterator[Finding]:
+def _manual_edits(node: str, host: HostFacts, target: Version) -> Iterator[Finding]:
     """Manual edits of the manifests that the backup does not have."""
     rendered, saved = host.rendered, host.saved_config_maps
     if isinstance(rendered, Unknown) or not rendered.comparable:
@@ -100,7 +124,13 @@ def _manual_edits(node: str, host: HostFacts) -> Iterator[Finding]:
         yield Finding(Level.WARN, message, node, "compare them manually with kubernetes.tar in the backup")
         return
     before = {} if isinstance(saved, Unknown) else saved.manifest_digests
-    restored = {name for name, digest in rendered.digests.items() if before.get(name) == digest}
+    dropped = _dropped_gates(target)
+    # the digest of --feature-gates is its value
+    restored = {
+        name
+        for name, digest in rendered.digests.items()
+        if name in before and without_gates(before[name], dropped) == without_gates(digest, dropped)
+    }
     for component, differences in sorted(rendered.differences.items()):
         edits = [one.what for one in differences if one.now is not None and one.what != f"--{EMULATED_VERSION}"]
         found = [what for what in edits if manifest_setting(component, what) not in restored]

@@ -60,6 +60,8 @@ rules:
 - {apiGroups: [""], resources: [configmaps], resourceNames: [kubeadm-config, kubelet-config, kube-proxy, coredns, kube-root-ca.crt], verbs: [get]}
 # only for plans that edit kubeadm-config: replace-flags, emulate-version, and pin-etcd of earlier releases
 - {apiGroups: [""], resources: [configmaps], resourceNames: [kubeadm-config], verbs: [patch]}
+# only for plans that drop a removed feature gate from these
+- {apiGroups: [""], resources: [configmaps], resourceNames: [kubelet-config, kube-proxy], verbs: [patch]}
 - {apiGroups: [apps], resources: [daemonsets], resourceNames: [kube-proxy], verbs: [get]}
 - {apiGroups: [apps], resources: [deployments], resourceNames: [coredns], verbs: [get]}
 - {apiGroups: [""], resources: [resourcequotas], verbs: [list]}

@@ -108,7 +108,7 @@ def kube_proxy_gates(add_ons: AddOns) -> dict[str, Maybe[ComponentFlags]]:
         return {}
     if isinstance(found, Broken):
         return {"kube-proxy": Unknown(found.why)}
-    return {"kube-proxy": found if isinstance(found, Unknown) else _gates(found)}
+    return {"kube-proxy": found if isinstance(found, Unknown) else proxy_gates(found)}
 
 
 def _kube_proxy_version(daemon_set: Json) -> Version | Unknown:
@@ -118,7 +118,7 @@ def _kube_proxy_version(daemon_set: Json) -> Version | Unknown:
     return image_version(image) or Unknown(f"the DaemonSet kube-proxy runs {image or 'no container kube-proxy'}")
 
 
-def _gates(text: str) -> ComponentFlags | Unknown:
+def proxy_gates(text: str) -> ComponentFlags | Unknown:
     """Feature gates in a KubeProxyConfiguration."""
     try:
         configuration = yaml.load(text, yaml.CSafeLoader)

@@ -1,11 +1,11 @@
-"""Edits the text of ClusterConfiguration. Comments, quotes and the order of keys are preserved.
+"""Edits ClusterConfiguration and kubeadm's other documents. Comments, quotes and the order of keys are preserved.
 
 Every function raises ValueError if the text is not structured as it expects.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from functools import lru_cache
 from io import StringIO
 from typing import Any
@@ -16,6 +16,7 @@ from ruamel.yaml.comments import CommentedMap, CommentedSeq
 from ruamel.yaml.error import YAMLError
 from ruamel.yaml.scalarstring import DoubleQuotedScalarString
 
+from kubectl_upgrade.model.configuration import without_gates
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, SECTIONS, emulated_value
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 
@@ -51,6 +52,36 @@ def with_extra_args(text: str, component: str, changes: Mapping[str, str | None]
     else:
         section.pop("extraArgs", None)
     return _dump(document)
+
+
+def without_feature_gates(text: str, component: str, gates: Collection[str]) -> str:
+    """Remove these gates from the component's extraArgs, or from the field featureGates if it is kubeadm, the kubelet
+    or kube-proxy. `text` is the document that configures the component.
+    """
+    document = _load(text, "the configuration")
+    if component in SECTIONS:
+        parent, key = _section(document, SECTIONS[component]), "extraArgs"
+        _drop_from_arguments(parent.get(key) or [], gates)
+    else:
+        parent, key = document, "featureGates"
+        for gate in gates:
+            _mapping(parent.get(key), key).pop(gate, None)
+    if not parent.get(key):
+        parent.pop(key, None)
+    return _dump(document)
+
+
+def _drop_from_arguments(arguments: Any, gates: Collection[str]) -> None:
+    """kubeadm.k8s.io/v1beta3 has a mapping, and v1beta4 a list in which a name may be repeated."""
+    if isinstance(arguments, dict):
+        found = [(name, name, arguments, name) for name in arguments]
+    else:
+        found = [(index, one.get("name"), one, "value") for index, one in enumerate(arguments)]
+    for position, name, holder, key in reversed(found):
+        if str(name).replace("_", "-") == "feature-gates":
+            holder[key] = without_gates(str(holder.get(key, "")), gates)
+            if not holder[key]:
+                del arguments[position]
 
 
 def with_emulation(text: str, line: str) -> str:
@@ -90,15 +121,15 @@ def _round_trip() -> YAML:
     return found
 
 
-def _load(text: str) -> CommentedMap:
+def _load(text: str, kind: str = "ClusterConfiguration") -> CommentedMap:
     try:
         document = _round_trip().load(text)
         has_alias = any(isinstance(event, yaml.AliasEvent) for event in yaml.parse(text, yaml.CSafeLoader))
     except (YAMLError, yaml.YAMLError) as error:
         raise ValueError(" ".join(str(error).split())) from error
     if has_alias:
-        raise ValueError("ClusterConfiguration has a YAML alias, so an edit could change several places")
-    return _mapping(document, "ClusterConfiguration")
+        raise ValueError(f"{kind} has a YAML alias, so an edit could change several places")
+    return _mapping(document, kind)
 
 
 def _dump(document: CommentedMap) -> str:

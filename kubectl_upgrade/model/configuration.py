@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Container, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import TypeAlias
 
@@ -48,13 +48,14 @@ def component_flags(
 ) -> ComponentFlags:
     """Sort flags (`words`: names and values) and feature gates (`A=false`) into ComponentFlags."""
     named = [(name.lstrip("-").replace("_", "-"), value) for name, value in words]
-    switched = [*gates, *_entries(named, ("feature-gates",))]
+    # the last value of a gate counts
+    switched = dict(map(gate_setting, (*gates, *_entries(named, ("feature-gates",)))))
     return ComponentFlags(
         component=component,
         place=place,
         flags=_each_once(name for name, _ in named),
-        gates=_each_once(map(_name, switched)),
-        off=_each_once(_name(setting) for setting in switched if setting.partition("=")[2].strip().lower() == "false"),
+        gates=tuple(switched),
+        off=tuple(gate for gate, enabled in switched.items() if not enabled),
         plugins=_each_once(_entries(named, ("enable-admission-plugins", "disable-admission-plugins"))),
     )
 
@@ -62,6 +63,17 @@ def component_flags(
 def settings(gates: Mapping[str, object]) -> list[str]:
     """Write the field featureGates as --feature-gates does: `A=false`."""
     return [f"{gate}={value}" for gate, value in gates.items()]
+
+
+def gate_setting(entry: str) -> tuple[str, bool]:
+    """The name and value of an entry of --feature-gates. `kube:A=0` is another spelling of `A=false`."""
+    value = entry.partition("=")[2].strip().lower()
+    return _name(entry).removeprefix("kube:").removeprefix(":").strip(), value not in {"false", "f", "0"}
+
+
+def without_gates(value: str, gates: Container[str]) -> str:
+    """The value of --feature-gates without the entries of these gates."""
+    return ",".join(entry for entry in value.split(",") if entry.strip() and gate_setting(entry)[0] not in gates)
 
 
 def _entries(named: list[tuple[str, str]], flags: tuple[str, ...]) -> list[str]:

@@ -39,6 +39,7 @@ class Names(NamedTuple):
 
     kept: tuple[str, ...]
     lost: tuple[str, ...] = ()
+    dropped_gates: tuple[str, ...] = ()
 
 
 def manifest_setting(component: str, what: str) -> str:

@@ -101,18 +101,23 @@ class BaseOrder:
     def _shrinks(self, nodes: Iterable[ControlPlane | PoolNode]) -> bool:
         return any(node.name in self.shrinking for node in nodes)
 
-    def _keep(self, nodes: tuple[str, ...]) -> Iterator[Stage]:
+    def _keep(
+        self, nodes: tuple[str, ...], dropped_gates: Mapping[str, tuple[str, ...]] | None = None
+    ) -> Iterator[Stage]:
         """Stages that save the settings which kubeadm would overwrite. Nodes with the same settings share a stage."""
         alike = defaultdict[Names, list[str]](list)
         for node in nodes:
-            if node in self.settings:
-                alike[self.settings[node]].append(node)
+            settings = self.settings.get(node, Names(()))._replace(dropped_gates=(dropped_gates or {}).get(node, ()))
+            if any(settings):
+                alike[settings].append(node)
         for number, (settings, nodes_alike) in enumerate(alike.items(), 1):
             yield Stage(
                 stage="keep-settings" if number == 1 else f"keep-settings-{number}",
                 targets=tuple(nodes_alike),
                 parallel=True,
-                steps=planned(KeepSettings(settings=settings.kept, lost=settings.lost)),
+                steps=planned(
+                    KeepSettings(settings=settings.kept, lost=settings.lost, dropped_gates=settings.dropped_gates)
+                ),
             )
 
     def _prepare(self, control_planes: tuple[str, ...], pools: tuple[Pool, ...]) -> Stage:

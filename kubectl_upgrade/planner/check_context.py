@@ -18,6 +18,7 @@ from kubectl_upgrade.model.wait_limit import DRAIN_CAP_SECONDS
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import stage_targets, stages_of
 from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags
+from kubectl_upgrade.planner.dropped_gates import missed_gates
 from kubectl_upgrade.planner.label_pools import limits_of, members_of
 from kubectl_upgrade.planner.options import Options, drain_cap_seconds
 from kubectl_upgrade.planner.workers import left_out_of
@@ -83,6 +84,7 @@ def context_of_plan(plan: Plan, facts: Facts, run: str = "") -> CheckContext:
         etcd_tags=dict(_etcd_tags(plan)),
         storage_settings={node.name: node.storage_settings for node in plan.control_planes if node.storage_settings},
         cleans_up=not (plan.is_rollback or plan.is_maintenance or is_empty) and _cleans_up(plan),
+        missed_gates=missed_gates(plan, facts),
         rollback=plan.is_rollback,
         same_version=plan.is_maintenance or is_empty,
         updates=next((step.take for step in plan.steps_of(InstallUpdates)), ""),

@@ -32,6 +32,7 @@ from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags
 from kubectl_upgrade.planner.clean_up import with_clean_up
 from kubectl_upgrade.planner.connection_hold import with_connection_hold
 from kubectl_upgrade.planner.containerd import needs_nothing
+from kubectl_upgrade.planner.dropped_gates import GivenGates
 from kubectl_upgrade.planner.hooks import with_hooks
 from kubectl_upgrade.planner.hops import hops_of, require_two_steps, unchosen_minors, way_to
 from kubectl_upgrade.planner.inventory import (
@@ -225,6 +226,7 @@ def _hops(basis: Basis, start: Version, target: Version, managed: ManagedEntries
             etcd_tag=etcd_tag if to.line != before.line and isinstance(etcd_tag, str) else "",
             settings=settings_to_keep(facts, manifests=kept_manifest_edits(facts, target)),
             replaced_flags=tuple(rule.name for rule in needed_replacements(facts.kubeadm_config, before, to)),
+            gates=GivenGates.of(facts),
             drains_all=drains_all,
             shrinking=frozenset(shrinking_in_upgrade(basis.planned_facts, to)),
         )

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.model.inventory import ControlPlane, Pool, kubelets_of
 from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
+from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import After, PlannedStep, Stage, planned
 from kubectl_upgrade.planner.base_order import BaseOrder, marked, only_if
+from kubectl_upgrade.planner.dropped_gates import GivenGates
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import InstallKubeadm, TryControlPlane
 from kubectl_upgrade.steps.control_plane import KubeadmPreflight, ReplaceControlPlane, ReplaceEtcd, ReplaceStaticPods
@@ -50,6 +52,7 @@ class Order(BaseOrder):
     """let the new control planes emulate the previous minor version, and pause before the emulation ends"""
     replaced_flags: tuple[str, ...] = ()
     """flags in kubeadm-config that this minor replaces: `etcd/experimental-corrupt-check-time`"""
+    gates: GivenGates = field(default_factory=GivenGates)
     etcd_tag: str = ""
     """image tag to which etcd is upgraded before the hop; empty when that is not needed"""
 
@@ -75,9 +78,11 @@ class Order(BaseOrder):
         old_etcd = self._with_old_etcd(control_planes)
         procedure = self._in_one_restart(control_planes) if self.one_restart else self._by_kubeadm(control_planes)
         pause = After(pause=True) if self.two_step else None
+        dropped = self._dropped_on_nodes(control_planes, pools)
+        gates = self.gates.dropped_from_config_maps(self.from_, self.to)
         stages = (
             # nothing changes yet
-            *self._keep((*nodes, *(node.name for pool in pools for node in pool.nodes))),
+            *self._keep(tuple(dropped), dropped),
             self._prepare(nodes, pools),
             Stage(
                 stage="prepare-etcd",
@@ -86,11 +91,11 @@ class Order(BaseOrder):
                 steps=planned(PullEtcd(version=self.from_, tag=self.etcd_tag)),
             ),
             Stage(stage="backup", targets=nodes, steps=self._backup()),
-            # after the backup, from which a rollback restores kubeadm-config; before the trial, which reads it
+            # after the backup, from which a rollback restores the ConfigMaps; before the trial, which reads them
             Stage(
                 stage="replace-flags",
                 targets="cluster",
-                steps=only_if(self.replaced_flags, ReplaceFlags(flags=self.replaced_flags)),
+                steps=only_if(self.replaced_flags or gates, ReplaceFlags(flags=self.replaced_flags, gates=gates)),
             ),
             Stage(stage="trial", targets=nodes, steps=self._trial()),
             Stage(stage="forecast", targets=first, steps=only_if(self.trial, ForecastDrains(version=self.to))),
@@ -144,6 +149,19 @@ class Order(BaseOrder):
         needed = [stage for stage in stages if stage.targets and stage.steps]
         drains = any(stage.steps_of(DrainNode) for stage in needed)
         return tuple(stage for stage in needed if drains or not stage.steps_of(ForecastDrains))
+
+    def _dropped_on_nodes(
+        self, control_planes: tuple[ControlPlane, ...], pools: tuple[Pool, ...]
+    ) -> dict[str, tuple[str, ...]]:
+        """Each node of the hop → the gates that it drops, including those of minors that its kubelet has skipped."""
+
+        def since(kubelet: Version, *, control_plane: bool) -> tuple[str, ...]:
+            return self.gates.dropped_on_node(min(kubelet, self.from_), self.to, control_plane=control_plane)
+
+        found = {node.name: since(node.versions.kubelet, control_plane=True) for node in control_planes}
+        for pool in pools:
+            found |= dict.fromkeys((node.name for node in pool.nodes), since(pool.kubelet, control_plane=False))
+        return found
 
     def _in_one_restart(self, control_planes: tuple[ControlPlane, ...]) -> _Procedure:
         """Replace each control plane in one restart. kubeadm finds the static pods up to date and does the rest."""

@@ -44,19 +44,21 @@ badPatches:
 # feature gates that v1.28.15 has and v1.29.14 has not (pkg/features and the modules under staging/)
 removedGates:
 - gate: CSIMigrationvSphere
+  value: true
+  defaultSince: "1.28"
   source: &gates https://github.com/kubernetes/kubernetes/blob/v1.29.14/pkg/features/kube_features.go
-- {gate: CronJobTimeZone, source: *gates}
-- {gate: DownwardAPIHugePages, source: *gates}
-- {gate: GRPCContainerProbe, source: *gates}
-- {gate: JobMutableNodeSchedulingDirectives, source: *gates}
-- {gate: JobTrackingWithFinalizers, source: *gates}
-- {gate: LegacyServiceAccountTokenNoAutoGeneration, source: *gates}
-- {gate: MultiCIDRRangeAllocator, source: *gates}
-- {gate: OpenAPIV3, source: *gates}
-- {gate: ProbeTerminationGracePeriod, source: *gates}
-- {gate: RetroactiveDefaultStorageClass, source: *gates}
-- {gate: SeccompDefault, source: *gates}
-- {gate: TopologyManager, source: *gates}
+- {gate: CronJobTimeZone, value: true, defaultSince: "1.28", source: *gates}
+- {gate: DownwardAPIHugePages, value: true, defaultSince: "1.28", source: *gates}
+- {gate: GRPCContainerProbe, value: true, defaultSince: "1.28", source: *gates}
+- {gate: JobMutableNodeSchedulingDirectives, value: true, defaultSince: "1.28", source: *gates}
+- {gate: JobTrackingWithFinalizers, value: true, defaultSince: "1.28", source: *gates}
+- {gate: LegacyServiceAccountTokenNoAutoGeneration, value: true, defaultSince: "1.28", source: *gates}
+- {gate: MultiCIDRRangeAllocator, value: false, defaultSince: "1.28", source: *gates}
+- {gate: OpenAPIV3, value: true, defaultSince: "1.28", source: *gates}
+- {gate: ProbeTerminationGracePeriod, value: true, defaultSince: "1.28", source: *gates}
+- {gate: RetroactiveDefaultStorageClass, value: true, defaultSince: "1.28", source: *gates}
+- {gate: SeccompDefault, value: true, defaultSince: "1.28", source: *gates}
+- {gate: TopologyManager, value: true, defaultSince: "1.28", source: *gates}
 
 removedApis:
 - groupVersion: flowcontrol.apiserver.k8s.io/v1beta2

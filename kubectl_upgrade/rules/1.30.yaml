@@ -40,18 +40,20 @@ removedFlags:
 # feature gates that v1.29.14 has and v1.30.14 has not (pkg/features and the modules under staging/)
 removedGates:
 - gate: APISelfSubjectReview
+  value: true
+  defaultSince: "1.28"
   source: &gates https://github.com/kubernetes/kubernetes/blob/v1.30.14/pkg/features/kube_features.go
-- {gate: CSIMigrationAzureFile, source: *gates}
-- {gate: ExpandedDNSConfig, source: *gates}
+- {gate: CSIMigrationAzureFile, value: true, defaultSince: "1.28", source: *gates}
+- {gate: ExpandedDNSConfig, value: true, defaultSince: "1.28", source: *gates}
 - {gate: ExperimentalHostUserNamespaceDefaulting, source: *gates}
-- {gate: IPTablesOwnershipCleanup, source: *gates}
-- {gate: KubeletPodResources, source: *gates}
-- {gate: KubeletPodResourcesGetAllocatable, source: *gates}
-- {gate: LegacyServiceAccountTokenTracking, source: *gates}
-- {gate: MinimizeIPTablesRestore, source: *gates}
-- {gate: ProxyTerminatingEndpoints, source: *gates}
+- {gate: IPTablesOwnershipCleanup, value: true, defaultSince: "1.28", source: *gates}
+- {gate: KubeletPodResources, value: true, defaultSince: "1.28", source: *gates}
+- {gate: KubeletPodResourcesGetAllocatable, value: true, defaultSince: "1.28", source: *gates}
+- {gate: LegacyServiceAccountTokenTracking, value: true, defaultSince: "1.28", source: *gates}
+- {gate: MinimizeIPTablesRestore, value: true, defaultSince: "1.28", source: *gates}
+- {gate: ProxyTerminatingEndpoints, value: true, defaultSince: "1.28", source: *gates}
 - {gate: RemoveSelfLink, source: *gates}
-- {gate: SecurityContextDeny, source: *gates}
+- {gate: SecurityContextDeny, value: false, defaultSince: "1.28", source: *gates}
 
 removedAdmissionPlugins:
 - {plugin: SecurityContextDeny, source: "https://github.com/kubernetes/kubernetes/pull/122612"}

@@ -62,12 +62,14 @@ removedFlags:
 # feature gates that v1.30.14 has and v1.31.14 has not (pkg/features and the modules under staging/)
 removedGates:
 - gate: APIPriorityAndFairness
+  value: true
+  defaultSince: "1.28"
   source: &gates https://github.com/kubernetes/kubernetes/blob/v1.31.14/pkg/features/kube_features.go
 - {gate: CSIMigrationRBD, source: *gates}
-- {gate: CSINodeExpandSecret, source: *gates}
-- {gate: ConsistentHTTPGetHandlers, source: *gates}
-- {gate: CustomResourceValidationExpressions, source: *gates}
-- {gate: DefaultHostNetworkHostPortsInPodTemplates, source: *gates}
+- {gate: CSINodeExpandSecret, value: true, defaultSince: "1.28", source: *gates}
+- {gate: ConsistentHTTPGetHandlers, value: true, defaultSince: "1.28", source: *gates}
+- {gate: CustomResourceValidationExpressions, value: true, defaultSince: "1.28", source: *gates}
+- {gate: DefaultHostNetworkHostPortsInPodTemplates, value: false, defaultSince: "1.28", source: *gates}
 - {gate: InTreePluginAWSUnregister, source: *gates}
 - {gate: InTreePluginAzureDiskUnregister, source: *gates}
 - {gate: InTreePluginAzureFileUnregister, source: *gates}
@@ -75,11 +77,13 @@ removedGates:
 - {gate: InTreePluginOpenStackUnregister, source: *gates}
 - {gate: InTreePluginRBDUnregister, source: *gates}
 - {gate: InTreePluginvSphereUnregister, source: *gates}
-- {gate: JobReadyPods, source: *gates}
-- {gate: ReadWriteOncePod, source: *gates}
-- {gate: ServiceNodePortStaticSubrange, source: *gates}
-- {gate: SkipReadOnlyValidationGCE, source: *gates}
+- {gate: JobReadyPods, value: true, defaultSince: "1.28", source: *gates}
+- {gate: ReadWriteOncePod, value: true, defaultSince: "1.28", source: *gates}
+- {gate: ServiceNodePortStaticSubrange, value: true, defaultSince: "1.28", source: *gates}
+- {gate: SkipReadOnlyValidationGCE, value: true, defaultSince: "1.29", source: *gates}
 - gate: UpgradeAddonsBeforeControlPlane
+  value: false
+  defaultSince: "1.28"
   components: [kubeadm]
   source: https://github.com/kubernetes/kubernetes/pull/124715
 

@@ -36,21 +36,23 @@ badPatches:
 # feature gates that v1.31.14 has and v1.32.9 has not (pkg/features and the modules under staging/)
 removedGates:
 - gate: CloudDualStackNodeIPs
+  value: true
+  defaultSince: "1.29"
   source: &gates https://github.com/kubernetes/kubernetes/blob/v1.32.9/pkg/features/kube_features.go
-- {gate: DRAControlPlaneController, source: *gates}
-- {gate: HPAContainerMetrics, source: *gates}
-- {gate: KMSv2, source: *gates}
-- {gate: KMSv2KDF, source: *gates}
-- {gate: LegacyServiceAccountTokenCleanUp, source: *gates}
-- {gate: MinDomainsInPodTopologySpread, source: *gates}
-- {gate: NewVolumeManagerReconstruction, source: *gates}
-- {gate: NodeOutOfServiceVolumeDetach, source: *gates}
-- {gate: PodHostIPs, source: *gates}
-- {gate: ServerSideApply, source: *gates}
-- {gate: ServerSideFieldValidation, source: *gates}
-- {gate: StableLoadBalancerNodeSet, source: *gates}
-- {gate: ValidatingAdmissionPolicy, source: *gates}
-- {gate: ZeroLimitedNominalConcurrencyShares, source: *gates}
+- {gate: DRAControlPlaneController, value: false, defaultSince: "1.31", source: *gates}
+- {gate: HPAContainerMetrics, value: true, defaultSince: "1.28", source: *gates}
+- {gate: KMSv2, value: true, defaultSince: "1.29", source: *gates}
+- {gate: KMSv2KDF, value: true, defaultSince: "1.29", source: *gates}
+- {gate: LegacyServiceAccountTokenCleanUp, value: true, defaultSince: "1.29", source: *gates}
+- {gate: MinDomainsInPodTopologySpread, value: true, defaultSince: "1.28", source: *gates}
+- {gate: NewVolumeManagerReconstruction, value: true, defaultSince: "1.28", source: *gates}
+- {gate: NodeOutOfServiceVolumeDetach, value: true, defaultSince: "1.28", source: *gates}
+- {gate: PodHostIPs, value: true, defaultSince: "1.29", source: *gates}
+- {gate: ServerSideApply, value: true, defaultSince: "1.28", source: *gates}
+- {gate: ServerSideFieldValidation, value: true, defaultSince: "1.28", source: *gates}
+- {gate: StableLoadBalancerNodeSet, value: true, defaultSince: "1.28", source: *gates}
+- {gate: ValidatingAdmissionPolicy, value: true, defaultSince: "1.30", source: *gates}
+- {gate: ZeroLimitedNominalConcurrencyShares, value: true, defaultSince: "1.30", source: *gates}
 
 lockedGates:
 - gate: AllowServiceLBStatusOnNonLB

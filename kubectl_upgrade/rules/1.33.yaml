@@ -53,23 +53,25 @@ removedFlags:
 # feature gates that v1.32.9 has and v1.33.9 has not (pkg/features and the modules under staging/)
 removedGates:
 - gate: APIListChunking
+  value: true
+  defaultSince: "1.9"
   source: &gates https://github.com/kubernetes/kubernetes/blob/v1.33.9/test/compatibility_lifecycle/reference/versioned_feature_list.yaml
-- {gate: AdmissionWebhookMatchConditions, source: *gates}
-- {gate: AggregatedDiscoveryEndpoint, source: *gates}
-- {gate: AppArmor, source: *gates}
-- {gate: AppArmorFields, source: *gates}
-- {gate: CPUManager, source: *gates}
-- {gate: DisableCloudProviders, source: *gates}
-- {gate: DisableKubeletCloudCredentialProviders, source: *gates}
-- {gate: EfficientWatchResumption, source: *gates}
-- {gate: JobPodFailurePolicy, source: *gates}
-- {gate: KubeProxyDrainingTerminatingNodes, source: *gates}
-- {gate: PDBUnhealthyPodEvictionPolicy, source: *gates}
-- {gate: PersistentVolumeLastPhaseTransitionTime, source: *gates}
-- {gate: RemainingItemCount, source: *gates}
+- {gate: AdmissionWebhookMatchConditions, value: true, defaultSince: "1.28", source: *gates}
+- {gate: AggregatedDiscoveryEndpoint, value: true, defaultSince: "1.27", source: *gates}
+- {gate: AppArmor, value: true, defaultSince: "1.4", source: *gates}
+- {gate: AppArmorFields, value: true, defaultSince: "1.30", source: *gates}
+- {gate: CPUManager, value: true, defaultSince: "1.10", source: *gates}
+- {gate: DisableCloudProviders, value: true, defaultSince: "1.29", source: *gates}
+- {gate: DisableKubeletCloudCredentialProviders, value: true, defaultSince: "1.29", source: *gates}
+- {gate: EfficientWatchResumption, value: true, defaultSince: "1.21", source: *gates}
+- {gate: JobPodFailurePolicy, value: true, defaultSince: "1.26", source: *gates}
+- {gate: KubeProxyDrainingTerminatingNodes, value: true, defaultSince: "1.30", source: *gates}
+- {gate: PDBUnhealthyPodEvictionPolicy, value: true, defaultSince: "1.27", source: *gates}
+- {gate: PersistentVolumeLastPhaseTransitionTime, value: true, defaultSince: "1.29", source: *gates}
+- {gate: RemainingItemCount, value: true, defaultSince: "1.16", source: *gates}
 - {gate: VolumeCapacityPriority, source: *gates}
-- {gate: WatchBookmark, source: *gates}
-- {gate: EtcdLearnerMode, components: [kubeadm], source: "https://github.com/kubernetes/kubernetes/pull/129589"}
+- {gate: WatchBookmark, value: true, defaultSince: "1.16", source: *gates}
+- {gate: EtcdLearnerMode, value: true, defaultSince: "1.29", components: [kubeadm], source: "https://github.com/kubernetes/kubernetes/pull/129589"}
 
 lockedGates:
 - gate: AnyVolumeDataSource

@@ -74,11 +74,13 @@ removedFlags:
 # feature gates that v1.33.9 has and v1.34.4 has not (pkg/features and the modules under staging/)
 removedGates:
 - gate: DevicePluginCDIDevices
+  value: true
+  defaultSince: "1.29"
   source: &gates https://github.com/kubernetes/kubernetes/blob/v1.34.4/test/compatibility_lifecycle/reference/versioned_feature_list.yaml
-- {gate: ElasticIndexedJob, source: *gates}
-- {gate: LegacySidecarContainers, source: *gates}
-- {gate: PodDisruptionConditions, source: *gates}
-- {gate: StatefulSetStartOrdinal, source: *gates}
+- {gate: ElasticIndexedJob, value: true, defaultSince: "1.27", source: *gates}
+- {gate: LegacySidecarContainers, value: false, defaultSince: "1.33", source: *gates}
+- {gate: PodDisruptionConditions, value: true, defaultSince: "1.26", source: *gates}
+- {gate: StatefulSetStartOrdinal, value: true, defaultSince: "1.27", source: *gates}
 
 lockedGates:
 - gate: APIServerTracing

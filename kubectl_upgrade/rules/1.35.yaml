@@ -63,18 +63,22 @@ removedFlags:
 # feature gates that v1.34.4 has and v1.35.4 has not (pkg/features and the modules under staging/)
 removedGates:
 - gate: AllowServiceLBStatusOnNonLB
+  value: false
+  defaultSince: "1.29"
   source: &gates https://github.com/kubernetes/kubernetes/blob/v1.35.4/test/compatibility_lifecycle/reference/versioned_feature_list.yaml
-- {gate: ComponentSLIs, source: *gates}
-- {gate: CronJobsScheduledAnnotation, source: *gates}
-- {gate: LoadBalancerIPMode, source: *gates}
-- {gate: PodIndexLabel, source: *gates}
-- {gate: ProbeHostPodSecurityStandards, source: *gates}
-- {gate: SizeMemoryBackedVolumes, source: *gates}
-- {gate: StatefulSetAutoDeletePVC, source: *gates}
-- {gate: StrictCostEnforcementForVAP, source: *gates}
-- {gate: StrictCostEnforcementForWebhooks, source: *gates}
-- {gate: UserNamespacesPodSecurityStandards, source: *gates}
+- {gate: ComponentSLIs, value: true, defaultSince: "1.27", source: *gates}
+- {gate: CronJobsScheduledAnnotation, value: true, defaultSince: "1.28", source: *gates}
+- {gate: LoadBalancerIPMode, value: true, defaultSince: "1.30", source: *gates}
+- {gate: PodIndexLabel, value: true, defaultSince: "1.28", source: *gates}
+- {gate: ProbeHostPodSecurityStandards, value: true, defaultSince: "1.34", source: *gates}
+- {gate: SizeMemoryBackedVolumes, value: true, defaultSince: "1.22", source: *gates}
+- {gate: StatefulSetAutoDeletePVC, value: true, defaultSince: "1.27", source: *gates}
+- {gate: StrictCostEnforcementForVAP, value: true, defaultSince: "1.32", source: *gates}
+- {gate: StrictCostEnforcementForWebhooks, value: true, defaultSince: "1.32", source: *gates}
+- {gate: UserNamespacesPodSecurityStandards, value: true, source: *gates}
 - gate: WaitForAllControlPlaneComponents
+  value: true
+  defaultSince: "1.33"
   components: [kubeadm]
   source: https://github.com/kubernetes/kubernetes/pull/134781
 

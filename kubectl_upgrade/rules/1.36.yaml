@@ -46,16 +46,20 @@ notes:
 # feature gates that v1.35.4 has and v1.36.5 has not (pkg/features and the modules under staging/)
 removedGates:
 - gate: CSIMigrationPortworx
+  value: true
+  defaultSince: "1.31"
   source: &gates https://github.com/kubernetes/kubernetes/blob/v1.36.5/test/compatibility_lifecycle/reference/versioned_feature_list.yaml
-- {gate: HonorPVReclaimPolicy, source: *gates}
-- {gate: InPlacePodVerticalScalingAllocatedStatus, source: *gates}
+- {gate: HonorPVReclaimPolicy, value: true, defaultSince: "1.31", source: *gates}
+- {gate: InPlacePodVerticalScalingAllocatedStatus, value: false, defaultSince: "1.32", source: *gates}
 - {gate: InTreePluginPortworxUnregister, source: *gates}
-- {gate: MemoryManager, source: *gates}
-- {gate: ServiceTrafficDistribution, source: *gates}
-- {gate: StructuredAuthorizationConfiguration, source: *gates}
-- {gate: TopologyAwareHints, source: *gates}
-- {gate: WatchFromStorageWithoutResourceVersion, source: *gates}
+- {gate: MemoryManager, value: true, defaultSince: "1.22", source: *gates}
+- {gate: ServiceTrafficDistribution, value: true, defaultSince: "1.31", source: *gates}
+- {gate: StructuredAuthorizationConfiguration, value: true, defaultSince: "1.30", source: *gates}
+- {gate: TopologyAwareHints, value: true, defaultSince: "1.24", source: *gates}
+- {gate: WatchFromStorageWithoutResourceVersion, value: false, defaultSince: "1.27", source: *gates}
 - gate: ControlPlaneKubeletLocalMode
+  value: true
+  defaultSince: "1.33"
   components: [kubeadm]
   source: https://github.com/kubernetes/kubernetes/pull/135773
 

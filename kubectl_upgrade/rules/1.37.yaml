@@ -128,33 +128,37 @@ replacedFlags:
 # feature gates that v1.36.5 has and v1.37.1 has not (pkg/features and the modules under staging/)
 removedGates:
 - gate: APIServerTracing
+  value: true
+  defaultSince: "1.27"
   source: &gates https://github.com/kubernetes/kubernetes/blob/v1.37.1/test/compatibility_lifecycle/reference/versioned_feature_list.yaml
-- {gate: AnonymousAuthConfigurableEndpoints, source: *gates}
-- {gate: AnyVolumeDataSource, source: *gates}
-- {gate: AuthorizeNodeWithSelectors, source: *gates}
-- {gate: AuthorizeWithSelectors, source: *gates}
-- {gate: BtreeWatchCache, source: *gates}
-- {gate: ConsistentListFromCache, source: *gates}
+- {gate: AnonymousAuthConfigurableEndpoints, value: true, defaultSince: "1.32", source: *gates}
+- {gate: AnyVolumeDataSource, value: true, defaultSince: "1.24", source: *gates}
+- {gate: AuthorizeNodeWithSelectors, value: true, defaultSince: "1.32", source: *gates}
+- {gate: AuthorizeWithSelectors, value: true, defaultSince: "1.32", source: *gates}
+- {gate: BtreeWatchCache, value: true, defaultSince: "1.32", source: *gates}
+- {gate: ConsistentListFromCache, value: true, defaultSince: "1.31", source: *gates}
 - {gate: GangScheduling, source: *gates}
-- {gate: JobBackoffLimitPerIndex, source: *gates}
-- {gate: JobPodReplacementPolicy, source: *gates}
-- {gate: JobSuccessPolicy, source: *gates}
-- {gate: LogarithmicScaleDown, source: *gates}
-- {gate: OrderedNamespaceDeletion, source: *gates}
-- {gate: PodLifecycleSleepAction, source: *gates}
-- {gate: PodLifecycleSleepActionAllowZero, source: *gates}
-- {gate: PreventStaticPodAPIReferences, source: *gates}
-- {gate: RelaxedDNSSearchValidation, source: *gates}
-- {gate: ResilientWatchCacheInitialization, source: *gates}
-- {gate: RetryGenerateName, source: *gates}
-- {gate: SchedulerQueueingHints, source: *gates}
-- {gate: SidecarContainers, source: *gates}
-- {gate: StreamingCollectionEncodingToJSON, source: *gates}
-- {gate: StreamingCollectionEncodingToProtobuf, source: *gates}
-- {gate: StructuredAuthenticationConfiguration, source: *gates}
+- {gate: JobBackoffLimitPerIndex, value: true, defaultSince: "1.29", source: *gates}
+- {gate: JobPodReplacementPolicy, value: true, defaultSince: "1.29", source: *gates}
+- {gate: JobSuccessPolicy, value: true, defaultSince: "1.31", source: *gates}
+- {gate: LogarithmicScaleDown, value: true, defaultSince: "1.22", source: *gates}
+- {gate: OrderedNamespaceDeletion, value: true, defaultSince: "1.33", source: *gates}
+- {gate: PodLifecycleSleepAction, value: true, defaultSince: "1.30", source: *gates}
+- {gate: PodLifecycleSleepActionAllowZero, value: true, defaultSince: "1.33", source: *gates}
+- {gate: PreventStaticPodAPIReferences, value: true, defaultSince: "1.34", source: *gates}
+- {gate: RelaxedDNSSearchValidation, value: true, defaultSince: "1.33", source: *gates}
+- {gate: ResilientWatchCacheInitialization, value: true, defaultSince: "1.31", source: *gates}
+- {gate: RetryGenerateName, value: true, defaultSince: "1.31", source: *gates}
+- {gate: SchedulerQueueingHints, value: true, defaultSince: "1.32", source: *gates}
+- {gate: SidecarContainers, value: true, defaultSince: "1.29", source: *gates}
+- {gate: StreamingCollectionEncodingToJSON, value: true, defaultSince: "1.33", source: *gates}
+- {gate: StreamingCollectionEncodingToProtobuf, value: true, defaultSince: "1.33", source: *gates}
+- {gate: StructuredAuthenticationConfiguration, value: true, defaultSince: "1.30", source: *gates}
 - {gate: WorkloadAwarePreemption, source: *gates}
-- {gate: NodeLocalCRISocket, components: [kubeadm], source: "https://github.com/kubernetes/kubernetes/pull/138645"}
+- {gate: NodeLocalCRISocket, value: true, defaultSince: "1.34", components: [kubeadm], source: "https://github.com/kubernetes/kubernetes/pull/138645"}
 - gate: PublicKeysECDSA
+  value: false
+  defaultSince: "1.28"
   components: [kubeadm]
   source: https://github.com/kubernetes/kubernetes/blob/v1.37.1/cmd/kubeadm/app/features/features.go
 

@@ -61,36 +61,36 @@ kubeletConversions:
   source: https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/pkg/kubelet/allocation/state/checkpoint_v1.go#L33
 
 removedGates:
-- {gate: AggregatedDiscoveryRemoveBetaType, source: &gates https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/test/compatibility_lifecycle/reference/versioned_feature_list.yaml}
-- {gate: AllowOverwriteTerminationGracePeriodSeconds, source: *gates}
-- {gate: CRDValidationRatcheting, source: *gates}
-- {gate: CustomResourceFieldSelectors, source: *gates}
-- {gate: DisableAllocatorDualWrite, source: *gates}
-- {gate: DynamicResourceAllocation, source: *gates}
-- {gate: ExecProbeTimeout, source: *gates}
-- {gate: InPlacePodVerticalScaling, source: *gates}
-- {gate: JobManagedBy, source: *gates}
-- {gate: KubeletTracing, source: *gates}
-- {gate: MatchLabelKeysInPodAffinity, source: *gates}
-- {gate: MultiCIDRServiceAllocator, source: *gates}
-- {gate: NFTablesProxyMode, source: *gates}
-- {gate: NodeSwap, source: *gates}
+- {gate: AggregatedDiscoveryRemoveBetaType, value: true, defaultSince: "1.33", source: &gates https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/test/compatibility_lifecycle/reference/versioned_feature_list.yaml}
+- {gate: AllowOverwriteTerminationGracePeriodSeconds, value: false, defaultSince: "1.32", source: *gates}
+- {gate: CRDValidationRatcheting, value: true, defaultSince: "1.30", source: *gates}
+- {gate: CustomResourceFieldSelectors, value: true, defaultSince: "1.31", source: *gates}
+- {gate: DisableAllocatorDualWrite, value: true, defaultSince: "1.34", source: *gates}
+- {gate: DynamicResourceAllocation, value: true, defaultSince: "1.34", source: *gates}
+- {gate: ExecProbeTimeout, value: true, defaultSince: "1.20", source: *gates}
+- {gate: InPlacePodVerticalScaling, value: true, defaultSince: "1.33", source: *gates}
+- {gate: JobManagedBy, value: true, defaultSince: "1.32", source: *gates}
+- {gate: KubeletTracing, value: true, defaultSince: "1.27", source: *gates}
+- {gate: MatchLabelKeysInPodAffinity, value: true, defaultSince: "1.31", source: *gates}
+- {gate: MultiCIDRServiceAllocator, value: true, defaultSince: "1.33", source: *gates}
+- {gate: NFTablesProxyMode, value: true, defaultSince: "1.31", source: *gates}
+- {gate: NodeSwap, value: true, defaultSince: "1.30", source: *gates}
 - {gate: PodGroupPreemptionPolicy, source: *gates}
-- {gate: PodSchedulingReadiness, source: *gates}
-- {gate: PreferSameTrafficDistribution, source: *gates}
-- {gate: RecoverVolumeExpansionFailure, source: *gates}
-- {gate: RecursiveReadOnlyMounts, source: *gates}
-- {gate: RelaxedEnvironmentVariableValidation, source: *gates}
-- {gate: SeparateTaintEvictionController, source: *gates}
-- {gate: ServiceAccountTokenJTI, source: *gates}
-- {gate: ServiceAccountTokenNodeBinding, source: *gates}
-- {gate: ServiceAccountTokenNodeBindingValidation, source: *gates}
-- {gate: ServiceAccountTokenPodNodeInfo, source: *gates}
-- {gate: SupplementalGroupsPolicy, source: *gates}
-- {gate: SystemdWatchdog, source: *gates}
-- {gate: WinDSR, source: *gates}
-- {gate: WinOverlay, source: *gates}
-- {gate: WindowsHostNetwork, source: *gates}
+- {gate: PodSchedulingReadiness, value: true, defaultSince: "1.27", source: *gates}
+- {gate: PreferSameTrafficDistribution, value: true, defaultSince: "1.34", source: *gates}
+- {gate: RecoverVolumeExpansionFailure, value: true, defaultSince: "1.32", source: *gates}
+- {gate: RecursiveReadOnlyMounts, value: true, defaultSince: "1.31", source: *gates}
+- {gate: RelaxedEnvironmentVariableValidation, value: true, defaultSince: "1.32", source: *gates}
+- {gate: SeparateTaintEvictionController, value: true, defaultSince: "1.29", source: *gates}
+- {gate: ServiceAccountTokenJTI, value: true, defaultSince: "1.30", source: *gates}
+- {gate: ServiceAccountTokenNodeBinding, value: true, defaultSince: "1.31", source: *gates}
+- {gate: ServiceAccountTokenNodeBindingValidation, value: true, defaultSince: "1.30", source: *gates}
+- {gate: ServiceAccountTokenPodNodeInfo, value: true, defaultSince: "1.30", source: *gates}
+- {gate: SupplementalGroupsPolicy, value: true, defaultSince: "1.33", source: *gates}
+- {gate: SystemdWatchdog, value: true, defaultSince: "1.32", source: *gates}
+- {gate: WinDSR, value: true, defaultSince: "1.33", source: *gates}
+- {gate: WinOverlay, value: true, defaultSince: "1.20", source: *gates}
+- {gate: WindowsHostNetwork, value: false, defaultSince: "1.33", source: *gates}
 
 lockedGates:
 - {gate: AuthorizePodWebsocketUpgradeCreatePermission, value: true, source: *gates}

@@ -24,6 +24,8 @@ Flag = Annotated[str, Pattern(r"[a-z0-9-]+", "a flag such as boot-id-file")]
 Words = Annotated[str, Pattern(r"[^\n]{1,300}", "one line of at most 300 characters")]
 ProxyMode = Annotated[str, OneOf(("iptables", "ipvs", "nftables"))]
 Source = Annotated[str, Pattern(r"https://[^ ]+", "an https:// URL")]
+# they have feature gates of their own
+OWN_GATES = frozenset({"etcd", "kubeadm"})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -76,6 +78,19 @@ class RemovedGate:
     source: Source
     components: Some[Annotated[str, OneOf((*COMPONENTS, "kubeadm"))]] = ()
     """the components that read it; empty for all but kubeadm, which has gates of its own"""
+    value: bool | None = None
+    """the value that becomes permanent, with which a plan drops the gate; omitted if neither value describes this minor
+    """
+    default_since: Minor = ""
+    """the earliest minor that is known to have this value by default; omitted if it never was the default"""
+
+    def is_read_by(self, component: str) -> bool:
+        return component in self.components if self.components else component not in OWN_GATES
+
+    @property
+    def setting(self) -> str:
+        """The gate with its permanent value, as in --feature-gates: `NodeSwap=true`."""
+        return f"{self.gate}={str(self.value).lower()}"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -133,6 +133,7 @@ class SimulatedApi:
                 deployment_changed(self._cluster, obj)
             if at.collection == CONFIG_MAPS:
                 self._cluster.read_configuration()
+                self._cluster.configuration.take_gates(obj)
             self._cluster.machines.patched(at.collection, obj)
             return self._show(at, obj)
 

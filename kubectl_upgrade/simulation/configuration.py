@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Literal
 
+import yaml
+
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, SECTIONS, emulated_line
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.releases import release
@@ -64,6 +66,14 @@ class Configuration:
             self.extra_args.pop(component, None)
             if arguments:
                 self.extra_args[component] = {argument["name"]: argument["value"] for argument in arguments}
+
+    def take_gates(self, config_map: Json) -> None:
+        """Read the feature gates from kubelet-config or kube-proxy's ConfigMap, after a client has changed it."""
+        name, data = config_map["metadata"]["name"], config_map.get("data") or {}
+        if name == "kubelet-config":
+            self.kubelet_gates = list(yaml.safe_load(data["kubelet"]).get("featureGates") or ())
+        elif name == "kube-proxy":
+            self.proxy_gates = list(yaml.safe_load(data["config.conf"]).get("featureGates") or ())
 
     def text(self) -> str:
         """The YAML text that kubeadm keeps in the ConfigMap kubeadm-config."""

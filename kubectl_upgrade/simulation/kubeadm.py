@@ -319,7 +319,7 @@ def renew_kubelet_settings(action: Action, target: Version) -> None:
         kubelet.conf_via_endpoint = False
     kubelet.fail_cgroup_v1 = action.cluster.configuration.fail_cgroup_v1
     kubelet.gates = list(action.cluster.configuration.kubelet_gates)
-    kubelet.kubeadm_flags = _cleaned_flags(action.node, target)
+    kubelet.kubeadm_flags = _without_dropped_gates(action.node, _cleaned_flags(action.node, target))
     _move_runtime(action, target)
 
 
@@ -378,7 +378,20 @@ def _kept_settings(node: Node) -> set[str]:
 def drop_edits(node: Node, component: str) -> None:
     """A new manifest has only those manual edits that this run keeps."""
     static, kept = node.static_pods[component], _kept_settings(node)
-    static.by_hand = [flag for flag in static.by_hand if f"{component}/{flag.partition('=')[0]}" in kept]
+    edits = [flag for flag in static.by_hand if f"{component}/{flag.partition('=')[0]}" in kept]
+    static.by_hand = _without_dropped_gates(node, edits)
+
+
+def _without_dropped_gates(node: Node, flags: list[str]) -> list[str]:
+    """These flags without the feature gates that keep-settings has named in this run."""
+    recorded, found = _kept_settings(node), []
+    for flag in flags:
+        name, _, value = flag.partition("=")
+        if name != "--feature-gates":
+            found.append(flag)
+        elif rest := ",".join(entry for entry in value.split(",") if f"drop={entry}" not in recorded):
+            found.append(f"{name}={rest}")
+    return found
 
 
 def give_dns_resources(cluster: ModelCluster, resources: Mapping[str, Mapping[str, str]]) -> None:

@@ -110,6 +110,7 @@ async def restore_control_plane(action: Action, backup: str, version: str, famil
     node.kubelet.fail_cgroup_v1 = saved.configuration.fail_cgroup_v1
     node.kubelet.kubeadm_flags = list(saved.kubeadm_flags)
     await _exchange(action, manifests, saved.version)
+    _restore_edits(action, backup)
     name_runtime(action, saved.version)
     await install_kubelet(action, saved.version.bare, "back")
 
@@ -117,7 +118,13 @@ async def restore_control_plane(action: Action, backup: str, version: str, famil
 async def restore_manifests(action: Action, backup: str, version: str, *pins: str) -> None:
     """Start the static pods that a backup holds. The kubelet stays."""
     await _exchange(action, await _saved_manifests(action, backup, version, pins), None)
+    _restore_edits(action, backup)
     name_runtime(action, Version.parse(version))
+
+
+def _restore_edits(action: Action, backup: str) -> None:
+    for component, static in action.node.static_pods.items():
+        static.by_hand = list(action.node.saved_states[backup].edits.get(component, ()))
 
 
 async def _saved_manifests(action: Action, backup: str, version: str, pins: Sequence[str]) -> dict[str, Manifest]:

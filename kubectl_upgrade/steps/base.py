@@ -241,6 +241,10 @@ class Step:
         """Everything that the step may change, for `show --node`. Every step except a wait has to implement this."""
         return ()
 
+    def permissions(self) -> tuple[Permission, ...]:
+        """PERMISSIONS, and those that depend on the step's values."""
+        return self.PERMISSIONS
+
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action | None:
         """The action to run on the node, derived from the plan alone; None for steps that only use the API."""
         return None

@@ -1,7 +1,8 @@
-"""The step that replaces removed flags in kubeadm-config."""
+"""The step that replaces removed flags, and drops removed feature gates, in kubeadm's ConfigMaps."""
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Annotated
 
 from kubectl_upgrade.facts.kubeadm_config import PATH, kubeadm_config
@@ -11,42 +12,61 @@ from kubectl_upgrade.model.types import Pattern, Size
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules.replacements import argument_changes, replaced_flags
 from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG, PATCH_KUBEADM_CONFIG, change_kubeadm_config
-from kubectl_upgrade.steps.base import Step, StepContext, step
+from kubectl_upgrade.steps.base import Permission, Step, StepContext, step
 from kubectl_upgrade.steps.effects import Effects, Site, api
+from kubectl_upgrade.steps.feature_gates import config_map_of, drop_gates, has_gates
 from kubectl_upgrade.world import Json
 
 ComponentFlag = Annotated[
     str, Pattern(r"[a-z-]{1,30}/[a-z0-9-]{1,80}", "a component's flag, such as etcd/experimental-corrupt-check-time")
 ]
+ComponentGate = Annotated[
+    str,
+    Pattern(
+        r"(kubeadm|kubelet|kube-(apiserver|controller-manager|scheduler|proxy))/[A-Za-z0-9]{1,80}=(true|false)",
+        "a component's feature gate, such as kubelet/NodeSwap=true",
+    ),
+]
 
 
 @step(
-    "replace removed flags in kubeadm-config",
+    "replace removed flags and feature gates in kubeadm's ConfigMaps",
     work="rest",
     seconds=1,
     restarts=(),
     software="other",
     requires=None,
     on="cluster",
-    undo="a rollback restores kubeadm-config; `abort` leaves the new flags, which the running version also accepts",
+    undo="a rollback restores the ConfigMaps; `abort` leaves the changes, which the running version also accepts",
     permissions=(PATCH_KUBEADM_CONFIG,),
 )
 class ReplaceFlags(Step):
     """In the extraArgs of kubeadm's ClusterConfiguration, replace the flags that the next minor version removes with
     their successors, keeping the values. The successors come from this tool's rules, not from the plan. Each control
-    plane gets the new flags when it is upgraded.
+    plane gets the new flags when it is upgraded. Feature gates that this version removes are dropped from
+    kubeadm-config, kubelet-config and the ConfigMap kube-proxy, if they have the value that becomes permanent.
     """
 
-    flags: Annotated[tuple[ComponentFlag, ...], Size(1, 50)]
+    flags: Annotated[tuple[ComponentFlag, ...], Size(0, 50)] = ()
+    gates: Annotated[tuple[ComponentGate, ...], Size(0, 200)] = ()
+    """the feature gates to drop; the step fails if one of them has the other value by then"""
+
+    def permissions(self) -> tuple[Permission, ...]:
+        edited = (config_map_of(gate.partition("/")[0]) for gate in self.gates)
+        return (*self.PERMISSIONS, *(replace(PATCH_KUBEADM_CONFIG, name=name) for name in edited))
 
     def effects(self, site: Site) -> Effects:
-        yield api("patch", "configmaps", "kube-system/kubeadm-config", "extraArgs")
+        if self.flags:
+            yield api("patch", "configmaps", "kube-system/kubeadm-config", "extraArgs")
+        for name in dict.fromkeys(config_map_of(gate.partition("/")[0]) for gate in self.gates):
+            yield api("patch", "configmaps", f"kube-system/{name}", "feature gates")
 
     async def done(self, context: StepContext) -> bool:
-        return not self._still_set(await context.cluster.get(PATH))
+        return not self._still_set(await context.cluster.get(PATH)) and not await has_gates(context, self.gates)
 
     async def run(self, context: StepContext) -> None:
         await change_kubeadm_config(context, self._patch)
+        await drop_gates(context, self.gates)
 
     def _still_set(self, config_map: Json) -> set[str]:
         given = kubeadm_config(config_map).given

@@ -24,6 +24,7 @@ LIMIT_SECONDS = 2700
 KUBELETS_GRACE = 30
 Grace = Annotated[int, Range(5, KUBELETS_GRACE)]
 KeptSetting = Annotated[str, Pattern(KEPT, "a setting that can be kept, such as services/kube-dns/spec.type")]
+DroppedGate = Annotated[str, Pattern(r"[A-Za-z0-9]{1,80}=(true|false)", "a feature gate, such as NodeSwap=true")]
 LostSetting = Annotated[str, Pattern(LOST, "a setting in the API, such as services/kube-dns/spec.type")]
 
 
@@ -146,12 +147,17 @@ class KeepSettings(Step):
     settings: Annotated[tuple[KeptSetting, ...], Size(0, 90)]
     lost: Annotated[tuple[LostSetting, ...], Size(0, 90)] = ()
     """settings of API objects that the upgrade is allowed to overwrite; the trial fails if it finds others"""
+    dropped_gates: Annotated[tuple[DroppedGate, ...], Size(0, 60)] = ()
+    """feature gates that the new version removes; where they have these values, the node's new manifests, config.yaml
+    and kubeadm-flags.env are written without them
+    """
 
     def effects(self, site: Site) -> Effects:
         return ()
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
-        return Action(self.NAME, (*self.settings, *(f"lost={name}" for name in self.lost)), 600)
+        further = (*(f"lost={name}" for name in self.lost), *(f"drop={gate}" for gate in self.dropped_gates))
+        return Action(self.NAME, (*self.settings, *further), 600)
 
 
 def ignored(errors: tuple[str, ...]) -> str:

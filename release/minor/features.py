@@ -36,21 +36,37 @@ def flags_of(source: Source) -> dict[tuple[str, str], str]:
     return found
 
 
-def gates_of(source: Source) -> dict[str, bool | None]:
-    """Return all feature gates, each with the value to which it is locked, or None if it can be set."""
+class Gate(NamedTuple):
+    """A feature gate in one release."""
+
+    default: bool
+    locked: bool
+    default_since: str
+    """the earliest minor that is known to have this default: `1.33`"""
+
+
+def gates_of(source: Source) -> dict[str, Gate]:
+    """Return all feature gates."""
     found = {}
     for gate in yaml.safe_load(_text(source, GATES)):
         specs = [spec for spec in gate["versionedSpecs"] if _minor(spec["version"]) <= source.version.minor]
-        last = max(specs, key=lambda spec: _minor(spec["version"]), default=None)
-        if last:
-            found[gate["name"]] = last["default"] if last["lockToDefault"] else None
+        specs.sort(key=lambda spec: _minor(spec["version"]))
+        if specs:
+            last = specs[-1]
+            since = max((n + 1 for n, spec in enumerate(specs) if spec["default"] != last["default"]), default=0)
+            found[gate["name"]] = Gate(last["default"], last["lockToDefault"], specs[since]["version"])
     return found
 
 
-def kubeadm_gates_of(source: Source) -> set[str]:
-    """Return kubeadm's own feature gates."""
+def kubeadm_gates_of(source: Source) -> dict[str, Gate]:
+    """Return kubeadm's own feature gates. Its source does not say since when a default applies."""
     listed = re.search(r"^var InitFeatureGates = .*?^}", _text(source, KUBEADM_GATES), re.MULTILINE | re.DOTALL)
-    return set(re.findall(r"^\t([A-Z]\w+): ", listed[0], re.MULTILINE)) if listed else set()
+    _, *parts = re.split(r"^\t([A-Z]\w+): ", listed[0] if listed else "", flags=re.MULTILINE)
+    minor = source.version.line.removeprefix("v")
+    return {
+        name: Gate(bool(re.search(r"\bDefault: +true", spec)), bool(re.search(r"LockToDefault: +true", spec)), minor)
+        for name, spec in zip(parts[::2], parts[1::2], strict=True)
+    }
 
 
 def plugins_of(source: Source) -> set[str]:

@@ -13,6 +13,7 @@ from release.minor.features import (
     GATES,
     KUBEADM_GATES,
     PLUGINS,
+    Gate,
     apis_of,
     flags_of,
     gates_of,
@@ -75,20 +76,34 @@ def _flags(old: Source, new: Source) -> Iterator[str]:
 
 
 def _gates(old: Source, new: Source) -> Iterator[str]:
-    gone = sorted(gates_of(old).keys() - gates_of(new).keys())
-    kubeadms = sorted(kubeadm_gates_of(old) - kubeadm_gates_of(new))
-    if gone or kubeadms:
+    lines = [
+        *_removed_gates(gates_of(old), gates_of(new), f"source: {new.url(GATES)}"),
+        *_removed_gates(
+            kubeadm_gates_of(old), kubeadm_gates_of(new), f"components: [kubeadm], source: {new.url(KUBEADM_GATES)}"
+        ),
+    ]
+    if lines:
         yield "removedGates:"
-    yield from (f"- {{gate: {gate}, source: {new.url(GATES)}}}" for gate in gone)
-    yield from (f"- {{gate: {gate}, components: [kubeadm], source: {new.url(KUBEADM_GATES)}}}" for gate in kubeadms)
+    yield from lines
+
+
+def _removed_gates(before: dict[str, Gate], now: dict[str, Gate], rest: str) -> Iterator[str]:
+    """The value of a locked gate becomes permanent. Any other gate may have been merged, renamed or made permanent."""
+    for name in sorted(before.keys() - now.keys()):
+        gate = before[name]
+        value = f'value: {str(gate.default).lower()}, defaultSince: "{gate.default_since}"'
+        if not gate.locked:
+            yield f"# {name} was not locked: if its default becomes permanent, add `{value}`"
+        yield f"- {{gate: {name}, {value}, {rest}}}" if gate.locked else f"- {{gate: {name}, {rest}}}"
 
 
 def _locked(old: Source, new: Source) -> Iterator[str]:
-    before, now = gates_of(old), gates_of(new)
-    locked = sorted(gate for gate, value in now.items() if value is not None and before.get(gate) is None)
+    before = {name for name, gate in gates_of(old).items() if gate.locked}
+    locked = {name: gate.default for name, gate in gates_of(new).items() if gate.locked and name not in before}
     if locked:
         yield "lockedGates:"
-    yield from (f"- {{gate: {gate}, value: {str(now[gate]).lower()}, source: {new.url(GATES)}}}" for gate in locked)
+    for name, value in sorted(locked.items()):
+        yield f"- {{gate: {name}, value: {str(value).lower()}, source: {new.url(GATES)}}}"
 
 
 def _plugins(old: Source, new: Source) -> Iterator[str]:

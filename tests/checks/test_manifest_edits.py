@@ -69,7 +69,7 @@ def test_added_changed_and_removed_settings_are_kept():
         removed("volume audit"),
         removed("mount /audit"),
         added("--cloud-provider"),
-        added("--feature-gates", "SidecarContainers=true"),
+        added("--feature-gates", "SidecarContainers=false"),
         added("--feature-gates", "HostnameOverride=false"),
         added("--enable-admission-plugins", "JobValidation"),
         added("mount /with space&more"),

@@ -156,7 +156,7 @@ FAULTS: dict[str, tuple[Fault, Found]] = {
         {("removed-flags", "blocker", "w1")},
     ),
     "a removed feature gate": (
-        EditedConfigMap("kubelet-config", "kubelet", *_line("featureGates:\n  SidecarContainers: true\n")),
+        EditedConfigMap("kubelet-config", "kubelet", *_line("featureGates:\n  SidecarContainers: false\n")),
         {("removed-feature-gates", "blocker", "")},
     ),
     "a file among the manifests": (

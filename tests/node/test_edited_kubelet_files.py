@@ -8,12 +8,12 @@ import pytest
 import yaml
 
 from tests.support.node.kubeadm_versions import install_kubeadm
-from tests.support.node.kubeadm_worker import ACTION, COPY, KUBELET, SOCKET, node
+from tests.support.node.kubeadm_worker import ACTION, COPY, KUBELET, SOCKET, node, objects
 from tests.support.node.machine import KEEP
 from tests.support.node.rendered import control_plane, layers
 from tests.support.output import lines_with
 
-__all__ = ["control_plane", "layers", "node"]  # fixtures
+__all__ = ["control_plane", "layers", "node", "objects"]  # fixtures
 
 FLAGS, CONFIG = "/var/lib/kubelet/kubeadm-flags.env", "/var/lib/kubelet/config.yaml"
 INSTANCE = "/var/lib/kubelet/instance-config.yaml"

@@ -182,3 +182,27 @@ def test_encryption_and_a_replaced_flag_reach_the_new_api_server_as_they_are(bar
     written = machine.file("/new/kube-apiserver.yaml").read_text()
     assert all(part in written for part in (*flags, "mountPath: /keys", "path: /etc/keys"))
     assert "--oidc-" not in written
+
+
+@pytest.mark.parametrize(
+    ("words", "left"),
+    [
+        (
+            ["--feature-gates=ElasticIndexedJob=true, ContextualLogging=false"],
+            ["--feature-gates=ContextualLogging=false"],
+        ),
+        (["--feature-gates", "kube:ElasticIndexedJob=1"], []),
+        (["--feature-gates", "ElasticIndexedJob=false"], ["--feature-gates", "ElasticIndexedJob=false"]),
+    ],
+)
+def test_a_kept_flag_loses_only_the_dropped_feature_gates(bare, words, left):
+    machine = control_plane(bare, "v1.33.4")
+    pod = pod_in(machine, f"{MANIFESTS}/{MANAGER}.yaml")
+    pod["spec"]["containers"][0]["command"] += [*words, "--v=4"]
+    machine.write(f"{MANIFESTS}/{MANAGER}.yaml", json.dumps(pod))
+    done = machine.act("keep-settings", f"{MANAGER}/--feature-gates", f"{MANAGER}/--v", "drop=ElasticIndexedJob=true")
+    assert done.code == 0, done.text
+    install_kubeadm(machine, "v1.34.3")
+    machine.must(f"{WRITE} v1.34.3 /new")
+    command = pod_in(machine, f"/new/{MANAGER}.yaml")["spec"]["containers"][0]["command"]
+    assert [word for word in command if "gates" in word or "Elastic" in word or word == "--v=4"] == [*left, "--v=4"]

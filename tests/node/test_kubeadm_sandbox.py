@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from tests.support.node.kubeadm_worker import ACTION, COPY, SYSTEMCTL, node
+from tests.support.node.kubeadm_worker import ACTION, COPY, SYSTEMCTL, node, objects
 from tests.support.node.rendered import control_plane, layers
 
-__all__ = ["control_plane", "layers", "node"]  # fixtures
+__all__ = ["control_plane", "layers", "node", "objects"]  # fixtures
 
 
 @pytest.mark.parametrize("script", [COPY, "render_kubelet kubeadm"], ids=["copy", "overlay"])

@@ -63,7 +63,8 @@ KERNEL = (
 
 def gate(name, *, locked):
     spec = {"default": True, "lockToDefault": locked, "preRelease": "GA", "version": "1.30"}
-    return {"name": name, "versionedSpecs": [spec, {**spec, "default": False, "version": "1.99"}]}
+    history = ({"default": False, "version": "1.25"}, {"version": "1.27"}, {}, {"default": False, "version": "1.99"})
+    return {"name": name, "versionedSpecs": [{**spec, **other} for other in history]}
 
 
 def served(**resources):
@@ -121,7 +122,8 @@ def test_removed_features_are_drafted_with_their_source(release):
         gates=[gate("Gone", locked=True), gate("Settled", locked=False), gate("Old", locked=True)],
         apis={"v1": ["jobs"], "v1alpha1": ["jobs", "gangs"]},
         kubelet='register(nil, flags, "boot_id_file")',
-        kubeadm="\tPublicKeysECDSA: {Default: false},\n",
+        kubeadm="\tPublicKeysECDSA: {Default: false},\n"
+        "\tDone: {\n\t\tSpec{Default: true, LockToDefault: true},\n\t},\n",
         plugin="\tdeny.PluginName, // AlwaysDeny\n",
     )
     new = release(
@@ -131,6 +133,7 @@ def test_removed_features_are_drafted_with_their_source(release):
     found = yaml.safe_load(text)
     assert read_rules(text.encode(), "1.41.yaml").minor == "1.41"
     assert "# etcd goes from v3.7.3 to v3.8.0: " in text
+    assert "# PublicKeysECDSA " in text
     there, was = (f"https://github.com/kubernetes/kubernetes/blob/{version}/" for version in ("v1.41.0", "v1.40.2"))
     gates = f"{there}test/compatibility_lifecycle/reference/versioned_feature_list.yaml"
     assert found == {
@@ -160,7 +163,14 @@ def test_removed_features_are_drafted_with_their_source(release):
             }
         ],
         "removedGates": [
-            {"gate": "Gone", "source": gates},
+            {"gate": "Gone", "value": True, "defaultSince": "1.27", "source": gates},
+            {
+                "gate": "Done",
+                "value": True,
+                "defaultSince": "1.40",
+                "components": ["kubeadm"],
+                "source": f"{there}cmd/kubeadm/app/features/features.go",
+            },
             {
                 "gate": "PublicKeysECDSA",
                 "components": ["kubeadm"],

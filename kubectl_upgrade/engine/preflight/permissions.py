@@ -31,10 +31,10 @@ def permissions_for(plan: Plan, *, ending: bool = False, campaign: bool = False)
         yield Permission(verb=verb, resource="leases", group=_LEASES, namespace=_KUBE_SYSTEM, name=RESULTS_NAME)
     yield Permission(verb="get", resource="nodes")
     yield Permission(verb="patch", resource="nodes")
-    steps = {type(planned.step): None for hop in plan.hops for stage in hop.stages for planned in stage.steps}
+    steps = (planned.step for hop in plan.hops for stage in hop.stages for planned in stage.steps)
     # an abort undoes steps with patches
     yield from dict.fromkeys(
-        permission for step in steps for permission in step.PERMISSIONS if not ending or permission.verb == "patch"
+        permission for step in steps for permission in step.permissions() if not ending or permission.verb == "patch"
     )
     yield from _for_surge(plan, ending=ending)
     for entry in plan.managed:

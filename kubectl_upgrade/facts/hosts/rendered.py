@@ -60,9 +60,14 @@ def rendered(lines: Lines) -> Rendered:
 
 
 def manifest_digests(lines: Lines) -> dict[str, str]:
-    """Hash each setting in the lines `manifest COMPONENT BASE64`, so that secret values can be compared too."""
+    """Hash each setting in the lines `manifest COMPONENT BASE64`, so that secret values can be compared too.
+
+    Feature gates are not secret, and stay readable because an upgrade may drop some of them.
+    """
     return {
-        manifest_setting(component, what): sha256(json.dumps(values).encode()).hexdigest()
+        manifest_setting(component, what): (
+            ",".join(values) if what == "--feature-gates" else sha256(json.dumps(values).encode()).hexdigest()
+        )
         for component, text in _texts(lines, "manifest").items()
         for what, values in manifest_parts(text, component).items()
     }

@@ -1,10 +1,10 @@
 #!/bin/sh
 # Record the values of SETTINGs that kubeadm would overwrite: kubelet/maxPods, kube-apiserver/--v, services/kube-dns/spec.type, or
 # daemonsets/kube-proxy/absent. Actions that run kubeadm on this node in this run preserve them. Those after `lost=` may be
-# overwritten. Nothing on the node changes.
+# overwritten. Feature gates after `drop=` (NodeSwap=true) are left out of the new files. Nothing on the node changes.
 
 . "${0%/*}/../lib/action.sh"
-include render-manifests kubeadm-objects kept-settings kept-manifests saved-objects render-kubelet
+include render-manifests kubeadm-objects kept-settings kept-manifests saved-objects render-kubelet dropped-gates
 
 objects='deployments/coredns|daemonsets/kube-proxy|services/kube-dns|(configmaps|serviceaccounts)/(coredns|kube-proxy)|clusterroles/system:coredns|clusterrolebindings/(system:coredns|kubeadm:node-proxier)|(roles|rolebindings)/kube-proxy'
 static_pods='etcd|kube-apiserver|kube-controller-manager|kube-scheduler'
@@ -19,7 +19,15 @@ named() {
 umask 077
 kept=
 : >"$lost_names"
+: >"$dropped_gates"
 for setting; do
+    case $setting in
+        drop=*)
+            check_argument GATE "$setting" 'drop=[A-Za-z0-9]{1,80}=(true|false)'
+            echo "${setting#drop=}" >>"$dropped_gates" || fail_to_write "$dropped_gates"
+            continue
+            ;;
+    esac
     check_argument SETTING "$setting" \
         "((lost=)?($objects)|kubelet)/[A-Za-z0-9][A-Za-z0-9._/-]{0,180}|($static_pods)/[A-Za-z-][A-Za-z0-9._:/-]{0,180}"
     case $setting in lost=*) echo "${setting#lost=}" >>"$lost_names" && continue ;; esac
@@ -30,7 +38,8 @@ done
 fields=$(named kubelet | cut -d / -f 2- | kubelet_fields /var/lib/kubelet/config.yaml) ||
     fail "cannot read the settings to keep from /var/lib/kubelet/config.yaml, which is missing or uses unsupported YAML syntax" \
         "rewrite it as plain YAML or JSON, then apply again; nothing was changed"
-print_lines "$fields" >"$kept_fields" || fail_to_write "$kept_fields"
+# shellcheck disable=SC2046 # a list of words
+print_lines "$fields" | json_without_gates $(cat "$dropped_gates") >"$kept_fields" || fail_to_write "$kept_fields"
 if [ -n "$fields" ]; then
     # A dry run shows early whether kubeadm keeps them. If it fails, the steps that write the file still verify that.
     find_patches none
@@ -52,5 +61,7 @@ printf '%s\n' "$found" | awk '
 ' "$kept_objects.names" - >"$kept_objects" || fail_to_write "$kept_objects"
 # the records have to survive a reboot, after which this action does not run again
 find "$UPGRADE_CP_KEEP" -path "$UPGRADE_CP_KEEP/kept-*" | while read -r file; do flush "$file"; done
+flush "$dropped_gates"
 flush "$UPGRADE_CP_KEEP"
-info "recorded: $(printf %s "$kept" | tr '\n' ' ')"
+[ -z "$kept" ] && [ -s "$dropped_gates" ] || info "recorded: $(printf %s "$kept" | tr '\n' ' ')"
+[ ! -s "$dropped_gates" ] || info "feature gates to drop: $(paste -s -d ' ' "$dropped_gates")"

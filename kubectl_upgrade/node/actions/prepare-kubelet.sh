@@ -4,7 +4,7 @@
 # (apt), and IGNORED is none or the names of preflight errors.
 
 . "${0%/*}/../lib/action.sh"
-include api-outage kubeadm one-restart node-copy new-kubelet kubelet-flags kubelet-sources runtime-annotation component-processes
+include api-outage kubeadm one-restart node-copy new-kubelet kubelet-flags kubelet-sources runtime-annotation component-processes kubeadm-flags
 include exchange find-kubeadm kept-settings
 
 check_argument VERSION "$1" "v$version_pattern"
@@ -33,6 +33,7 @@ info "kubeadm $*, on a copy of this node's files"
 retry_after_api_outage upgrade_node_copy "$@" ||
     fail "kubeadm exited with code $?" "$fix_error_above; nothing was changed"
 require_kept_fields "$node_copy/var/lib/kubelet/config.yaml" "nothing was changed"
+drop_flag_gates "$node_copy"
 pause=
 if is_older "$version" v1.35 && ! is_older "$(node_version)" v1.35; then
     # pull-images has recorded the image repository there

@@ -4,7 +4,7 @@
 # A trial that cannot run here is reported in a line `Not tried: …`, and is not a failure.
 
 . "${0%/*}/../lib/action.sh"
-include api-outage error-logs find-kubeadm kubelet-config render-kubelet kept-settings kubelet-args yaml
+include api-outage error-logs find-kubeadm kubelet-config render-kubelet kept-settings kubelet-args yaml dropped-gates kubeadm-flags
 
 check_argument VERSION "$1" "v$version_pattern"
 check_argument PATCHES "$2" 'none|standard'
@@ -21,9 +21,15 @@ new_kubelet() {
     return 1
 }
 
-# Print the unit's arguments without the paths that the trial replaces. kubeadm removes --pod-infra-container-image from its own file.
+# Print the unit's arguments without the paths that the trial replaces. kubeadm removes --pod-infra-container-image from its own file,
+# and the upgrade removes the dropped feature gates.
 trial_args() {
-    kubelet_unit_args | awk -F '\t' -v own="$kubeadm_kubelet_flags" '
+    local gates dropping=''
+    if gates=$(kubeadm_flag_gates "$flags_file") && has_dropped_gates "$gates"; then
+        dropping=yes
+        printf '%s\t--feature-gates=%s\n' "$flags_file" "$(without_dropped_gates "$gates")"
+    fi
+    kubelet_unit_args | awk -F '\t' -v own="$kubeadm_kubelet_flags" -v dropping="$dropping" '
         skip { skip = 0; next }
         # with --exit-on-lock-contention the running kubelet exits when another process opens its lock
         $2 ~ /^--lock-file(=|$)/ { print $1 "\t--lock-file=/tmp/lock"; skip = $2 !~ /=/; next }
@@ -32,8 +38,21 @@ trial_args() {
             next
         }
         $1 == own && $2 ~ /^--pod-infra-container-image/ { skip = $2 !~ /=/; next }
+        $1 == own && dropping && $2 ~ /^--feature[-_]gates(=|$)/ { skip = $2 !~ /=/; next }
         { print }
     '
+}
+
+# kubelet-config loses its dropped gates only after this trial. Those that the operator's patches set stay.
+drop_rendered_gates() {
+    local gate json
+    [ -s "$dropped_gates" ] || return 0
+    set --
+    while read -r gate; do
+        grep -qsw -e "${gate%=*}" /etc/kubernetes/patches/kubeletconfiguration* || set -- "$@" "$gate"
+    done <"$dropped_gates"
+    json=$(yaml_json "$rendered" '') || fail "cannot read $rendered, which kubeadm has written" "$fix_error_above"
+    printf '%s\n' "$json" | json_without_gates "$@" >"$rendered" || fail_to_write "$rendered"
 }
 
 # Start the kubelet in an empty network namespace, without a kubeconfig or a container runtime. It exits when it needs either, and
@@ -85,6 +104,7 @@ case $? in
         "fix that error, then apply again; nothing was changed" ;;
 esac
 require_kept_fields "$rendered" "nothing was changed"
+drop_rendered_gates
 config=$rendered tried=configuration
 kubelet_reads_kubeadm_config || { config=$(kubelet_flag config) && tried=$config; }
 output=$(start_isolated_kubelet "$@")

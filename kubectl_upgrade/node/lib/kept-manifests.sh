@@ -1,7 +1,7 @@
 # Keep manual edits of static pod manifests. A plan names them, such as kube-apiserver/--v or etcd/env:TZ. They reach kubeadm as
 # patches, so it writes the same manifests whether it restarts the components itself or not.
 
-include render-manifests kept-settings yaml
+include render-manifests kept-settings yaml dropped-gates
 
 kept_manifests=$UPGRADE_CP_KEEP/kept-manifests
 
@@ -18,7 +18,7 @@ replacing_patch() {
 # record_manifests NAMES: save the names, one per line, and the manifests that they refer to. These may be in any style of YAML.
 # Given to kubeadm as patches, they come back in its own layout, which is all that merge_edits has to understand.
 record_manifests() {
-    local component
+    local component edited
     rm -rf "$kept_manifests"
     [ -n "$1" ] || return 0
     { mkdir -p "$kept_manifests/patches" && printf '%s\n' "$1" >"$kept_manifests/names"; } || fail_to_write "$kept_manifests"
@@ -29,6 +29,11 @@ record_manifests() {
     done
     read_configuration "$(kubeadm version -o short </dev/null)"
     render_into kubeadm "$kept_manifests/patches" "$kept_manifests/edited"
+    [ -s "$dropped_gates" ] || return 0
+    for component in $(edited_components); do
+        edited=$kept_manifests/edited/$component.yaml
+        { manifest_without_dropped_gates "$edited" >"$edited.new" && mv "$edited.new" "$edited"; } || fail_to_write "$edited"
+    done
 }
 
 keeps_manifest_edits() {

@@ -1,6 +1,6 @@
 # The flags that kubeadm sets for this node's kubelet: KUBELET_KUBEADM_ARGS in kubeadm-flags.env.
 
-include files kubelet-args systemd-files yaml
+include files kubelet-args systemd-files yaml dropped-gates
 
 flags_file=/var/lib/kubelet/kubeadm-flags.env
 
@@ -51,6 +51,20 @@ with_plain_flags() {
     set -- "$(print_lines "$before" | grep -Fxv -e "$after" | cut -d = -f 1)" "$(print_lines "$after" | grep -Fxv -e "$before" | sed 's/^/--/')"
     [ -z "$1$2" ] || edit_flags "$file" KUBELET_KUBEADM_ARGS "$1" "$2"
     return "$code"
+}
+
+# kubeadm_flag_gates FILE: print the values of all its flags --feature-gates as one.
+kubeadm_flag_gates() {
+    _kubeadm_flags "$1" | awk -F '\t' '$1 == "feature-gates" { print $2 }' | paste -s -d ,
+}
+
+# drop_flag_gates ROOT: remove the dropped feature gates from the file. ROOT is empty, or the copy of the node.
+drop_flag_gates() {
+    local gates
+    [ -s "$dropped_gates" ] && gates=$(kubeadm_flag_gates "$1$flags_file") && has_dropped_gates "$gates" || return 0
+    gates=$(without_dropped_gates "$gates")
+    edit_flags "$1$flags_file" KUBELET_KUBEADM_ARGS feature-gates "${gates:+--feature-gates=$gates}"
+    info "dropped removed feature gates from $flags_file"
 }
 
 # Since v1.34, kubeadm keeps the runtime's socket in instance-config.yaml and writes it into config.yaml. An earlier kubeadm does

@@ -48,6 +48,7 @@ kubeadm_upgrade() {
         restart_stale_pods
         restore_kept_objects
         [ "${2-}" = phase ] || require_kept_fields /var/lib/kubelet/config.yaml "the kubelet has not been restarted"
+        [ "${2-}" = phase ] || drop_flag_gates ''
         return 0
     fi
     report_failure "kubeadm upgrade exited with code $code" \

@@ -131,6 +131,7 @@ renew_kubelet_settings() {
     find_patches "$1"
     kubeadm_in_node_copy upgrade node --skip-phases=preflight,control-plane,addon ${all_patches:+--patches "$all_patches"}
     require_kept_fields "$node_copy/var/lib/kubelet/config.yaml" "nothing was changed"
+    drop_flag_gates "$node_copy"
 }
 
 # Without --cert-dir, the flag's default would override certificatesDir.

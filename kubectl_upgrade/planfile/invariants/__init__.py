@@ -14,6 +14,7 @@ from kubectl_upgrade.planfile.invariants.etcd import (
     etcd_services_stop_one_at_a_time,
     wait_etcd_counts_all,
 )
+from kubectl_upgrade.planfile.invariants.feature_gates import only_permanent_gates_are_dropped
 from kubectl_upgrade.planfile.invariants.hooks import hooks_have_one_file, hooks_run_at_their_moment
 from kubectl_upgrade.planfile.invariants.identity import addresses_are_real, managed_names_are_unique, names_are_unique
 from kubectl_upgrade.planfile.invariants.maintenance import (
@@ -118,6 +119,7 @@ _ALWAYS = (
     emulation_begins_and_ends,
     emulated_minors_are_the_hops,
     nothing_is_newer_than_what_is_emulated,
+    only_permanent_gates_are_dropped,
 )
 _OF_UPGRADES = (
     hops_are_single_minors,

@@ -19,6 +19,7 @@ PROMISES: dict[str, tuple[type[Step], ...]] = {
     "the plan keeps these settings": (KeepSettings,),
     "but the plan prevents that": (KeepSettings,),
     "the plan replaces --": (ReplaceFlags,),
+    "the plan drops the gate": (ReplaceFlags, KeepSettings),
     f"{RefreshRepositoryKey.NAME} refreshes it": (RefreshRepositoryKey,),
 }
 

@@ -1163,6 +1163,16 @@ storage_settings_are_kept:
   old: "  etcdMember:"
   new: "  storageSettings: [kube-apiserver/--etcd-prefix]\n  etcdMember:"
 
+only_permanent_gates_are_dropped:
+- message: NodeSwap=true is not permanent
+  line: "do: keep-settings"
+  old: "    - {do: install-kubeadm"
+  new: "    - {do: keep-settings, with: {settings: [], droppedGates: [NodeSwap=true]}}\n    - {do: install-kubeadm"
+- message: ElasticIndexedJob=false is not permanent
+  line: "do: replace-flags"
+  old: "    - {do: wait-add-ons"
+  new: "    - {do: replace-flags, with: {gates: [kube-apiserver/ElasticIndexedJob=false]}}\n    - {do: wait-add-ons"
+
 only_a_single_apiserver_holds_connections:
 - message: holdConnections requires a single control plane
   rollback: true

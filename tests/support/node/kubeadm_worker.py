@@ -67,26 +67,32 @@ class Api(BaseHTTPRequestHandler):
 
 
 @pytest.fixture
-def node(control_plane):
+def objects(control_plane):
+    """What the API server has, by name."""
+    cluster = CLUSTER.format(control_plane.must("kubeadm version -o short").strip())
+    return {
+        "kubeadm-config": {"kind": "ConfigMap", "data": {"ClusterConfiguration": cluster}},
+        "kubelet-config": {
+            "kind": "ConfigMap",
+            "data": {"kubelet": KUBELET + EVICTION},
+        },
+        "n1": {"kind": "Node", "metadata": NODE},
+        "version": {"major": "1"},
+    }
+
+
+@pytest.fixture
+def node(control_plane, objects):
     """A node whose ConfigMap kubelet-config has no resolvConf, as after `kubeadm init` of v1.37.1 and later."""
     control_plane.must(f"{CERTIFICATES}readlink /proc/self/ns/pid >/pid-namespace")
     control_plane.program("systemctl", SYSTEMCTL)
     control_plane.write("/var/lib/kubelet/config.yaml", KUBELET)
     control_plane.write("/var/lib/kubelet/instance-config.yaml", f"{KUBELET}containerRuntimeEndpoint: {SOCKET}\n")
     control_plane.write("/var/lib/kubelet/kubeadm-flags.env", 'KUBELET_KUBEADM_ARGS="--v=2"\n')
-    cluster = CLUSTER.format(control_plane.must("kubeadm version -o short").strip())
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(control_plane.file(f"{PKI}/ca.crt"), control_plane.file(f"{PKI}/ca.key"))
     with ThreadingHTTPServer(("127.0.0.1", 0), Api) as server:
-        server.objects = {
-            "kubeadm-config": {"kind": "ConfigMap", "data": {"ClusterConfiguration": cluster}},
-            "kubelet-config": {
-                "kind": "ConfigMap",
-                "data": {"kubelet": KUBELET + EVICTION},
-            },
-            "n1": {"kind": "Node", "metadata": NODE},
-            "version": {"major": "1"},
-        }
+        server.objects = objects
         server.socket = tls.wrap_socket(server.socket, server_side=True)
         threading.Thread(target=server.serve_forever, daemon=True).start()
         control_plane.write("/etc/kubernetes/kubelet.conf", KUBECONFIG.replace("PORT", str(server.server_port)))

@@ -1,0 +1,56 @@
+"""Chooses the feature gates that a hop drops."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from kubectl_upgrade.checks.places import in_config_maps, is_rewritten_on_node, on_nodes
+from kubectl_upgrade.model.configuration import ComponentFlags
+from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.rules.gates import droppable_gates
+from kubectl_upgrade.steps.flags import ReplaceFlags
+from kubectl_upgrade.steps.kubeadm import KeepSettings
+
+
+@dataclass(frozen=True, slots=True)
+class GivenGates:
+    """The feature gates in the places that a plan can change."""
+
+    config_maps: tuple[ComponentFlags, ...] = ()
+    files: tuple[ComponentFlags, ...] = ()
+    """those of all nodes together, because a worker that was not probed may have the same gates as one that was"""
+
+    @classmethod
+    def of(cls, facts: Facts) -> GivenGates:
+        files = (one for _, given in on_nodes(facts) for one in given if one.gates and is_rewritten_on_node(one))
+        return cls(tuple(in_config_maps(facts)), tuple(dict.fromkeys(files)))
+
+    def dropped_from_config_maps(self, before: Version, to: Version) -> tuple[str, ...]:
+        """The gates of replace-flags: `kubelet/NodeSwap=true`."""
+        found = ((one.component, gate) for one in self.config_maps for gate in droppable_gates(one, before, to))
+        return tuple(f"{component}/{gate.setting}" for component, gate in found)
+
+    def dropped_on_node(self, before: Version, to: Version, *, control_plane: bool) -> tuple[str, ...]:
+        """The gates of keep-settings: `NodeSwap=true`. They include those of kubelet-config, because the kubelet's
+        trial precedes the change of that ConfigMap.
+        """
+        given = (
+            *(one for one in self.config_maps if one.component == "kubelet"),
+            *(one for one in self.files if control_plane or one.component == "kubelet"),
+        )
+        return tuple(sorted({gate.setting for one in given for gate in droppable_gates(one, before, to)}))
+
+
+def missed_gates(plan: Plan, facts: Facts) -> frozenset[str]:
+    """The gates that a new plan would drop and this one does not, because they were set later or it was edited."""
+    if not plan.hops:
+        return frozenset()
+    given, start, to = GivenGates.of(facts), facts.goes_on_from, plan.cluster.to
+    oldest = min((start, *(pool.kubelet for pool in plan.pools)))
+    in_maps = set(given.dropped_from_config_maps(start, to))
+    in_maps -= {gate for step in plan.steps_of(ReplaceFlags) for gate in step.gates}
+    in_files = set(given.dropped_on_node(oldest, to, control_plane=True))
+    in_files -= {gate for step in plan.steps_of(KeepSettings) for gate in step.dropped_gates}
+    return frozenset(gate.rpartition("/")[2].partition("=")[0] for gate in in_maps | in_files)

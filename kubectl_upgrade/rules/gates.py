@@ -1,0 +1,22 @@
+"""Feature gates that a plan drops, because they have the value that their removal makes permanent."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubectl_upgrade.model.configuration import ComponentFlags
+from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.rules import rules_between
+from kubectl_upgrade.rules.rule_types import RemovedGate
+
+
+def permanent_gates(component: str, current: Version, target: Version) -> Iterator[RemovedGate]:
+    """The component's gates that minors after `current`, up to the target's, remove with a permanent value."""
+    for rules in rules_between(current, target):
+        yield from (gate for gate in rules.removed_gates if gate.value is not None and gate.is_read_by(component))
+
+
+def droppable_gates(given: ComponentFlags, current: Version, target: Version) -> tuple[RemovedGate, ...]:
+    """Those of them that these settings have with that value."""
+    found = permanent_gates(given.component, current, target)
+    return tuple(one for one in found if one.gate in given.gates and one.value is (one.gate not in given.off))

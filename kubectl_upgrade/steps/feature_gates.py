@@ -1,0 +1,87 @@
+"""Drops feature gates from kubeadm's ConfigMaps. A gate is written as in a plan: `kubelet/NodeSwap=true`."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import partial
+
+from kubectl_upgrade.facts.add_ons import proxy_gates
+from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
+from kubectl_upgrade.facts.kubeadm_config_edits import without_feature_gates
+from kubectl_upgrade.facts.kubelet_config import feature_gates
+from kubectl_upgrade.model.configuration import ComponentFlags, gate_setting
+from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.steps.api_objects import change_object
+from kubectl_upgrade.steps.base import StepContext
+from kubectl_upgrade.world import Json
+
+_CONFIG_MAPS = "/api/v1/namespaces/kube-system/configmaps"
+_KEYS = {"kubeadm-config": "ClusterConfiguration", "kubelet-config": "kubelet", "kube-proxy": "config.conf"}
+
+
+def config_map_of(component: str) -> str:
+    """The ConfigMap in kube-system that has this component's feature gates."""
+    return {"kubelet": "kubelet-config", "kube-proxy": "kube-proxy"}.get(component, "kubeadm-config")
+
+
+async def has_gates(context: StepContext, gates: Sequence[str]) -> bool:
+    """Is one of these gates still set, with either value?"""
+    for component, wanted in _by_component(gates).items():
+        config_map = await context.cluster.get(f"{_CONFIG_MAPS}/{config_map_of(component)}")
+        if wanted.keys() & _current(config_map, component).keys():
+            return True
+    return False
+
+
+async def drop_gates(context: StepContext, gates: Sequence[str]) -> None:
+    """Remove the gates. Raises StepError if one has another value than the plan expects."""
+    for component, wanted in _by_component(gates).items():
+        path = f"{_CONFIG_MAPS}/{config_map_of(component)}"
+        await change_object(context, path, partial(context.cluster.get, path), partial(_patch, component, wanted))
+
+
+def _by_component(gates: Sequence[str]) -> dict[str, dict[str, bool]]:
+    found: dict[str, dict[str, bool]] = {}
+    for component, _, setting in (gate.partition("/") for gate in gates):
+        found.setdefault(component, {}).update([gate_setting(setting)])
+    return found
+
+
+def _current(config_map: Json, component: str) -> dict[str, bool]:
+    given: Sequence[ComponentFlags | Unknown]
+    if component == "kubelet":
+        given = (feature_gates(config_map),)
+    elif component == "kube-proxy":
+        given = (proxy_gates((config_map.get("data") or {}).get("config.conf", "")),)
+    else:
+        given = kubeadm_config(config_map).given
+    found: dict[str, bool] = {}
+    for one in given:
+        if isinstance(one, Unknown):
+            raise _error(component, one.reason, "correct it")
+        if one.component == component:
+            found |= {gate: gate not in one.off for gate in one.gates}
+    return found
+
+
+def _patch(component: str, wanted: dict[str, bool], config_map: Json) -> Json | None:
+    found = {gate: value for gate, value in _current(config_map, component).items() if gate in wanted}
+    if not found:
+        return None
+    if changed := ", ".join(gate for gate in found if found[gate] is not wanted[gate]):
+        problem = f"the value of {changed} has changed since the plan was made, and the new version has no such gate"
+        raise _error(component, problem, f"remove {changed} if you no longer need that value")
+    key = _KEYS[config_map_of(component)]
+    try:
+        return {"data": {key: without_feature_gates(config_map["data"][key], component, found)}}
+    except ValueError as error:
+        raise _error(component, str(error), f"remove {', '.join(found)} yourself") from error
+
+
+def _error(component: str, problem: str, fix: str) -> StepError:
+    name = config_map_of(component)
+    return StepError(
+        f"dropping feature gates of {component} from the ConfigMap {name}: {problem}",
+        fix=f"{fix} (kubectl -n kube-system edit cm {name}), then apply again",
+    )
