@@ -56,7 +56,7 @@ class FetchPackages(PackageStep):
 @step(
     "pull images",
     work="prepare",
-    seconds=(24, 9),
+    seconds=(15, 9),
     restarts=(),
     software="none",
     requires=FetchPackages,
@@ -193,7 +193,7 @@ class Trial(Step):
 @step(
     "test the new control plane on a copy of the data",
     work="prepare",
-    seconds=10,
+    seconds=15,
     restarts=(),
     software="none",
     requires=None,

@@ -48,7 +48,7 @@ class KubeadmPreflight(Step):
 @step(
     "replace the control plane and its kubelet in one restart",
     work="kubeadm",
-    seconds=15,
+    seconds=24,
     restarts={"etcd", "control-plane", "kubelet"},
     software="kubelet",
     requires=None,
@@ -82,7 +82,7 @@ class ReplaceControlPlane(OneRestart):
 @step(
     "replace the control plane in one restart",
     work="kubeadm",
-    seconds=15,
+    seconds=24,
     restarts={"etcd", "control-plane"},
     software="other",
     requires=None,
@@ -114,7 +114,7 @@ class ReplaceStaticPods(OneRestart):
 @step(
     "upgrade etcd to a newer patch version",
     work="kubeadm",
-    seconds=8,
+    seconds=17,
     restarts={"etcd"},
     software="other",
     requires=None,
@@ -137,7 +137,7 @@ class ReplaceEtcd(OneRestart):
 @step(
     "restore the control plane and its kubelet in one restart",
     work="kubeadm",
-    seconds=15,
+    seconds=30,
     restarts={"etcd", "control-plane", "kubelet"},
     software="kubelet",
     requires=None,

@@ -71,7 +71,7 @@ def on_demand_backup(version: Version, backup_id: str, keep: int | None = None) 
 @step(
     "pull etcd's image",
     work="prepare",
-    seconds=1,
+    seconds=4,
     restarts=(),
     software="none",
     requires=None,

@@ -18,7 +18,7 @@ _START_SECONDS = 7200
 @step(
     "forecast the drains on a copy of the data",
     work="prepare",
-    seconds=15,
+    seconds=20,
     restarts=(),
     software="none",
     requires=None,

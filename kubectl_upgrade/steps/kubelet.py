@@ -56,7 +56,7 @@ class PrepareKubelet(ConfiguresWorker):
 @step(
     "replace the kubelet",
     work="rest",
-    seconds=3,
+    seconds=5,
     restarts={"kubelet"},
     software="kubelet",
     requires=PrepareKubelet,

@@ -20,7 +20,7 @@ _TEST_POD = api("{create,delete}", "pods", f"{{{','.join(TEST_POD_NAMESPACES)}}}
 @step(
     "test pod networking before any change",
     work="prepare",
-    seconds=1,
+    seconds=4,
     restarts=(),
     software="none",
     requires=None,
@@ -52,7 +52,7 @@ class TakePodBaseline(Step):
 @step(
     "test the node with a pod",
     work="rest",
-    seconds=1,
+    seconds=2,
     restarts=(),
     software="none",
     requires=None,

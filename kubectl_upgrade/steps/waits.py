@@ -139,7 +139,7 @@ def _unhealthy(pod: StaticPod, health: Mapping[str, str]) -> str | None:
 @step(
     "wait until etcd has settled",
     work="waits",
-    seconds=3,
+    seconds=1,
     restarts=(),
     software="none",
     requires=None,
@@ -168,7 +168,7 @@ class WaitEtcd(Step):
 @step(
     "wait for CoreDNS and kube-proxy",
     work="waits",
-    seconds=30,
+    seconds=10,
     restarts=(),
     software="none",
     requires=None,

@@ -36,7 +36,7 @@ from kubectl_upgrade.world import Json
 @step(
     "cordon and drain",
     work="drain",
-    seconds=(4, 6),
+    seconds=(9, 6),
     restarts=(),
     software="none",
     requires=None,
