@@ -11,7 +11,8 @@ class JournalEvent(StrEnum):
     """
 
     APPLY_BEGINS = "apply-begins"
-    """A client starts or continues the run. The subject is its user, and `tool` its version since 0.2.0."""
+    """A client starts or continues the run. The subject is its user, and `tool` its version since 0.2.0.
+    `estimate` has the seconds that it expects the rest of the run to take."""
     APPLY_ENDS = "apply-ends"
     """It exits before the end of the run, with a `message` and a `fix`. The subject is `stopped` or `failed`."""
     RUN_BEGINS = "run-begins"

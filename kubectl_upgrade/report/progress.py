@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.engine.run_state.events import (
     ApiAsked,
+    Estimate,
     Event,
     StageBegins,
     StepBegins,
@@ -17,16 +17,10 @@ from kubectl_upgrade.engine.run_state.events import (
     TargetBegins,
     TargetEnds,
 )
-from kubectl_upgrade.model.inventory import ControlPlane
-from kubectl_upgrade.planfile.plan import PARALLEL, Hop, Plan, PlannedStep, PoolTargets, Stage
+from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
 from kubectl_upgrade.planfile.targets import stages_of
-from kubectl_upgrade.steps import STEPS
-from kubectl_upgrade.steps.base import Target, Worker
-
-# seconds for a step that the plan renames with `as`
-_SHORT = 1.0
-# seconds for a target's gate, fence and lock (on a control plane, elsewhere)
-_OVERHEAD = (3.0, 1.0)
+from kubectl_upgrade.report.durations import DurationEstimate
+from kubectl_upgrade.steps.base import Target
 
 
 @dataclass(slots=True)
@@ -133,6 +127,9 @@ class ProgressTracker:
     def take(self, event: Event, now: float) -> None:
         """Update the state by an event."""
         match event:
+            case Estimate():
+                self._estimate.expect(event.control_planes, control_plane=True)
+                self._estimate.expect(event.others, control_plane=False)
             case StageBegins(hop, stage, targets):
                 self._stage(f"{hop}/{stage}", frozenset(targets))
             case TargetBegins(_, _, target):
@@ -180,53 +177,3 @@ class ProgressTracker:
                     self._estimate.learn(step_id.target, step_id.step, seconds)
                 if one.number and one.number == len(self._stages[self.number - 1][1].steps_ahead) and how != "failed":
                     one.step, one.title, one.since, one.said = "", "prepared, waiting for its turn", now, ""
-
-
-class DurationEstimate:
-    """Estimates step durations from earlier steps of this run, or else from measurements on a small lab cluster."""
-
-    def __init__(self, plan: Plan) -> None:
-        self._control_planes = frozenset(node.name for node in plan.control_planes)
-        self._pools = {pool.name: len(pool.nodes) for pool in plan.pools}
-        self._measured: dict[tuple[str, bool], tuple[float, int]] = {}
-
-    def learn(self, target: str, step: str, seconds: float) -> None:
-        """Record how long a step took on a target."""
-        key = step, target in self._control_planes
-        total, count = self._measured.get(key, (0.0, 0))
-        self._measured[key] = total + seconds, count + 1
-
-    def step(self, target: str, step: str) -> float:
-        """Expected seconds for a step on a target."""
-        return self._step(step, control_plane=target in self._control_planes)
-
-    def _step(self, step: str, *, control_plane: bool) -> float:
-        total, count = self._measured.get((step, control_plane), (0.0, 0))
-        if count:
-            return total / count
-        return float(STEPS[step].SECONDS[not control_plane]) if step in STEPS else _SHORT
-
-    def target(self, stage: Stage, target: Target) -> float:
-        """Expected seconds for one target of a stage, from its gate to its last step."""
-        return self._all(stage, 1, control_plane=isinstance(target, ControlPlane))
-
-    def stage(self, stage: Stage, targets: Sequence[Target]) -> float:
-        """Expected seconds for these targets of a stage, with its parallelism and its soak time."""
-        control_planes = sum(isinstance(target, ControlPlane) for target in targets)
-        first = self._all(stage, control_planes, control_plane=True)
-        others = self._all(stage, len(targets) - control_planes, control_plane=False)
-        soak = stage.after.soak_seconds or 0 if stage.after else 0
-        if stage.parallel:
-            return max(first, others / (stage.at_once or PARALLEL)) + soak
-        if isinstance(stage.targets, PoolTargets) and any(isinstance(target, Worker) for target in targets):
-            most = stage.most_unavailable(self._pools.get(stage.targets.pool, 1))
-            # all but the first workers prepare while others are upgraded
-            saved = min(self._steps(steps, control_plane=False) for steps in (stage.steps_ahead, stage.steps_in_turn))
-            others = (others - saved * max(0, len(targets) - most)) / most
-        return first + others + soak
-
-    def _all(self, stage: Stage, count: int, *, control_plane: bool) -> float:
-        return count * (self._steps(stage.steps, control_plane=control_plane) + _OVERHEAD[not control_plane])
-
-    def _steps(self, steps: Sequence[PlannedStep], *, control_plane: bool) -> float:
-        return sum(self._step(planned.step.NAME, control_plane=control_plane) for planned in steps)

@@ -9,17 +9,15 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import NamedTuple
 
-from kubectl_upgrade.model.text import duration, several, some_of
+from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.planfile.checksums import Edit, edited_parts
-from kubectl_upgrade.planfile.overview import node_counts, overview, title
+from kubectl_upgrade.planfile.overview import overview, title
 from kubectl_upgrade.planfile.plan import Plan, PreflightEntry, digest
-from kubectl_upgrade.planfile.targets import stages_of
 from kubectl_upgrade.report.departures import Departure, departures
+from kubectl_upgrade.report.estimate import estimate
 from kubectl_upgrade.report.plan_warnings import warnings_of
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 from kubectl_upgrade.report.plan_warnings.outdated_findings import missing_step
-from kubectl_upgrade.report.progress import DurationEstimate
-from kubectl_upgrade.steps.draining.drain import DrainNode
 
 DEPARTURES = "Differences from the default plan"
 FINDINGS = "Findings of the checks"
@@ -67,7 +65,7 @@ def review(plan: Plan, file: bytes = b"") -> Review:
     rows = overview(plan, today)
     summary = {
         "Nodes": rows.pop("Nodes"),
-        **({"Duration": estimate(plan)} if plan.hops else {}),
+        **({"Duration": estimate(plan).line} if plan.hops else {}),
         **rows,
         "Checks": _check_counts(found, edited or []),
         "Edited": _edits(edited),
@@ -133,18 +131,3 @@ def _finding_text(plan: Plan, entry: PreflightEntry) -> FindingText:
     step = missing_step(plan, entry)
     fix = f"outdated: this finding relies on the step {step}, which the plan does not have" if step else entry.fix
     return FindingText(entry.result, entry.check, entry.message, fix, entry.diff)
-
-
-def estimate(plan: Plan) -> str:
-    """A rough duration, based on small nodes that drain quickly."""
-    durations, stages = DurationEstimate(plan), list(stages_of(plan))
-    seconds = sum(durations.stage(stage, targets) for _, stage, targets in stages)
-    each = [durations.target(stage, targets[0]) for _, stage, targets in stages if stage.works_on_pool and targets]
-    per_worker = f" ({duration(max(each))} per worker)" if each else ""
-    slow = "; longer if drains are slow" if plan.steps_of(DrainNode) else ""
-    return f"estimated {duration(60 * max(1, round(seconds / 60)))}{per_worker}{slow}"
-
-
-def size(plan: Plan) -> str:
-    """The number of nodes and the estimated duration, in one line."""
-    return f"{node_counts(plan)}; {estimate(plan)}"

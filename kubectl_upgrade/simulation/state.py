@@ -12,6 +12,7 @@ from kubectl_upgrade.model.errors import LockedError
 from kubectl_upgrade.simulation import identity
 from kubectl_upgrade.simulation.faults import Point, UnplannedError
 from kubectl_upgrade.world import Json, KnownNodes, KnownRun
+from kubectl_upgrade.world.journal import is_completed
 
 
 @dataclass(slots=True, kw_only=True)
@@ -89,6 +90,10 @@ class MemoryState:
 
     async def remember_nodes(self, ca_hash: str, nodes: KnownNodes) -> None:
         self._folder.nodes[ca_hash] = nodes
+
+    async def last_run(self, cluster_uid: str) -> Sequence[Json]:
+        runs = reversed(self._folder.runs.get(cluster_uid, []))
+        return next(filter(is_completed, ([*map(json.loads, stored.entries)] for stored in runs)), ())
 
     async def unfinished(self) -> Sequence[KnownRun]:
         async with self._process.call(Point(call="state.unfinished")):

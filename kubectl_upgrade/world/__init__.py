@@ -260,6 +260,9 @@ class State(Protocol):
     async def unfinished(self) -> Sequence[KnownRun]:
         """Read the unfinished run of each cluster. Another process may be working on it."""
 
+    async def last_run(self, cluster_uid: str) -> Sequence[Json]:
+        """The journal of the cluster's latest completed run. Empty if there is none, or if it cannot be read."""
+
     async def remember_nodes(self, ca_hash: str, nodes: KnownNodes) -> None:
         """Save them for a repair without the API. A state directory that cannot be written is no error."""
 

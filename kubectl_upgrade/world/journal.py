@@ -9,6 +9,7 @@ from pathlib import Path
 from threading import Lock
 from zlib import crc32
 
+from kubectl_upgrade.model.journal_event import JournalEvent
 from kubectl_upgrade.world import Json
 
 
@@ -62,6 +63,11 @@ class JournalFile:
 def read_entries(path: Path) -> Sequence[Json]:
     """Read the undamaged entries, even while another process writes; none if there is no file."""
     return _read(path.read_bytes())[0] if path.exists() else []
+
+
+def is_completed(entries: Sequence[Json]) -> bool:
+    """Whether the run has done all its steps."""
+    return any((entry["event"], entry["subject"]) == (JournalEvent.RUN_ENDING, "done") for entry in reversed(entries))
 
 
 def sync(directory: Path) -> None:

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from kubectl_upgrade.model.errors import LockedError, PlanError, StepError, UsageError
 from kubectl_upgrade.world import Journal, Json, KnownNodes, KnownRun, Machine, State
-from kubectl_upgrade.world.journal import JournalFile, read_entries, sync
+from kubectl_upgrade.world.journal import JournalFile, is_completed, read_entries, sync
 from kubectl_upgrade.world.ownership import is_ours
 
 _RUN = re.compile(r"[0-9a-f]{32}")
@@ -69,6 +69,9 @@ class DirectoryState(State):
     async def unfinished(self) -> Sequence[KnownRun]:
         return await asyncio.to_thread(self._unfinished)
 
+    async def last_run(self, cluster_uid: str) -> Sequence[Json]:
+        return await asyncio.to_thread(self._last_run, cluster_uid)
+
     async def remember_nodes(self, ca_hash: str, nodes: KnownNodes) -> None:
         roles = {"controlPlanes": nodes.control_planes, "workers": nodes.workers}
         text = json.dumps({role: {one.name: one.address for one in machines} for role, machines in roles.items()})
@@ -102,6 +105,14 @@ class DirectoryState(State):
                     entries = read_entries(folder / "journal.jsonl")
                     known.append(KnownRun(cluster.name, folder.name, _nonce(folder / "run.json"), entries))
         return known
+
+    def _last_run(self, cluster_uid: str) -> Sequence[Json]:
+        with suppress(OSError, UsageError):
+            _require_own_directory(self._root)
+            files = self._cluster(cluster_uid).glob("*/journal.jsonl")
+            newest_first = sorted(files, key=lambda file: file.stat().st_mtime, reverse=True)
+            return next(filter(is_completed, map(read_entries, newest_first)), ())
+        return ()
 
     def _begin(self, cluster_uid: str, digest: str, run: str = "") -> DirectoryJournal:
         """Start a new run, or adopt `run`. The nonce is always new."""

@@ -23,6 +23,7 @@ from kubectl_upgrade.cli.terminal.output import ProgressForm
 from kubectl_upgrade.cli.terminal.progress import JsonProgress, PlainProgress, Throttle, watching
 from kubectl_upgrade.engine.run_state.events import (
     ApiAsked,
+    Estimate,
     Event,
     Note,
     StageBegins,
@@ -184,7 +185,9 @@ def test_json_events_keep_their_fields(capsys: pytest.CaptureFixture[str]) -> No
     """The fields are those listed in docs/review.md."""
     progress = JsonProgress(Watch())
     step = _step("w1")
+    estimate = {"seconds": 60, "line": "estimated", "others": {"drain-node": 6}}
     events: list[Event] = [
+        Estimate(**estimate, control_planes={}),
         StageBegins(HOP, "workers", ("w1",)),
         TargetBegins(HOP, "workers", "w1"),
         StepBegins(step, "cordon and drain"),
@@ -204,6 +207,7 @@ def test_json_events_keep_their_fields(capsys: pytest.CaptureFixture[str]) -> No
     found = [json.loads(line) for line in capsys.readouterr().out.splitlines()]
     assert {entry.pop("time") for entry in found} == {"2026-01-01T00:00:00.000+00:00"}
     assert found == [
+        {"event": "estimate", **estimate, "controlPlanes": {}},
         {"event": "stage-begins", **place, "targets": ["w1"]},
         {"event": "target-begins", **place, "target": "w1"},
         {"event": "step-begins", **at_step, "title": "cordon and drain"},

@@ -8,7 +8,7 @@ import pytest
 from kubectl_upgrade.planfile.invariants import check
 from kubectl_upgrade.planfile.plan import PlannedStep, Stage
 from kubectl_upgrade.planfile.read import load_checked
-from kubectl_upgrade.report.progress import DurationEstimate
+from kubectl_upgrade.report.durations import DurationEstimate
 from kubectl_upgrade.report.times import kind_of
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import REGISTERED, Step, step

@@ -62,6 +62,19 @@ async def test_a_run_is_started_resumed_and_finished(tmp_path: Path) -> None:
     assert read(again.folder / "journal.jsonl") == [*ENTRIES, {"last": True}]
 
 
+async def test_the_last_run_is_the_newest_completed_one(tmp_path: Path) -> None:
+    state = DirectoryState(tmp_path / "state")
+    assert await state.last_run(UID) == ()
+    for number, ending in enumerate(("done", "done", "aborted")):
+        journal = await state.begin(UID, "sha256:abc")
+        await journal.append({"event": "run-ending", "subject": ending, "number": number})
+        await journal.close()
+        os.utime(journal.folder / "journal.jsonl", (number, number))
+    assert [entry["number"] for entry in await state.last_run(UID)] == [1]
+    (tmp_path / "state").chmod(0o777)
+    assert await state.last_run(UID) == ()
+
+
 async def test_the_newest_unfinished_run_is_resumed(tmp_path: Path) -> None:
     state = DirectoryState(tmp_path)
     journals = []

@@ -29,6 +29,8 @@ from kubectl_upgrade.model.errors import StoppedError, UpgradeError, UsageError
 if TYPE_CHECKING:
     from kubectl_upgrade.checks import CheckResult
     from kubectl_upgrade.engine.preflight.take_over import FoundRun
+    from kubectl_upgrade.engine.ready_plan import ReadyPlan
+    from kubectl_upgrade.engine.run_state.events import Estimate
     from kubectl_upgrade.engine.run_state.history import History
     from kubectl_upgrade.engine.run_state.run import ApplyOptions
     from kubectl_upgrade.planfile.plan import Plan
@@ -248,11 +250,23 @@ async def perform(
         notify(f"taking over run {ready.takeover.run[:8]}{_held_by(ready.takeover)}")
     if ready.journal is not None:
         notify(f"continuing run {ready.journal.run[:8]}")
-    if confirm and not await _confirmed(plan, world.context):
+    expected = await _estimate(world, ready)
+    if confirm and not await _confirmed(plan, world.context, expected):
         if ready.journal is not None:
             await ready.journal.close()
         raise StoppedError("not confirmed; nothing was changed", resumable=False)
-    return await execute(world, ready, apply_options)
+    return await execute(world, ready, replace(apply_options, estimate=None if ready.ending else expected))
+
+
+async def _estimate(world: World, ready: ReadyPlan) -> Estimate:
+    """Estimate what is left of the run. A resumed run also learns from its own steps."""
+    from kubectl_upgrade.engine.run_state.history import JournalState
+    from kubectl_upgrade.report.estimate import estimate
+
+    own = await ready.journal.entries() if ready.journal else ()
+    pace, finished = (ready.examined.pace, ready.examined.finished) if ready.examined else (None, ())
+    earlier = (*await world.state.last_run(ready.plan.cluster.uid), *own)
+    return estimate(ready.plan, pace, earlier, {*JournalState.of(own).targets_done, *finished})
 
 
 def _held_by(found: FoundRun) -> str:
@@ -262,9 +276,9 @@ def _held_by(found: FoundRun) -> str:
     return f", started by {held.who} at {held.since}{at}" if held is not None else ", found by its fences on the nodes"
 
 
-async def _confirmed(plan: Plan, context: str) -> bool:
+async def _confirmed(plan: Plan, context: str, expected: Estimate) -> bool:
+    from kubectl_upgrade.planfile.overview import node_counts
     from kubectl_upgrade.report.plan_warnings.risks import risks
-    from kubectl_upgrade.report.review import size
 
     name = f"{plan.cluster.name} (context {context})" if context else plan.cluster.name
     way = " to ".join(map(str, plan.version_path))
@@ -273,7 +287,7 @@ async def _confirmed(plan: Plan, context: str) -> bool:
         "rollback": f"rolls back {name} from {way}",
         "maintenance": f"maintains the nodes of {name}, and Kubernetes stays at {way}",
     }
-    notify(f"\nThis {does[plan.purpose]}: {size(plan)}.")
+    notify(f"\nThis {does[plan.purpose]}: {node_counts(plan)}; {expected.line}.")
     for risk in risks(plan):
         notify(f"warning: {risk}")
     return await ask("Type `yes` to continue: ") == "yes"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -23,6 +24,7 @@ from kubectl_upgrade.model.errors import PlanError, PreflightError
 from kubectl_upgrade.model.text import several
 
 if TYPE_CHECKING:
+    from kubectl_upgrade.engine.run_state.events import Estimate
     from kubectl_upgrade.planfile.plan import Plan
 
 
@@ -82,7 +84,9 @@ def plan(
         world = connection.world()
         checked = wait_for(world, checked_upgrade(world, chosen))
         from kubectl_upgrade.checks import blockers
+        from kubectl_upgrade.facts.pace import pace_of
         from kubectl_upgrade.gather_and_plan import plan_upgrade
+        from kubectl_upgrade.report.estimate import estimate
 
         print_choices(checked)
         print_check_results(checked.check_results)
@@ -90,7 +94,8 @@ def plan(
     if chosen.options.reconfigure and not made.hops and not blockers(checked.check_results):
         notify("all nodes already match kubeadm-config and kubelet-config")
     origin = origin_of(invocation, PlanFlags, policy=policy[0] if policy else None)
-    stops = write_plan(made, output, origin=origin, blockers=len(blockers(checked.check_results)))
+    expected = estimate(made, pace_of(checked.facts, timed=False), asyncio.run(world.state.last_run(made.cluster.uid)))
+    stops = write_plan(made, output, origin=origin, blockers=len(blockers(checked.check_results)), expected=expected)
     print_hooks(made, checked.options.hooks)
     if stops:
         raise PreflightError(
@@ -115,7 +120,13 @@ def _is_refused(made: Plan, text: str) -> bool:
 
 
 def write_plan(
-    made: Plan, file: Path | None = None, command: str = "plan", *, origin: str = "", blockers: int = 0
+    made: Plan,
+    file: Path | None = None,
+    command: str = "plan",
+    *,
+    origin: str = "",
+    blockers: int = 0,
+    expected: Estimate | None = None,
 ) -> int:
     """Write the plan to the file or to stdout, and print the next commands to stderr.
 
@@ -127,17 +138,17 @@ def write_plan(
     text = write(made, origin)
     blockers = blockers or int(_is_refused(made, text))
     write_text(text, file)
-    print_plan(made)
+    print_plan(made, expected)
     print_next_commands(file, command, blocked=bool(blockers))
     return blockers
 
 
-def print_plan(made: Plan) -> None:
-    """Print the plan's cluster, versions and digest, and how long it may take."""
-    from kubectl_upgrade.planfile.overview import overview
+def print_plan(made: Plan, expected: Estimate | None = None) -> None:
+    """Print the plan's cluster, versions and digest, and how long it may take: by default, going by the plan alone."""
+    from kubectl_upgrade.planfile.overview import node_counts, overview
     from kubectl_upgrade.planfile.plan import digest
+    from kubectl_upgrade.report.estimate import estimate
     from kubectl_upgrade.report.plan_warnings.risks import risks
-    from kubectl_upgrade.report.review import size
 
     if any(entry.result == "blocker" for entry in made.preflight) and not made.hops:
         notify("the plan has no steps, because a check blocks (above)")
@@ -149,7 +160,7 @@ def print_plan(made: Plan) -> None:
         way = f"maintenance, Kubernetes stays at {made.cluster.to}"
     notify(f"plan for {made.cluster.name}: {way}, digest {digest(made)}")
     if made.hops:
-        notify(size(made))
+        notify(f"{node_counts(made)}; {(expected or estimate(made)).line}")
         if made.surge:
             notify(overview(made)["Surge"])
         for risk in risks(made):

@@ -17,7 +17,7 @@ from rich.text import Text
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.password_prompt import is_prompting
 from kubectl_upgrade.cli.terminal.wrapping import wrap_message
-from kubectl_upgrade.engine.run_state.events import Note, StageBegins, StepEnds, StepSays, TargetEnds
+from kubectl_upgrade.engine.run_state.events import Estimate, Note, StageBegins, StepEnds, StepSays, TargetEnds
 from kubectl_upgrade.model.text import duration, escape_for_terminal, redacted, some_of
 from kubectl_upgrade.report.progress import ProgressTracker
 
@@ -128,7 +128,7 @@ class LiveProgress:
                 line = Text(f"  {step_id.target:<12} {step_id.step}: {duration(seconds)}", style="dim")
             case StepSays(step_id, said) if self._verbose:
                 line = Text(self._wrapped(f"  {step_id.target:<12} | {said}"), style="dim")
-            case Note(said):
+            case Note(said) | Estimate(line=said):
                 line = Text(self._wrapped(said))
         return line
 

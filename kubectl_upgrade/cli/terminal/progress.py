@@ -13,8 +13,10 @@ from typing import TYPE_CHECKING, Any
 import typer
 
 from kubectl_upgrade.cli.terminal.output import ProgressForm, notify
+from kubectl_upgrade.documents.codec import camel
 from kubectl_upgrade.engine.run_state.events import (
     ApiAsked,
+    Estimate,
     Note,
     StageBegins,
     StepBegins,
@@ -124,7 +126,7 @@ class PlainProgress:
             case ApiAsked() if self.throttle.api(event):
                 what = "is available again after" if event.answered else "has been unavailable for"
                 line = f"the API {what} {duration(event.silent)}"
-            case Note(said):
+            case Note(said) | Estimate(line=said):
                 line = said
         return line
 
@@ -148,7 +150,7 @@ class JsonProgress:
                 self._missing[step_id.target] = missing
             case StepBegins(step_id, _):
                 self._missing.pop(step_id.target, None)
-        fields: dict[str, Any] = {key: _plain(part) for key, part in asdict(event).items()}
+        fields: dict[str, Any] = {camel(key): _plain(part) for key, part in asdict(event).items()}
         place = fields.pop("id", {})
         self.write(_kebab(type(event).__name__), **place, **fields)
 

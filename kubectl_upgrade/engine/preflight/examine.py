@@ -20,6 +20,7 @@ from kubectl_upgrade.facts.certificates import unrenewed_serving_certificates
 from kubectl_upgrade.facts.config_maps import read_replaced_objects
 from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.facts.machines.dry_runs import with_dry_runs
+from kubectl_upgrade.facts.pace import Pace, pace_of
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import AccessError, PlanError, PreflightError
 from kubectl_upgrade.model.facts import Facts
@@ -59,6 +60,7 @@ class Examined:
     """finished targets (`hop/stage/target`), according to the nodes"""
     serving_certificates: tuple[str, ...] = ()
     """as in UnmanagedAddOns"""
+    pace: Pace
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -141,6 +143,7 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
         visited=found.visited,
         finished=found.finished,
         serving_certificates=unrenewed_serving_certificates(facts),
+        pace=pace_of(facts, timed=True),
     )
 
 

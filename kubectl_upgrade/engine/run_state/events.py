@@ -5,11 +5,24 @@ The names of these classes and their fields are the output of `--progress json`:
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Literal, TypeAlias
 
 from kubectl_upgrade.planfile.ids import StepId
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Estimate:
+    """How long the rest of the run is expected to take."""
+
+    seconds: int
+    line: str
+    """the same for the operator, with what it is based on"""
+    control_planes: Mapping[str, float]
+    """step → its seconds on a control plane"""
+    others: Mapping[str, float]
+    """step → its seconds on any other target"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,7 +104,7 @@ class Note:
 
 
 Event: TypeAlias = (
-    StageBegins | TargetBegins | TargetEnds | StepBegins | StepSays | StepWaits | StepEnds | ApiAsked | Note
+    Estimate | StageBegins | TargetBegins | TargetEnds | StepBegins | StepSays | StepWaits | StepEnds | ApiAsked | Note
 )
 
 Watch: TypeAlias = Callable[[Event], None]

@@ -72,6 +72,8 @@ class JournalState:
     """the text of that plan; `abort` needs it even if the file was deleted"""
     total_seconds: float = 0
     """of all applies, without the time between them"""
+    estimate: int | None = None
+    """the seconds that the first apply expected the run to take"""
     shared: bool = False
     """other clients have done a part of the run, whose time this journal lacks"""
     stage_reached: str = ""
@@ -139,6 +141,7 @@ class JournalState:
             case JournalEvent.RUN_BEGINS:
                 self.digest, self.plan = entry["subject"], entry["plan"]
             case JournalEvent.APPLY_BEGINS:
+                self.estimate = self.estimate if self._applies else entry.get("estimate")
                 self._applies += 1
             case JournalEvent.TAKES_OVER:
                 # each apply of a campaign raises the epoch by one, also on the same machine

@@ -9,7 +9,7 @@ from typing import Any, TypeVar, cast
 
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign, CampaignState
-from kubectl_upgrade.engine.run_state.events import Note, StepSays, StepWaits, Watch
+from kubectl_upgrade.engine.run_state.events import Estimate, Note, StepSays, StepWaits, Watch
 from kubectl_upgrade.engine.run_state.guarded_cluster import GuardedCluster
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.node_list import SharedNodeList
@@ -72,6 +72,8 @@ class ApplyOptions:
     campaign: Campaign | None = None
     tool: str = ""
     """the version and commit of this tool, as recorded in the journal"""
+    estimate: Estimate | None = None
+    """reported and recorded when the apply begins"""
 
 
 @dataclass(slots=True, kw_only=True)
@@ -198,7 +200,10 @@ async def open_run(world: World, plan: Plan, journal: Journal, apply_options: Ap
     history = await History.load(journal, world.clock)
     if journal.damaged:
         apply_options.watch(Note(f"the journal was damaged; the unreadable part was saved in {journal.damaged}"))
-    await history.record(JournalEvent.APPLY_BEGINS, apply_options.who, tool=apply_options.tool)
+    estimate = {"estimate": apply_options.estimate.seconds} if apply_options.estimate else {}
+    await history.record(JournalEvent.APPLY_BEGINS, apply_options.who, tool=apply_options.tool, **estimate)
+    if apply_options.estimate:
+        apply_options.watch(apply_options.estimate)
     if not history.digest:
         about = {"cluster": plan.cluster.name, "to": str(plan.cluster.to)}
         await history.record(JournalEvent.RUN_BEGINS, digest(plan), plan=write(plan), **about)

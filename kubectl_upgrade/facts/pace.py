@@ -1,0 +1,35 @@
+"""The facts that affect how long a run takes. They vary between two looks at a cluster, so no plan contains them."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from kubectl_upgrade.model.etcd import Etcd
+from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.unknown import Unknown
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Pace:
+    """What slows the steps down in one cluster. The defaults mean that nothing is known."""
+
+    grace_seconds: Mapping[str, int] = field(default_factory=dict)
+    """node → the longest grace period of the pods that its drain evicts"""
+    etcd_bytes: int = 0
+    answer_seconds: float = 0
+    """how long the fastest control plane took to report the facts for `apply`"""
+
+
+def pace_of(facts: Facts, *, timed: bool) -> Pace:
+    """`timed`: the facts are those for `apply`. Those for `plan` also take the time of repositories and registries."""
+    grace: dict[str, int] = {}
+    for pod in () if isinstance(facts.pods, Unknown) else facts.pods:
+        grace[pod.node] = max(grace.get(pod.node, 0), pod.grace_seconds)
+    hosts = [host for node in facts.control_planes if isinstance(host := facts.hosts.get(node.name), HostFacts)]
+    answers = [host.asked[1] - host.asked[0] for host in hosts if timed and not isinstance(host.asked, Unknown)]
+    return Pace(
+        grace_seconds=grace,
+        etcd_bytes=max((host.etcd.db_size for host in hosts if isinstance(host.etcd, Etcd)), default=0),
+        answer_seconds=min(answers, default=0),
+    )

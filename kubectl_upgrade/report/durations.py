@@ -1,0 +1,76 @@
+"""Adds up the expected durations of steps to those of targets and stages."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from math import ceil
+
+from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.planfile.plan import PARALLEL, Plan, PlannedStep, PoolTargets, Stage
+from kubectl_upgrade.steps import STEPS
+from kubectl_upgrade.steps.base import Target, Worker
+
+# stands for the time that a target spends outside its steps, in a stage that changes it
+GATE = "gate"
+# seconds for a step that the plan renames with `as`, and outside the steps of a harmless stage
+_SHORT = 1.0
+
+
+class DurationEstimate:
+    """Expects a step to take as long as it did on average, or else as long as `expect` or its declaration says."""
+
+    def __init__(self, plan: Plan) -> None:
+        self._control_planes = frozenset(node.name for node in plan.control_planes)
+        self._pools = {pool.name: len(pool.nodes) for pool in plan.pools}
+        self._measured: dict[tuple[str, bool], tuple[float, int]] = {}
+        self._expected: dict[tuple[str, bool], float] = {(GATE, True): 3.0}
+
+    def expect(self, seconds: Mapping[str, float], *, control_plane: bool) -> None:
+        """Replace the declared durations of these steps, on control planes or on the other targets."""
+        self._expected |= {(step, control_plane): one for step, one in seconds.items()}
+
+    def learn(self, target: str, step: str, seconds: float) -> None:
+        """Record how long a step took on a target."""
+        key = step, target in self._control_planes
+        total, count = self._measured.get(key, (0.0, 0))
+        self._measured[key] = total + seconds, count + 1
+
+    def measured(self, step: str, *, control_plane: bool) -> float | None:
+        """The average of what `learn` has recorded, if anything."""
+        total, count = self._measured.get((step, control_plane), (0.0, 0))
+        return total / count if count else None
+
+    def step(self, target: str, step: str) -> float:
+        """Expected seconds for a step on a target."""
+        return self._step(step, control_plane=target in self._control_planes)
+
+    def _step(self, step: str, *, control_plane: bool) -> float:
+        if (measured := self.measured(step, control_plane=control_plane)) is not None:
+            return measured
+        declared = STEPS[step].SECONDS[not control_plane] if step in STEPS else _SHORT
+        return self._expected.get((step, control_plane), declared)
+
+    def target(self, stage: Stage, *, control_plane: bool) -> float:
+        """Expected seconds for one target of a stage, from its gate to its last step."""
+        gate = _SHORT if stage.is_harmless else self._step(GATE, control_plane=control_plane)
+        return gate + self._steps(stage.steps, control_plane=control_plane)
+
+    def stage(self, stage: Stage, targets: Sequence[Target]) -> float:
+        """Expected seconds for these targets of a stage, with its parallelism and its soak time."""
+        control_planes = sum(isinstance(target, ControlPlane) for target in targets)
+        first = control_planes * self.target(stage, control_plane=True)
+        others, each = len(targets) - control_planes, self.target(stage, control_plane=False)
+        soak = stage.after.soak_seconds or 0 if stage.after else 0
+        if stage.parallel:
+            return max(first, each * ceil(others / (stage.at_once or PARALLEL))) + soak
+        if isinstance(stage.targets, PoolTargets) and any(isinstance(target, Worker) for target in targets):
+            size = self._pools.get(stage.targets.pool, 1)
+            alone = int(others == size)  # the first worker of a pool
+            turns = alone + ceil((others - alone) / stage.most_unavailable(size))
+            # all but the first workers prepare while others are upgraded
+            saved = min(self._steps(steps, control_plane=False) for steps in (stage.steps_ahead, stage.steps_in_turn))
+            return turns * each - (turns - 1) * saved + soak
+        return first + others * each + soak
+
+    def _steps(self, steps: Sequence[PlannedStep], *, control_plane: bool) -> float:
+        return sum(self._step(planned.step.NAME, control_plane=control_plane) for planned in steps)

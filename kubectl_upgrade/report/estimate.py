@@ -1,0 +1,118 @@
+"""Estimates how long a plan takes, from what is known about its cluster and about earlier runs on it."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from statistics import fmean
+
+from kubectl_upgrade.engine.run_state.events import Estimate
+from kubectl_upgrade.facts.pace import Pace
+from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.model.journal_event import JournalEvent
+from kubectl_upgrade.model.text import duration
+from kubectl_upgrade.planfile.ids import StepId, TargetId
+from kubectl_upgrade.planfile.plan import Plan, Stage
+from kubectl_upgrade.planfile.targets import StageTarget, stages_of
+from kubectl_upgrade.report.durations import GATE, DurationEstimate
+from kubectl_upgrade.steps.base import Step, Target
+from kubectl_upgrade.steps.binaries import TryControlPlane
+from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.steps.etcd import BackupEtcd
+from kubectl_upgrade.steps.forecast import ForecastDrains
+from kubectl_upgrade.steps.hooks import Hook
+from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
+from kubectl_upgrade.steps.restart import OneRestart
+from kubectl_upgrade.world import Json
+
+# what each GiB adds to a step that copies etcd's data, or starts etcd and an API server with it
+_SECONDS_PER_GIB = 30
+_GIB, _MIB = 2**30, 2**20
+# how long the nodes on which the steps' durations were measured take to report their facts
+_USUAL_ANSWER_SECONDS = 5
+_MOST_SLOWNESS = 10
+# kubeadm has nothing to restart if the static pods have already been replaced
+_KUBEADM_AFTER_RESTART_SECONDS = 6
+# the line does not mention what adds less to a step
+_NOTICEABLE_SECONDS = 2
+_TYPICAL = "typical step durations"
+
+
+def estimate(
+    plan: Plan, pace: Pace | None = None, earlier: Iterable[Json] = (), done: Collection[str] = ()
+) -> Estimate:
+    """Estimate the targets that are not `done`. `earlier`: journal entries of this cluster's last run, or of this one.
+
+    Without those and without `pace`, the result depends only on the plan.
+    """
+    stages = [
+        (stage, left)
+        for hop, stage, targets in stages_of(plan)
+        if (left := [one for one in targets if not done or str(StageTarget(hop, stage, one)) not in done])
+    ]
+    timed, durations, basis = _timed(plan, earlier), DurationEstimate(plan), dict[str, None]()
+    steps: dict[bool, dict[str, float]] = {True: {}, False: {}}
+    for control_plane, expected in steps.items():
+        for stage, step, names in _steps(stages, control_plane=control_plane):
+            if (measured := timed.measured(step.NAME, control_plane=control_plane)) is not None:
+                parts = {"the last run": measured}
+            else:
+                parts = dict(_parts(stage, step, names, pace or Pace(), control_plane=control_plane))
+            expected[step.NAME] = round(sum(parts.values()), 1)
+            basis |= {what: None for what, seconds in parts.items() if seconds >= _NOTICEABLE_SECONDS}
+        if (gate := timed.measured(GATE, control_plane=control_plane)) is not None:
+            expected[GATE] = round(gate, 1)
+        durations.expect(expected, control_plane=control_plane)
+    seconds = sum(durations.stage(stage, targets) for stage, targets in stages)
+    each = [durations.target(stage, control_plane=False) for stage, _ in stages if stage.works_on_pool]
+    per_worker = f" ({duration(max(each))} per worker)" if each else ""
+    line = f"estimated {duration(60 * max(1, round(seconds / 60)))}{per_worker}, from {_listed([*basis] or [_TYPICAL])}"
+    return Estimate(seconds=round(seconds), line=line, control_planes=steps[True], others=steps[False])
+
+
+def _timed(plan: Plan, entries: Iterable[Json]) -> DurationEstimate:
+    """Learn from the steps that had something to do, and from the gates."""
+    timed = DurationEstimate(plan)
+    for entry in entries:
+        if entry["event"] == JournalEvent.STEP_DONE and not entry.get("already"):
+            step = StepId.parse(entry["subject"])
+            timed.learn(step.target, step.step, entry["seconds"])
+        elif entry["event"] == JournalEvent.TARGET_DONE and entry.get("gate"):
+            timed.learn(TargetId.parse(entry["subject"]).target, GATE, entry["gate"] + entry["between"])
+    return timed
+
+
+def _steps(
+    stages: Sequence[tuple[Stage, list[Target]]], *, control_plane: bool
+) -> Iterable[tuple[Stage, Step, list[str]]]:
+    """Each kind of step once, with its first stage and all its targets: control planes, or the others."""
+    found: dict[str, tuple[Stage, Step, list[str]]] = {}
+    for stage, targets in stages:
+        names = [target.name for target in targets if isinstance(target, ControlPlane) == control_plane]
+        for planned in stage.steps if names else ():
+            found.setdefault(planned.step.NAME, (stage, planned.step, []))[2].extend(names)
+    return found.values()
+
+
+def _parts(
+    stage: Stage, step: Step, targets: Sequence[str], pace: Pace, *, control_plane: bool
+) -> Iterator[tuple[str, float]]:
+    """What the duration of a step consists of, if no run has measured it."""
+    restarted = control_plane and isinstance(step, KubeadmUpgrade) and bool(stage.steps_of(OneRestart))
+    seconds: float = _KUBEADM_AFTER_RESTART_SECONDS if restarted else step.SECONDS[not control_plane]
+    yield _TYPICAL, seconds
+    if isinstance(step, DrainNode):
+        # a pod may stop at once, or use its whole grace period
+        halves = (min(pace.grace_seconds.get(name, 0), step.cap_seconds) / 2 for name in targets)
+        yield "grace periods", fmean(max(half - seconds, 0) for half in halves)
+        return
+    restarts_etcd = control_plane and "etcd" in step.RESTARTS and not restarted
+    if restarts_etcd or isinstance(step, BackupEtcd | TryControlPlane | ForecastDrains):
+        yield f"{pace.etcd_bytes // _MIB} MiB in etcd", _SECONDS_PER_GIB * pace.etcd_bytes / _GIB
+    if not isinstance(step, Hook):
+        # about half of a step is waiting, which a slow CPU does not prolong
+        slowness = min((1 + pace.answer_seconds / _USUAL_ANSWER_SECONDS) / 2, _MOST_SLOWNESS)
+        yield "slow responses of the nodes", seconds * max(slowness - 1, 0)
+
+
+def _listed(words: Sequence[str]) -> str:
+    return " and ".join(filter(None, (", ".join(words[:-1]), words[-1])))
