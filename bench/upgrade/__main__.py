@@ -18,6 +18,7 @@ from bench.figures import exit_on_sigterm, log, print_figure
 from bench.upgrade import clients, machine, verify
 from bench.upgrade.ansible import ansible, installed
 from bench.upgrade.cluster import Cluster, created
+from bench.upgrade.commits import REPOSITORY, is_commit, source_of
 from bench.upgrade.documented import documented
 from bench.upgrade.figures import ANSIBLE, DOCUMENTED, NO_HOLD, OURS, figures
 from bench.upgrade.ours import ours, roll_back
@@ -95,7 +96,8 @@ def _measure_upgrade(cluster: Cluster, key: Key, results: Results, args: argpars
     folder.mkdir()
     log(f"{name}: starting from the snapshot; logs in {folder}")
     try:
-        run = Run(cluster.fresh(), folder, at_once=2 if size.workers >= TWO_WORKERS_AT_ONCE_FROM else 1)
+        source = source_of(way, cluster.lab.cache) if is_commit(way) else None
+        run = Run(cluster.fresh(), folder, at_once=2 if size.workers >= TWO_WORKERS_AT_ONCE_FROM else 1, source=source)
         result = measure(run, key, old_syn_timing=number == args.old_syn_round)
         results.keep(result)
         _log_result(result)
@@ -121,7 +123,7 @@ def measure(run: Run, key: Key, *, old_syn_timing: bool) -> Result:
         else:
             probe = stack.enter_context(lab.probe(LIGHT))
         load = stack.enter_context(machine.measuring(lab.place.disk))
-        measured = UPGRADES[way](run)
+        measured = UPGRADES[OURS if is_commit(way) else way](run)
     verify.wait(lab, TO)
     return Result(
         workers=size.workers,
@@ -159,8 +161,7 @@ def _log_result(result: Result) -> None:
 
 
 def _revision() -> str:
-    here = Path(__file__).parent
-    return run_program(["git", "describe", "--always", "--dirty"], cwd=here, check=False).out.strip() or "unknown"
+    return run_program(["git", "describe", "--always", "--dirty"], cwd=REPOSITORY, check=False).out.strip() or "unknown"
 
 
 def _name(key: Key) -> str:
@@ -168,13 +169,24 @@ def _name(key: Key) -> str:
     return f"{size}-{way}-{number}"
 
 
+def _way(word: str) -> str:
+    """Refuse an unknown commit before a cluster is created."""
+    verify_commit = ["git", "rev-parse", "--quiet", "--verify", f"{word}^{{commit}}"]
+    if word in UPGRADES or (is_commit(word) and run_program(verify_commit, cwd=REPOSITORY, check=False).out):
+        return word
+    raise argparse.ArgumentTypeError(f"{word} is not one of {', '.join(UPGRADES)}, or a commit of this repository")
+
+
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="python -m bench.upgrade", description=__doc__)
     parser.add_argument("--control-planes", type=int, choices=(1, 3), default=3)
     parser.add_argument("--workers", type=int, nargs="+", help="default: 2 and 6, or 1 with one control plane")
     parser.add_argument("--etcd-mib", type=int, nargs="+", default=[0], help="amounts of data to add to etcd")
-    ways = f"default: {OURS}, {DOCUMENTED}, and {NO_HOLD} with one control plane or {ANSIBLE} with three"
-    parser.add_argument("--ways", nargs="+", choices=UPGRADES, help=ways)
+    ways = (
+        f"{', '.join(UPGRADES)}, or the hash of a commit of this tool; "
+        f"default: {OURS}, {DOCUMENTED}, and {NO_HOLD} with one control plane or {ANSIBLE} with three"
+    )
+    parser.add_argument("--ways", nargs="+", type=_way, help=ways)
     parser.add_argument("--rounds", type=int, default=3, help="how often each way is measured")
     parser.add_argument("--others-once", action="store_true", help=f"after the first round, measure only {OURS}")
     old_syn = "with one control plane: in this round, clients repeat a SYN as Linux does before 6.5"

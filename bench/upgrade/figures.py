@@ -6,6 +6,7 @@ import statistics
 from collections.abc import Iterator, Mapping, Sequence
 
 from bench.figures import Figure
+from bench.upgrade.commits import is_commit
 from bench.upgrade.results import Result, Size
 
 DOCUMENTED, ANSIBLE, OURS, NO_HOLD = "documented", "ansible", "ours", "no-hold"
@@ -42,6 +43,9 @@ def _of_one_round(ways: Mapping[str, Result]) -> Iterator[Figure]:
 
 def _ratios(ours: Result, ways: Mapping[str, Result]) -> Iterator[Figure]:
     size = ours.size
+    for commit in filter(is_commit, ways):
+        ratio = ours.measured.seconds / ways[commit].measured.seconds
+        yield Figure(f"whole-run-ratio-to-{commit}-{size}", ratio, RATIO, REPORTED)
     for way in (DOCUMENTED, ANSIBLE):
         if way in ways:
             other = ways[way]
@@ -73,7 +77,10 @@ def _seconds(result: Result) -> Iterator[Figure]:
     where = f"{result.size}-{result.way}"
     yield Figure(f"whole-run-{where}", result.measured.seconds, "s", REPORTED)
     yield Figure(f"kubeadm-on-control-planes-{where}", result.kubeadm, "s", REPORTED)
+    if result.measured.estimate:
+        yield from estimate_figures(where, result.measured.estimate, result.measured.applied)
     if result.load:
+        yield Figure(f"cpu-time-{where}", result.load.cpu_seconds, "s", REPORTED)
         yield Figure(f"processors-busy-{where}", 100 * result.load.busy, "%", REPORTED)
         yield Figure(f"processors-stolen-{where}", 100 * result.load.stolen, "%", REPORTED)
         yield Figure(f"disk-longest-sync-{where}", result.load.longest_sync, "s", REPORTED)
@@ -81,6 +88,13 @@ def _seconds(result: Result) -> Iterator[Figure]:
     if result.measured.nodes:
         slowest = max(result.measured.nodes[name] for name in result.control_planes)
         yield Figure(f"slowest-control-plane-{where}", slowest, "s", "<= 30")
+
+
+def estimate_figures(where: str, estimate: float, applied: float) -> Iterator[Figure]:
+    """The estimate of `apply`, beside the time that it took from then on."""
+    yield Figure(f"apply-estimated-{where}", estimate, "s", REPORTED)
+    yield Figure(f"apply-took-{where}", applied, "s", REPORTED)
+    yield Figure(f"apply-estimate-off-by-{where}", max(estimate / applied, applied / estimate), RATIO, "<= 2")
 
 
 def _rollback(result: Result) -> Iterator[Figure]:

@@ -23,6 +23,8 @@ class Load:
     """CPU utilization, as a fraction"""
     stolen: float = 0.0
     """the fraction of the CPUs' time that the hypervisor gave to other machines; `busy` includes it"""
+    cpu_seconds: float = 0.0
+    """the CPU time of the client, the nodes and everything else on the machine, without what was stolen"""
     longest_sync: float = 0.0
     """seconds of the slowest small write to the nodes' disk; etcd waits for such a write before each response"""
     sync_after: float = 0.0
@@ -43,6 +45,8 @@ def measuring(disk: Path) -> Iterator[Load]:
     load.longest_sync, load.sync_after = syncs.result()
     idle, stolen, all_ticks = _ticks()
     load.busy = 1 - (idle - idle_before) / max(1, all_ticks - all_before)
+    used = (all_ticks - all_before) - (idle - idle_before) - (stolen - stolen_before)
+    load.cpu_seconds = used / os.sysconf("SC_CLK_TCK")
     load.stolen = (stolen - stolen_before) / max(1, all_ticks - all_before)
 
 

@@ -25,6 +25,8 @@ def command(run: Run, name: str, *words: str | Path, out: Path | None = None, li
     binary = Path(sys.executable).with_name("kubectl-upgrade_cp")
     flags = ("--kubeconfig", run.lab.kubeconfig, "--ssh-config", run.lab.ssh_config)
     environment = {**run.environment, "XDG_STATE_HOME": str(run.folder / "state"), "COLUMNS": "200"}
+    if run.source:
+        environment["PYTHONPATH"] = str(run.source)
     log = "-".join([name, *(word.stem for word in words if isinstance(word, Path))])
     run_logged((binary, name, *words, *flags), run.folder / f"{log}.log", environment, out=out, limit=limit)
 
@@ -59,7 +61,7 @@ def ours(run: Run, *, hold: bool = True) -> Measured:
         plan.write_text(without_hold(plan.read_text()))
     command(run, "apply", plan, "--yes")
     seconds = time.monotonic() - began
-    past = _past(run)
+    past = only_run(run.folder / "state")
     times = times_of(past)
     missing = sorted(set(run.names) - set(times))
     if missing:
@@ -69,6 +71,8 @@ def ours(run: Run, *, hold: bool = True) -> Measured:
         kubeadm={name: times[name].kubeadm for name in run.names},
         nodes={name: times[name].total - times[name].prepare for name in run.names},
         steps=seconds_by_step(past),
+        estimate=past.estimate,
+        applied=past.total_seconds,
     )
 
 
@@ -81,7 +85,7 @@ def seconds_by_step(past: JournalState) -> Mapping[str, float]:
     return {**found, "between": sum(past.between.values()), "gates": sum(past.gates.values())}
 
 
-def _past(run: Run) -> JournalState:
-    """Read the journal of the only run."""
-    (journal,) = (run.folder / "state").glob("upgrade-cp/*/*/journal.jsonl")
+def only_run(state: Path) -> JournalState:
+    """Read the journal of the only run in this XDG_STATE_HOME."""
+    (journal,) = state.glob("upgrade-cp/*/*/journal.jsonl")
     return JournalState.of(read_entries(journal))

@@ -42,6 +42,10 @@ class Measured:
     """everything on a node except what is prepared in advance; only for this tool"""
     steps: Mapping[str, float] = field(default_factory=dict)
     """the sum over all nodes, by step; only for this tool"""
+    estimate: int | None = None
+    """what `apply` expected after its checks; None for other methods, and for commits that did not record it"""
+    applied: float = 0
+    """what it then took"""
 
 
 @dataclass(frozen=True, kw_only=True)

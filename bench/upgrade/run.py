@@ -19,6 +19,8 @@ class Run:
     """an empty directory for logs, inventories and plans"""
     at_once: int
     """workers to upgrade at a time; the documented commands ignore it"""
+    source: Path | None = None
+    """the package of an earlier commit, which runs instead of this checkout's"""
 
     @property
     def names(self) -> list[str]:

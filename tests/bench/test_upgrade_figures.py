@@ -69,6 +69,19 @@ def test_figures_are_medians_over_the_rounds() -> None:
     assert values([ALL[0], *rounds])["whole-run-3+6-ours"][0] == 510
 
 
+def test_an_earlier_commit_is_a_way(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(SystemExit):
+        main(["--ways", "ours", "0123456789abcdef", "--results", str(tmp_path)])
+    assert "0123456789abcdef" in capsys.readouterr().err
+    assert values([ALL[2], result("e9e9f789", 625, 90)])["whole-run-ratio-to-e9e9f789-3+6"][0] == 0.8
+
+
+@pytest.mark.parametrize("estimate", [300, 675])
+def test_an_estimate_can_be_off_in_both_directions(estimate: int) -> None:
+    found = values([replace(ALL[2], measured=replace(ALL[2].measured, estimate=estimate, applied=450))])
+    assert found["apply-estimate-off-by-3+6-ours"] == (1.5, "<= 2")
+
+
 def test_kubeadm_on_workers_does_not_count() -> None:
     assert ALL[0].kubeadm == 540
 
@@ -125,6 +138,7 @@ def test_the_machines_load_is_measured_saved_and_printed(tmp_path: Path) -> None
         one.name: one.value for one in figures(Results(tmp_path / "results.json").of([Size(3, 6)], ["documented"]))
     }
     assert 0 < found["processors-busy-3+6-documented"] <= 100
+    assert found["cpu-time-3+6-documented"] > 0
     assert found["disk-longest-sync-3+6-documented"] == load.longest_sync > 0
 
 

@@ -7,6 +7,8 @@ import time
 import pytest
 
 from bench.upgrade import workload
+from bench.upgrade.figures import estimate_figures
+from bench.upgrade.ours import only_run
 from kubectl_upgrade import node
 from tests.e2e.clusters import OWN_SOURCES, new_cluster
 from tests.e2e.disturbed_upgrade import assert_clean
@@ -48,6 +50,9 @@ def test_nodes_with_half_a_core_are_upgraded(cluster, new, waivers, tmp_path):
     began = time.monotonic()
     output = operator.run("apply", str(operator.plan(tmp_path / "p.yaml", *waivers)), "--yes").stderr
     figure("half-a-core-plan-and-apply", round(time.monotonic() - began), "s", "reported")
+    past = only_run(operator.state)
+    for one in estimate_figures(f"half-a-core-{new}", past.estimate, past.total_seconds):
+        figure(*one)
 
     assert lines_with(output, "All workloads", "healthy"), output
     assert cluster.api.get("/version")["gitVersion"] == str(new)
