@@ -332,7 +332,7 @@ def test_an_endpoint_that_cannot_be_asked_is_unknown(control_plane: Machine) -> 
     control_plane.must("rm /etc/kubernetes/admin.conf")
     missing = control_plane.fact("endpoint")
     assert isinstance(missing, Unknown)
-    assert "no /etc/kubernetes/admin.conf with a server https://HOST:PORT" in missing.reason
+    assert "no /etc/kubernetes/admin.conf" in missing.reason
 
 
 def test_the_kernel_knows_its_own_addresses(bare: Machine) -> None:

@@ -23,6 +23,10 @@ _parse_kubeconfig() {
             directory = ENVIRON["KUBECONFIG_FILE"]; sub(/[^\/]*$/, "", directory)
             return directory s
         }
+        function pem_source(name) { return setting(name "-data") != "" ? "data " setting(name "-data") : "file " setting(name) }
+        function lacks_certificate() {
+            return pem_source("client-certificate") == "file " && (!is_null(find(user, "exec")) || get(user, "token") get(user, "tokenFile") != "")
+        }
         END {
             context = entry("context", get(parse(), "current-context"))
             cluster = entry("cluster", get(context, "cluster")); user = entry("user", get(context, "user"))
@@ -37,20 +41,29 @@ kubeconfig_value() {
 
 # kubeconfig_pem FILE NAME: print the PEM that is embedded as NAME-data, or else the file that NAME points to.
 kubeconfig_pem() {
-    local pem
-    pem=$(_parse_kubeconfig "$1" 'END { s = setting(wanted "-data"); print (s != "" ? "data " s : "file " setting(wanted)) }' -v wanted="$2")
-    case $pem in
-        data*) printf '%s' "${pem#data }" | base64 -d ;;
-        *) cat -- "${pem#file }" ;;
+    _print_pem "$(_parse_kubeconfig "$1" 'END { print pem_source(wanted) }' -v wanted="$2")"
+}
+
+# _print_pem SOURCE: that is `data BASE64` or `file PATH`.
+_print_pem() {
+    case $1 in
+        data*) printf '%s' "${1#data }" | base64 -d ;;
+        *) cat -- "${1#file }" ;;
     esac 2>/dev/null
+}
+
+# _pem_sources FILE: print those of the CA, the client certificate and its key, separated by tabs. Returns 2 if the user has another
+# kind of credential. One call reads all three, because API requests are frequent.
+_pem_sources() {
+    _parse_kubeconfig "$1" 'END {
+        if (lacks_certificate()) exit 2
+        print pem_source("certificate-authority") "\t" pem_source("client-certificate") "\t" pem_source("client-key")
+    }'
 }
 
 # lacks_client_certificate FILE: does this kubeconfig authenticate with a token or a credential plugin? curl_as cannot use those.
 lacks_client_certificate() {
-    _parse_kubeconfig "$1" 'END {
-        if (setting("client-certificate") setting("client-certificate-data") != "") exit 1
-        exit (is_null(find(user, "exec")) && get(user, "token") get(user, "tokenFile") == "")
-    }'
+    _parse_kubeconfig "$1" 'END { exit !lacks_certificate() }'
 }
 
 # with_server FILE URL: print the kubeconfig with this server, and no other change. Returns 1 if that is not possible.
@@ -80,12 +93,13 @@ kubectl_as_kubelet() {
 # curl_as FILE ARGUMENT…: run curl with the client certificate and CA of a kubeconfig. They are passed through pipes, so that an
 # embedded key is never written to disk. Uses admin.conf if the kubeconfig has no client certificate.
 curl_as() {
-    local kubeconfig="$1"
+    local sources client tab='	'
+    sources=$(_pem_sources "$1") || [ "$?" != 2 ] || sources=$(_pem_sources /etc/kubernetes/admin.conf)
+    client=${sources#*"$tab"}
     shift
-    ! lacks_client_certificate "$kubeconfig" || kubeconfig=/etc/kubernetes/admin.conf
-    kubeconfig_pem "$kubeconfig" certificate-authority | {
-        kubeconfig_pem "$kubeconfig" client-certificate | {
-            kubeconfig_pem "$kubeconfig" client-key |
+    _print_pem "${sources%%"$tab"*}" | {
+        _print_pem "${client%%"$tab"*}" | {
+            _print_pem "${client#*"$tab"}" |
                 curl -q --silent --show-error --noproxy '*' \
                     --cacert /dev/fd/3 --cert /dev/fd/4 --key /dev/fd/0 "$@" 2>&1
         } 4<&0
