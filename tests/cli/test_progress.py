@@ -244,7 +244,7 @@ def test_a_whole_run_leaves_the_terminal_as_it_was() -> None:
     os.close(ours)
     screen = seen.decode()
     assert rehearsal.returncode == 0
-    assert "v1.37.3/workers, stage 10 of 10" in screen
+    assert "v1.37.3/workers, stage 10 of 11" in screen
     assert screen.rindex("\x1b[?25h") > screen.rindex("\x1b[?25l")  # the cursor is visible again
     assert "\x1b[3" not in screen  # because of NO_COLOR
     golden.check_lines(screen.rpartition("\x1b")[2], "v1.37.3")

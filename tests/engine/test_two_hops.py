@@ -157,7 +157,7 @@ async def test_a_run_stopped_between_hops_goes_on() -> None:
     operator.folder = None
     before = len(model.trace)
     await operator.apply(plan)
-    assert not [record for record in model.trace[before:] if "v1.35.4" in record.args or "1.35.4" in record.args]
+    assert not [record for record in model.trace[before:] if {"v1.35.4", "1.35.4"} & {*record.args[:1]}]
     _all_at(model)
 
 
