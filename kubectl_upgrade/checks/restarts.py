@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering
+from kubectl_upgrade.model.apiserver import ConnectionHold
 from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.kubeadm_config import AddOns
 from kubectl_upgrade.model.kubelet_endpoint import endpoint_helps, endpoint_obstacle, one_restart_obstacle
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
@@ -68,18 +70,27 @@ def kubelets_via_endpoint(facts: Facts, context: CheckContext) -> Iterator[Findi
         yield Finding(Level.INFO, message, node=obstacle.node)
 
 
-@Check(levels=(Level.INFO,), reads=("nodes",), on_nodes=("host", "connection_hold"), only_planning=True)
+@Check(levels=(Level.INFO,), reads=("nodes", "add_ons"), on_nodes=("host", "connection_hold"), only_planning=True)
 def connection_hold(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     """A single control plane can make clients wait while its API server restarts.
 
-    This needs iptables with the `time` match, a stacked etcd and the default endpoint reconciler. Otherwise the plan
-    does not set `holdConnections`. Requests then fail during the restart, and controllers that use leader election may
-    restart too.
+    This needs nftables, or else iptables with the `time` match, which the kernels of RHEL and its derivatives lack. It
+    also needs a stacked etcd and the default endpoint reconciler. Otherwise the plan does not set `holdConnections`.
+    Requests then fail during the restart, and controllers that use leader election may restart too.
+
+    With kube-proxy in IPVS mode, pods on the control plane node bypass the firewall rules. Their requests fail, and the
+    starting API server may briefly answer them with 403. Clients on other machines still wait.
     """
+    ipvs = isinstance(facts.add_ons, AddOns) and facts.add_ons.kube_proxy_mode == "ipvs"
     for node, host in answering(facts):
         found = host.connection_hold
         obstacle = (found.reason if found.needed else "") if isinstance(found, Unknown) else found.obstacle
         if obstacle:
             message = f"requests fail while the API server restarts, because connections cannot be held: {obstacle}"
-            fix = "install it on this node, then make a new plan" if obstacle.endswith("is not installed") else ""
+            lacks_nft = obstacle.startswith("nft is not installed")
+            fix = "install the package nftables on this node, then make a new plan" if lacks_nft else ""
             yield Finding(Level.INFO, message, node=node.name, fix=fix)
+        elif isinstance(found, ConnectionHold) and ipvs:
+            # A plan tells this from an obstacle, which prevents the hold, by the missing node.
+            message = f"kube-proxy is in IPVS mode, so requests of pods on {node.name} fail while the API restarts"
+            yield Finding(Level.INFO, message)

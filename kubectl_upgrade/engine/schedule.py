@@ -139,7 +139,8 @@ async def _run_stage(run: Run, hop: Hop, stage: Stage, targets: Sequence[Target]
     alone = len(run.plan.control_planes) == 1 and isinstance(left[0].target, ControlPlane)
     if alone and stage.restarts_components:
         held = stage.holds_connections and not stage.may_reboot
-        effect = "API requests wait" if held else "the API is unavailable"
+        requests = "API requests" if run.plan.holds_local_pods else "its pods' API requests fail, and all others"
+        effect = f"{requests} wait" if held else "the API is unavailable"
         run.note(f"there is only one control plane: {effect} while it restarts")
     run.watch(StageBegins(str(hop.to), stage.stage, tuple(stage_target.target.name for stage_target in left)))
     if not stage.is_harmless:

@@ -140,7 +140,8 @@ def _api(plan: Plan) -> str:
         return "stays available: no control plane restarts"
     if held := sum(stage.holds_connections for _, stage, _ in stages_of(plan)):
         name = plan.control_planes[0].name
-        text = f"requests wait while {name}, the only control plane, restarts (in {several(held, 'stage')})"
+        requests = "requests" if plan.holds_local_pods else f"requests of pods on {name} fail, but those from elsewhere"
+        text = f"{requests} wait while {name}, the only control plane, restarts (in {several(held, 'stage')})"
         others = restarts[name] - held
         text += f"; they fail in {several(others, 'other stage')}" if others > 0 else ""
         return f"{text}; they fail during a reboot" if plan.steps_of(RebootNode) else text

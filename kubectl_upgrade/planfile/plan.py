@@ -112,6 +112,11 @@ class Plan:
         return len(self.control_planes) == 1 and self.cluster_configuration.etcd == "stacked"
 
     @property
+    def holds_local_pods(self) -> bool:
+        """Whether `holdConnections` also applies to the pods on the control plane node, which IPVS prevents."""
+        return not any(entry.check == "connection-hold" and entry.node is None for entry in self.preflight)
+
+    @property
     def is_rollback(self) -> bool:
         """Does this plan roll an upgrade back?"""
         return self.cluster.to < self.cluster.from_

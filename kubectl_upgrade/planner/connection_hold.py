@@ -10,8 +10,9 @@ from kubectl_upgrade.steps.restart import OneRestart
 
 
 def with_connection_hold(plan: Plan) -> Plan:
-    """Set `holdConnections` wherever it applies, unless the plan records an obstacle."""
-    if not plan.may_hold_connections or any(entry.check == connection_hold.name for entry in plan.preflight):
+    """Set `holdConnections` wherever it applies, unless the plan records an obstacle on its node."""
+    has_obstacle = any(entry.check == connection_hold.name and entry.node for entry in plan.preflight)
+    if not plan.may_hold_connections or has_obstacle:
         return plan
     return replace(plan, hops=tuple(replace(hop, stages=tuple(map(_holding, hop.stages))) for hop in plan.hops))
 

@@ -135,7 +135,7 @@ def connection_hold(_: ModelCluster, node: Node) -> list[str]:
     """Simulates connection-hold.sh."""
     if "etcd" not in node.static_pods:
         return ["obstacle that requires deleting a key in etcd, and an external etcd is never changed"]
-    return [f"obstacle {'none' if node.has_iptables else 'iptables is not installed'}"]
+    return ["obstacle none" if node.has_firewall else "obstacle nft is not installed, and iptables is not installed"]
 
 
 def rendered(cluster: ModelCluster, node: Node) -> list[str]:

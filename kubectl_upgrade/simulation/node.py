@@ -271,7 +271,7 @@ class Node(NodeWithHelper):
     """complete or partial backups that belong to no upgrade → whether later ones replace them"""
     unfinished: Unfinished | None = None
     """the files that are restored when the kubelet starts, unless the action that replaces them is still running"""
-    has_iptables: bool = True
+    has_firewall: bool = True
     holds_connections: bool = False
     """requests wait while its API server restarts"""
     kubelet_package: Version | None = None

@@ -238,7 +238,7 @@ def _returned_flags(node: Node, target: Version) -> list[str]:
 async def _restart(action: Action, components: list[str], *, put_back: bool = False) -> str | None:
     """Stop these static pods and the kubelet, and start what is on disk. Return why the kubelet refuses to start."""
     node = action.node
-    node.holds_connections = HOLD in action.unit.args and node.has_iptables
+    node.holds_connections = HOLD in action.unit.args and node.has_firewall
     try:
         return await _stop_and_start(action, components, put_back=put_back)
     finally:

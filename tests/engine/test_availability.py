@@ -62,7 +62,7 @@ def _missing(history):
 @pytest.mark.parametrize(("one_restart", "least", "most"), [(True, 5, 30), (False, 50, 250)])
 async def test_the_outage_of_a_single_control_plane_is_counted(least: int, most: int, *, one_restart: bool) -> None:
     operator = Operator(sample(1, 1))
-    operator.model.nodes["cp1"].has_iptables = False
+    operator.model.nodes["cp1"].has_firewall = False
     history = await _apply(operator, Options(one_restart=one_restart))
     found = availability_of(history)
     for seen in found.values():
@@ -123,7 +123,7 @@ async def test_a_killed_clients_lease_is_used_again_and_removed(operator: Operat
 @pytest.mark.parametrize("holds", [True, False])
 async def test_the_figures_of_a_restart_survive_a_killed_client(holds):
     operator = Operator(sample(1, 1))
-    operator.model.nodes["cp1"].has_iptables = holds
+    operator.model.nodes["cp1"].has_firewall = holds
     operator.model.faults.add(Fault(kind="client-kill", node="w1", action="replace-kubelet"))
     plan = await operator.plan(options=MEASURED)
     with pytest.raises(ClientKilled):

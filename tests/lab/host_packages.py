@@ -20,6 +20,7 @@ PROGRAMS = {
     "gpgconf": "gpgconf",
     "ip": "iproute2",
     "iptables": "iptables",
+    "nft": "nftables",
     "ssh": "openssh-client",
     "sshd": "openssh-server",
     "dpkg-scanpackages": "dpkg-dev",

@@ -5,12 +5,14 @@ from __future__ import annotations
 import pytest
 
 from kubectl_upgrade.model.errors import PlanError, StoppedError
+from kubectl_upgrade.planfile.overview import overview
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.default_plan import default_plan
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.report.availability import availability_lines, availability_of
 from kubectl_upgrade.simulation.sample import sample
+from kubectl_upgrade.simulation.store import CONFIG_MAPS
 from kubectl_upgrade.steps.restart import OneRestart
 from tests.support import golden
 from tests.support.operator import Operator
@@ -43,10 +45,31 @@ async def test_a_reviewer_can_switch_the_hold_off():
 
 async def test_the_plan_says_why_a_node_cannot_hold():
     operator = Operator(sample(1, 1))
-    operator.model.nodes["cp1"].has_iptables = False
+    operator.model.nodes["cp1"].has_firewall = False
     plan = await operator.plan()
     assert holds(plan) == holds(default_plan(plan).plan) == {False}
-    golden.check_lines(write(plan), "iptables")
+    golden.check_lines(write(plan), "nft")
+
+
+async def test_with_ipvs_the_plan_does_not_say_that_pods_on_the_control_plane_wait():
+    operator = Operator(sample(1, 1))
+    proxy = operator.model.store.find(CONFIG_MAPS, "kube-proxy", "kube-system")
+    proxy["data"]["config.conf"] = proxy["data"]["config.conf"].replace('mode: ""', "mode: ipvs")
+    operator.model.store.touch(proxy)
+    plan = load_checked(write(await operator.plan()).encode(), "p.yaml")
+    assert holds(plan) == holds(default_plan(plan).plan) == {True}
+    golden.check(overview(plan)["API"], "pods on cp1")
+    golden.check_lines(write(plan), "IPVS mode")
+
+
+async def test_a_plan_that_was_made_without_the_hold_gets_none_when_the_node_can_hold():
+    """Earlier releases made such plans wherever the kernel lacked xt_time."""
+    operator = Operator(sample(1, 1))
+    operator.model.nodes["cp1"].has_firewall = False
+    plan = await operator.plan(options=Options())
+    operator.model.nodes["cp1"].has_firewall = True
+    writes = availability_of(await operator.apply(plan))["writes"]
+    assert writes.failed > writes.delayed == 0
 
 
 async def test_several_api_servers_never_hold():

@@ -1,15 +1,15 @@
 # Make clients wait instead of fail while the cluster's only API server restarts.
 #
-# A firewall rule drops the first packet of each new connection, which the client's kernel repeats. The rule expires within seconds
-# unless this action renews it. The API server's lease is deleted from etcd, because it then leaves the endpoints of the Service
-# `kubernetes` alone when it stops (RemoveEndpoints in pkg/controlplane/reconcilers/lease.go). Its successor writes a new lease.
+# Firewall rules (hold-rules.sh) drop the first packet of each new connection, which the client's kernel repeats. They expire within
+# seconds unless this action renews them. The API server's lease is deleted from etcd, because it then leaves the endpoints of the
+# Service `kubernetes` alone when it stops (RemoveEndpoints in pkg/controlplane/reconcilers/lease.go). Its successor writes a new lease.
 #
 # These files in the exchange's directory belong to the hold:
 #   held       a rule may exist, so remove_exchange looks for it
 #   renewing   the background job runs until this file is removed
 
-include hold-obstacle exchange component-processes local-apiserver requests-in-flight apiserver-grace etcd-member exchange-undo
-include kubeconfig
+include hold-obstacle hold-rules exchange component-processes local-apiserver requests-in-flight apiserver-grace etcd-member
+include exchange-undo kubeconfig endpoint
 
 # Actions set `hold` if they have the argument hold-connections.
 hold='' _hold_job=''
@@ -18,7 +18,7 @@ _longest_hold_seconds=120
 # hold_connections COMPONENT…: call this immediately before these components are stopped. A failure is only a warning. Clients wait
 # from the moment that the rules exist, so everything else is done first.
 hold_connections() {
-    local pid started='' key='' port required hold_from=-1 obstacle why
+    local pid started='' key='' firewall port own_servers delay=0 obstacle why
     [ -n "$hold" ] || return 0
     pid=$(pids_of kube-apiserver | head -n 1)
     # A revert continues the hold, although the new components may be unable to answer.
@@ -26,32 +26,30 @@ hold_connections() {
         _cannot_hold "$obstacle"
         return 0
     fi
-    port=$(secure_port kube-apiserver)
-    required=$(iptables_for "$(manifest_flag kube-apiserver advertise-address)")
+    _prepare_rules || return 0
     # shellcheck disable=SC2046 # a list of words
     stop_all_except_etcd $(printf '%s\n' "$@" | grep -vx kube-apiserver)
     _stop_renewing
     if [ -n "$pid" ]; then
         started=$(process_start "$pid")
         # It still accepts connections during its shutdown delay.
-        hold_from=$(($(shutdown_delay "$pid") - 1))
+        delay=$(($(shutdown_delay "$pid") - 1))
         ! find_member || { key=$(lease_key "$pid") && retry_for 6 0.5 _lease_is_fresh; }
         stop_when_answered "$pid"
     fi
     if [ -n "$key" ] && ! obstacle=$(etcdctl 2 del "$key"); then
         warn "pods may be refused while the API server restarts, because its lease was not deleted: $(last_line "$obstacle")"
     fi
-    hold_from=$(($(date +%s) + hold_from))
-    if ! obstacle=$(touch "$exchange/held" "$exchange/renewing" 2>&1 && _add_rules "$(_next_expiry)"); then
-        remove_hold_rules
-        _cannot_hold "$(printf '%s' "$obstacle" | one_line 300)"
-        # With an endpoint but no rules, pods would get 403 from the starting server. So let the old one write its lease again.
-        [ -z "$key" ] || retry_for 12 0.5 _lease_id >/dev/null
-        return 0
-    fi
-    info "holding new connections to port $port"
-    _hold_until_served "$pid" "$started" &
-    _hold_job=$!
+    # With an endpoint but no rules, pods would get 403 from the starting server. So let the old one write its lease again.
+    _start_hold "$delay" "$pid" "$started" || [ -z "$key" ] || retry_for 12 0.5 _lease_id >/dev/null
+    return 0
+}
+
+# Continue the hold of an action that died before its API server could serve clients.
+resume_hold() {
+    local firewall port own_servers server='' loopback
+    if [ -n "$hold" ] && [ -e "$exchange/held" ] && ! _can_serve_clients && _prepare_rules; then _start_hold 0 '' ''; fi
+    return 0
 }
 
 # End the hold, unless that has happened already.
@@ -85,46 +83,61 @@ _lease_is_fresh() {
     [ "${left:-15}" -ge 8 ]
 }
 
-_next_expiry() {
-    local now
-    now=$(date +%s)
-    date -u -d "@$(((now > hold_from ? now : hold_from) + 10 + 5 * SLOWNESS))" +%FT%T
+# Set `firewall`, `port` and `own_servers`, the arguments of set_hold_rules.
+_prepare_rules() {
+    firewall=$(hold_firewall) || { _cannot_hold "$firewall"; return 1; }
+    port=$(secure_port kube-apiserver)
+    own_servers=$(_own_servers)
 }
 
-# _add_rules EXPIRY: add the rules for `port`, or print the error of the `required` command. They apply from `hold_from`, so that
-# setting the clock back does not prolong them. The mangle table comes before firewalls and CNIs, which may accept the packet.
-_add_rules() {
-    local rule iptables error
-    rule="-p tcp --dport $port --syn -m time --datestart $(date -u -d "@$hold_from" +%FT%T) --datestop $1"
-    rule="$rule -m comment --comment $hold_comment -j DROP"
-    for iptables in ip6tables iptables; do
-        # The kubelet and the components connect over loopback, and must not wait. Pods in the host's network that use the Service do.
-        # shellcheck disable=SC2086 # a list of words
-        if error=$("$iptables" -w 2 -t mangle -I INPUT ! -i lo $rule 2>&1); then
-            "$iptables" -w 2 -t mangle -I INPUT -i lo -m conntrack --ctstate DNAT --ctorigdstport 443 $rule 2>/dev/null || true
-        elif [ "$iptables" = "$required" ]; then
-            printf '%s\n' "$error"
-            return 1
-        fi
-    done
+# Print `ADDRESS PORT` for the advertised address, which the kubelet probes, and for the server in its old and new kubeconfig.
+_own_servers() {
+    local kubeconfig file url
+    kubeconfig=$(readlink -m /etc/kubernetes/kubelet.conf)
+    {
+        local_apiserver
+        for file in "$kubeconfig" "$(staged_path "$kubeconfig")" "$(saved_path "$kubeconfig")"; do
+            [ ! -e "$file" ] || server_of "$file"
+        done
+    } 2>/dev/null | sort -u | while read -r url; do
+        addresses_of "$(host_of "$url")" | sed "s/\$/ $(printf '%s\n' "${url##*:}" | grep -Ex '[0-9]+' || echo 443)/"
+    done | sort -u
 }
 
-# _hold_until_served OLD_PID OLD_START: the background job.
+# _start_hold DELAY OLD_PID OLD_START: add the rules, and start the background job.
+_start_hold() {
+    local from action_start error
+    action_start=$(process_start $$)
+    from=$(($(seconds_since_boot) + $1))
+    if ! error=$(touch "$exchange/held" "$exchange/renewing" 2>&1 && _renew_rules); then
+        remove_hold_rules
+        _cannot_hold "$(printf '%s' "$error" | one_line 300)"
+        return 1
+    fi
+    info "holding new connections to port $port with $firewall"
+    _hold_until_served "$2" "$3" &
+    _hold_job=$!
+}
+
+_renew_rules() {
+    local delay
+    delay=$((from - $(seconds_since_boot)))
+    set_hold_rules "$firewall" "$port" "$((delay > 0 ? delay : 0))" "$((10 + 5 * SLOWNESS))" "$own_servers"
+}
+
+# _hold_until_served OLD_PID OLD_START: the background job. It does not outlive the action by more than one renewal.
 _hold_until_served() {
-    local began renewed now expiry server='' loopback
+    local renewed now server='' loopback
     renewed=$(seconds_since_boot)
-    began=$((renewed + hold_from + 1 - $(date +%s)))
     while sleep 0.2; do
         [ -e "$exchange/renewing" ] || return 0
         now=$(seconds_since_boot)
-        if [ "$((now - began))" -ge "$_longest_hold_seconds" ] ||
+        if [ "$((now - from))" -ge "$_longest_hold_seconds" ] ||
             { { [ -z "$2" ] || [ "$(process_start "$1")" != "$2" ]; } && _can_serve_clients; }; then
             break
         elif [ "$((now - renewed))" -ge 5 ]; then
             measure_slowness
-            expiry=$(_next_expiry)
-            { owner_is_running "$exchange" && _add_rules "$expiry"; } || break
-            remove_hold_rules "$expiry"
+            { [ "$(process_start $$)" = "$action_start" ] && _renew_rules; } || break
             renewed=$now
         fi
     done

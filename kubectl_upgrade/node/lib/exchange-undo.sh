@@ -7,7 +7,7 @@
 # The copy must be named put-back.sh, so that every version can clean up after a run of another.
 
 restore_drop_in=/etc/systemd/system/kubelet.service.d/99-upgrade-cp.conf
-hold_comment=upgrade-cp-hold
+hold_name=upgrade-cp-hold
 
 # Print when a process started, in ticks since the boot. Pids are reused; pid and start together are not.
 process_start() {
@@ -67,14 +67,26 @@ sync_directories() {
     cut -d ' ' -f 2- "$1/files" | sed 's,/[^/]*$,,' | sort -u | while IFS= read -r path; do sync -d "$path" || exit; done
 }
 
-# remove_hold_rules [EXPIRY]: remove the firewall rules of connection-hold.sh, except those that expire at that time.
+# Remove the firewall rules of hold-rules.sh.
 remove_hold_rules() {
+    nft delete table inet "$hold_name" 2>/dev/null </dev/null
+    remove_iptables_hold
+}
+
+# remove_iptables_hold [EXPIRY]: keep the rules that expire at that time.
+remove_iptables_hold() {
     local iptables
     for iptables in iptables ip6tables; do
-        "$iptables" -w 2 -t mangle -S INPUT 2>/dev/null | grep -E -e "--comment \"?$hold_comment\"? -j DROP" |
-            grep -Fv -e "--datestop ${1:-never}" | sed 's/^-A/-D/; s/ *$//' | xargs -r -L 1 "$iptables" -w 2 -t mangle
+        _remove_from_chain "$iptables" mangle INPUT "${1:-never}"
+        _remove_from_chain "$iptables" filter OUTPUT "${1:-never}"
     done
     return 0
+}
+
+# _remove_from_chain IPTABLES TABLE CHAIN EXPIRY
+_remove_from_chain() {
+    "$1" -w 2 -t "$2" -S "$3" 2>/dev/null | grep -E -e "--comment \"?$hold_name\"? -j " |
+        grep -Fv -e "--datestop $4" | sed 's/^-A/-D/; s/ *$//' | xargs -r -L 1 "$1" -w 2 -t "$2"
 }
 
 # remove_exchange DIRECTORY: remove the staged and saved files, the kubelet's drop-in, and any rule that holds connections.

@@ -1,11 +1,6 @@
 # Decide whether this node can hold connections while its API server restarts (connection-hold.sh). It changes nothing.
 
-include static-pod etcd-member apiserver-grace common
-
-# iptables_for ADDRESS: print the command for its IP family.
-iptables_for() {
-    case $1 in *:*) echo ip6tables ;; *) echo iptables ;; esac
-}
+include static-pod etcd-member apiserver-grace common hold-rules
 
 # lease_key PID: print the key in etcd that makes this API server an endpoint of the Service `kubernetes`.
 lease_key() {
@@ -14,14 +9,11 @@ lease_key() {
 
 # hold_obstacle [PID]: print why connections cannot be held, or nothing. PID is the API server's, if it is running.
 hold_obstacle() {
-    local iptables
-    iptables=$(iptables_for "$(manifest_flag kube-apiserver advertise-address)")
+    local firewall
     if [ ! -e "$etcd_manifest" ]; then
         echo "that requires deleting a key in etcd, and an external etcd is never changed"
-    elif ! command -v "$iptables" >/dev/null; then
-        echo "$iptables is not installed"
-    elif ! grep -qsx time /proc/net/ip_tables_matches && ! modprobe --dry-run --quiet xt_time 2>/dev/null </dev/null; then
-        echo "the kernel module xt_time, which makes a firewall rule expire, is not installed"
+    elif ! firewall=$(hold_firewall); then
+        echo "$firewall"
     elif [ -n "${1-}" ]; then
         _apiserver_obstacle "$1"
     fi

@@ -23,11 +23,13 @@ recover_exchange() {
         return
     fi
     info "an earlier attempt was interrupted"
+    resume_hold
     if ! { all_exchanged && await_components 30; }; then
         restarting=$(local_components)
         _restart_with_old_files keep-new-etcd
         _await_old_components || fail "$why" "fix the cause on this node, then apply again"
     fi
+    release_connections
     close_exchange
 }
 

@@ -20,7 +20,13 @@ VIRTUAL_IP = tuple(
 )
 # node/lib/connection-hold.sh
 CONNECTION_HOLD = (
-    command("{iptables,ip6tables} -t mangle {-I,-D} INPUT * upgrade-cp-hold", "delays new connections to the API"),
+    command("nft *upgrade-cp-hold*", "a table of that name, which delays new connections to the API"),
+    command("nft delete table inet upgrade-cp-hold"),
+    *only(
+        "if nft is missing or does not work",
+        command("{iptables,ip6tables} -t mangle {-I,-D} INPUT * upgrade-cp-hold", "delays new connections to the API"),
+        command("{iptables,ip6tables} -t filter {-I,-D} OUTPUT * upgrade-cp-hold", "refuses the node's own, via NAT"),
+    ),
     command("etcdctl del */masterleases/*", "this API server's lease"),
 )
 
