@@ -16,6 +16,7 @@ import pytest
 from tests.e2e.actions import config_map
 from tests.e2e.clusters import OWN_SOURCES, new_cluster
 from tests.e2e.operator import Operator
+from tests.e2e.restarts import NFT_HOLD, firewalls_that_held
 from tests.lab import authority, guard
 from tests.lab.api import Api
 from tests.lab.hardened import WEBHOOK
@@ -28,14 +29,13 @@ from tests.support.output import lines_with
 
 pytestmark = pytest.mark.full
 
-HOLD_RULES = "iptables -t mangle -S INPUT | grep upgrade-cp-hold"
 WEBHOOK_SECONDS = 1.5
 
 
 @pytest.fixture(scope="module")
 def lab():
     versions = {"version": Version.parse("v1.33.4"), "also": (Version.parse("v1.34.3"),)}
-    with new_cluster("the tests of held connections", 1, 1, source=OWN_SOURCES, **versions) as cluster:
+    with new_cluster("the tests of held connections", 1, 1, source=OWN_SOURCES, nftables=True, **versions) as cluster:
         yield cluster
 
 
@@ -55,8 +55,21 @@ def planned(operator, *flags):
     return file
 
 
-def apply(operator, plan, code=0):
-    return operator.run("apply", str(plan), "--yes", "--verbose", code=code).stderr
+def apply(operator, plan, code=0, holds_with=("nft",)):
+    output = operator.run("apply", str(plan), "--yes", "--verbose", code=code).stderr
+    assert firewalls_that_held(output) == set(holds_with)
+    return output
+
+
+@contextmanager
+def without(lab, *commands):
+    for command in commands:
+        lab.run("cp1", f"mv /usr/sbin/{command} /root/")
+    try:
+        yield
+    finally:
+        for command in commands:
+            lab.run("cp1", f"mv /root/{command} /usr/sbin/")
 
 
 @contextmanager
@@ -65,7 +78,7 @@ def firewall_unchanged(lab):
 
     def rules():
         listed = "for t in raw mangle nat filter; do iptables -t $t -S; ip6tables -t $t -S; done"
-        return lab.run("cp1", f"{listed} | grep -v '^-[AN] KUBE-'").out.splitlines()
+        return lab.run("cp1", f"{listed} | grep -v '^-[AN] KUBE-'; nft list tables inet").out.splitlines()
 
     before = rules()
     yield
@@ -132,39 +145,43 @@ def test_writes_that_wait_for_a_webhook_are_answered(lab, operator):
     restart_during_slow_writes(lab, operator)
 
 
-def test_ufw_keeps_its_rules_and_no_pod_is_refused(lab, operator):
-    """The probe on cp1 is like a pod in the host's network."""
+@pytest.fixture
+def ufw(lab):
     download = lab.cache.folder("ufw", {}, lambda folder: run(["apt-get", "download", "ufw"], cwd=folder))
     package = base64.b64encode(next(download.glob("*.deb")).read_bytes()).decode()
     lab.run("cp1", f"echo {package} | base64 -d >/root/ufw.deb")
     lab.run("cp1", "DEBIAN_FRONTEND=noninteractive dpkg -i /root/ufw.deb")
     lab.run("cp1", "ufw default allow routed && ufw allow 22,6443,10250/tcp && ufw --force enable")
+    yield
+    lab.run("cp1", "ufw disable")
+
+
+@pytest.mark.usefixtures("ufw")
+@pytest.mark.parametrize(("firewall", "missing"), [("nft", ()), ("iptables", ("nft",))], ids=["nft", "iptables"])
+def test_ufw_keeps_its_rules_and_no_pod_is_refused(lab, operator, firewall, missing):
+    """The probe on cp1 is like a pod in the host's network."""
     with (
         firewall_unchanged(lab),
+        without(lab, *missing),
         probing_in_cluster(lab) as worker,
         probing_in_cluster(lab, "cp1", every=0.5) as local,
     ):
-        output = apply(operator, planned(operator))
-    lab.run("cp1", "ufw disable")
-    show(f"w1: {worker.availability()}; cp1: {local.availability()}")
+        output = apply(operator, planned(operator), holds_with=[firewall])
+    show(f"with {firewall}: w1: {worker.availability()}; cp1: {local.availability()}")
     assert worker.availability().failures == local.availability().failures == []
     assert worker.availability().delayed
     assert lines_with(output, "API writes", "failed 0", "delayed")
 
 
-def test_a_node_without_iptables_restarts_without_the_hold(lab, operator):
-    with firewall_unchanged(lab):
-        holding = planned(operator).read_text()
-        lab.run("cp1", "mv /usr/sbin/iptables /root/")
-        try:
-            plan = planned(operator)
-            assert "holdConnections" not in plan.read_text()
-            assert "iptables is not installed" in plan.read_text()
-            plan.write_text(holding)
-            (warning,) = lines_with(apply(operator, plan), "iptables is not installed")
-            show(warning)
-        finally:
-            lab.run("cp1", "mv /root/iptables /usr/sbin/")
+def test_a_node_without_nft_and_iptables_restarts_without_the_hold(lab, operator):
+    holding = planned(operator).read_text()
+    with firewall_unchanged(lab), without(lab, "nft", "iptables"):
+        plan = planned(operator)
+        assert "holdConnections" not in plan.read_text()
+        assert "nft is not installed" in plan.read_text()
+        plan.write_text(holding)
+        (warning,) = lines_with(apply(operator, plan, holds_with=()), "nft is not installed")
+        show(warning)
 
 
 def kill_during_the_hold(lab, operator, plan, condition):
@@ -174,8 +191,8 @@ def kill_during_the_hold(lab, operator, plan, condition):
     client.kill()
     client.communicate()
     kill = "systemctl kill --signal KILL 'upgrade-cp-*'"
-    lab.run("cp1", f"until {HOLD_RULES} && {condition}; do sleep 0.1; done; {kill}")
-    show(lab.run("cp1", HOLD_RULES).out)
+    lab.run("cp1", f"until {NFT_HOLD} && {condition}; do sleep 0.1; done >/dev/null 2>&1; {kill}")
+    show(lab.run("cp1", NFT_HOLD).out)
 
 
 def test_the_next_run_cleans_up_after_a_killed_action(lab, operator):
@@ -189,7 +206,7 @@ def test_the_rules_of_a_killed_action_expire_and_abort_removes_them(lab, operato
     with firewall_unchanged(lab):
         kill_during_the_hold(lab, operator, planned(operator), "systemctl is-active kubelet")
         until("the API", 90, lambda: "" if lab.api.ask("GET", "/readyz")[0] == 200 else "it is not ready")
-        assert lab.run("cp1", HOLD_RULES).out
+        assert "elements" not in lab.run("cp1", NFT_HOLD).out
         show(f"the API answers at {lab.run('cp1', 'date -u +%T').out}")
         operator.run("abort", "--yes")
 

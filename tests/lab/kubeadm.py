@@ -32,12 +32,13 @@ class Secrets:
 
 @dataclass(frozen=True)
 class Overrides:
-    """Additional fields of the ClusterConfiguration, KubeletConfiguration, nodeRegistration and InitConfiguration."""
+    """Additional fields of kubeadm's configuration documents, and of nodeRegistration."""
 
     cluster: Mapping[str, object] = field(default_factory=dict)
     kubelet: Mapping[str, object] = field(default_factory=dict)
     registration: Mapping[str, object] = field(default_factory=dict)
     init: Mapping[str, object] = field(default_factory=dict)
+    proxy: Mapping[str, object] = field(default_factory=dict)
 
 
 NO_OVERRIDES = Overrides()
@@ -73,6 +74,7 @@ def init_config(spec: Spec, known: Secrets, overrides: Overrides = NO_OVERRIDES)
         "kind": "KubeProxyConfiguration",
         "mode": "iptables",
         "conntrack": {"maxPerCore": 0, "min": 0},  # these limits belong to the machine, not to a network namespace
+        **overrides.proxy,
     }
     return _documents(init, cluster, {**kubelet_config(spec), **overrides.kubelet}, proxy)
 

@@ -45,6 +45,21 @@ def plug(spec: Spec, node: Node) -> None:
     _ip("\n".join(lines), "-n", name)
 
 
+def add_nat_router(spec: Spec, node: Node, address: str) -> None:
+    """Give a node a second address that is not on the node itself, like a cloud's public address."""
+    name = namespace("nat")
+    run(["ip", "netns", "add", name])
+    _ip(f"link add {name} type veth peer name eth0 netns {name}\nlink set {name} master {BRIDGE} up")
+    routes = (f"route add {one.pods} via {one.address}" for one in spec.nodes)
+    _ip("\n".join((f"addr add {address}/24 dev eth0", "link set eth0 up", *routes)), "-n", name)
+    translate = f"""
+        echo 1 >/proc/sys/net/ipv4/ip_forward
+        iptables -t nat -A PREROUTING -d {address} -j DNAT --to-destination {node.address}
+        iptables -t nat -A POSTROUTING -j MASQUERADE
+    """
+    run(["ip", "netns", "exec", name, "sh", "-ec", translate])
+
+
 def unplug(node: str) -> None:
     """Remove a node's namespace and link."""
     if outer_end(node) in links():

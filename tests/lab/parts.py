@@ -34,8 +34,11 @@ def everything(cache: Cache, versions: Iterable[Version], spec: Spec) -> Parts:
     nodes = rootfs.extend(cache, root, packages.ROOT, packages.FINISH)
     if spec.virtual_ip:
         nodes = virtual_ip.with_keepalived(cache, nodes)
+    if spec.nftables:
+        nodes = rootfs.extend(cache, nodes, ("nftables",), "")
     if spec.like_ubuntu:
         nodes = like_ubuntu.root_file_system(cache, nodes)
+    nodes = LAYOUTS[spec.layout].root_file_system(cache, nodes)
     return Parts(
         rootfs=nodes,
         add_ons=LAYOUTS[spec.layout].images(cache, root, nodes),

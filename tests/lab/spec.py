@@ -25,7 +25,7 @@ MOST_VIRTUAL_MACHINES = 30
 # layouts with nodes like Ubuntu's → the fewest workers that they need
 UBUNTU_LAYOUTS = {"typical": 2, "cilium": 3, "stock": 0, "bare": 0}
 # layouts that exist with one package family only
-LAYOUT_PACKAGES = {"kubespray": "binary", "kubeone": "apt"}
+LAYOUT_PACKAGES = {"kubespray": "binary", "kubeone": "apt", "rhel": "dnf"}
 
 
 class Role(Enum):
@@ -89,6 +89,8 @@ class Spec:
     """the nodes' release of Debian"""
     like_ubuntu: bool = False
     """containerd 2, systemd-resolved and the systemd cgroup driver: tests/lab/like_ubuntu.py"""
+    nftables: bool = False
+    """nodes have nft, besides iptables"""
     workloads: bool = True
     """the layout typical starts with its workloads; otherwise a test calls `typical.deploy_workloads` later"""
 
@@ -109,6 +111,8 @@ class Spec:
     def _check_layout(self) -> None:
         if self.layout == "stock" and len(self.nodes) > 1:
             raise ValueError("the layout stock has one control plane and no workers")
+        if self.layout == "rhel" and (self.control_planes > 1 or self.load_balancer or self.virtual_ip):
+            raise ValueError("the layout rhel has one control plane and no load balancer")
         fewest = UBUNTU_LAYOUTS.get(self.layout)
         if fewest is not None and not (self.like_ubuntu and self.workers >= fewest):
             raise ValueError(f"the layout {self.layout} needs nodes like Ubuntu's, and {fewest} workers")

@@ -8,6 +8,7 @@ from tests.lab.layouts.cilium import Cilium
 from tests.lab.layouts.kubeone import KubeOne
 from tests.lab.layouts.kubespray import Kubespray
 from tests.lab.layouts.no_kube_proxy import NoKubeProxy
+from tests.lab.layouts.rhel import Rhel
 from tests.lab.layouts.stock import Stock
 from tests.lab.layouts.typical import Typical
 
@@ -20,4 +21,5 @@ LAYOUTS: Mapping[str, type[Layout]] = {
     "cilium": Cilium,
     "stock": Stock,
     "bare": Bare,
+    "rhel": Rhel,
 }

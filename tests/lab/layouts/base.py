@@ -37,6 +37,11 @@ class Layout:
     release: Release
 
     @staticmethod
+    def root_file_system(_cache: Cache, nodes: Path, /) -> Path:
+        """Add the layout's software to the nodes' root file system."""
+        return nodes
+
+    @staticmethod
     def images(_cache: Cache, _debian: Path, _nodes: Path, /) -> list[Image]:
         """Build the images of add-ons, given the root file systems of plain Debian and of the nodes."""
         return []
