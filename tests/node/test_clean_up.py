@@ -185,6 +185,34 @@ def test_a_runtime_that_fails_is_only_a_warning(node):
     golden.check(clean_up(node), "Attention", "ctr")
 
 
+# The formats are those of cri-tools 1.34. CRI-O's IDs have no prefix.
+CRICTL = """\
+#!/bin/sh
+shift 4
+case "$*" in
+    "images --verbose") cat /images ;;
+    "ps --all --output json") printf '{\\n  "containers":  [\\n    {\\n      "imageRef":  "%s",\\n' "$(cat /used)" ;;
+    "rmi "*) echo "$2" >>/removed ;;
+    *) exit 1 ;;
+esac
+"""
+
+
+def test_crictl_removes_images_by_their_id(node):
+    pull(node, *OLD)
+    rows = (row.split() for row in node.must(f"{CTR} images ls").splitlines())
+    digests = {row[0]: row[2] for row in rows}
+    ids, listed = [str(number) * 64 for number in range(4)], ""
+    for image_id, name in zip(ids, (f"{HOST}/{name}" for name in OLD), strict=True):
+        listed += f"ID: {image_id}\nRepoTags: {name}\nRepoDigests: {name.partition(':')[0]}@{digests[name]}\nSize: 9\n"
+        listed += "Pinned: true\n\n" if image_id == ids[1] else "\n"
+    node.write("/images", listed)
+    node.write("/used", ids[0])
+    node.program("crictl", CRICTL)
+    clean_up(node)
+    assert sorted(node.must("cat /removed").split()) == ids[2:]
+
+
 EARLIER = {"kubeadm-backup-etcd-2026-01-05-10-00-00", "kubeadm-backup-manifests-2026-01-05-10-00-00"}
 OWN = {"kubeadm-backup-etcd-2026-03-01-09-30-00", "kubeadm-backup-manifests-2026-03-01-09-30-00"}
 OTHER = {"kubeadm-kubelet-config-2026-03-01-09-30-00", "my-copy"}
