@@ -17,7 +17,7 @@ saved_manifest() {
 
 # saved_image COMPONENT
 saved_image() {
-    saved_manifest "$1" | manifest_image "$1" /dev/stdin | tr -d ' ' | cut -c 1-300
+    saved_manifest "$1" | manifest_image "$1" - | tr -d ' ' | cut -c 1-300
 }
 
 of_runs=0 on_demand=0
