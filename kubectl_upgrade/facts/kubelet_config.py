@@ -11,7 +11,7 @@ import yaml
 
 from kubectl_upgrade.model.configuration import ComponentFlags, component_flags, settings
 from kubectl_upgrade.model.errors import PreflightError
-from kubectl_upgrade.model.names import MANIFESTS_FOLDER
+from kubectl_upgrade.model.names import FIELD_MANAGER, MANIFESTS_FOLDER
 from kubectl_upgrade.world import Json
 
 PATH = "/api/v1/namespaces/kube-system/configmaps/kubelet-config"
@@ -28,8 +28,12 @@ def fail_swap_on(config_map: Json) -> bool:
 
 
 def last_change(config_map: Json) -> float:
-    """When it was last changed, in seconds since 1970; 0 if the API server has no record of that."""
-    times = (str(one.get("time")) for one in config_map.get("metadata", {}).get("managedFields") or ())
+    """When it was last changed, in seconds since 1970; 0 if the API server has no record of that.
+
+    This tool's own changes do not count: dropping a feature gate must not make the manual edits on nodes look outdated.
+    """
+    entries = config_map.get("metadata", {}).get("managedFields") or ()
+    times = (str(one.get("time")) for one in entries if one.get("manager") != FIELD_MANAGER)
     return max((datetime.fromisoformat(time).timestamp() for time in times if time[:1].isdigit()), default=0)
 
 

@@ -28,6 +28,8 @@ HARMLESS_TAINTS = ("node.kubernetes.io/unschedulable", "ToBeDeletedByClusterAuto
 SURGE_ANNOTATION = "upgrade-cp/restarted"
 # labels with which KubeOne marks a node during an upgrade: one is in its proposal, one in its code
 KUBEONE_LABELS = ("kubeone.io/upgrade-in-process", "kubeone.io/upgrade-in-progress")
+# The default would be the User-Agent. Flux reverts the fields of all managers whose names start with `kubectl`.
+FIELD_MANAGER = "upgrade-cp"
 
 # run id under which nodes are prepared before an upgrade. Its fence blocks no other run (node/helper.sh)
 PREPARE_RUN_ID = "0" * 32

@@ -23,6 +23,7 @@ from urllib3 import BaseHTTPResponse
 
 from kubectl_upgrade import __version__
 from kubectl_upgrade.model.errors import ApiError
+from kubectl_upgrade.model.names import FIELD_MANAGER
 from kubectl_upgrade.world import Cluster, Json
 from kubectl_upgrade.world.api_errors import BrokenConnectionError, Reply, no_answer, not_json, refusal
 from kubectl_upgrade.world.credentials import Credential, Credentials
@@ -47,9 +48,8 @@ _LONGEST_RETRY_AFTER = 10  # seconds; when the server asks for a longer pause, r
 # Seconds before each new attempt after a broken connection. Load balancers close connections whenever a health check
 # fails, but also if all API servers are down, which must be reported soon.
 _RECONNECT_PAUSES = (0, 0.25, 1)
+_WRITE = {"fieldManager": FIELD_MANAGER}
 # https://kubernetes.io/docs/reference/using-api/api-concepts/#dry-run
-# The default would be the User-Agent. Flux reverts the fields of all managers whose names start with `kubectl`.
-_WRITE = {"fieldManager": "upgrade-cp"}
 _DRY_RUN = {"dryRun": "All", **_WRITE}
 
 

@@ -8,9 +8,12 @@ import yaml
 from kubectl_upgrade.engine.preflight.permissions import permissions_for
 from kubectl_upgrade.facts.kubeadm_config_edits import without_feature_gates
 from kubectl_upgrade.model.errors import PreflightError, StepError
+from kubectl_upgrade.model.names import FIELD_MANAGER
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.simulation.objects import KUBE_SYSTEM
 from kubectl_upgrade.simulation.sample import sample
+from kubectl_upgrade.simulation.store import CONFIG_MAPS
 from kubectl_upgrade.steps.flags import ReplaceFlags
 from kubectl_upgrade.steps.kubeadm import KeepSettings
 from tests.support import golden
@@ -105,6 +108,17 @@ async def test_a_gate_whose_value_changes_during_the_run_is_not_dropped():
     with golden.raises(StepError, GATE, "kubeadm-config"):
         await operator.apply(plan)
     assert operator.model.configuration.extra_args["kube-apiserver"] == arguments
+
+
+@pytest.mark.parametrize(("manager", "is_kept"), [(FIELD_MANAGER, True), ("kubectl-edit", False)])
+async def test_manual_edits_are_kept_after_an_aborted_run_has_dropped_a_gate(manager, is_kept):
+    """The API server has recorded a change of kubelet-config that is newer than the worker's config.yaml."""
+    model = sample(1, 1, version="v1.36.3")
+    config = model.store.find(CONFIG_MAPS, "kubelet-config", KUBE_SYSTEM)
+    config["metadata"]["managedFields"] = [{"manager": manager, "time": "2026-01-01T00:00:00Z"}]
+    model.nodes["w1"].kubelet.former_settings = f"{config['data']['kubelet']}maxPods: 200\n"
+    plan = await Operator(model).plan("v1.37.3")
+    assert any("kubelet/maxPods" in step.settings for step in plan.steps_of(KeepSettings)) == is_kept
 
 
 @pytest.mark.parametrize(
