@@ -137,7 +137,7 @@ def test_an_upgrade_and_its_rollback_change_only_what_they_should(cluster, tmp_p
     output = operator.run("apply", str(operator.plan(tmp_path / "p.yaml", *WAIVER)), "--yes").stderr
     assert versions(cluster) == {TO}
     assert lines_with(output, "All workloads", "healthy"), output
-    assert lines_with(output, "its version", TO.removeprefix("v")), output
+    assert lines_with(output, "installer", TO.removeprefix("v")), output
     assert "the kubelet did not report its pods" not in output
     changes = differences(before, settled_inventory(cluster))
     assert unexpected(changes, *VERSIONS, *expected.upgraded) == {}
