@@ -72,7 +72,7 @@ e2e-full: dev  ## Run the remaining scenarios on real clusters (root; slow)
 	$(BIN)/pytest -m full tests/e2e tests/machines tests/release tests/world
 
 scenarios: dev  ## Run and record scenarios of tests/e2e: ARGS="--minutes 120" for those that waited longest, or ARGS="NAME..." (root)
-	$(BIN)/python -m tools.scenarios $(ARGS)
+	$(BIN)/python -m tools.scenarios $(ARGS); code=$$?; $(BIN)/python -m tests.effects --unseen; exit $$code
 
 repairs: dev  ## Break real control planes in every way that plan --repair handles, and repair them (root)
 	$(BIN)/pytest $(ARGS) tests/e2e/test_repair.py tests/e2e/test_repair_single.py tests/e2e/test_breakages.py

@@ -36,6 +36,7 @@ nav:
   - Coming from another tool: coming-from.md
 - Concepts:
   - How an upgrade works: upgrade.md
+  - What a plan changes: changes.md
   - Control plane nodes: control-planes.md
   - Workers and drains: workers.md
   - The drain forecast: forecast.md

@@ -12,6 +12,7 @@ from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import left_behind
 from kubectl_upgrade.repair.plan import RepairPlan
 from kubectl_upgrade.report.figures import nodes_done
+from kubectl_upgrade.report.node_changes import NodeChanges, node_changes
 from kubectl_upgrade.report.review import Review
 from kubectl_upgrade.report.run_report import RunReport
 from kubectl_upgrade.report.stage_details import StageReview
@@ -43,8 +44,8 @@ def _left_behind(plan: Plan | RepairPlan) -> list[str]:
     return [] if isinstance(plan, RepairPlan) else list(left_behind(plan))
 
 
-def review_data(plan: Plan | RepairPlan, review: Review, stages: Iterable[StageReview]) -> Json:
-    """What `show` prints, as data."""
+def review_data(plan: Plan | RepairPlan, review: Review, stages: Iterable[StageReview], node: str = "") -> Json:
+    """What `show` prints, as data. A repair plan has no list of changes."""
     return {
         "cluster": plan.cluster.name,
         "from": str(plan.cluster.from_),
@@ -69,4 +70,13 @@ def review_data(plan: Plan | RepairPlan, review: Review, stages: Iterable[StageR
             }
             for stage in stages
         ],
+        "changes": None if isinstance(plan, RepairPlan) else [*map(_changes, node_changes(plan, node))],
+    }
+
+
+def _changes(changes: NodeChanges) -> Json:
+    return {
+        "targets": changes.targets,
+        "steps": [{**one._asdict(), "effects": [*map(asdict, one.effects)]} for one in changes.steps],
+        "everyRun": [*map(asdict, changes.engine)],
     }

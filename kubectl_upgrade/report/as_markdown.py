@@ -21,6 +21,7 @@ from kubectl_upgrade.report.figures import (
     nodes_done,
     record_lines,
 )
+from kubectl_upgrade.report.node_changes import LEGEND, NodeChanges, change_lines
 from kubectl_upgrade.report.operating_system import NODE_COLUMNS, PACKAGE_COLUMNS, node_rows, packages
 from kubectl_upgrade.report.review import DEPARTURES, FINDINGS, Review
 from kubectl_upgrade.report.run_report import RunReport
@@ -103,10 +104,16 @@ def _lines(report: RunReport) -> Iterator[str]:
         yield from table(TIME_COLUMNS, time_rows(report.times, report.times))
 
 
-def review_markdown(review: Review, stages: Iterable[StageReview], file: str, max_bytes: int | None = None) -> str:
+def review_markdown(
+    review: Review,
+    stages: Iterable[StageReview],
+    file: str,
+    max_bytes: int | None = None,
+    changes: Iterable[NodeChanges] = (),
+) -> str:
     """The review of a plan as a pull request comment. The steps are collapsed."""
     last = apply_hint("this plan", file, review.digest, refused=review.refused)
-    return fitted(list(screen_blocks(review)), [*step_blocks(stages)], last, max_bytes)
+    return fitted(list(screen_blocks(review)), [*step_blocks(stages), *change_blocks(changes)], last, max_bytes)
 
 
 def fitted(blocks: Sequence[str], details: Sequence[str], last: str, max_bytes: int | None) -> str:
@@ -171,6 +178,13 @@ def step_blocks(stages: Iterable[StageReview]) -> Iterator[str]:
             rows = ((step.step, step.title, step.arguments) for step in steps)
             lines += [f"**{plain(some_of(names, 20))}**\n", *table(("step", "what it does", "arguments"), rows), ""]
         yield collapsed(f"<b>{stage.name}</b>: {plain(first)}", lines)
+
+
+def change_blocks(changes: Iterable[NodeChanges]) -> Iterator[str]:
+    """What changes on each kind of node, collapsed."""
+    for one in changes:
+        lines = (f"NODE is the node's name, {LEGEND}\n", block("\n".join(change_lines(one))), "")
+        yield collapsed(f"<b>{plain(one.title)}</b>", lines)
 
 
 def _stages(report: RunReport) -> Iterator[tuple[str, ...]]:

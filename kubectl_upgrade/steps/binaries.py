@@ -43,7 +43,7 @@ class FetchPackages(PackageStep):
     """
 
     def effects(self, site: Site) -> Effects:
-        return packages.download(site.packages, "{kubeadm,kubelet,kubectl}", f"{self.version.bare}-*")
+        return packages.download_kubernetes(site.packages, self.version)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(

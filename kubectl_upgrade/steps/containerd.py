@@ -49,8 +49,8 @@ class FetchContainerd(ContainerdStep):
     """a tarball must have one of these checksums; packages are verified by the package manager"""
 
     def effects(self, site: Site) -> Effects:
-        yield from packages.download_for_system(site.packages, "containerd*")
-        yield from only(_TARBALL, command("curl --output */containerd.tar.gz"))
+        yield from packages.download_containerd(site.packages)
+        yield from only(_TARBALL, command("curl --output */containerd*.tar.gz"))
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (self.containerd, *self.checksums), 1800)
@@ -73,7 +73,7 @@ class TryContainerd(ContainerdStep):
     """
 
     def effects(self, site: Site) -> Effects:
-        return ()
+        yield command("containerd [*]", "a second one, with empty directories")
 
 
 @step(
@@ -114,7 +114,8 @@ class InstallContainerd(ContainerdStep):
         yield file("/var/backups/upgrade-cp-containerd.tar*", "the old files")
         yield from before_stop(site.configuration) if site.is_control_plane else ()
         yield file("/etc/systemd/system/*upgrade-cp-containerd.service", "temporary")
-        yield command("systemctl {daemon-reload,stop,start} [{kubelet,upgrade-cp-containerd.service}]")
+        yield command("systemctl daemon-reload")
+        yield command("systemctl {stop,start} {kubelet,upgrade-cp-containerd.service}")
         yield file("*bin/{containerd*,ctr,runc}")
         yield file("*/systemd/system/containerd.service")
         yield command("systemctl {reset-failed,restart} containerd")

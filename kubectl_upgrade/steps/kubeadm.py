@@ -14,7 +14,7 @@ from kubectl_upgrade.model.types import KubeadmError, MinorLine, Pattern, Range,
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.steps.base import Action, NodeTarget, Step, step
 from kubectl_upgrade.steps.binaries import InstallKubeadm
-from kubectl_upgrade.steps.effects import Effects, Site, kubeadm
+from kubectl_upgrade.steps.effects import Effects, Site, kubeadm, only
 from kubectl_upgrade.steps.effects.restart import before_stop
 
 # longer than the sum of kubeadm's own timeouts (kubeadm-config.v1beta4, Timeouts): preflight, image pulls, 5 min for
@@ -44,7 +44,7 @@ class KubeadmUpgrade(Step):
     """
 
     def kubeadm_effects(self, site: Site) -> Effects:
-        """What both commands change. They leave the static pods alone if an earlier step has replaced them."""
+        """What both commands change."""
         yield from (kubeadm.KUBELET_SETTINGS, kubeadm.KUBEADM_BACKUPS, kubeadm.SOCKET_ANNOTATION)
         if not site.is_control_plane:
             return
@@ -52,8 +52,9 @@ class KubeadmUpgrade(Step):
             yield from kubeadm.add_ons(site.configuration)
         shortens_grace = self.apiserver_grace_seconds < KUBELETS_GRACE
         yield from kubeadm.speed_ups(shortens_grace=shortens_grace, nudges=self.nudge_kubelet)
-        yield from before_stop(site.configuration)
-        yield from (kubeadm.MANIFESTS, *kubeadm.CERTIFICATES, *kubeadm.STALE_PODS, *kubeadm.ETCD_ROLLBACK)
+        restart = (*before_stop(site.configuration), kubeadm.MANIFESTS, *kubeadm.CERTIFICATES, *kubeadm.STALE_PODS)
+        yield from restart if site.kubeadm_restarts else only("if the static pods are not up to date", *restart)
+        yield from kubeadm.ETCD_ROLLBACK
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -62,7 +62,7 @@ class FetchUpdates(UpdateStep):
     """
 
     def effects(self, site: Site) -> Effects:
-        return packages.download_for_system(site.packages, "*")
+        return packages.download_updates(site.packages)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, _arguments(self), 1800)

@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import field
 
 from kubectl_upgrade.model.inventory import ClusterConfiguration
-from kubectl_upgrade.model.names import TEST_POD_NAMESPACES
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.types import Seconds
 from kubectl_upgrade.steps.base import SHOWN, Action, NodeTarget, Step, StepContext, Worker, step
@@ -14,7 +13,7 @@ from kubectl_upgrade.steps.effects import Effects, Site, api, only
 _UNDO = "not needed: the step deletes its pod, and the end of the run deletes the pod of an interrupted step"
 # how long the action may take beyond its waits for the pod
 _SPARE_SECONDS = 300
-_TEST_POD = api("{create,delete}", "pods", f"{{{','.join(TEST_POD_NAMESPACES)}}}/upgrade-cp-try-pod-*")
+_TEST_POD = api("{create,delete}", "pods", "*/upgrade-cp-try-pod-*")
 
 
 @step(

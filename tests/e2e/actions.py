@@ -16,6 +16,7 @@ from kubectl_upgrade.world.ssh import Ssh
 from kubectl_upgrade.world.ssh_options import SshOptions
 from tests.e2e.clusters import new_cluster
 from tests.e2e.operator import TO
+from tests.effects import recording
 from tests.lab.api import MERGE
 from tests.lab.versions import Version
 
@@ -27,7 +28,7 @@ NUMBERS = count(1)
 @contextmanager
 def one_control_plane(who):
     """A cluster of one control plane at FROM, with the packages and images of TO on it."""
-    with new_cluster(who, 1, 0) as cluster:
+    with new_cluster(who, 1, 0, audit=False) as cluster:
         act(cluster, "apt-fetch-packages", Version.parse(TO).number, Version.parse(TO).minor_name)
         act(cluster, "pull-images", TO, "registry.k8s.io", "none", "control-plane")
         yield cluster
@@ -35,6 +36,7 @@ def one_control_plane(who):
 
 def act(lab, action, *arguments):
     """Run an action on cp1 as the engine does. Returns its exit code and output."""
+    recording.without_list(lab)
 
     async def run():
         node = lab.spec.control_plane_nodes[0]

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from tests.e2e.operator import FROM, TO
+from tests.effects.recording import recorded
 from tests.lab.lab import NODES, Lab
 from tests.lab.place import Place
 from tests.lab.spec import Spec
@@ -24,18 +25,24 @@ OWN_SOURCES = ""
 
 @contextmanager
 def new_cluster(purpose: str, control_planes: int, workers: int, **spec) -> Iterator[Lab]:
-    """By default it runs FROM, can install TO, and has a load balancer only if it needs one."""
+    """By default it runs FROM, can install TO, and has a load balancer only if it needs one.
+
+    At the end, it fails if the plugin has changed anything that `show --node` does not list. A test that replaces the
+    API server's audit flags passes `audit=False`.
+    """
     defaults = {
         "version": Version.parse(FROM),
         "also": (Version.parse(TO),),
         "source": SOURCE,
         "load_balancer": control_planes > 1,
+        "audit": spec.get("layout") != "stock",  # the disk of a virtual machine cannot be read while it runs
     }
     lab = Lab(Spec(control_planes, workers, **(defaults | spec)))
     with lab.hold(purpose):
         try:
             lab.up()
-            yield lab
+            with recorded(lab, purpose):
+                yield lab
         except Exception:
             save_logs(purpose)
             raise

@@ -15,6 +15,7 @@ from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.world.bundle import Bundle
 from kubectl_upgrade.world.state import DirectoryState
 from tests.e2e.operator import TO, WAIVER, Operator, edit, stage
+from tests.effects import recording
 from tests.lab import faults
 from tests.lab.lab import Lab
 from tests.lab.probe import LIGHT, Report
@@ -140,6 +141,8 @@ def upgrade(lab: Lab, folder: Path) -> UpgradeRecord:
     operator, successor = Operator(lab, folder / "state"), Operator(lab, folder / "successor")
     plan = operator.plan(folder / "p.yaml", *WAIVER)
     edit(plan, lambda document: stage(document, "other-control-planes").update(after={"pause": True}))
+    for node in ("cp1", "w1"):
+        recording.keep(lab, f"show-{node}.txt", operator.run("show", str(plan), "--node", node).stdout)
     record = UpgradeRecord(
         operator, successor, plan, before={node.name: packages(lab, node.name) for node in lab.nodes}
     )

@@ -13,6 +13,7 @@ from typing import Any, cast
 
 from ruamel.yaml import YAML
 
+from tests.effects import recording
 from tests.lab import binaries
 from tests.lab.lab import Lab
 
@@ -43,6 +44,7 @@ class Operator:
     def start(self, *words: str) -> subprocess.Popen[str]:
         """Start the program, with pipes for stdout and stderr."""
         sys.stdout.write(f"$ kubectl upgrade-cp {' '.join(words)}\n")
+        self._tell_recording(words)
         program: tuple[str | Path, ...] = (Path(sys.executable).with_name("kubectl-upgrade_cp"),)
         if self.traces or "COLLECT_TRACES" in os.environ:
             program = (sys.executable, "-m", "tests.traces.cli")
@@ -64,6 +66,7 @@ class Operator:
         """Wait until the program ends, and check its exit code."""
         out, err = process.communicate(timeout=7200 if self.lab.spec.has_virtual_machines else 3000)
         sys.stdout.write(f"{err}\n")
+        recording.save_requests(self.lab)
         found = out if "check" in cast("list[str]", process.args) else ""
         assert process.returncode == code, f"exit {process.returncode}, not {code}:\n{err}{found}"
         return subprocess.CompletedProcess(process.args, process.returncode, out, err)
@@ -77,6 +80,15 @@ class Operator:
     def skipped(self) -> list[Any]:
         """The trials, forecasts and tests that the last run had to skip."""
         return json.loads(self.run("report", "-o", "json").stdout)["skipped"]
+
+    def _tell_recording(self, words: tuple[str, ...]) -> None:
+        """Other commands, such as `abort` and `status`, are judged by the last plan."""
+        if words[0] == "backups" or "--repair" in words:
+            recording.without_list(self.lab)
+        elif words[0] in {"prepare", "apply"}:
+            named = Path(words[1])
+            (plan,) = named.glob("*.yaml") if named.is_dir() else (named,)
+            recording.applying(self.lab, plan.read_bytes())
 
     def _flags(self, command: str) -> tuple[str, ...]:
         if command not in {"plan", "check", "prepare", "apply", "rollback", "abort", "status", "backups"}:

@@ -35,7 +35,9 @@ WEBHOOK_SECONDS = 1.5
 @pytest.fixture(scope="module")
 def lab():
     versions = {"version": Version.parse("v1.33.4"), "also": (Version.parse("v1.34.3"),)}
-    with new_cluster("the tests of held connections", 1, 1, source=OWN_SOURCES, nftables=True, **versions) as cluster:
+    with new_cluster(
+        "the tests of held connections", 1, 1, source=OWN_SOURCES, nftables=True, audit=False, **versions
+    ) as cluster:
         yield cluster
 
 

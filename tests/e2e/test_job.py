@@ -18,6 +18,7 @@ from release.archive import name as archive_name
 from tests.e2e.clusters import new_cluster
 from tests.e2e.least_rights import RBAC, USER
 from tests.e2e.operator import TO, WAIVER, Operator
+from tests.effects import recording
 from tests.lab import client_image, keys, registry
 from tests.lab.lab import Lab
 from tests.lab.second_cluster import Cluster, split_off
@@ -104,7 +105,8 @@ def files(lab: Lab, management: Cluster, tmp_path_factory: pytest.TempPathFactor
     Cluster(lab, lab.kubeconfig).kubectl("apply", "-f", RBAC)
     (folder / "kubeconfig").write_text(lab.run("cp1", f"kubeadm kubeconfig user --client-name {USER}").out)
     (folder / "ssh_config").write_text(SSH_CONFIG)
-    Operator(lab, folder / "state").plan(folder / "prod.upgrade.yaml", *WAIVER)
+    plan = Operator(lab, folder / "state").plan(folder / "prod.upgrade.yaml", *WAIVER)
+    recording.applying(lab, plan.read_bytes())
     return folder
 
 

@@ -12,6 +12,7 @@ import pytest
 
 from release.archive import name
 from tests.e2e.clusters import OWN_SOURCES, new_cluster
+from tests.effects import recording
 from tests.lab import kubeadm, machine
 from tests.lab.add_ons import images, manifests
 from tests.lab.spec import GATEWAY, REPOSITORY_PORT
@@ -56,6 +57,7 @@ def test_the_script_passes_and_then_refuses_the_cluster_that_it_has_created():
         for file, content in files.items():
             (machine.root(lab.place, lab.nodes[0]) / "srv" / file).write_bytes(content)
 
+        recording.without_list(lab)  # the script makes and applies its plans by itself
         done = lab.run("cp1", f"{COMMAND} 2>&1", user="ops", limit=3000, check=False)
         sys.stdout.write(f"ops@cp1:~$ {COMMAND}\n{done.out}[exit {done.code}]\n")
         assert done.code == 0

@@ -12,6 +12,7 @@ from tests.e2e.cluster_state import state
 from tests.e2e.clusters import OWN_SOURCES, new_cluster
 from tests.e2e.hops import MARKER, RELEASES, assert_rolled_back, assert_upgraded, etcd_version
 from tests.e2e.tutorial_user import TutorialUser
+from tests.effects import recording
 from tests.lab import disasters, tutorial
 from tests.lab.in_cluster_probe import probing_in_cluster
 from tests.lab.maintenance import booting_again
@@ -55,6 +56,7 @@ def test_a_cluster_from_a_tutorial_is_upgraded_rolled_back_and_repaired_from_its
         until("the reboot of cp1", 300, lambda: "" if reboots.count["cp1"] else "it is not back")
         assert_upgraded(cluster, new, user.types(apply))
     assert reboots.count == {"cp1": 1, "w1": 1}
+    assert {("kubeadm-apply", kind) for kind in ("run", "file", "api")} <= recording.seen_so_far(cluster)
 
     cluster.run("w1", f"echo {user.password} >/root/planted")
     files = {node.name: user.files_with_password(node.name) for node in cluster.nodes}

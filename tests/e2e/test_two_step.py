@@ -25,7 +25,7 @@ OWN = {"name": "audit-log-maxage", "value": "7"}
 
 @pytest.fixture(scope="module")
 def cluster():
-    with new_cluster("an upgrade in two steps", 3, 0, source=OWN_SOURCES) as lab:
+    with new_cluster("an upgrade in two steps", 3, 0, source=OWN_SOURCES, audit=False) as lab:
         yield lab
 
 

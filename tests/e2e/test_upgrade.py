@@ -11,6 +11,7 @@ from kubectl_upgrade.report.times import times_of
 from tests.e2e.disturbed_upgrade import REPLACE, UpgradeRecord, packages
 from tests.e2e.figures import figure
 from tests.e2e.operator import FROM, TO, WAIVER
+from tests.effects import recording
 from tests.lab import kubeadm_suite
 from tests.lab.lab import Lab
 from tests.lab.versions import Version
@@ -106,6 +107,13 @@ def test_kubeadm_ran_exactly_once_on_each_node(lab: Lab, record: UpgradeRecord) 
         counts = {kind: sum(kind in name for name in listed) for kind in ("kubelet-config", "backup-etcd")}
         runs = 1 if node in lab.spec.control_plane_nodes else 0
         assert counts == {"kubelet-config": runs, "backup-etcd": 0}, f"{node.name}: {listed}"
+
+
+def test_the_recording_has_commands_files_and_requests(lab: Lab, record: UpgradeRecord) -> None:
+    """It is compared with `show --node` when the cluster is deleted."""
+    assert record.finished
+    wanted = {(REPLACE, "run"), (REPLACE, "file"), ("kubeadm-apply", "api"), ("drain-node", "api")}
+    assert wanted <= recording.seen_so_far(lab)
 
 
 def test_nothing_is_left_behind(lab: Lab, record: UpgradeRecord) -> None:

@@ -24,6 +24,7 @@ from kubectl_upgrade.world.kubernetes import KubernetesCluster
 from kubectl_upgrade.world.nodes import SshNodes
 from kubectl_upgrade.world.ssh import Ssh
 from kubectl_upgrade.world.ssh_options import SshOptions
+from tests.effects import recording
 from tests.lab import faults
 from tests.lab.lab import Lab
 from tests.lab.spec import API_PORT
@@ -44,6 +45,11 @@ BUNDLE = Bundle(
     }
 )
 CONFIGMAPS = "/api/v1/namespaces/default/configmaps"
+
+
+@pytest.fixture(autouse=True)
+def _without_a_plan(lab: Lab) -> None:
+    recording.without_list(lab)
 
 
 @pytest.fixture

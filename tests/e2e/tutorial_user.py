@@ -1,11 +1,13 @@
 """A user who works on the control plane node, and a search for their sudo password."""
 
+import re
 import subprocess
 import sys
 from contextlib import contextmanager
 from dataclasses import dataclass
 from threading import Event, Thread
 
+from tests.effects import recording
 from tests.lab import cgroups
 from tests.lab.lab import Lab
 from tests.support.prompts import answer_on_a_terminal
@@ -20,6 +22,10 @@ class TutorialUser:
 
     def types(self, command, codes=(0,), password=""):
         """Run a command in a terminal on cp1, and enter the password, for which it must ask exactly once."""
+        if plan := re.search(r" apply (\S+)", command):
+            recording.applying(self.lab, self.lab.run("cp1", f"cat /home/ops/{plan[1]}").out.encode())
+        elif "--repair" in command:
+            recording.without_list(self.lab)
         ssh, *login = self.lab.ssh.argv("cp1")
         argv = [ssh, "-tt", "-o", "ServerAliveInterval=10", *login, f"stty cols 120; export TERM=dumb; {command}"]
         code, shown = answer_on_a_terminal(argv, PROMPT.encode(), f"{password or self.password}\n")

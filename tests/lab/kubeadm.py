@@ -6,7 +6,7 @@ import secrets
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from tests.lab import hardened
+from tests.lab import audit, hardened
 from tests.lab.errors import LabError
 from tests.lab.spec import API_PORT, POD_SUBNET, SERVICE_SUBNET, Node, Role, Spec
 from tests.lab.versions import Version
@@ -67,6 +67,10 @@ def init_config(spec: Spec, known: Secrets, overrides: Overrides = NO_OVERRIDES)
         **(hardened.CLUSTER if spec.hardened else {}),
         **overrides.cluster,
     }
+    if spec.audit:
+        cluster["apiServer"] = audit.configured(
+            cluster.get("apiServer", {}), v1beta4=spec.version >= FIRST_WITH_V1BETA4
+        )
     if not spec.has_containers:
         return _documents(init, cluster)
     proxy = {

@@ -5,7 +5,7 @@ import shutil
 import uuid
 from pathlib import Path
 
-from tests.lab import authority, hardened, keys, like_ubuntu, registry, virtual_ip, virtual_machine
+from tests.lab import audit, authority, hardened, keys, like_ubuntu, registry, virtual_ip, virtual_machine
 from tests.lab.add_ons.images import REGISTRIES
 from tests.lab.layouts.base import Layout
 from tests.lab.place import Place
@@ -37,6 +37,7 @@ def write(layout: Layout, node: Node, root: Path, pause: str) -> None:
     place, spec = layout.place, layout.spec
     more = virtual_machine.files(spec, node) if node.virtual else {}
     more |= virtual_ip.files(node) if spec.virtual_ip else {}
+    more |= {audit.POLICY_FILE.lstrip("/"): audit.POLICY} if spec.audit else {}
     for name, text in {**_texts(spec, node, pause), **more}.items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text(text)

@@ -34,6 +34,11 @@ class Place:
         return self.root / "failures"
 
     @property
+    def effects(self) -> Path:
+        """What the plugin changed on the last cluster of each scenario (tests/effects). `down` keeps it."""
+        return self.root / "effects"
+
+    @property
     def lock(self) -> Path:
         """Locked by the one command that is changing the lab."""
         return self.root / "lock"

@@ -93,6 +93,8 @@ class Spec:
     """nodes have nft, besides iptables"""
     workloads: bool = True
     """the layout typical starts with its workloads; otherwise a test calls `typical.deploy_workloads` later"""
+    audit: bool = False
+    """the API servers log all writes: tests/lab/audit.py"""
 
     def __post_init__(self) -> None:
         """Reject invalid sizes and combinations."""

@@ -17,7 +17,7 @@ from kubectl_upgrade.cli.flags.hooks import hook_lines, hook_texts
 from kubectl_upgrade.cli.plan_file import PlanOrDirectory, is_wave, name_of, plan_bytes
 from kubectl_upgrade.cli.terminal.findings import finding_lines
 from kubectl_upgrade.cli.terminal.output import as_text
-from kubectl_upgrade.cli.terminal.wrapping import wrapped
+from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrapped
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.text import escape_for_terminal
 
@@ -26,7 +26,9 @@ if TYPE_CHECKING:
     from kubectl_upgrade.report.review import Review
     from kubectl_upgrade.report.stage_details import StageReview
 
-_STEPS = "Steps (`explain STEP` describes each one, and --text prints the scripts that run on the nodes):"
+_STEPS = (
+    "Steps (`explain STEP` describes each one, --node NODE lists what they change, and --text prints their scripts):"
+)
 
 
 class Output(Enum):
@@ -41,7 +43,14 @@ class Output(Enum):
 def show(
     file: PlanOrDirectory,
     *,
-    node: Annotated[str, typer.Option("--node", metavar="NODE", help="List the steps of this node only.")] = "",
+    node: Annotated[
+        str,
+        typer.Option(
+            "--node",
+            metavar="NODE",
+            help="List this node's steps, and the commands, files and API objects that they change.",
+        ),
+    ] = "",
     output: Annotated[
         Output, typer.Option("--output", "-o", help="Output format. Use markdown for pull requests.")
     ] = Output.TEXT,
@@ -106,6 +115,7 @@ def _show_plan(file: Path, output: Output, hooks: Path | None, max_bytes: int | 
     from kubectl_upgrade.repair.plan_file import load_any
     from kubectl_upgrade.report.as_json import review_data
     from kubectl_upgrade.report.as_markdown import review_markdown
+    from kubectl_upgrade.report.node_changes import node_changes
     from kubectl_upgrade.report.repair_review import repair_review, repair_stages
     from kubectl_upgrade.report.review import review
     from kubectl_upgrade.report.stage_details import stages
@@ -119,13 +129,15 @@ def _show_plan(file: Path, output: Output, hooks: Path | None, max_bytes: int | 
     if node and node not in names:
         raise UsageError(f"--node: the plan has no node {node}", fix="`show` without --node lists all nodes")
     if output is Output.MARKDOWN:
-        typer.echo(review_markdown(screen, details, file.name, max_bytes), nl=False)
+        changes = () if isinstance(plan, RepairPlan) else node_changes(plan, node)
+        typer.echo(review_markdown(screen, details, file.name, max_bytes, changes), nl=False)
     elif output is not Output.TEXT:
-        typer.echo(as_text(review_data(plan, screen, details), output.value), nl=False)
+        typer.echo(as_text(review_data(plan, screen, details, node), output.value), nl=False)
     else:
         own_hooks = () if isinstance(plan, RepairPlan) else _hooks(plan, hooks, text=text)
+        listed = _changes(plan, node) if node and not isinstance(plan, RepairPlan) else ()
         # a single write, because a plan for 5,000 workers has many lines
-        typer.echo("\n".join([review_text(screen, details, scripts=text), *own_hooks]))
+        typer.echo("\n".join([review_text(screen, details, scripts=text), *listed, *own_hooks]))
     if text:
         _bundle(details)
 
@@ -145,6 +157,16 @@ def _show_wave(directory: Path, output: Output, hooks: Path | None, max_bytes: i
             typer.echo("\n".join([*waves.members_text(one), steps, *_hooks(one.group.plan, hooks, text=text)]))
     if text:
         _bundle([stage for one in reviews for stage in one.details])
+
+
+def _changes(plan: Plan, node: str) -> Iterator[str]:
+    from kubectl_upgrade.report.node_changes import LEGEND, change_lines, node_changes
+
+    for changes in node_changes(plan, node):
+        yield ""
+        yield from wrapped("", f"{changes.title}. {LEGEND}", sys.stdout)
+        yield ""
+        yield from map(escape_for_terminal, change_lines(changes, columns_of(sys.stdout)))
 
 
 def _hooks(plan: Plan, flag: Path | None, *, text: bool) -> Iterator[str]:

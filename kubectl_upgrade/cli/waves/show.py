@@ -16,6 +16,7 @@ from kubectl_upgrade.model.text import escape_for_terminal, several, some_of
 from kubectl_upgrade.report.as_json import review_data
 from kubectl_upgrade.report.as_markdown import (
     apply_hint,
+    change_blocks,
     collapsed,
     fitted,
     plain,
@@ -26,6 +27,7 @@ from kubectl_upgrade.report.as_markdown import (
 )
 from kubectl_upgrade.report.fleet_overview import Shared, shared_findings, shared_warnings
 from kubectl_upgrade.report.groups import IGNORED, Group, Groups
+from kubectl_upgrade.report.node_changes import node_changes
 from kubectl_upgrade.report.review import Review, review
 from kubectl_upgrade.report.stage_details import StageReview, stages
 
@@ -132,6 +134,7 @@ def wave_markdown(wave: Wave, reviews: Sequence[GroupReview], max_bytes: int | N
         heading = [f"## {one.heading}\n", members, f"{plain(one.example)}\n"]
         blocks.append("\n".join([*heading, *screen_blocks(one.screen)]))
         steps += [f"## Steps of group {one.number}\n", *step_blocks(one.details)]
+        steps += change_blocks(node_changes(one.group.plan))
     refused = any(one.screen.refused for one in reviews)
     last = apply_hint("these plans", str(wave.directory), wave.digest, refused=refused)
     return fitted(blocks, steps, last, max_bytes)

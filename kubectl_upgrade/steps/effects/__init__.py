@@ -25,6 +25,8 @@ class Site:
     is_control_plane: bool = False
     packages: str = ""
     patches: str = "none"
+    kubeadm_restarts: bool = True
+    """false if another step of the stage replaces the static pods, so that `kubeadm upgrade` finds them up to date"""
     object_name: str = ""
     """of a MachineDeployment or Cluster: `namespace/name`"""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.steps.effects import Effects, Site, command, only
+from kubectl_upgrade.steps.effects import Effects, Site, command, only, other
 
 # node/lib/containerd-snapshots.sh. Everything else that a trial does stays in its own namespaces.
 TRIAL_EFFECTS = (command("ctr snapshots {unpack,view,label,rm} *", "temporary views of images"),)
@@ -18,3 +18,4 @@ def pull_images(version: Version, site: Site, note: str = "") -> Effects:
     else:
         yield command(f"{{crictl,ctr}} [images] pull */{{kube-proxy:{version},coredns:*,pause:*}}")
         yield from only("if crictl or ctr cannot pull an image", through_kubeadm)
+    yield from only("if no installed client can pull as the kubelet does", other("pulls these images through CRI"))

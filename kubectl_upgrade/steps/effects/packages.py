@@ -11,35 +11,55 @@ _SOURCES = {
     "dnf": "/etc/{yum.repos.d,yum/repos.d,distro.repos.d}/*.repo",
     "zypper": "/etc/zypp/repos.d/*.repo",
 }
-_TO_OWN_DIRECTORY = "to the run's directory"
+_HOLD = command("apt-mark hold *", "restores the holds")
 
 
-def download(family: str, names: str, version: str = "*") -> Effects:
-    """Download packages to the run's directory."""
+def download_kubernetes(family: str, version: Version) -> Effects:
+    """node/lib/fetch-packages.sh."""
+    names = "{kubeadm,kubelet,kubectl}"
     if family == "binary":
-        yield command(f"curl --output */{names}*", _TO_OWN_DIRECTORY)
-        return
-    commands = {
-        "apt": f"apt-get install --download-only {names}={version}",
-        "dnf": f"dnf install {names}-{version}",
-        "zypper": f"zypper install --download-only {names}={version}",
-    }
-    yield command(commands[family], "only downloads" if family == "dnf" else "")
+        return (command(f"curl --output */{names}*", "to the run's directory"),)
+    packages = f"{names}{'-' if family == 'dnf' else '='}{version.bare}-*"
+    return _download(family, packages, f"install --download-only {packages}")
+
+
+def download_updates(family: str) -> Effects:
+    """node/actions/fetch-updates.sh."""
+    for manager in _managers(family):
+        yield from _download(manager, "*", "upgrade --download-only")
+        yield from _trust_new_keys(manager)
+
+
+def download_containerd(family: str) -> Effects:
+    """node/lib/containerd-package.sh."""
+    for manager in _managers(family):
+        yield from _download(manager, "containerd*", "download containerd*")
+        yield from _trust_new_keys(manager)
+
+
+def _download(family: str, packages: str, apt_get: str) -> Effects:
+    option = "--downloadonly" if family == "dnf" else "--download-only"
+    yield command(f"apt-get {apt_get}" if family == "apt" else f"{family} install {option} {packages}")
     yield from _recover(family)
     yield from _refresh_keys(family)
 
 
-def install(family: str, names: str, version: str = "*", note: str = "") -> Effects:
+def _trust_new_keys(family: str) -> Effects:
+    if family == "zypper":
+        yield command("zypper --gpg-auto-import-keys refresh", "imports the keys of your repositories")
+
+
+def install(family: str, names: str, version: str = "*") -> Effects:
     """Install packages, and restore their holds."""
     if family == "binary":
         yield file(f"*/{names}{{,-*}}", "where it is installed")
         return
     if family == "apt":
-        yield command(f"apt-get install {names}={version}", note)
-        yield command(f"apt-mark hold {names}", "if it was held")
+        yield command(f"apt-get install {names}={version}", "and dependencies")
+        yield _HOLD
         yield from only("if the packages were not downloaded in advance", command("apt-get update"))
     else:
-        yield command(f"{family} install */{names}-{version}.rpm [*/{{cri-tools,kubernetes-cni}}-*.rpm]", note)
+        yield command(f"{family} install */{names}-{version}.rpm [*/{{cri-tools,kubernetes-cni}}-*.rpm]")
         yield from _keep_rpm_settings(family, "/etc/sysconfig/kubelet")
         yield from _refresh_keys(family)
     yield from _recover(family)
@@ -59,21 +79,15 @@ def install_kubelet(family: str, version: Version) -> Effects:
     """node/lib/install-packages.sh: install_kubelet."""
     yield from install(family, "{kubelet,kubectl}", f"{version.bare}-*")
     if family != "binary":
-        yield file("/usr/bin/kubelet", "stays the running file")
+        yield file("/usr/bin/kubelet", "keeps the running file in place")
     yield from _keep_unit(family)
 
 
 def reinstall_kubelet(family: str) -> Effects:
     """node/lib/kubelet-revert.sh."""
     if family == "apt":
-        return (command("apt-get install */kubelet_*.deb"), command("apt-mark hold {kubeadm,kubelet,kubectl}"))
+        return (command("apt-get install */kubelet_*.deb"), _HOLD)
     return install(family, "kubelet")
-
-
-def download_for_system(family: str, names: str) -> Effects:
-    """Download packages of the operating system. A node with plain binaries may have any package manager."""
-    for manager in _managers(family):
-        yield from download(manager, names)
 
 
 def install_updates(family: str) -> Effects:
@@ -93,7 +107,7 @@ def install_containerd(family: str) -> Effects:
     for manager in _managers(family):
         if manager == "apt":
             yield command("apt-get install */containerd*.deb")
-            yield command("apt-mark hold containerd*", "if it was held")
+            yield _HOLD
         else:
             yield command(f"{manager} install */containerd*.rpm")
             yield from _keep_rpm_settings(manager, "/etc/containerd/*")
@@ -101,6 +115,7 @@ def install_containerd(family: str) -> Effects:
 
 
 def _managers(family: str) -> tuple[str, ...]:
+    """A node with plain binaries of Kubernetes may have any package manager."""
     return tuple(_SOURCES) if family == "binary" else (family,)
 
 

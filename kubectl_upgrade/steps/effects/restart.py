@@ -45,8 +45,9 @@ def before_stop(configuration: ClusterConfiguration) -> Effects:
 
 def exchange() -> Effects:
     """node/lib/one-restart.sh, on any node."""
-    yield command("systemctl {daemon-reload,stop,reset-failed,start} [kubelet]")
     yield file("/etc/systemd/system/kubelet.service.d/99-upgrade-cp.conf", "temporary")
+    yield command("systemctl daemon-reload")
+    yield command("systemctl {stop,reset-failed,start} kubelet")
     yield from only("if you abort an interrupted replacement", RESTART_KUBELET)
 
 
