@@ -301,7 +301,8 @@ async def plan_rollback(world: World, options: Options, short_run_id: str = "") 
     chosen = choose_backups(newest_apiserver(facts), backups_of(facts.hosts, names), short_run_id)
     target = target_of(chosen)
     source = with_objects(chosen, names)
-    further = (f"saved-config-maps {chosen[source].name}", "rendered", "connection-hold", offers_question(target.line))
+    saved_question = f"saved-config-maps {chosen[source].name}"
+    further = (saved_question, "rendered", "kubelet-settings", "connection-hold", offers_question(target.line))
     # probe every worker: it may have a newer kubelet installed that is not running yet
     facts = await gather(world, probe_workers="all", target=target, on_demand=further)
     # hash them first, so that a change during the comparison makes the plan stale

@@ -10,6 +10,7 @@ from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.inventory import ControlPlane, Pool, kubelets_of
+from kubectl_upgrade.model.kept_settings import settings_to_keep
 from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.nodes import needs_drain
 from kubectl_upgrade.model.records import Backup
@@ -64,6 +65,7 @@ def make_rollback_plan(
         facts,
         check_results,
         options,
+        settings=settings_to_keep(facts, add_ons=False),
         etcd_before=etcd_before,
         etcd_between="" if directly else _etcd_between(etcd_before, newest, to),
         objects_on=with_objects(backups, [node.name for node in control_planes]),
@@ -153,7 +155,8 @@ class RollbackOrder(BaseOrder):
         # only the newest API server shows everything that is stored
         newest = max(control_planes, key=lambda node: node.versions.apiserver).name
         stages = (
-            # nothing changes yet
+            # nothing changes yet; control planes get their edited files from their backups, but workers have none
+            *self._keep(tuple(node.name for pool in pools for node in pool.nodes)),
             self._prepare(nodes, pools),
             Stage(
                 stage="prepare-etcd",

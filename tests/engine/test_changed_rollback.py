@@ -18,8 +18,9 @@ from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.objects import KUBE_SYSTEM
 from kubectl_upgrade.simulation.restarts import reboot
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.simulation.store import DEPLOYMENTS
+from kubectl_upgrade.simulation.store import CONFIG_MAPS, DEPLOYMENTS
 from kubectl_upgrade.simulation.world import simulated_world
+from kubectl_upgrade.steps.kubeadm import KeepSettings
 from tests.resilience.world import state_of
 from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded, when_step_begins
@@ -186,3 +187,16 @@ async def test_coredns_keeps_its_resources():
     assert container["resources"] == own
     golden.check_lines(await operator.abort(), "preserves")
     assert container["resources"] == own
+
+
+async def test_a_workers_own_kubelet_settings_are_kept():
+    """A control plane gets its config.yaml from its backup."""
+    operator, _, _ = await upgraded(1, 2)
+    shared = operator.model.store.find(CONFIG_MAPS, "kubelet-config", KUBE_SYSTEM)["data"]["kubelet"]
+    for name in ("cp1", "w2"):
+        operator.model.nodes[name].kubelet.former_settings = f"{shared}maxPods: 200\n"
+    plan = await rollback_plan(operator)
+    first = plan.hops[0].stages[0]
+    assert (first.targets, *first.steps_of(KeepSettings)) == (("w2",), KeepSettings(settings=("kubelet/maxPods",)))
+    await operator.apply(plan)
+    assert str(operator.model.nodes["w2"].kubelet.version) == FROM
