@@ -25,6 +25,13 @@ ZONES = {
     "public": f'<zone><service name="ssh"/>{PORTS}</zone>\n',
     "trusted": f'<zone target="ACCEPT"><source address="{POD_SUBNET}"/></zone>\n',
 }
+# A connection that is opened before firewalld has loaded its rules can hang afterwards.
+SSH_AFTER_FIREWALLD = b"""\
+[Unit]
+After=firewalld.service
+[Service]
+ExecStartPre=/bin/sh -c 'until firewall-cmd --state; do sleep 1; done'
+"""
 # kubeadm would make etcd listen on the advertised address, which the node does not have
 ETCD = {"listen-client-urls": "https://0.0.0.0:2379", "listen-peer-urls": "https://0.0.0.0:2380"}
 
@@ -35,7 +42,8 @@ class Rhel(Layout):
         return rootfs.extend(cache, nodes, PACKAGES, FINISH)
 
     def files(self) -> dict[str, bytes]:
-        return super().files() | {f"etc/firewalld/zones/{name}.xml": zone.encode() for name, zone in ZONES.items()}
+        zones = {f"etc/firewalld/zones/{name}.xml": zone.encode() for name, zone in ZONES.items()}
+        return super().files() | zones | {"etc/systemd/system/ssh.service.d/firewalld.conf": SSH_AFTER_FIREWALLD}
 
     def prepare(self) -> None:
         network.add_nat_router(self.spec, self.spec.control_plane_nodes[0], PUBLIC_ADDRESS)
