@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from heapq import heapreplace
 
 from bench.figures import MIB, print_figure
+from kubectl_upgrade.cli.main import collect_garbage_less_often
 from kubectl_upgrade.engine.apply import execute, preflight
 from kubectl_upgrade.engine.run_state.events import Event, StageBegins, StepEnds
 from kubectl_upgrade.engine.run_state.history import History
@@ -49,6 +50,7 @@ def main(words: Sequence[str] = ()) -> None:
     parser = argparse.ArgumentParser(prog="python -m bench.scale_apply", description=__doc__)
     parser.add_argument("--workers", type=int, default=5000)
     workers: int = parser.parse_args(words).workers
+    collect_garbage_less_often()
     observed = Observed()
     model = sample(3, workers, pods_per_worker=1)
     cpu = time.process_time()

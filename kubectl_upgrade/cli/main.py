@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+import gc
 import os
 import sys
 import threading
@@ -16,12 +17,14 @@ from kubectl_upgrade.cli.terminal.start_time import record_start
 from kubectl_upgrade.model.errors import UpgradeError, UsageError
 
 BUG_IN_DIFF = 70
+_OBJECTS_BETWEEN_COLLECTIONS = 20_000
 _FULL = {errno.ENOSPC, errno.EDQUOT}
 
 
 def main() -> None:
     """Run the command, then exit immediately without waiting for threads that still have pending requests."""
     record_start()
+    collect_garbage_less_often()
     try:
         run_command()
     except SystemExit as end:
@@ -31,6 +34,11 @@ def main() -> None:
                 sys.stderr.flush()
                 os._exit(end.code or 0)
         raise
+
+
+def collect_garbage_less_often() -> None:
+    """By default, each list of a large cluster's pods makes the collector scan all objects of the run."""
+    gc.set_threshold(_OBJECTS_BETWEEN_COLLECTIONS)
 
 
 def run_command() -> None:

@@ -68,7 +68,7 @@ class ProgressTracker:
     """result → the number of the stage's targets with that result"""
     number: int = 0
     """number of the stage, from 1; 0 before the first"""
-    _left: list[Target] = field(default_factory=list)
+    _left: dict[str, Target] = field(default_factory=dict)
     _stages: list[tuple[Hop, Stage, tuple[Target, ...]]] = field(default_factory=list)
     _estimate: DurationEstimate = field(init=False)
     _after: float = 0.0
@@ -112,7 +112,7 @@ class ProgressTracker:
         if not self.number:
             return sum(self._estimate.stage(stage, targets) for _, stage, targets in self._stages)
         _, stage, _ = self._stages[self.number - 1]
-        here = self._estimate.stage(stage, self._left)
+        here = self._estimate.stage(stage, [*self._left.values()])
         begun = sum(min(now - one.since, self.expected(one)) for one in self.at_work.values())
         done = sum(self._done(stage, one) for one in self.at_work.values())
         concurrent = max(1, len(self.at_work))
@@ -136,7 +136,7 @@ class ProgressTracker:
                 self.at_work[target] = TargetInProgress(target, now, now)
             case TargetEnds(_, _, target, how):
                 self.at_work.pop(target, None)
-                self._left = [one for one in self._left if one.name != target]
+                self._left.pop(target, None)
                 self.ended[how] += 1
             case ApiAsked():
                 self._asked(event)
@@ -145,7 +145,7 @@ class ProgressTracker:
 
     def _stage(self, name: str, targets: frozenset[str]) -> None:
         self.number = next(n for n in range(1, self.stages + 1) if self._name(n - 1) == name)
-        self._left = [target for target in self._stages[self.number - 1][2] if target.name in targets]
+        self._left = {one.name: one for one in self._stages[self.number - 1][2] if one.name in targets}
         self.ended.clear()
         self._after = sum(self._estimate.stage(stage, targets) for _, stage, targets in self._stages[self.number :])
 

@@ -27,32 +27,34 @@ class JournalFile:
         self._lock = Lock()
         try:
             content = path.read_bytes()
-            self._entries, self._size = _read(content)
-            if b"\n" in content[self._size :]:
-                self.set_aside = _set_aside(path, content[self._size :])
-            os.ftruncate(self._file, self._size)
+            entries, size = _read(content)
+            # kept as text, because the parsed entries of a large run take several times the memory
+            self._count, self._content = len(entries), bytearray(content[:size])
+            if b"\n" in content[size:]:
+                self.set_aside = _set_aside(path, content[size:])
+            os.ftruncate(self._file, size)
         except BaseException:
             os.close(self._file)
             raise
 
     @property
     def entries(self) -> Sequence[Json]:
-        return tuple(self._entries)
+        return _read(bytes(self._content))[0]
 
     def append(self, entry: Json) -> None:
         """Write one entry. OSError when it cannot reach the disk; the file is unchanged then."""
         with self._lock:
-            line = _line(len(self._entries) + 1, entry)
+            line, size = _line(self._count + 1, entry), len(self._content)
             try:
                 written = 0
                 while written < len(line):  # a nearly full disk takes a part first, and fails at the next write
-                    written += os.pwrite(self._file, line[written:], self._size + written)
+                    written += os.pwrite(self._file, line[written:], size + written)
                 os.fsync(self._file)
             except OSError:
-                os.ftruncate(self._file, self._size)
+                os.ftruncate(self._file, size)
                 raise
-            self._size += len(line)
-            self._entries.append(json.loads(json.dumps(entry)))
+            self._count += 1
+            self._content += line
 
     def close(self) -> None:
         """Close the file, after a thread has finished its entry."""

@@ -3,16 +3,21 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 
 import pytest
 
+from kubectl_upgrade.engine.gates.capacity import node_of
 from kubectl_upgrade.engine.run_state.node_list import SharedNodeList
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.nodes import NodeObject
+from kubectl_upgrade.planfile.targets import node_targets
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault, Point
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
+from kubectl_upgrade.steps.base import Worker
+from tests.support.operator import Operator
 
 
 def _list_requests(model: ModelCluster) -> int:
@@ -90,3 +95,12 @@ async def test_other_callers_are_served_when_the_first_is_cancelled(seconds: flo
     assert [len(found) for found in await asyncio.gather(*others)] == [4, 4]
     with pytest.raises(asyncio.CancelledError):
         await first
+
+
+async def test_every_worker_is_found_in_the_list_unless_it_was_replaced():
+    model = sample(1, 12)
+    workers = [one for one in node_targets(await Operator(model).plan()) if isinstance(one, Worker)]
+    nodes = await SharedNodeList(simulated_world(model)).fresh()
+    assert [node_of(worker, nodes).name for worker in workers] == [worker.name for worker in workers]
+    for changed in ({"uid": "another"}, {"name": "w99", "uid": "gone"}):
+        assert node_of(replace(workers[0], node=replace(workers[0].node, **changed)), nodes) is None

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Sequence
+from operator import attrgetter
 
 from kubectl_upgrade.checks.other_upgrades import mark_of_others
 from kubectl_upgrade.engine.gates.drain_gate import is_cordoned_by_run
@@ -70,22 +72,28 @@ def _missing_capacity(down: Sequence[str], worker: Worker, max_unavailable: int)
 
 def require_nobody_else(run: Run, worker: Worker, found: Sequence[NodeObject]) -> None:
     """Raise StepError if someone else is upgrading the worker, or has upgraded it beyond the target version."""
-    newer = [node for node in found if node.uid == worker.uid and node.kubelet > run.plan.highest]
-    if newer:
+    node = node_of(worker, found)
+    if node is None:
+        return
+    if node.kubelet > run.plan.highest:
         raise StepError(
-            f"{worker.name} is at {newer[0].kubelet}, which is newer than the target version",
+            f"{worker.name} is at {node.kubelet}, which is newer than the target version",
             fix="create a new plan",
             resumable=False,
         )
     if any(waiver.check == "no-upgrade-in-process" for waiver in run.plan.waivers):
         return
-    for node in found:
-        marked = mark_of_others(node, run.short_id) if node.uid == worker.uid else None
-        if marked:
-            raise StepError(
-                f"{node.name} {marked}",
-                fix="wait for that upgrade to finish, or remove its leftover labels, then run apply again",
-            )
+    if marked := mark_of_others(node, run.short_id):
+        raise StepError(
+            f"{node.name} {marked}",
+            fix="wait for that upgrade to finish, or remove its leftover labels, then run apply again",
+        )
+
+
+def node_of(worker: Worker, nodes: Sequence[NodeObject]) -> NodeObject | None:
+    """The worker's Node, unless it was deleted or replaced. `nodes` is sorted by name, as `read_nodes` returns it."""
+    index = bisect_left(nodes, worker.name, key=attrgetter("name"))
+    return next((node for node in nodes[index : index + 1] if node.uid == worker.uid), None)
 
 
 def _down(run: Run, worker: Worker, nodes: Sequence[NodeObject], *, disrupted: bool) -> list[str]:
@@ -105,4 +113,5 @@ def _down(run: Run, worker: Worker, nodes: Sequence[NodeObject], *, disrupted: b
 
 def is_down(run: Run, worker: Worker, nodes: Sequence[NodeObject]) -> bool:
     """Is the worker not Ready, or cordoned by this run?"""
-    return any(node.uid == worker.uid and (not node.ready or is_cordoned_by_run(node, run.short_id)) for node in nodes)
+    node = node_of(worker, nodes)
+    return node is not None and (not node.ready or is_cordoned_by_run(node, run.short_id))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kubectl_upgrade.engine.gates.capacity import require_nobody_else, wait_for_capacity
+from kubectl_upgrade.engine.gates.capacity import node_of, require_nobody_else, wait_for_capacity
 from kubectl_upgrade.engine.gates.control_plane_gate import control_plane_may_stop
 from kubectl_upgrade.engine.gates.drain_gate import is_drained, require_drain_limit
 from kubectl_upgrade.engine.gates.health_gate import note_target_starts, require_health_before
@@ -83,4 +83,5 @@ async def may_prepare_ahead(run: Run, stage_target: StageTarget, phase: Phase) -
         require_nobody_else(run, worker, nodes)
     except UpgradeError:
         return False
-    return any(node.uid == worker.uid and node.ready for node in nodes)
+    node = node_of(worker, nodes)
+    return node is not None and node.ready

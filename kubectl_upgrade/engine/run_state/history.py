@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from datetime import datetime
+from sys import intern
 
 from kubectl_upgrade.engine.run_state.measurements import Measurements
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
@@ -56,7 +57,7 @@ class JournalState:
     skipped: dict[str, str] = field(default_factory=dict)
     """target → why it could not be drained and was skipped"""
     not_tried: dict[str, list[str]] = field(default_factory=dict)
-    """id of a finished step → why it skipped its trial or forecast; empty if it did not"""
+    """id of a finished step → why it skipped its trial or forecast, if it did"""
     failures: dict[str, datetime] = field(default_factory=dict)
     """the error with which an earlier apply has failed → when"""
     baseline: str = ""
@@ -117,7 +118,9 @@ class JournalState:
             self.steps_open.pop(entry["subject"], None)
         if entry["event"] == JournalEvent.STEP_DONE:
             self.seconds[entry["subject"]] = entry["seconds"]
-            self.not_tried[entry["subject"]] = Tag.NOT_TRIED.texts(entry.get("told", ()))
+            self.not_tried.pop(entry["subject"], None)
+            if reasons := Tag.NOT_TRIED.texts(entry.get("told", ())):
+                self.not_tried[entry["subject"]] = reasons
             self._in_steps[str(StepId.parse(entry["subject"]).target_id)] += entry["seconds"]
         if entry["event"] == JournalEvent.STEP_UNDONE:
             self.steps_done.discard(entry["subject"])
@@ -242,7 +245,7 @@ class History(JournalState):
     async def record(self, event: JournalEvent, subject: StepId | StageTarget | str, **details: object) -> None:
         """Append an entry to the journal, then update the state. The entry is on disk when this returns."""
         at = self.clock.now().isoformat(timespec="milliseconds")
-        entry = {"at": at, "event": str(event), "subject": str(subject), **details}
+        entry = {"at": at, "event": str(event), "subject": intern(str(subject)), **details}
         await self.journal.append(entry)
         self.take(entry)
 
