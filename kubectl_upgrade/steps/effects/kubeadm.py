@@ -36,11 +36,12 @@ def upgrade(words: str, patches: str, ignored: tuple[str, ...] = (), note: str =
     yield command(" ".join(("kubeadm upgrade", words, *options)), note)
 
 
-def add_ons(configuration: ClusterConfiguration, note: str = "") -> Effects:
+def add_ons(configuration: ClusterConfiguration) -> Effects:
     """kubeadm's phase `addon`, and node/lib/kept-settings.sh after it."""
     write = "{create,update}"
     if not configuration.dns_disabled:
-        yield api(write, "{deployments,configmaps,serviceaccounts}", "kube-system/coredns", note)
+        yield api(write, "{deployments,configmaps,serviceaccounts}", "kube-system/coredns")
+        yield from only("if kubeadm migrates the Corefile", api("patch", "deployments", "kube-system/coredns"))
         yield api(write, "services", "kube-system/kube-dns")
         yield api(write, "{clusterroles,clusterrolebindings}", "system:coredns")
     if not configuration.proxy_disabled:
