@@ -53,6 +53,7 @@ nav:
   - Hooks: hooks.md
   - Policy files and pools: policy.md
   - Review and reports: review.md
+  - What prepare shows: differences.md
   - Fleets: fleets.md
   - Campaigns, Jobs and CI: campaigns.md
   - MachineDeployments: machine-deployments.md

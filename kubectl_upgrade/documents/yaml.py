@@ -264,13 +264,22 @@ def resolve(text: str) -> Scalar:
     return int(match[kind], _BASES[kind])
 
 
+# the parser recurses in C, where a stack overflow ends the process
+_MAX_PLAIN_DEPTH = 100
+
+
 def plain_yaml(text: str, what: str) -> Any:
     """Read YAML that was written for other tools. Raises ValueError if it is invalid or has aliases, because a few
     lines of aliases can expand to more than fits in memory.
     """
     try:
-        if any(isinstance(event, yaml.AliasEvent) for event in yaml.parse(text, yaml.CSafeLoader)):
-            raise ValueError(f"{what} has YAML aliases, which are not supported")
+        depth = 0
+        for event in yaml.parse(text, yaml.CSafeLoader):
+            if isinstance(event, yaml.AliasEvent):
+                raise ValueError(f"{what} has YAML aliases, which are not supported")  # noqa: TRY004 - bad input
+            depth += isinstance(event, yaml.CollectionStartEvent) - isinstance(event, yaml.CollectionEndEvent)
+            if depth > _MAX_PLAIN_DEPTH:
+                raise ValueError(f"{what} is nested too deeply")
         return yaml.load(text, yaml.CSafeLoader)
     except yaml.YAMLError as error:
         # the parser's message might quote a secret

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from itertools import takewhile
 
+from kubectl_upgrade.differences.compare import Comparison, compare, shows_differences
 from kubectl_upgrade.engine.on_nodes.between_runs import FENCE, OpenNode, open_node, release_node, require_no_run
 from kubectl_upgrade.engine.on_nodes.forecast import Forecaster, drains_of
 from kubectl_upgrade.engine.pod_test.runner import PodTestRunner
@@ -50,6 +51,8 @@ class Preparation:
     """results by node name"""
     forecasts: list[Forecast] = field(default_factory=list)
     """one for each step forecast-drains that ran; `plan` writes at most one into a hop"""
+    comparisons: dict[str, Comparison] = field(default_factory=dict)
+    """id of a trial that has passed → what the upgrade will change on its node"""
 
     async def prepare(self) -> None:
         """Prepare all nodes, also after one has failed.
@@ -106,6 +109,8 @@ class Preparation:
                 else:
                     output = await act()
                 node.tried += tagged(output.splitlines(), Tag.TRIED, Tag.NOT_TRIED)
+                if shows_differences(planned.step):
+                    self.comparisons[str(step_id)] = compare(output, hop.to, opened.machine)
             self.watch(StepEnds(step_id, "done", clock.monotonic() - began))
 
     def _pod_test(self, opened: OpenNode, step_id: StepId) -> PodTestRunner:

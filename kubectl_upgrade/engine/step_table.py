@@ -21,11 +21,13 @@ from kubectl_upgrade.engine.on_nodes.forecast import run_forecast
 from kubectl_upgrade.engine.on_nodes.hooks import has_run, returning_to_service, run_planned_hook
 from kubectl_upgrade.engine.on_nodes.own_reboot import announce_own_reboot
 from kubectl_upgrade.engine.on_nodes.step_call import StepCall
+from kubectl_upgrade.engine.on_nodes.trials import recover_differences, run_trial
 from kubectl_upgrade.engine.pod_test.in_run import run_pod_baseline, run_pod_test, skips_pod_baseline, skips_pod_test
 from kubectl_upgrade.engine.pod_test.precondition import require_pods_to_start
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.steps.base import Step
+from kubectl_upgrade.steps.binaries import TryControlPlane, TryKubelet
 from kubectl_upgrade.steps.control_plane import RestoreControlPlane
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.etcd import AllowEtcdDowngrade, BackupEtcd
@@ -67,6 +69,7 @@ class Handling(Generic[S]):
 # All rows that match a step apply to it, from top to bottom. The `around` of an earlier row encloses later rows.
 STEP_TABLE: tuple[Handling[Any], ...] = (
     Handling(BackupEtcd, after_stage=fetch_backups),
+    Handling((TryKubelet, TryControlPlane), run=run_trial, after_stage=recover_differences),
     Handling(ForecastDrains, run=run_forecast),
     Handling(TakePodBaseline, skip=skips_pod_baseline, run=run_pod_baseline, after_stage=require_pods_to_start),
     Handling(

@@ -48,6 +48,8 @@ class JournalEvent(StrEnum):
     STEP_UNDONE = "step-undone"
     """The step has to run again."""
 
+    DIFFERENCES = "differences"
+    """The trial in the subject has rendered these redacted `differences`; see `Comparison` for the other fields."""
     BASELINE = "baseline"
     """The encoded health `baseline`."""
     HEALTH = "health"

@@ -24,6 +24,10 @@ class Tag(Enum):
     CLEANED = "Cleaned: "
     """what a cleanup has freed, or kept and why"""
     # The others are followed by fields, separated by spaces.
+    DOCUMENT = "Document: "
+    """NAME old|new BASE64: a file or ConfigMap. It may hold secrets, so such a line is never shown or saved."""
+    NO_DOCUMENT = "No document: "
+    """NAME, and why its difference is not known"""
     UPDATE = "update "
     """PACKAGE OLD NEW"""
     HELD = "held "
@@ -61,7 +65,7 @@ class Tag(Enum):
         return [fields for fields in found if len(fields) >= _FIELDS.get(self, 1)]
 
 
-_FIELDS = {Tag.UPDATE: 3, Tag.HELD: 3, Tag.KERNEL: 2, Tag.RENEWED: 3}
+_FIELDS = {Tag.DOCUMENT: 3, Tag.UPDATE: 3, Tag.HELD: 3, Tag.KERNEL: 2, Tag.RENEWED: 3}
 # What released versions printed instead, and its text. A run may be resumed after such an action has ended.
 _RELEASED = {
     Tag.WARNING: (re.compile(r"Kernel \S+ is installed but was not booted.*"), r"\g<0>"),

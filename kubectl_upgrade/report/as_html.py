@@ -10,8 +10,10 @@ from importlib import resources
 from xml.etree.ElementTree import Element
 
 from kubectl_upgrade import full_version
+from kubectl_upgrade.differences.summary import Differences
 from kubectl_upgrade.model.text import duration, several
 from kubectl_upgrade.report.availability import api_availability, missing_figures
+from kubectl_upgrade.report.differences import ABOUT, notes, title
 from kubectl_upgrade.report.elements import document, tag
 from kubectl_upgrade.report.excuses import excuse_lines
 from kubectl_upgrade.report.figures import (
@@ -171,6 +173,8 @@ def _sections(report: RunReport) -> Iterator[Element]:
     if rows := node_rows(report):
         lists = (_packages(names, found) for names, found in packages(report))
         yield tag("section", tag("h2", "Operating system"), _plain_table(NODE_COLUMNS, rows), *lists, class_="every")
+    if report.differences:
+        yield _differences(report.differences)
     yield tag("section", tag("h2", "Stages"), _stages(report), class_="stages")
     if report.times:
         yield tag("section", tag("h2", TIMES_TITLE), _times(report))
@@ -181,6 +185,20 @@ def _sections(report: RunReport) -> Iterator[Element]:
     )
     steps = (_steps(target) for target in report.targets if target.works)
     yield tag("section", tag("h2", "Steps"), *steps, class_="every")
+
+
+def _differences(differences: Differences) -> Element:
+    about = tag("p", ABOUT, class_="quiet") if differences.changed else None
+    changed = (
+        tag("details", tag("summary", title(one, differences)), tag("pre", *map(_diff_line, one.lines)))
+        for one in differences.changed
+    )
+    others = tag("ul", *(tag("li", note) for note in notes(differences)))
+    return tag("section", tag("h2", "Differences"), about, *changed, others, class_="every")
+
+
+def _diff_line(line: str) -> Element:
+    return tag({"+": "ins", "-": "del"}.get(line[:1], "span"), f"{line}\n")
 
 
 def _packages(names: str, found: Sequence[Sequence[str]]) -> Element:

@@ -8,8 +8,10 @@ from itertools import accumulate
 from shlex import quote
 
 from kubectl_upgrade import full_version
+from kubectl_upgrade.differences.summary import Differences
 from kubectl_upgrade.model.text import duration, escape_for_terminal, some_of
 from kubectl_upgrade.report.availability import api_availability, missing_figures
+from kubectl_upgrade.report.differences import ABOUT, notes, title
 from kubectl_upgrade.report.excuses import excuse_lines
 from kubectl_upgrade.report.figures import (
     REHEARSAL,
@@ -94,6 +96,7 @@ def _lines(report: RunReport) -> Iterator[str]:
         for names, updates in packages(report):
             yield f"\n{plain(names)}:\n"
             yield from table(PACKAGE_COLUMNS, updates)
+    yield from _differences(report.differences)
     yield "\n## Stages\n"
     yield from table(("stage", "done", "planned", "started"), _stages(report))
     yield "\n## Nodes\n"
@@ -102,6 +105,15 @@ def _lines(report: RunReport) -> Iterator[str]:
     if report.times:
         yield f"\n## {TIMES_TITLE}\n"
         yield from table(TIME_COLUMNS, time_rows(report.times, report.times))
+
+
+def _differences(differences: Differences) -> Iterator[str]:
+    if differences:
+        yield "\n## Differences\n"
+        yield from [f"{plain(ABOUT)}\n"] if differences.changed else ()
+        for one in differences.changed:
+            yield collapsed(plain(title(one, differences)), [block("\n".join(one.lines), "diff") + "\n"])
+        yield from (f"- {plain(note)}" for note in notes(differences))
 
 
 def review_markdown(

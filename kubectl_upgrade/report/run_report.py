@@ -8,7 +8,9 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Literal, TypeAlias
 
+from kubectl_upgrade.differences.summary import Differences, differences_of
 from kubectl_upgrade.engine.on_nodes.backups import kept_backups
+from kubectl_upgrade.engine.on_nodes.trials import recorded_comparisons
 from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.engine.run_state.measurements import Measured, Outage, Unmeasured
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
@@ -124,6 +126,8 @@ class RunReport:
 
     skipped: list[SkippedTrial] = field(default_factory=list)
     """trials, forecasts and parts of the pod test that were skipped"""
+    differences: Differences = field(default_factory=Differences)
+    """the changes of manifests, kubelet configurations and ConfigMaps, as the trials rendered them"""
     health: str = ""
     """the result of the last comparison of the workloads; empty if this journal has none"""
     excuses: list[Excuse] = field(default_factory=list)
@@ -162,6 +166,7 @@ def run_report_of(run: str, entries: Sequence[Json]) -> RunReport | None:
     report.times = times_of(past)
     report.outages = past.availability.outages
     report.skipped = skipped_trials(past.not_tried)
+    report.differences = differences_of(plan, recorded_comparisons(entries), before_run=False)
     report.health = health_verdict(past.health) if past.health else ""
     report.excuses = [*health_excuses(past.health), *skipped_test_excuses(report.skipped)]
     if plan.cluster_configuration.etcd == "stacked":

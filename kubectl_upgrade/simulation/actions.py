@@ -19,6 +19,7 @@ from kubectl_upgrade.node import bundle
 from kubectl_upgrade.simulation import (
     backups,
     containerd,
+    documents,
     kubeadm,
     maintenance,
     one_restart,
@@ -108,12 +109,13 @@ async def kubelet_via_own_apiserver(action: Action) -> None:
 
 async def try_control_plane(action: Action, version: str, *further: str) -> None:
     """Run the new components alongside the old ones for a few seconds."""
-    del further
     if action.node.why_no_trial:
         action.log(Tag.NOT_TRIED.line(action.node.why_no_trial))
         return
     async with action.phase("try"):
         await action.takes(8, 12)
+        if not any(re.fullmatch(f"{_BACKUP}|{_EMULATED}", word) for word in further):
+            documents.report_control_plane(action, Version.parse(version), config_maps="add-ons=stay" not in further)
         etcd = "" if action.cluster.configuration.etcd == "external" else "etcd, "
         action.log(Tag.TRIED.line(f"{etcd}API server, controller manager and scheduler of {version} start"))
 
@@ -137,6 +139,7 @@ async def try_kubelet(action: Action, version: str, patches: str) -> None:
         refusal = " ".join(unknown_flags(wanted, node.kubelet.extra_flags)) or node.why_cgroup_refused(wanted)
         if refusal:
             raise ActionFailedError(REFUSED, f"the kubelet of {version} would not start on this node: {refusal}")
+        documents.report_kubelet(action, wanted)
         action.log(Tag.TRIED.line(f"the kubelet of {version} accepts this node's flags and configuration"))
 
 

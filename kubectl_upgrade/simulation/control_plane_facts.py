@@ -147,15 +147,9 @@ def rendered(cluster: ModelCluster, node: Node) -> list[str]:
     configuration, kubeadm = cluster.configuration, node.packages["kubeadm"]
     lines = [f"kubeadm {kubeadm}", f"cluster {configuration.version}"]
     there = [component for component in COMPONENTS if component in node.static_pods]
-    for component in there:
-        static = node.static_pods[component]
-        here = [word for word in _flags_of(cluster, component) if word not in static.not_yet]
-        kept = [word for word in here if not word.startswith(f"--{EMULATED_VERSION}=")]
-        emulated = [f"--{EMULATED_VERSION}={emulated_value(static.emulated)}"] if static.emulated else []
-        given = [*kept, *emulated, *static.by_hand]
-        lines.append(f"manifest {component} {_manifest(component, static.manifest_image, given)}")
+    lines += [f"manifest {name} {current_manifest(cluster, node, name)}" for name in there]
     running = image_version(node.static_pods["kube-apiserver"].manifest_image) or configuration.version
-    return [*lines, *(f"rendered {name} {_rendered(cluster, name, running)}" for name in there)]
+    return [*lines, *(f"rendered {name} {rendered_manifest(cluster, name, running)}" for name in there)]
 
 
 def saved_manifests(saved: SavedState) -> list[str]:
@@ -165,9 +159,19 @@ def saved_manifests(saved: SavedState) -> list[str]:
     ]
 
 
-def _rendered(cluster: ModelCluster, component: str, version: Version) -> str:
+def current_manifest(cluster: ModelCluster, node: Node, component: str) -> str:
+    """A manifest on the node's disk, in base64."""
+    static = node.static_pods[component]
+    here = [word for word in _flags_of(cluster, component) if word not in static.not_yet]
+    kept = [word for word in here if not word.startswith(f"--{EMULATED_VERSION}=")]
+    emulated = [f"--{EMULATED_VERSION}={emulated_value(static.emulated)}"] if static.emulated else []
+    return _manifest(component, static.manifest_image, [*kept, *emulated, *static.by_hand])
+
+
+def rendered_manifest(cluster: ModelCluster, component: str, version: Version, edits: Sequence[str] = ()) -> str:
+    """The manifest that kubeadm writes for this version, with flags that were added manually, in base64."""
     image = cluster.configuration.component_image(component, version)
-    return _manifest(component, image, _flags_of(cluster, component))
+    return _manifest(component, image, [*_flags_of(cluster, component), *edits])
 
 
 def manifests(_: ModelCluster, node: Node) -> list[str]:

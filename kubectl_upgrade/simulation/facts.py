@@ -6,10 +6,12 @@ import json
 from base64 import b64encode
 from collections.abc import Callable, Sequence
 
+from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.simulation import containerd, control_plane_facts, identity, objects, packages, pod_test
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.control_plane_facts import NotObservedError
 from kubectl_upgrade.simulation.faults import UnplannedError
+from kubectl_upgrade.simulation.helper import Unit
 from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.simulation.releases import DEB_REVISION
 from kubectl_upgrade.simulation.store import CONFIG_MAPS, DEPLOYMENTS
@@ -171,15 +173,19 @@ def _run(_: ModelCluster, node: Node) -> list[str]:
     return [*node.records(), *manifests, *back]
 
 
+def _printed(unit: Unit) -> list[str]:
+    return [line for line in unit.output.decode().splitlines() if Tag.DOCUMENT.text(line) is None]
+
+
 def _last_output(_: ModelCluster, node: Node) -> list[str]:
     if not node.units:
         return []
     newest = max(node.units.values(), key=lambda unit: unit.started)
-    return [f"unit {newest.name}", *(f"line {line}" for line in newest.output.decode().splitlines()[-20:])]
+    return [f"unit {newest.name}", *(f"line {line}" for line in _printed(newest)[-20:])]
 
 
 def _evidence(_: ModelCluster, node: Node) -> list[str]:
-    outputs = [f"## {unit.summary}\n{unit.output.decode()}" for unit in node.units.values()]
+    outputs = ["\n".join([f"## {unit.summary}", *_printed(unit), ""]) for unit in node.units.values()]
     return [*outputs, "## kubelet", *node.kubelet.log]
 
 

@@ -319,7 +319,7 @@ def renew_kubelet_settings(action: Action, target: Version) -> None:
         kubelet.conf_via_endpoint = False
     kubelet.fail_cgroup_v1 = action.cluster.configuration.fail_cgroup_v1
     kubelet.gates = list(action.cluster.configuration.kubelet_gates)
-    kubelet.kubeadm_flags = _without_dropped_gates(action.node, _cleaned_flags(action.node, target))
+    kubelet.kubeadm_flags = without_dropped_gates(action.node, _cleaned_flags(action.node, target))
     _move_runtime(action, target)
 
 
@@ -375,14 +375,19 @@ def _kept_settings(node: Node) -> set[str]:
     return {arg for unit in node.units.values() if unit.action == "keep-settings" for arg in unit.args}
 
 
-def drop_edits(node: Node, component: str) -> None:
-    """A new manifest has only those manual edits that this run keeps."""
+def kept_edits(node: Node, component: str) -> list[str]:
+    """The manual edits of a manifest that this run keeps."""
     static, kept = node.static_pods[component], _kept_settings(node)
     edits = [flag for flag in static.by_hand if f"{component}/{flag.partition('=')[0]}" in kept]
-    static.by_hand = _without_dropped_gates(node, edits)
+    return without_dropped_gates(node, edits)
 
 
-def _without_dropped_gates(node: Node, flags: list[str]) -> list[str]:
+def drop_edits(node: Node, component: str) -> None:
+    """A new manifest has only those manual edits that this run keeps."""
+    node.static_pods[component].by_hand = kept_edits(node, component)
+
+
+def without_dropped_gates(node: Node, flags: list[str]) -> list[str]:
     """These flags without the feature gates that keep-settings has named in this run."""
     recorded, found = _kept_settings(node), []
     for flag in flags:

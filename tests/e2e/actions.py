@@ -9,6 +9,7 @@ from itertools import count
 
 import yaml
 
+from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.world import Fence, Machine
 from kubectl_upgrade.world.bundle import Bundle
 from kubectl_upgrade.world.nodes import SshNodes
@@ -35,7 +36,7 @@ def one_control_plane(who):
 
 
 def act(lab, action, *arguments):
-    """Run an action on cp1 as the engine does. Returns its exit code and output."""
+    """Run an action on cp1 as the engine does. Returns its exit code, and its output without documents."""
     recording.without_list(lab)
 
     async def run():
@@ -49,8 +50,10 @@ def act(lab, action, *arguments):
             await nodes.start(machine, FENCE, unit, action, arguments)
             while (status := await nodes.wait(machine, unit, 30)).state == "running":
                 pass
-            sys.stdout.write(status.output)  # pytest -rP shows it
-            return status.exit_code, status.output
+            lines = status.output.splitlines(keepends=True)
+            output = "".join(line for line in lines if Tag.DOCUMENT.text(line) is None)
+            sys.stdout.write(output)  # pytest -rP shows it
+            return status.exit_code, output
         finally:
             await nodes.close()
 

@@ -25,6 +25,8 @@ def meaning(line):
         ("report_tried a b", Tag.TRIED, "a b"),
         ("report_not_tried why", Tag.NOT_TRIED, "why"),
         ("report_not_saved what", Tag.NOT_SAVED, "what"),
+        ("report_document a old /nonexistent", Tag.DOCUMENT, "a old "),
+        ("report_no_document a why", Tag.NO_DOCUMENT, "a why"),
         ("report_kernel 6.1 6.2", Tag.KERNEL, "6.1 6.2"),
         ("report_downtime 7", Tag.DOWNTIME, "7"),
         ("report_renewed apiserver 2028-01-01 2027-01-01", Tag.RENEWED, "apiserver 2028-01-01 2027-01-01"),
@@ -33,6 +35,14 @@ def meaning(line):
 def test_each_function_prints_its_tag(call, tag, text):
     output = subprocess.check_output(["sh", "-c", f'. "$0"; {call}', LIBRARY], text=True)
     assert meaning(output.splitlines()[0]) == {tag: text}
+
+
+@pytest.mark.parametrize(("size", "tag"), [(45_000, Tag.DOCUMENT), (45_001, Tag.NO_DOCUMENT)])
+def test_a_document_fits_into_one_answer_of_the_helper(size, tag, tmp_path):
+    (tmp_path / "file").write_text("\n" * size)
+    call = ["sh", "-c", '. "$0"; report_document a new "$1"', LIBRARY, tmp_path / "file"]
+    (line,) = subprocess.check_output(call, text=True).splitlines()
+    assert (list(meaning(line)), len(line) < 2**16) == ([tag], True)
 
 
 NOT_BOOTED = "Kernel 6.1.0-41-amd64 is installed but was not booted: check the boot loader's default entry"

@@ -7,8 +7,11 @@ import re
 import pytest
 import yaml
 
+from kubectl_upgrade.differences.compare import compare
+from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules.gates import permanent_gates
+from kubectl_upgrade.world import Machine
 from tests.lab.place import Place
 from tests.support.node.kubeadm_versions import install_kubeadm
 from tests.support.node.kubeadm_worker import ACTION, COPY, KUBELET, node, objects
@@ -56,7 +59,10 @@ def test_the_new_kubelet_starts_only_without_the_gate(worker, objects, place):
     assert (refused.code, GONE in refused.text) == (1, True), refused.text
     assert worker.act("keep-settings", *kept, f"drop={GONE}=true").code == 0
     tried = worker.act("try-kubelet", NEW, "none")
-    assert tried.text.startswith("Tried: "), tried.text
+    assert Tag.TRIED.texts(tried.text.splitlines()), tried.text
+    shown = compare(tried.text, Version.parse(NEW), Machine("w1", "192.0.2.1")).differences
+    signs = [line[0] for lines in shown.values() for line in lines if GONE in line]
+    assert signs == ([] if place == "kubelet-config" else ["-"]), shown
     if place != "kubelet-config":
         worker.must(f"{ACTION}; {COPY}")
         written = worker.file(f"{KEEP}/next{place}").read_text()

@@ -6,6 +6,7 @@ import pytest
 
 from kubectl_upgrade.model.configuration import Difference
 from kubectl_upgrade.model.kubelet_config import ManagerState, Setting
+from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.unknown import Unknown
 from tests.support.node.machine import KEEP
 
@@ -163,7 +164,14 @@ def test_the_new_kubelet_is_tried_with_the_file_that_it_will_read(node):
     node.write(f"{KEEP}/kubeadm", KUBEADM)
     node.write(f"{KEEP}/binaries/kubelet", KUBELET)
     done = node.act("try-kubelet", "v1.35.4", "none")
-    assert done.text == f"Tried: the kubelet of v1.35.4 accepts this node's flags and {OWN}\n"
+    *documents, last = done.text.splitlines()
+    assert last == f"Tried: the kubelet of v1.35.4 accepts this node's flags and {OWN}"
+    assert [side for _, side, _ in Tag.DOCUMENT.fields(documents)] == ["old", "old", "old", "new", "new"]
+    node.write("/var/lib/upgrade-cp/units/upgrade-cp-1/start", "started 1\n")
+    node.write("/var/lib/upgrade-cp/units/upgrade-cp-1/output", done.text)
+    for fact in ("last-output", "evidence"):
+        printed = str(node.fact(fact))
+        assert ("Tried: " in printed, Tag.DOCUMENT.value in printed) == (True, False)
     node.write(OWN, "featureGates: {Gone: true}\n")
     done = node.act("try-kubelet", "v1.35.4", "none")
     assert done.code == 1

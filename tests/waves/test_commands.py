@@ -32,6 +32,7 @@ def test_prepare_apply_and_status_name_each_context(fleet):
     prepared = fleet.run("prepare", fleet.plans, "--parallel=2")
     assert prepared.returncode == 0, prepared.stderr
     assert "eu-2  ready   w2" in prepared.stderr
+    assert "eu-2      + kubernetesVersion: v1.35.4" in prepared.stderr
     assert prepared.stderr.endswith("2 clusters: 2 ready\n")
 
     applied = fleet.run("apply", fleet.plans, "--campaign=c", "--yes", "--parallel=2", "--progress=json")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import asdict
 from functools import partial
 from typing import TYPE_CHECKING, Annotated
 
@@ -10,7 +11,15 @@ import typer
 from kubectl_upgrade.cli.connecting.connection import Connection, connected
 from kubectl_upgrade.cli.plan_file import PlanOrDirectory, is_wave, load_plan
 from kubectl_upgrade.cli.terminal.findings import print_check_results
-from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, ProgressFlag, ProgressForm, notify, write_data
+from kubectl_upgrade.cli.terminal.output import (
+    Output,
+    OutputFlag,
+    ProgressFlag,
+    ProgressForm,
+    notify,
+    notify_verbatim,
+    write_data,
+)
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.cli.waves.flags import Parallel, require_no_single_cluster, require_no_wave
 from kubectl_upgrade.model.errors import StepError, StoppedError, UsageError
@@ -40,6 +49,9 @@ def prepare(
     Changes nothing else, takes no lock, and reports for each node whether it is ready. `apply` then skips the
     downloads, and also the test if it is at most seven days old and the settings are still the same.
 
+    It prints what the upgrade will change in static pod manifests, kubelet configurations and kubeadm's ConfigMaps,
+    with secrets redacted.
+
     It also rehearses the plan's drains on a copy of the cluster, with the new kube-scheduler, and reports what they
     will do to each workload. It exits with code 4 if a drain would deadlock.
     """
@@ -58,23 +70,30 @@ def prepare(
 
 
 def _prepare_plan(world: World, plan: Plan, *, output: Output, progress: ProgressForm, verbose: bool) -> None:
-    """Prepare one cluster, and print the result for each node and the forecast."""
+    """Prepare one cluster, and print the differences, the result for each node, and the forecast."""
     from kubectl_upgrade.cli.terminal.progress import watching
+    from kubectl_upgrade.differences.summary import differences_of
     from kubectl_upgrade.engine.on_nodes.forecast import require_safe_drains
     from kubectl_upgrade.engine.preparation import Preparation
     from kubectl_upgrade.engine.run_state.run import Stop
+    from kubectl_upgrade.report.differences import diff_lines, notes
 
     stop = Stop(command="prepare")
     with watching(world.clock, plan, progress, verbose=verbose, context=world.context) as watch:
         preparation = Preparation(world=world, plan=plan, watch=watch, stop=stop)
         wait_for(world, _perform(preparation), stop)
     nodes = preparation.found
+    differences = differences_of(plan, preparation.comparisons, before_run=True)
+    for line in diff_lines(differences):
+        notify_verbatim(line)
+    for line in notes(differences):
+        notify(line)
     for name, node in nodes.items():
         notify(_result(name, node))
     for line in _forecast_lines(preparation):
         notify(line)
     if output is not Output.TEXT:
-        write_data(_as_json(preparation), output)
+        write_data({**_as_json(preparation), "differences": asdict(differences)}, output)
     if stop.reason:
         raise StoppedError(
             f"{stop.reason}; files that were downloaded stay on the nodes", fix="run prepare again to continue"

@@ -30,6 +30,12 @@ def notify(line: str = "") -> None:
         print(wrap_message(for_display(line), columns_of(sys.stderr)), file=sys.stderr, flush=True)
 
 
+def notify_verbatim(line: str) -> None:
+    """Like `notify`, for a redacted line of a file: it is not wrapped, and commands in it get no flags."""
+    with suppress(OSError):
+        print(escape_for_terminal(line), file=sys.stderr, flush=True)
+
+
 def print_error(error: UpgradeError) -> None:
     """Print an error and its fix."""
     for line in error_lines(error):

@@ -169,7 +169,7 @@ class ActionRunner:
 
     def _output_or_raise(self, status: UnitStatus, action: Action, unit: str) -> str:
         if status.exit_code == 0:
-            return self.printed.text
+            return "\n".join([*self.printed.lines, *self.printed.documents])
         self.on_failure(unit)
         raise StepError(
             f"{self.id}: {action.name} on {self.machine.name} exited {status.exit_code}. Last "

@@ -6,6 +6,7 @@ import re
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
+from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.text import visible
 
 _COLOUR = re.compile(r"\x1b\[[0-9;]*m")
@@ -18,10 +19,15 @@ class Printed:
 
     progress: Callable[[str], None]
     lines: list[str] = field(default_factory=list)
+    documents: list[str] = field(default_factory=list)
+    """lines with the tag DOCUMENT, which are neither forwarded nor part of `text`"""
 
     def add(self, output: str) -> None:
         """Add output that consists of whole lines."""
         for raw in output.splitlines():
+            if Tag.DOCUMENT.text(raw) is not None:
+                self.documents.append(raw)
+                continue
             # remove kubeadm's colours, and escape anything else that could control the operator's terminal
             line = visible(_COLOUR.sub("", raw))
             self.lines.append(line)

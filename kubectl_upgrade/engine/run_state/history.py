@@ -58,6 +58,8 @@ class JournalState:
     """target → why it could not be drained and was skipped"""
     not_tried: dict[str, list[str]] = field(default_factory=dict)
     """id of a finished step → why it skipped its trial or forecast, if it did"""
+    compared: set[str] = field(default_factory=set)
+    """ids of the trials whose differences the journal has"""
     failures: dict[str, datetime] = field(default_factory=dict)
     """the error with which an earlier apply has failed → when"""
     baseline: str = ""
@@ -107,6 +109,7 @@ class JournalState:
             JournalEvent.ADOPTED: self.adopted,
             JournalEvent.PREPARED: self.visited,
             JournalEvent.TAKEN_OVER: self.taken_over,
+            JournalEvent.DIFFERENCES: self.compared,
         }
         self._take_of_run(entry)
         self._take_position(entry["event"], entry["subject"])

@@ -5,11 +5,12 @@
 # A rollback also checks what the earlier API server would lose, except for kinds named as may-lose=widgets.example.org.
 # A reconfiguration names the manifests that change, with the hashes that were reviewed: kube-apiserver=sha256:…; and add-ons=stay
 # if kubeadm does not rewrite the add-ons.
+# It reports the manifests and kubeadm's ConfigMaps as they are, and as the upgrade will write them.
 # If the trial cannot run here, a line `Not tried: …` says why. That is a failure only in a rollback.
 
 . "${0%/*}/../lib/action.sh"
 include etcd-member await-etcd node-copy trial-stages trial-components trial-errors trial-objects trial-losses backup-files
-include trial-settings etcd-external trial-data
+include trial-settings etcd-external trial-data trial-config-maps
 
 check_argument VERSION "${1-}" "v$version_pattern"
 version=$1
@@ -38,6 +39,12 @@ for further; do
 done
 new_snapshot=$backup
 umask 077
+# the ConfigMaps that kubeadm will rewrite: all, add-ons, or nothing
+rewritten=all
+[ -z "$reviewed" ] || rewritten=add-ons
+[ -z "$backup$emulated$add_ons_stay" ] || rewritten=
+# what a trial that has passed reported about them, for the next one with the same settings
+documents=$UPGRADE_CP_KEEP/config-maps-$version
 
 command=plan
 [ -z "$backup" ] || command=rollback
@@ -52,12 +59,19 @@ not_tried() {
 
 # Stage 2: skip the trial if it has passed before, else copy the data.
 prepare_copy() {
-    local settings
+    local settings component
     prepare_manifests
+    [ -n "$backup$emulated" ] || for component in $components; do
+        report_document "$manifests/$component.yaml" old "$manifests/$component.yaml"
+        report_document "$manifests/$component.yaml" new "$trial_dir/$component/manifest"
+    done
     [ -z "$emulated" ] || add_emulation_flags "$emulated"
-    settings=$(settings_hash)
+    settings=$(settings_hash)${rewritten:+-$(config_maps_hash)}
     # A rollback's trial is never skipped: objects may have been written since the last one.
-    [ -n "$backup" ] || ! tried_before "$settings" || exit 0
+    if [ -z "$backup" ] && { [ -z "$rewritten" ] || [ -e "$documents" ]; } && tried_before "$settings"; then
+        [ -z "$rewritten" ] || cat "$documents"
+        exit 0
+    fi
     echo "$settings" >"$trial_dir/settings"
     copy_and_isolate "$@"
 }
@@ -84,7 +98,12 @@ run_components() {
     start_component kube-controller-manager
     start_component kube-scheduler
     [ -n "$backup" ] || read_objects
-    [ -n "$backup$emulated$add_ons_stay" ] || check_kept_settings
+    if [ -n "$rewritten" ]; then
+        read_config_maps old >"$trial_dir/documents"
+        check_kept_settings
+        { rewrite_config_maps "$rewritten" >>"$trial_dir/documents" && cp "$trial_dir/documents" "$documents.new"; } || rm -f "$documents.new"
+        cat "$trial_dir/documents"
+    fi
     await_component kube-controller-manager component_is_ready kube-controller-manager
     await_component kube-scheduler component_is_ready kube-scheduler
     [ -z "$emulated" ] || fail_if_alpha
@@ -93,6 +112,7 @@ run_components() {
     ! etcd_is_external || { parts="API server" && data="a snapshot of the external etcd, which was not tried itself"; }
     report_tried "$parts, controller manager and scheduler of $version${emulated:+, behaving as v$emulated,} start with this node's settings and $data" \
         "($keys keys of etcd, $kinds kinds of objects, $(($(seconds_since_boot) - begun)) s, $(memory_mib) MiB)"
+    [ -z "$rewritten" ] || mv "$documents.new" "$documents" 2>/dev/null || rm -f "$documents"
     { cat "$trial_dir/settings" "$trial_dir/hash" 2>/dev/null; echo "seconds $(($(seconds_since_boot) - begun))"; } |
         save_state "tried-$version${emulated:+-as-$emulated}"
 }

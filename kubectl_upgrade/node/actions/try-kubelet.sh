@@ -86,6 +86,23 @@ render_configuration() {
     render_kubelet "$kubeadm" ${all_patches:+--patches "$all_patches"} >"$rendered"
 }
 
+# The client adds the changes that a dry run of kubeadm does not make: see differences/kubelet.py.
+report_kubelet_files() {
+    local file copy="$rendered.copy"
+    for file in config.yaml kubeadm-flags.env instance-config.yaml; do
+        report_document "/var/lib/kubelet/$file" old "/var/lib/kubelet/$file"
+    done
+    report_document /var/lib/kubelet/config.yaml new "$rendered"
+    if [ ! -s "$dropped_gates" ] || [ ! -e "$flags_file" ]; then
+        report_document "$flags_file" new "$flags_file"
+    elif (mkdir -p "$copy${flags_file%/*}" && cp "$flags_file" "$copy$flags_file" && drop_flag_gates "$copy") >/dev/null 2>&1; then
+        report_document "$flags_file" new "$copy$flags_file"
+    else
+        report_no_document "$flags_file" "the dropped feature gates cannot be removed from a copy of $flags_file"
+    fi
+    rm -rf "$copy"
+}
+
 find_kubeadm "$version"
 kubelet=$(new_kubelet) || { report_not_tried "the kubelet of $version was not fetched" && exit 0; }
 args=$(trial_args)
@@ -105,6 +122,7 @@ case $? in
 esac
 require_kept_fields "$rendered" "nothing was changed"
 drop_rendered_gates
+report_kubelet_files
 config=$rendered tried=configuration
 kubelet_reads_kubeadm_config || { config=$(kubelet_flag config) && tried=$config; }
 output=$(start_isolated_kubelet "$@")

@@ -17,7 +17,8 @@ for record in /var/lib/upgrade-cp/units/*/; do
     section "unit $unit"
     cat "$record/start"
     section "its output"
-    tail -n 300 "$record/output" 2>/dev/null
+    # documents may hold secrets
+    grep -asv '^Document: ' "$record/output" | tail -n 300
     section "journal of $unit"
     try journalctl --no-pager -n 30 -u "$unit"
 done | tail -c 100000

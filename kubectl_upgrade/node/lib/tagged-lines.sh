@@ -50,3 +50,21 @@ report_renewed() {
 report_revision() {
     printf 'etcd-revision %s\n' "$1" && { [ ! -f /dev/stdout ] || sync -d /dev/stdout; }
 }
+
+# report_document NAME old|new FILE: a file or ConfigMap as it is, or as the upgrade will write it. A missing FILE is reported as
+# empty. The line may hold secrets: the client only shows a redacted difference. It has to fit into one answer of helper.sh.
+report_document() {
+    local encoded=''
+    if [ -e "$3" ] && ! encoded=$(base64 -w 0 "$3" 2>/dev/null); then
+        report_no_document "$1" "the file cannot be read"
+    elif [ "${#encoded}" -gt 60000 ]; then
+        report_no_document "$1" "it is larger than 45 kB"
+    else
+        printf 'Document: %s %s %s\n' "$1" "$2" "$encoded"
+    fi
+}
+
+# report_no_document NAME WHY: why the difference of that document is not known.
+report_no_document() {
+    printf 'No document: %s %s\n' "$1" "$2"
+}

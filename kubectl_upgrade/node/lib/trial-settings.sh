@@ -3,22 +3,44 @@
 
 include find-kubeadm render-manifests kept-settings kubeadm-objects render-kubelet
 
+# kubeadm_on_copy PHASE SUBPHASE: run a phase of `kubeadm upgrade apply` against the trial's API server. admin.conf may name a load
+# balancer, whose name and port do not exist in the trial.
+kubeadm_on_copy() {
+    find_kubeadm "$version"
+    cat >"$trial_dir/kubeconfig" <<EOF
+apiVersion: v1
+kind: Config
+current-context: trial
+contexts: [{name: trial, context: {cluster: trial, user: trial}}]
+clusters: [{name: trial, cluster: {server: '$url', certificate-authority: '$trial_dir/certificate-authority'}}]
+users: [{name: trial, user: {client-certificate: '$trial_dir/client-certificate', client-key: '$trial_dir/client-key'}}]
+EOF
+    # shellcheck disable=SC2016 # the inner shell expands these variables
+    run_on_overlay 'timeout -k 1 "$((60 * SLOWNESS))" env -u KUBECONFIG "$@" </dev/null' \
+        "$kubeadm" upgrade apply phase "$@" "$version" "--kubeconfig=$trial_dir/kubeconfig"
+}
+
+# Upgrade the add-ons of the copy once, and restore the settings that the plan keeps. kubeadm's output is in
+# $trial_dir/kubeadm-output.
+upgrade_copied_add_ons() {
+    local phase
+    phase=$(add_on_phase)
+    [ -n "$phase" ] && [ ! -e "$trial_dir/add-ons-upgraded" ] || return 0
+    kubeadm_on_copy addon "$phase" >"$trial_dir/kubeadm-output" 2>&1 || return
+    restore_kept_objects >/dev/null
+    : >"$trial_dir/add-ons-upgraded"
+}
+
 # Fail if a setting is lost that the plan does not name: someone has set it since the plan was made. Meanwhile, `server` is the
 # URL of the trial's API server.
 check_kept_settings() {
-    local differences="$trial_dir/differences" output="$trial_dir/kubeadm-output" server="$url" object unnamed phase
+    local differences="$trial_dir/differences" output="$trial_dir/kubeadm-output" server="$url" object unnamed
     { load_configuration && (compare_objects); } >"$differences" 2>"$output" ||
         { report_not_tried "only its check of the add-on settings that kubeadm overwrites: $(tail -n 1 "$output")" && return; }
     # a kubeadm of another version also reports its own changes
     grep -q '^lost ' "$differences" && ! grep -q '^other-version ' "$differences" || return 0
-    find_kubeadm "$version"
-    phase=$(add_on_phase)
-    [ -n "$phase" ] && has_add_on_phases "$kubeadm" || return 0
-    # shellcheck disable=SC2016 # the inner shell expands these variables
-    run_on_overlay 'env -u KUBECONFIG "$@" </dev/null' "$kubeadm" upgrade apply phase addon "$phase" "$version" >"$output" 2>&1 ||
-        fail "kubeadm $version cannot upgrade the add-ons: $(tail -n 3 "$output" | tr '\n' ' ')" \
-            "fix what it names, then apply again; nothing was changed"
-    restore_kept_objects >/dev/null
+    upgrade_copied_add_ons || fail "kubeadm $version cannot upgrade the add-ons: $(tail -n 3 "$output" | tr '\n' ' ')" \
+        "fix what it names, then apply again; nothing was changed"
     unnamed=$(sed -n 's,^lost \([^/]*/[^/]*\)/.*,\1,p' "$differences" | sort -u | while read -r object; do
         request_object "$object"
         printf '%s\n' "$answer" | flatten_object | awk -v object="$object" -v names="$lost_names" '

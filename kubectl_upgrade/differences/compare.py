@@ -1,0 +1,158 @@
+"""Turns the documents in the output of one trial into differences."""
+
+from __future__ import annotations
+
+import base64
+import json
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from functools import lru_cache
+from typing import TypeAlias
+
+from kubectl_upgrade.differences import diff, kubelet
+from kubectl_upgrade.differences.diff import as_flags, as_text, as_yaml, difference, parsed_flags, parsed_yaml
+from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.text import redacted, visible
+from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.steps.base import Step
+from kubectl_upgrade.steps.binaries import TryControlPlane, TryKubelet
+from kubectl_upgrade.world import Json, Machine
+
+Lines: TypeAlias = tuple[str, ...]
+
+CONFIG_MAP = "ConfigMap "
+_MANIFESTS = tuple(
+    f"/etc/kubernetes/manifests/{name}.yaml"
+    for name in ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
+)
+_CONFIG_MAPS = tuple(f"configmaps/{name}" for name in ("kubeadm-config", "kubelet-config", "kube-proxy", "coredns"))
+_KUBELET_FILES = (kubelet.CONFIG, kubelet.FLAGS, kubelet.INSTANCE_CONFIG)
+_YAML_KEYS = frozenset({"ClusterConfiguration", "kubelet", "config.conf", "kubeconfig.conf"})
+_KNOWN_KEYS = _YAML_KEYS | {"Corefile", "Corefile-backup"}
+# settings whose values identify a node, and what stands for them in a difference that several nodes share
+_IDENTITIES = (
+    (re.compile(r"--initial-cluster=([^\s\"',]{1,300},[^\s\"']{1,3000})"), "<members>"),
+    (re.compile(r"(?:--provider-id=|providerID: )([^\s\"']{1,300})"), "<provider ID>"),
+    (re.compile(r"--(?:hostname-override|name)=([\w.-]{1,253})"), "<node>"),
+    (re.compile(r"--(?:advertise-address|node-ip)=([0-9a-f.:,]{3,100})"), "<address>"),
+    (re.compile(r"--initial-advertise-peer-urls=https://\[?([0-9a-f.:]{3,50})\]?:[0-9]+"), "<address>"),
+)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Comparison:
+    """The result of one trial on one node. It holds no secret."""
+
+    differences: dict[str, Lines] = field(default_factory=dict)
+    """document → its difference; empty if it stays the same"""
+    not_shown: dict[str, str] = field(default_factory=dict)
+    """document → why its difference is not known"""
+    identity: dict[str, str] = field(default_factory=dict)
+    """a name or an address of this node that occurs in the differences → its placeholder"""
+    skipped: str = ""
+    """why the trial was skipped"""
+
+    def entry(self) -> Json:
+        """The fields of a journal entry."""
+        return {
+            "differences": {name: list(lines) for name, lines in self.differences.items()},
+            "notShown": self.not_shown,
+            "identity": self.identity,
+            "skipped": self.skipped,
+        }
+
+    @staticmethod
+    def of(entry: Json) -> Comparison:
+        """The reverse of `entry`."""
+        return Comparison(
+            differences={name: tuple(lines) for name, lines in entry["differences"].items()},
+            not_shown=entry["notShown"],
+            identity=entry["identity"],
+            skipped=entry["skipped"],
+        )
+
+
+def shows_differences(step: Step) -> bool:
+    """Whether the step reports documents. The first trial of a two-step upgrade has only an intermediate state."""
+    return isinstance(step, TryKubelet) or (isinstance(step, TryControlPlane) and step.emulated == "none")
+
+
+def compare(output: str, version: Version, node: Machine) -> Comparison:
+    """Compare the documents that a trial has reported. Whatever a node has sent, this raises no error."""
+    lines = output.splitlines()
+    sent = {(name, side): text for name, side, text, *_ in Tag.DOCUMENT.fields(lines)}
+    reasons = {name: " ".join(why) for name, *why in Tag.NO_DOCUMENT.fields(lines)}
+    differences: dict[str, Lines] = {}
+    not_shown = {}
+    for name in (*_MANIFESTS, kubelet.CONFIG, *_CONFIG_MAPS):
+        # the kubelet's files depend on each other
+        parts = _KUBELET_FILES if name == kubelet.CONFIG else (name,)
+        why = next((reasons[part] for part in parts if part in reasons), "")
+        if not why and ((name, "old") in sent or (name, "new") in sent):
+            try:
+                olds = tuple(sent[one, "old"] for one in parts)
+                news = tuple(sent[one, "new"] for one in parts if one != kubelet.INSTANCE_CONFIG)
+                differences |= _differences(name, version, olds, news)
+            except diff.NotComparableError as error:
+                why = str(error)
+            except Exception:  # noqa: BLE001 - a difference never stops a run, and the message might quote a secret
+                why = "the node's report of it cannot be parsed"
+        if why:
+            not_shown[_display_name(name)] = visible(redacted(why))
+    return Comparison(
+        differences=differences,
+        not_shown=not_shown,
+        identity=_identity(node, sent, "\n".join(line for found in differences.values() for line in found)),
+        skipped=visible(redacted(next(iter(Tag.NOT_TRIED.texts(lines)), ""))),
+    )
+
+
+def _display_name(name: str) -> str:
+    return name.replace("configmaps/", CONFIG_MAP)
+
+
+def _decoded(encoded: str) -> str:
+    return base64.b64decode(encoded, validate=True).decode("utf-8-sig", errors="replace")
+
+
+@lru_cache(maxsize=32)  # most workers have the same files
+def _differences(name: str, version: Version, olds: tuple[str, ...], news: tuple[str, ...]) -> dict[str, Lines]:
+    before, after = [*map(_decoded, olds)], _decoded(news[0])
+    if name in _MANIFESTS:
+        return {name: difference(parsed_yaml(before[0]), parsed_yaml(after), as_yaml)}
+    if name in _CONFIG_MAPS:
+        return {_display_name(name): tuple(_config_map(_data(before[0]), _data(after)))} if before[0] or after else {}
+    old = parsed_yaml(before[0]), parsed_flags(before[1]), parsed_yaml(before[2])
+    written = kubelet.new_files(version, parsed_yaml(after), parsed_flags(_decoded(news[1])), old[2])
+    layouts: tuple[diff.Layout, ...] = (as_yaml, as_flags, as_yaml)
+    files = zip(_KUBELET_FILES, old, written, layouts, strict=True)
+    return {file: difference(was, will, layout) for file, was, will, layout in files if was or will}
+
+
+def _data(config_map: str) -> dict[str, str]:
+    return (json.loads(config_map).get("data") or {}) if config_map else {}
+
+
+def _config_map(old: Mapping[str, str], new: Mapping[str, str]) -> Iterator[str]:
+    """One difference for the whole ConfigMap. Of a key that kubeadm does not know, only the name is shown."""
+    for key in sorted({*old, *new} & _KNOWN_KEYS):
+        before, after = old.get(key, ""), new.get(key, "")
+        if key in _YAML_KEYS:
+            found = difference(parsed_yaml(before), parsed_yaml(after), as_yaml)
+        else:
+            found = difference(before, after, as_text)
+        yield from (f"@@ {key}{line[2:]}" if line.startswith("@@") else line for line in found)
+    was, will = ({key: text for key, text in data.items() if key not in _KNOWN_KEYS} for data in (old, new))
+    yield from difference(was, will, diff.as_hidden_values)
+
+
+def _identity(node: Machine, sent: Mapping[tuple[str, str], str], shown: str) -> dict[str, str]:
+    found = {node.name: "<node>", node.address: "<address>"}
+    for (name, _), encoded in sent.items():
+        try:
+            text = _decoded(encoded) if name in _MANIFESTS or name in _KUBELET_FILES else ""
+        except ValueError:
+            continue
+        found |= {match[1]: placeholder for pattern, placeholder in _IDENTITIES if (match := pattern.search(text))}
+    return {value: placeholder for value, placeholder in found.items() if value in shown}

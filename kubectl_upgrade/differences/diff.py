@@ -1,0 +1,149 @@
+"""The redacted difference between two versions of a document.
+
+YAML and flags are parsed and written again, so comments, quoting and the order of keys and flags make no difference.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+from collections.abc import Callable, Iterator
+from difflib import SequenceMatcher
+from typing import Any, NamedTuple, TypeAlias
+
+from kubectl_upgrade.differences.redaction import Redactor
+from kubectl_upgrade.documents.yaml import plain_yaml
+from kubectl_upgrade.model.text import escape_for_terminal
+
+MAX_LINES, MAX_WIDTH = 200, 300
+_MAX_DOCUMENT_LINES = 2000
+_CONTEXT = 1
+_UNQUOTED = re.compile(r"[\w/*.-]([^\n#]*[^\s:#])?")
+_NOT_A_STRING = re.compile(r"true|false|null|[0-9]+(\.[0-9]+)?")
+
+
+class NotComparableError(ValueError):
+    """Why a document's difference cannot be shown. The message never quotes the document."""
+
+
+class Line(NamedTuple):
+    """A line of a document, and the keys that it is under."""
+
+    text: str
+    path: str = ""
+
+
+Layout: TypeAlias = Callable[[Any, Redactor], Iterator[Line]]
+
+
+def parsed_yaml(text: str) -> Any:
+    """A mapping, or None if the text is empty."""
+    try:
+        document = plain_yaml(text, "it")
+    except ValueError as error:
+        raise NotComparableError("it is not plain YAML") from error
+    if document is not None and not isinstance(document, dict):
+        raise NotComparableError("it is not a YAML mapping")
+    return document
+
+
+def parsed_flags(text: str) -> list[str]:
+    """The words in kubeadm-flags.env."""
+    values = re.findall(r"^\s*KUBELET_KUBEADM_ARGS\s*=(.*)", text.replace("\\\n", ""), re.MULTILINE)
+    return " ".join(shlex.split(values[-1])).split() if values else []
+
+
+def as_yaml(document: Any, redactor: Redactor) -> Iterator[Line]:
+    """Block style with sorted keys, as kubeadm writes it."""
+    return _yaml_lines(redactor.tree(document), "") if document else iter(())
+
+
+def as_flags(words: list[str], redactor: Redactor) -> Iterator[Line]:
+    """One flag in each line. They are sorted, as kubeadm sorts them when it rewrites the file."""
+    flags = re.split(r" (?=--)", " ".join(redactor.words(words))) if words else []
+    return map(Line, sorted(flags))
+
+
+def as_text(text: str, redactor: Redactor) -> Iterator[Line]:
+    """The lines as they are."""
+    return (Line(redactor.line(line)) for line in text.splitlines())
+
+
+def as_hidden_values(data: dict[str, str], redactor: Redactor) -> Iterator[Line]:
+    """Only the keys of a mapping."""
+    return (Line(f"{key}: {redactor.hide(data[key])}") for key in sorted(data))
+
+
+def _yaml_lines(value: Any, path: str) -> Iterator[Line]:
+    if isinstance(value, dict) and value:
+        for key in sorted(value, key=str):
+            inner, below = value[key], f"{path}.{key}".removeprefix(".")
+            if key == "command" and isinstance(inner, list):
+                inner = _sorted_flags(inner)
+            if inner and isinstance(inner, (dict, list)):
+                indent = "  " if isinstance(inner, dict) else ""
+                yield Line(f"{_scalar(key)}:", path)
+                yield from (Line(indent + line.text, line.path) for line in _yaml_lines(inner, below))
+            else:
+                yield Line(f"{_scalar(key)}: {_scalar(inner)}", path)
+    elif isinstance(value, list) and value:
+        for item in value:
+            for number, line in enumerate(_yaml_lines(item, path)):
+                yield Line(("  " if number else "- ") + line.text, line.path)
+    else:
+        yield Line(_scalar(value), path)
+
+
+def _sorted_flags(command: list[Any]) -> list[Any]:
+    """Sort flags by name if that keeps their meaning. A flag that a plan keeps moves to the end of its command."""
+    if not all(str(word).startswith("--") and "=" in word for word in command[1:]):
+        return command
+    return [*command[:1], *sorted(command[1:], key=lambda flag: flag.partition("=")[0])]
+
+
+def _scalar(value: Any) -> str:
+    if isinstance(value, str) and _UNQUOTED.fullmatch(value) and not _NOT_A_STRING.fullmatch(value):
+        return value
+    return json.dumps(value, default=str, ensure_ascii=False)
+
+
+def difference(old: Any, new: Any, layout: Layout) -> tuple[str, ...]:
+    """A unified diff whose hunks name their place by keys, because line numbers would differ between nodes.
+
+    A hidden value that only one side has is marked, so that its change is visible.
+    """
+    unchanged = _hidden(old, layout) & _hidden(new, layout)
+
+    def lines(document: Any, side: str) -> list[Line]:
+        return list(layout(document, Redactor(lambda value: "***" if value in unchanged else f"***({side})")))
+
+    found = [_bounded(line) for line in _hunks(lines(old, "old"), lines(new, "new"))]
+    more = len(found) - MAX_LINES
+    return (*found[:MAX_LINES], *([f"@@ ({more} more lines are not shown)"] if more > 0 else []))
+
+
+def _hidden(document: Any, layout: Layout) -> set[str]:
+    found: set[str] = set()
+
+    def hide(value: str) -> str:
+        found.add(value)
+        return ""
+
+    if sum(1 for _ in layout(document, Redactor(hide))) > _MAX_DOCUMENT_LINES:
+        raise NotComparableError(f"it has more than {_MAX_DOCUMENT_LINES} lines")
+    return found
+
+
+def _hunks(old: list[Line], new: list[Line]) -> Iterator[str]:
+    for hunk in SequenceMatcher(None, old, new).get_grouped_opcodes(_CONTEXT):
+        first = next([*old[a:b], *new[c:d]][0] for kind, a, b, c, d in hunk if kind != "equal")
+        yield f"@@ {first.path}".rstrip()
+        for kind, a, b, c, d in hunk:
+            yield from (f"{' ' if kind == 'equal' else '-'} {line.text}" for line in old[a:b])
+            yield from (f"+ {line.text}" for line in new[c:d] if kind != "equal")
+
+
+def _bounded(line: str) -> str:
+    text = escape_for_terminal(line).replace("\n", "\\n")
+    return text if len(text) <= MAX_WIDTH else f"{text[:MAX_WIDTH]}…"

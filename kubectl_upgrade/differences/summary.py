@@ -1,0 +1,185 @@
+"""Groups the differences of all nodes, and says which are not shown and why."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+
+from kubectl_upgrade.differences.compare import CONFIG_MAP, Comparison, Lines, shows_differences
+from kubectl_upgrade.differences.kubelet import CONFIG
+from kubectl_upgrade.model.text import natural
+from kubectl_upgrade.planfile.ids import StepId
+from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
+from kubectl_upgrade.planfile.targets import targets_of_hop
+from kubectl_upgrade.steps.base import Step, Target
+from kubectl_upgrade.steps.binaries import TryControlPlane, TryKubelet
+from kubectl_upgrade.steps.kubeadm import KeepSettings, KubeadmUpgrade
+from kubectl_upgrade.steps.renewal import ReconfigureNode
+
+# if a document differs in more ways than this, only the nodes of the rarest ones are named
+MAX_VARIANTS = 10
+_KUBELETS, _CONTROL_PLANES = "kubelet configurations", "manifests and ConfigMaps"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Document:
+    """A file that changes in the same way on these nodes, or a ConfigMap."""
+
+    version: str
+    """the target of the hop"""
+    name: str
+    nodes: tuple[str, ...]
+    """empty for a ConfigMap"""
+    lines: Lines
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Kept:
+    """Settings that the plan keeps on these nodes, which is why no difference removes them."""
+
+    settings: tuple[str, ...]
+    nodes: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NotShown:
+    """Differences that are not known."""
+
+    version: str
+    what: str
+    nodes: tuple[str, ...] = ()
+    reason: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Differences:
+    """What a plan changes, as far as its trials have rendered that."""
+
+    changed: list[Document] = field(default_factory=list)
+    unchanged: list[Document] = field(default_factory=list)
+    kept: list[Kept] = field(default_factory=list)
+    omitted: list[NotShown] = field(default_factory=list)
+
+    def __bool__(self) -> bool:
+        return bool(self.changed or self.unchanged or self.omitted)
+
+
+def differences_of(plan: Plan, comparisons: Mapping[str, Comparison], *, before_run: bool) -> Differences:
+    """Summarize the comparisons, which are given by step ID. `before_run`: they are those of `prepare`."""
+    found = Differences()
+    for number, hop in enumerate(plan.hops):
+        version = str(hop.to)
+        if plan.is_rollback:
+            why = "a rollback restores them from its backups"
+            found.omitted.append(NotShown(version=version, what=f"{_KUBELETS}, {_CONTROL_PLANES}", reason=why))
+        elif number and before_run:
+            why = "it starts from the result of the hop before it; the run's report will have its differences"
+            found.omitted.append(NotShown(version=version, what=f"the hop to {version}", reason=why))
+        else:
+            stages = list(zip(hop.stages, targets_of_hop(plan, hop), strict=True))
+            _OneHop(hop, stages, before_run).add_to(found, comparisons)
+    return found
+
+
+@dataclass(frozen=True, slots=True)
+class _OneHop:
+    hop: Hop
+    stages: list[tuple[Stage, tuple[Target, ...]]]
+    before_run: bool
+
+    def add_to(self, found: Differences, comparisons: Mapping[str, Comparison]) -> None:
+        version = str(self.hop.to)
+        documents: defaultdict[str, dict[str, Comparison]] = defaultdict(dict)
+        missing = defaultdict[tuple[str, str], list[str]](list, {gap: [] for gap in self._without_trial()})
+        for step, step_id, why_absent in self._trials():
+            comparison, node = comparisons.get(str(step_id)), step_id.target
+            if comparison is None:
+                missing[_subject(step), why_absent].append(node)
+                continue
+            for name in comparison.differences:
+                documents[name][node] = comparison
+            for gap in _gaps(step, comparison):
+                missing[gap].append(node)
+        for name in sorted(documents, key=lambda name: (name.startswith(CONFIG_MAP), name)):
+            variants = _variants(version, name, documents[name])
+            for one in variants[:MAX_VARIANTS]:
+                (found.changed if one.lines else found.unchanged).append(one)
+            for one in variants[MAX_VARIANTS:]:
+                missing[name, f"only its {MAX_VARIANTS} most common differences are shown"] += one.nodes
+        found.omitted.extend(
+            NotShown(version=version, what=what, nodes=tuple(sorted(nodes, key=natural)), reason=why)
+            for (what, why), nodes in missing.items()
+        )
+        if documents:
+            found.kept.extend([kept for kept in self._kept() if kept not in found.kept])
+
+    def _kept(self) -> Iterator[Kept]:
+        for stage, targets in self.stages:
+            for keep in stage.steps_of(KeepSettings):
+                if keep.settings:
+                    yield Kept(settings=tuple(keep.settings), nodes=tuple(target.name for target in targets))
+
+    def _trials(self) -> Iterator[tuple[Step, StepId, str]]:
+        """Each trial on a node that this hop changes, and why it would have no result."""
+        changed = {target.name for stage, targets in self.stages if not stage.is_harmless for target in targets}
+        why = "the trial has not passed" if self.before_run else "this run's journal has no result of the trial"
+        reached = self.before_run
+        for stage, targets in self.stages:
+            if reached and not stage.is_harmless:
+                reached = False
+                why = f"the trial runs after the stage {stage.stage}, which changes the cluster; see the run's report"
+            for planned in stage.steps:
+                for target in targets if shows_differences(planned.step) else ():
+                    if target.name in changed:
+                        yield planned.step, StepId(str(self.hop.to), stage.stage, target.name, planned.name), why
+
+    def _without_trial(self) -> Iterator[tuple[str, str]]:
+        upgrades = self.hop.steps_of(KubeadmUpgrade)
+        # a reconfiguration that changes no manifest needs no try-control-plane
+        reconfigures_untried = self.hop.steps_of(ReconfigureNode) and not self.hop.steps_of(TryKubelet)
+        for what, step in ((_KUBELETS, TryKubelet), (_CONTROL_PLANES, TryControlPlane)):
+            if (upgrades or reconfigures_untried) and not self.hop.steps_of(step):
+                yield (
+                    what,
+                    f"the plan has no step {step.NAME}, because of --no-trial or because an older version made it",
+                )
+
+
+def _subject(step: Step) -> str:
+    return _KUBELETS if isinstance(step, TryKubelet) else _CONTROL_PLANES
+
+
+def _gaps(step: Step, comparison: Comparison) -> Iterator[tuple[str, str]]:
+    """What a trial that has passed does not show, and why."""
+    yield from ((_KUBELETS if name == CONFIG else name, why) for name, why in comparison.not_shown.items())
+    why = f"the trial was skipped: {comparison.skipped}" if comparison.skipped else "the trial did not report them"
+    names = [*comparison.differences, *comparison.not_shown]
+    if not names:
+        yield _subject(step), why
+    elif isinstance(step, TryControlPlane) and step.add_ons and not any(name.startswith(CONFIG_MAP) for name in names):
+        yield "ConfigMaps", why
+
+
+def _variants(version: str, name: str, nodes: Mapping[str, Comparison]) -> list[Document]:
+    """The distinct differences of a document, the most common first. Placeholders appear only where they are needed."""
+    is_config_map = name.startswith(CONFIG_MAP)
+    alike: defaultdict[Lines, list[str]] = defaultdict(list)
+    for node in sorted(nodes, key=natural):
+        alike[_anonymous(nodes[node].differences[name], {} if is_config_map else nodes[node].identity)].append(node)
+    variants = []
+    for anonymous, names in sorted(alike.items(), key=lambda item: -len(item[1])):
+        exact = {nodes[node].differences[name] for node in names}
+        lines = exact.pop() if len(exact) == 1 else anonymous
+        on = () if is_config_map and len(alike) == 1 else tuple(names)
+        variants.append(Document(version=version, name=name, nodes=on, lines=lines))
+    return variants
+
+
+def _anonymous(lines: Lines, identity: Mapping[str, str]) -> Lines:
+    if not identity:
+        return lines
+    values = "|".join(map(re.escape, sorted(identity, key=len, reverse=True)))
+    pattern = re.compile(rf"(?<![\w.-])(?:{values})(?![\w.-])")
+    return tuple(pattern.sub(lambda found: identity[found[0]], line) for line in lines)
