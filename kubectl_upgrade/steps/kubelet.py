@@ -47,6 +47,7 @@ class PrepareKubelet(ConfiguresWorker):
     def effects(self, site: Site) -> Effects:
         yield from kubeadm.upgrade("node", site.patches, self.ignore_preflight_errors, kubeadm.ON_A_COPY)
         yield from kubeadm.ON_COPY
+        yield from packages.late_download(site.packages)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         args = (str(self.version), target.patches, target.packages, ignored(self.ignore_preflight_errors))

@@ -49,6 +49,12 @@ def _trust_new_keys(family: str) -> Effects:
         yield command("zypper --gpg-auto-import-keys refresh", "imports the keys of your repositories")
 
 
+def late_download(family: str) -> Effects:
+    """A step that needs a package fetches it, if fetch-packages has not."""
+    if family == "apt":
+        yield from only("if the packages were not downloaded in advance", command("apt-get update"))
+
+
 def install(family: str, names: str, version: str = "*") -> Effects:
     """Install packages, and restore their holds."""
     if family == "binary":
@@ -57,7 +63,7 @@ def install(family: str, names: str, version: str = "*") -> Effects:
     if family == "apt":
         yield command(f"apt-get install {names}={version}", "and dependencies")
         yield _HOLD
-        yield from only("if the packages were not downloaded in advance", command("apt-get update"))
+        yield from late_download(family)
     else:
         yield command(f"{family} install */{names}-{version}.rpm [*/{{cri-tools,kubernetes-cni}}-*.rpm]")
         yield from _keep_rpm_settings(family, "/etc/sysconfig/kubelet")
