@@ -27,7 +27,7 @@ pytestmark = pytest.mark.full
 
 OLD, NEW = "v1.33.4", "v1.34.3"
 TIERS = {"w1": "storage", "w2": "web", "w3": "batch", "w4": "batch"}
-DRAIN_SECONDS = 20
+DRAIN_SECONDS, SOAK_SECONDS = 20, 90
 POLICY = f"""\
 apiVersion: upgrade-cp/v1
 kind: UpgradePolicy
@@ -38,7 +38,8 @@ pools:
   selector: tier=web
 - name: batch
   selector: tier=batch
-  maxUnavailable: 2
+  canary: 1
+  soak: {SOAK_SECONDS}s
 - name: storage
   selector: tier=storage
   drainTimeout: {DRAIN_SECONDS}s
@@ -167,9 +168,9 @@ def test_pools_are_upgraded_in_the_order_of_the_file(upgrade):
     assert max(ended for _, ended in batch) < storage[0]
 
 
-def test_a_pool_has_its_own_max_unavailable(upgrade):
-    began, ended = zip(upgrade.cordoned["w3"], upgrade.cordoned["w4"], strict=True)
-    assert max(began) < min(ended)
+def test_a_pool_has_its_own_canary_and_soak(upgrade):
+    canary, second = sorted((upgrade.cordoned["w3"], upgrade.cordoned["w4"]))
+    assert second[0] - canary[1] > SOAK_SECONDS
 
 
 def test_a_pool_has_its_own_drain_timeout(upgrade):
