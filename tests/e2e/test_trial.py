@@ -169,7 +169,8 @@ def test_images_of_cri_o_are_tried(lab):
         storage(lab, "applydiff", "--file", built, layer)
         storage(lab, "create-image", "--name", f"registry.k8s.io/{name}:{tag}", layer)
     flags = "/var/lib/kubelet/kubeadm-flags.env"
-    lab.run("cp1", f"cp {flags} /root && sed -i '1i # --container-runtime-endpoint=unix:///run/crio/crio.sock' {flags}")
+    endpoint = "--container-runtime-endpoint=unix:///run/crio/crio.sock"
+    lab.run("cp1", f"cp {flags} /root && sed -i 's,\"$, {endpoint}\",' {flags} && grep -q crio {flags}")
     try:
         with files(lab, {"/etc/containers/storage.conf": '[storage]\ngraphroot = "/var/lib/kubelet/images"'}):
             code, told = try_control_plane(lab)
