@@ -60,18 +60,24 @@ def act(lab, action, *arguments):
     return asyncio.run(run())
 
 
-@contextmanager
-def config_map(lab, name, key, change):
-    """Edit one of kubeadm's ConfigMaps, and restore it afterwards."""
+def edit_config_map(lab, name, key, change):
+    """Let `change` edit the YAML in one of kubeadm's ConfigMaps, and return the previous text."""
     path = f"{CONFIG_MAPS}/{name}"
     before = lab.api.get(path)["data"][key]
     config = yaml.safe_load(before)
     change(config)
     lab.api.must("PATCH", path, {"data": {key: yaml.safe_dump(config)}}, MERGE)
+    return before
+
+
+@contextmanager
+def config_map(lab, name, key, change):
+    """Edit one of kubeadm's ConfigMaps, and restore it afterwards."""
+    before = edit_config_map(lab, name, key, change)
     try:
         yield
     finally:
-        lab.api.must("PATCH", path, {"data": {key: before}}, MERGE)
+        lab.api.must("PATCH", f"{CONFIG_MAPS}/{name}", {"data": {key: before}}, MERGE)
 
 
 def try_control_plane(lab, *further):

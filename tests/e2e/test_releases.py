@@ -10,6 +10,7 @@ import pytest
 from bench.upgrade import workload
 from tests.e2e.cluster_state import state
 from tests.e2e.clusters import OWN_SOURCES, new_cluster
+from tests.e2e.feature_gate import enable_gate, places_of_gate
 from tests.e2e.hops import MARKER, RELEASES, assert_rolled_back, assert_upgraded, etcd_version
 from tests.e2e.tutorial_user import TutorialUser
 from tests.effects import recording
@@ -22,6 +23,7 @@ from tests.support.output import lines_with
 
 # this hop takes etcd from 3.5 to 3.6, and needs no compiled Kubernetes; the older image has no etcdutl
 IN_CI = next((old, new) for old, new in pairwise(RELEASES) if new.minor_name == "v1.34")
+REMOVED_GATE = "ElasticIndexedJob"
 
 
 @pytest.fixture
@@ -36,12 +38,17 @@ def cluster(old, new):
 @pytest.mark.lab
 @pytest.mark.parametrize(("old", "new"), [IN_CI], ids=str)
 def test_a_cluster_from_a_tutorial_is_upgraded_rolled_back_and_repaired_from_its_own_node(cluster, old, new):
-    """No endpoint, no holds, two minors in apt's sources, an expired signing key, and a sudo password."""
+    """No endpoint, no holds, two minors in apt's sources, an expired signing key, a sudo password, and a feature gate
+    that the new version has removed.
+    """
+    enable_gate(cluster, REMOVED_GATE)
     use_tutorial_packages(cluster)
     tutorial.declare_mounts(cluster)
     tutorial.install_plugin(cluster)
     user = TutorialUser(cluster, tutorial.require_sudo_password(cluster))
     before, etcd_before = state(cluster), etcd_version(cluster)
+    with_gate = places_of_gate(cluster, REMOVED_GATE)
+    assert len(with_gate) == 6, with_gate
 
     assert lines_with(user.types("kubectl upgrade-cp check", (6,), "mistyped"), "cp1, w1", "rejected")
     failures = "journalctl --sync; journalctl -t sudo | grep -c 'authentication failure' || true"
@@ -58,6 +65,8 @@ def test_a_cluster_from_a_tutorial_is_upgraded_rolled_back_and_repaired_from_its
     assert reboots.count == {"cp1": 1, "w1": 1}
     assert {("kubeadm-apply", kind) for kind in ("run", "file", "api")} <= recording.seen_so_far(cluster)
 
+    assert not places_of_gate(cluster, REMOVED_GATE)
+
     cluster.run("w1", f"echo {user.password} >/root/planted")
     files = {node.name: user.files_with_password(node.name) for node in cluster.nodes}
     sys.stdout.write(f"the password is in {sum(map(bool, samples))} of {len(samples)} process lists, and in {files}\n")
@@ -67,6 +76,7 @@ def test_a_cluster_from_a_tutorial_is_upgraded_rolled_back_and_repaired_from_its
     with probing_in_cluster(cluster, every=0.5) as probe:
         rolled_back = user.types("kubectl upgrade-cp apply back.yaml --yes")
     assert_rolled_back(cluster, old, rolled_back, before, etcd_before)
+    assert places_of_gate(cluster, REMOVED_GATE) == with_gate
     seen = probe.availability()
     sys.stdout.write(f"through the Service: {seen}\n")
     # a request may time out on a slow machine
