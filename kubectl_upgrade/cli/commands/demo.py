@@ -51,7 +51,8 @@ async def plan_and_review(model: ModelCluster, *, paced: bool) -> tuple[Plan, li
     notify("\n$ kubectl upgrade-cp show p.yaml   # shortened")
     screen = review(plan, text.encode())
     screen = replace(screen, findings=[found for found in screen.findings if found[0].result != "info"])
-    print("\n".join(first_screen(screen, sys.stderr)), file=sys.stderr, flush=True)
+    # without the blank line below its title, the review fits a terminal of 24 rows together with the countdown
+    print("\n".join(filter(None, first_screen(screen, sys.stderr))), file=sys.stderr, flush=True)
     if waits:
         _count_down("apply", REVIEW_SECONDS)
     await asyncio.sleep(0)  # Ctrl-C takes effect here
