@@ -1,8 +1,8 @@
 """Upgrades over three minors with one plan: the control plane stops at each of them, and workers only at the last.
 
-The versions before the last one are built from one source. So this shows the order of three hops, their packages,
-images and pauses, and the real changes of the last hop, etcd's among them. It does not show what only the programs of
-v1.34 and v1.35 do. Each version has binaries of its own, but all share the images of etcd and CoreDNS.
+By default all versions are built from one source. So this shows the order of three hops, with their packages, images,
+pauses and cleanups, but not what only the programs of the earlier minors do. With `LAB_SOURCE=`, the last hop has its
+real changes, etcd's among them.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from tests.e2e.clusters import SOURCE as ONE_SOURCE
 from tests.e2e.clusters import new_cluster
 from tests.e2e.disturbed_upgrade import REPLACE, holder, kill_in_restart
 from tests.e2e.operator import FROM as LAST_BUT_ONE
@@ -30,7 +31,7 @@ pytestmark = pytest.mark.full
 
 # patches of which no rule says which images they need: those of the source are others than the real ones'
 FROM = "v1.34.99"
-VIA = ("v1.35.99", LAST_BUT_ONE)
+VIA = ("v1.35.99", "v1.36.99" if ONE_SOURCE else LAST_BUT_ONE)
 DNS = "v1.12.1"
 DEPLOYMENT = "/apis/apps/v1/namespaces/kube-system/deployments/coredns"
 STRATEGIC = "application/strategic-merge-patch+json"
@@ -50,7 +51,7 @@ EARLIER_COPY = "kubeadm-backup-etcd-2020-01-01-00-00-00"
 @pytest.fixture(scope="module")
 def cluster() -> Iterator[Lab]:
     also = tuple(Version.parse(version) for version in (*VIA, TO))
-    source = Version.parse(LAST_BUT_ONE).minor_name
+    source = ONE_SOURCE or Version.parse(LAST_BUT_ONE).minor_name
     with new_cluster(
         "an upgrade over three minors", 1, 1, version=Version.parse(FROM), also=also, source=source
     ) as lab:
