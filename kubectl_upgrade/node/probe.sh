@@ -33,11 +33,17 @@ fact() {
     seconds=$((${seconds:-30} * SLOWNESS))
     printf 'upgrade-cp: %s ' "$name"
     {
-        env -i PATH="$PATH" LC_ALL=C HOME=/root SLOWNESS="$SLOWNESS" PROBE_CACHE="$probe_cache" \
-            timeout -k "$((5 * SLOWNESS))" "$seconds" /bin/sh -c "$script" "$name" "$@" </dev/null 2>&1
-        code=$?
+        # The exit code goes around the pipe, because a process that the script has left behind may still write to it.
+        code=$({
+            {
+                env -i PATH="$PATH" LC_ALL=C HOME=/root SLOWNESS="$SLOWNESS" PROBE_CACHE="$probe_cache" \
+                    timeout -k "$((5 * SLOWNESS))" "$seconds" /bin/sh -c "$script" "$name" "$@" </dev/null 2>&1 3>&- 4>&-
+                echo "$?" >&3
+            } | tail -c 262144 >&4
+        } 3>&1)
         [ "$code" != 124 ] || echo "the script for the fact $name did not finish within $seconds s"
-        printf '\n%s' "$code"
-    } | tail -c 262144 | base64 -w 0
+        [ -n "$code" ] || echo "the shell that ran the fact $name was killed"
+        printf '\n%s' "${code:-137}"
+    } 4>&1 | base64 -w 0
     echo
 }

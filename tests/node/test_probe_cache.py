@@ -45,3 +45,20 @@ def test_the_cache_is_removed_if_the_client_disconnects(bare: Machine) -> None:
     write_probe(bare, *[0] * 20)
     bare.must("sh /probe | head -n 2")
     assert not bare.must(LEFTOVERS)
+
+
+def output_of(machine: Machine, script: str) -> str:
+    machine.write("/probe", node.inlined((NODE / "probe.sh").read_text()) + f"fact odd {quote(script)}\n")
+    (line,) = (
+        line for line in machine.must("sh /probe 2>/dev/null").splitlines() if line.startswith("upgrade-cp: odd ")
+    )
+    return base64.b64decode(line.split()[-1]).decode()
+
+
+def test_the_exit_code_comes_last_although_a_process_of_the_fact_prints_later(bare: Machine) -> None:
+    assert output_of(bare, "(sleep 0.3; echo late) & echo early; exit 3").split() == ["early", "late", "3"]
+
+
+def test_a_fact_whose_shell_is_killed_has_failed(bare: Machine) -> None:
+    grandparent = "$(cut -d ' ' -f 4 /proc/$PPID/stat)"
+    assert output_of(bare, f"kill -KILL {grandparent}").split()[-1] == "137"
