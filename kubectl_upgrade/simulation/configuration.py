@@ -71,9 +71,9 @@ class Configuration:
         """Read the feature gates from kubelet-config or kube-proxy's ConfigMap, after a client has changed it."""
         name, data = config_map["metadata"]["name"], config_map.get("data") or {}
         if name == "kubelet-config":
-            self.kubelet_gates = list(yaml.safe_load(data["kubelet"]).get("featureGates") or ())
+            self.kubelet_gates = _gates(data.get("kubelet", ""))
         elif name == "kube-proxy":
-            self.proxy_gates = list(yaml.safe_load(data["config.conf"]).get("featureGates") or ())
+            self.proxy_gates = _gates(data.get("config.conf", ""))
 
     def text(self) -> str:
         """The YAML text that kubeadm keeps in the ConfigMap kubeadm-config."""
@@ -124,3 +124,12 @@ def _image(name: str, repository: str, tag: str, *, disabled: bool = False) -> l
     lines = [f'  {key}: "{value}"' for key, value in pins.items() if value != "none"]
     lines += ["  disabled: true"] if disabled else []
     return [f"{name}:", *lines] if lines else [f"{name}: {{}}"]
+
+
+def _gates(text: str) -> list[str]:
+    """The feature gates of a component's configuration. The API server stores any text, also one that is not YAML."""
+    try:
+        configuration = yaml.safe_load(text)
+    except yaml.YAMLError:
+        return []
+    return list(configuration.get("featureGates") or ()) if isinstance(configuration, dict) else []

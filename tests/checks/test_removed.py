@@ -158,14 +158,16 @@ def test_removed_flags_of_a_pinned_etcd_only_warn() -> None:
 
 
 @pytest.mark.parametrize("rules", ALL, ids=lambda rules: rules.minor)
-def test_every_removed_feature_gate_blocks(rules: Rules) -> None:
+def test_every_removed_feature_gate_blocks_unless_it_has_its_permanent_value(rules: Rules) -> None:
     below, target = hop_to(rules)
     for removed in rules.removed_gates:
         for component in removed.components or ("kubelet", "kube-apiserver", "kube-proxy"):
             more = ComponentFlags(component=component, place="x", gates=(removed.gate, "NeverHeardOf"))
+            more = replace(more, off=(removed.gate,)) if removed.value else more
             facts = in_kubeadm_config(sample_facts(version=str(below)), more)
             (finding,) = findings_of(facts, "removed-feature-gates", target)
-            assert f"{component} the feature gate {removed.gate}, which v{rules.minor} removed" in finding.message
+            assert finding.level == Level.BLOCKER
+            assert all(word in finding.message for word in (component, removed.gate, f"v{rules.minor}"))
         other = ComponentFlags(component="kubeadm" if "kubeadm" not in removed.components else "etcd", place="x")
         facts = in_kubeadm_config(sample_facts(version=str(below)), replace(other, gates=(removed.gate,)))
         assert not findings_of(facts, "removed-feature-gates", target)
@@ -236,7 +238,7 @@ def test_a_removed_gate_in_a_generated_file_blocks_only_at_its_source() -> None:
     alone = findings_of(facts, "removed-feature-gates", target)
     assert {(finding.node, finding.level) for finding in alone} == {("cp1", Level.INFO), ("w1", Level.INFO)}
     changed = replace(
-        facts, configured={"kubelet-config": ComponentFlags(component="kubelet", place="x", gates=(gate,))}
+        facts, configured={"kubelet-config": ComponentFlags(component="kubelet", place="x", gates=(gate,), off=(gate,))}
     )
     changed = with_flags(changed, "cp1", ComponentFlags(component="kube-apiserver", place=PATCH, gates=(gate,)))
     both = findings_of(changed, "removed-feature-gates", target)
