@@ -105,7 +105,7 @@ class DiskUse:
 
     def measure(self, when: str) -> int:
         # du fails for a directory that does not exist yet, and for a file that disappears
-        sizes = (self.lab.run("cp1", f"du -smx {path}", check=False).out.split() for path in MEASURED.values())
+        sizes = (self.lab.run("cp1", f"du -sm {path}", check=False).out.split() for path in MEASURED.values())
         self.rows[when] = [int(words[0]) if words else 0 for words in sizes]
         return sum(self.rows[when])
 
