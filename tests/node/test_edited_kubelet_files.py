@@ -67,7 +67,7 @@ def test_a_field_that_kubeadm_overrides_stops_each_step_before_a_change(node):
         assert lines_with(done.text, "Failed", "maxPods")
         assert lines_with(done.text, "What to do", INSTANCE)
     node.write(INSTANCE, f"containerRuntimeEndpoint: {SOCKET}\n")
-    assert [node.act(*step).text.partition(":")[0] for step in steps] == ["recorded", "Tried"]
+    assert [node.act(*step).text.splitlines()[-1].partition(":")[0] for step in steps] == ["recorded", "Tried"]
 
 
 def test_fields_that_cannot_be_read_are_not_recorded_as_absent(bare):

@@ -282,7 +282,7 @@ def test_a_control_plane_is_refused(worker: Machine) -> None:
 def test_the_runtimes_socket_stays_on_the_node_once_kubeadm_has_moved_it(worker: Machine) -> None:
     """kubeadm 1.34 takes it off the Node, and reads it from this file from then on."""
     socket = "/var/lib/kubelet/instance-config.yaml"
-    worker.write(f"{KEEP}/kubeadm", KUBEADM.replace("        sed", f"        echo socket >{socket}\n        sed"))
+    worker.write(f"{KEEP}/kubeadm", KUBEADM.replace("        flags=", f"        echo socket >{socket}\n        flags="))
     assert _prepare(worker).code == 0
     worker.must("touch /refuses")
     assert _replace(worker).code == 1
