@@ -50,7 +50,7 @@ set_hold_rules() {
 # _nft_rules PORT DELAY SECONDS OWN_SERVERS: print one transaction. The rules stay, but match nothing once the element of `holding`
 # has expired. Priority -150 is that of the mangle table, so the output chain sees a Service's address before it is translated.
 _nft_rules() {
-    local address port family table="inet $hold_name"
+    local address port ip_version table="inet $hold_name"
     local only_while_holding='meta l4proto != @holding accept; meta l4proto @delayed accept; tcp flags & (fin|syn|rst|ack) != syn accept'
     cat <<RULES
 add table $table
@@ -67,8 +67,8 @@ table $table {
         type filter hook output priority -150; $only_while_holding
 RULES
     printf '%s\n' "$4" | while read -r address port; do
-        case $address in '') continue ;; *:*) family=ip6 ;; *) family=ip ;; esac
-        echo "        oifname != \"lo\" $family daddr $address tcp dport $port reject with tcp reset"
+        case $address in '') continue ;; *:*) ip_version=ip6 ;; *) ip_version=ip ;; esac
+        echo "        oifname != \"lo\" $ip_version daddr $address tcp dport $port reject with tcp reset"
     done
     printf '    }\n}\n'
 }
