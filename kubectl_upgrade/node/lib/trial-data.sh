@@ -72,15 +72,18 @@ add_emulation_flags() {
 }
 
 # Print a hash of what the components start with: their manifests, and the files that an administrator mounts into them.
-# Certificates and kubeconfigs are kubeadm's, and left out.
+# Certificates and kubeconfigs are kubeadm's, and left out. So are the audit log and its rotated files, which are no settings.
 settings_hash() {
-    local path
+    local path log
+    log=$(manifest_flag kube-apiserver audit-log-path)
+    log=${log##*/}
     {
         cat "$trial_dir"/*/manifest
         awk '$1 == "volume" && $2 !~ /^(ca-certs|etc-ca-certificates|usr-.*-ca-certificates|k8s-certs|etcd-certs|etcd-data|kubeconfig|flexvolume-dir)$/ {
             sub(/^[^ ]+ [^ ]+ [^ ]+ /, ""); print
         }' "$trial_dir"/*/pod | sort -u | while IFS= read -r path; do
-            find "$path" -type f -size -1024k -exec sha256sum {} + 2>/dev/null | sort
+            find "$path" -type f -size -1024k ! -name "${log:--}" ! -name "${log%.*}-[0-9][0-9][0-9][0-9]-??-??T*" \
+                -exec sha256sum {} + 2>/dev/null | sort
         done
     } | sha256sum | cut -d ' ' -f 1
 }
