@@ -64,6 +64,8 @@ test_repair_large.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T14:49:44Z', seconds: 581}
 test_repair_single.py:
   passed: {commit: 34cbbb40a760, finished: '2026-12-29T11:08:57Z', seconds: 797}
+test_reviewed_upgrade.py:
+  passed: {commit: 06d184747392, finished: '2026-12-30T12:38:01Z', seconds: 561}
 test_rhel.py:
   passed: {commit: 58b5d79b4dea, finished: '2026-12-30T10:56:12Z', seconds: 544}
 test_rollback.py:
