@@ -27,7 +27,7 @@ from kubectl_upgrade.world import Json
 # what each GiB adds to a step that copies etcd's data, or starts etcd and an API server with it
 _SECONDS_PER_GIB = 30
 _GIB, _MIB = 2**30, 2**20
-# how long the nodes on which the steps' durations were measured take to report their facts
+# how long a node of ordinary speed takes to report its facts; inferred from the lab's runs, not measured by itself
 _USUAL_ANSWER_SECONDS = 5
 _MOST_SLOWNESS = 10
 # kubeadm has nothing to restart if the static pods have already been replaced
