@@ -38,6 +38,8 @@ def _needs(rules: Rules) -> Iterator[str]:
     if etcd := rules.etcd:
         better = f", preferably {etcd.better.bare}" if etcd.better else ""
         yield f"**etcd** {etcd.minimum.bare} or later is required first{better}: {etcd.why} ([source]({etcd.source}))."
+        if single := etcd.single_member:
+            yield f"A **single member** needs only {single.minimum.bare}: {single.why} ([source]({single.source}))."
     if kernel := rules.kernel:
         what = "refuses" if kernel.kubeadm == "refuses" else "warns about"
         yield f"**Linux** {kernel.minimum}: kubeadm {what} older kernels ([source]({kernel.source}))."

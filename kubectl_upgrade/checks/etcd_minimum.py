@@ -25,7 +25,7 @@ _EDIT = "kubectl -n kube-system edit cm kubeadm-config"
 
 @Check(
     levels=(Level.BLOCKER, Level.WARN, Level.INFO),
-    reads=("kubeadm_config",),
+    reads=("kubeadm_config", "nodes"),
     on_nodes=("etcd", "external_etcd"),
     only_upgrades=True,
 )
@@ -34,11 +34,12 @@ def etcd_minimum(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
     If etcd is upgraded to 3.6 from a version below 3.5.26, members that were removed long ago can reappear and break
     quorum (https://etcd.io/blog/2025/zombie_members_upgrade/), but kubeadm 1.33 installs 3.5.24 and does not check for
-    this. Similarly, etcd 3.7 requires 3.6.11, but kubeadm 1.36 installs 3.6.8. If every control plane can pull a newer
-    patch release of the running etcd minor version, the plan upgrades all members to it at the start of the hop that
-    needs it. If `etcd.local.imageTag` pins etcd to its current minor version, etcd is not upgraded and needs no
-    minimum. An external etcd is not upgraded either, so its findings are for whoever upgrades it. One below
-    3.5.24, the oldest that current kubeadm releases support, gets a warning.
+    this. That can also happen to an etcd that lists a single member. A rolling upgrade to etcd 3.7 requires 3.6.11, but
+    kubeadm 1.36 installs 3.6.8; a single member needs only 3.6.5. If every control plane can pull a newer patch release
+    of the running etcd minor version, the plan upgrades all members to it at the start of the hop that needs it. If
+    `etcd.local.imageTag` pins etcd to its current minor version, etcd is not upgraded and needs no minimum. An external
+    etcd is not upgraded either, so its findings are for whoever upgrades it. One below 3.5.24, the oldest that current
+    kubeadm releases support, gets a warning.
     """
     current = facts.kubeadm_config.kubernetes_version
     rules = [(found.minor, found.etcd) for found in rules_between(current, context.target) if found.etcd]
@@ -49,7 +50,10 @@ def etcd_minimum(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         yield from _unsupported_external(facts)
     for minor, rule in rules:
         if stacked:
-            yield from _members(facts, rule, minor, _planned_tag(rule, minor, context))
+            applying = rule.for_members(facts.etcd_member_count)
+            yield from _members(facts, applying, minor, _planned_tag(applying, minor, context))
+            if minor not in context.etcd_tags:
+                yield from _patch_left_out(facts, rule, applying, minor)
         else:
             yield from _external_members(facts, rule, minor)
 
@@ -72,7 +76,8 @@ def _pinned(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         )
     elif default and default.minors_above(version) > 0:
         # a pinned cluster may have passed the minor whose rule has this minimum
-        minimums = (rules.etcd.minimum for rules in rules_up_to(context.target) if rules.etcd)
+        known = (rules.etcd for rules in rules_up_to(context.target) if rules.etcd)
+        minimums = (rule.for_members(facts.etcd_member_count).minimum for rule in known)
         first = "".join(
             f"upgrade every member to {one.bare} or later, then "
             for one in minimums
@@ -115,6 +120,17 @@ def _members(facts: Facts, rule: EtcdRule, minor: str, planned: Maybe[str]) -> I
         else:
             manual = _manual_fix(facts.kubeadm_config, version, rule, minor)
             yield from (replace(one, node=name) for one in _too_old(version, rule, minor, planned, manual))
+
+
+def _patch_left_out(facts: Facts, general: EtcdRule, applying: EtcdRule, minor: str) -> Iterator[Finding]:
+    """A reviewer who knows etcd's upgrade guide would miss the patch release in the plan."""
+    for name, _, version in facts.upgraded_etcd:
+        if version is not None and applying.minimum <= version < general.minimum:
+            message = (
+                f"etcd is at {version.bare} and has a single member, so the upgrade to v{minor} does not install "
+                f"{general.minimum.bare} first, which a rolling upgrade of several members requires"
+            )
+            yield Finding(Level.INFO, message, name)
 
 
 def _too_old(version: Version, rule: EtcdRule, minor: str, planned: Maybe[str], manual: str) -> Iterator[Finding]:

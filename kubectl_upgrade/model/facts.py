@@ -127,6 +127,12 @@ class Facts:
         return host.programs if isinstance(host, HostFacts) else frozenset()
 
     @property
+    def etcd_member_count(self) -> int:
+        """The number of members of a stacked etcd, including learners and members that run on no control plane node."""
+        answers = (host.etcd for host in self.hosts.values() if isinstance(host, HostFacts))
+        return max((len(self.control_planes), *(len(etcd.members) for etcd in answers if isinstance(etcd, Etcd))))
+
+    @property
     def upgraded_etcd(self) -> tuple[tuple[str, Etcd, Version | None], ...]:
         """Node, member and version of every etcd member that answers and that kubeadm will upgrade. kubeadm does not
         upgrade a member if etcd.local.imageTag names the minor that it already runs.

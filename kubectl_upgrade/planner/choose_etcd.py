@@ -60,11 +60,12 @@ def _unmet(facts: Facts, target: Version) -> dict[str, EtcdRule]:
     if config.etcd != "stacked":
         return {}
     found = [version for _, _, version in facts.upgraded_etcd if version is not None]
-    return {
-        rules.minor: rules.etcd
+    applying = {
+        rules.minor: rules.etcd.for_members(facts.etcd_member_count)
         for rules in rules_between(config.kubernetes_version, target)
-        if rules.etcd and any(version < rules.etcd.minimum for version in found)
+        if rules.etcd
     }
+    return {minor: rule for minor, rule in applying.items() if any(version < rule.minimum for version in found)}
 
 
 def _is_possible(facts: Facts, rule: EtcdRule, minor: str) -> bool:

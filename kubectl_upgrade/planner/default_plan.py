@@ -35,7 +35,7 @@ from kubectl_upgrade.steps.binaries import PullImages
 from kubectl_upgrade.steps.containerd import FetchContainerd
 from kubectl_upgrade.steps.control_plane import ReplaceControlPlane, ReplaceStaticPods, RestoreControlPlane
 from kubectl_upgrade.steps.emulation import EmulateVersion, UpgradeAddOns
-from kubectl_upgrade.steps.etcd import AllowEtcdDowngrade
+from kubectl_upgrade.steps.etcd import AllowEtcdDowngrade, PullEtcd
 from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
 from kubectl_upgrade.steps.pod_test import TakePodBaseline
 from kubectl_upgrade.steps.renewal import ReconfigureNode
@@ -118,7 +118,8 @@ def _upgrade_hops(plan: Plan, *, drains_all: bool) -> tuple[Hop, ...]:
             return Order(
                 **_inputs(plan, by_target[to], drains_all=last_drains_all and to == plan.cluster.to),
                 two_step=bool(by_target[to].steps_of(EmulateVersion)),
-                etcd_tag=_etcd_tag(etcd, before, to),
+                # earlier releases have planned the patch for a single member too, which is no less safe
+                etcd_tag=_etcd_tag(etcd, before, to, single=len(etcd) == 1 and not by_target[to].steps_of(PullEtcd)),
             )
 
         return hops_of(tuple(by_target), plan.cluster.from_, plan.control_planes, plan.pools, order, managed)
@@ -179,11 +180,12 @@ def _maintenance(plan: Plan) -> Maintenance | None:
     )
 
 
-def _etcd_tag(members: list[Version | None], older: Version, newer: Version) -> str:
+def _etcd_tag(members: list[Version | None], older: Version, newer: Version, *, single: bool = False) -> str:
     """The etcd patch that these members need between two Kubernetes minors; empty if they are new enough."""
     versions = [version for version in members if version]
     for rule in (rules.etcd for rules in rules_between(older, newer) if rules.etcd and rules.etcd.tags):
-        if any(version.line == rule.minimum.line and version < rule.minimum for version in versions):
+        minimum = (rule.for_members(1) if single else rule).minimum
+        if any(version.line == minimum.line and version < minimum for version in versions):
             return rule.tags[0]
     return ""
 

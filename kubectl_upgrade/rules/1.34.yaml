@@ -13,6 +13,8 @@ etcd:
   - {tag: 3.5.26-0, source: "https://github.com/kubernetes/k8s.io/pull/8887"}
   why: if a member is older, members that were removed long ago can reappear in etcd 3.6 and break quorum
   source: https://etcd.io/blog/2025/zombie_members_upgrade/
+  # No singleMember: 3.5 lists the members of its v2 store, and 3.6 those of its database, where removed members may remain. An
+  # etcd that lists one member can have them too, until 3.5.26 or later has started once and deleted them.
 
 images:
 - first: 1.34.0

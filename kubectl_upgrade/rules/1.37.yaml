@@ -11,6 +11,13 @@ etcd:
   - {tag: 3.6.11-0, source: "https://github.com/kubernetes/kubernetes/pull/138746"}
   why: older etcd 3.6 patch releases may not work alongside a 3.7 member during the rolling upgrade
   source: https://etcd.io/docs/v3.7/upgrades/upgrade_3_7/
+  # A single member has no peers, so only its data directory matters. From 3.6.5 to 3.6.11, the code that writes the WAL, the
+  # snapshots and the database is the same, except with --force-new-cluster, and so are the versions of bbolt and raft. None
+  # of these patches converts anything at startup: https://github.com/etcd-io/etcd/compare/v3.6.5...v3.6.11
+  singleMember:
+    minimum: 3.6.5
+    why: an older etcd 3.6 may fail to record its storage version, and 3.7 would then take its data for that of 3.5
+    source: https://github.com/etcd-io/etcd/pull/20496
 
 images:
 - first: 1.37.0

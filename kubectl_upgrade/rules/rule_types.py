@@ -138,12 +138,20 @@ class EtcdImage:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class EtcdRule:
-    """The version that every etcd member must have before the upgrade to this minor."""
+class EtcdMinimum:
+    """The oldest etcd that can be upgraded to its next minor version."""
 
     minimum: Release
     why: Words
     source: Source
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class EtcdRule(EtcdMinimum):
+    """The version that every etcd member must have before the upgrade to this minor."""
+
+    single_member: EtcdMinimum | None = None
+    """a lower minimum for an etcd with one member, if the later patches change nothing that the next minor reads"""
     better: Release | None = None
     """the version that etcd's maintainers recommend, if it is above the minimum"""
     images: Some[EtcdImage] = ()
@@ -153,6 +161,13 @@ class EtcdRule:
     def tags(self) -> tuple[str, ...]:
         """The images' tags: `3.5.32-0`."""
         return tuple(image.tag for image in self.images)
+
+    def for_members(self, count: int) -> EtcdRule:
+        """The rule that applies to an etcd with this number of members."""
+        single = self.single_member
+        if single is None or count != 1:
+            return self
+        return EtcdRule(minimum=single.minimum, why=single.why, source=single.source, images=self.images)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

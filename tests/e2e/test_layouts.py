@@ -62,7 +62,7 @@ EXPECTED = {
     "kubeone": Expected(
         {
             *STACKED_ETCD_AND_APT,
-            ("etcd-minimum", "warn"),
+            ("etcd-minimum", "info"),
             ("manifests-as-rendered", "info"),
             ("removed-flags", "info"),
             ("settings-kept", "info"),

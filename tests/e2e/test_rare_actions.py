@@ -17,7 +17,7 @@ from tests.e2e.disturbed_maintenance import MOUNTED
 from tests.e2e.disturbed_upgrade import assert_clean, packages
 from tests.e2e.operator import FROM, TO, WAIVER, Operator
 from tests.lab.maintenance import FIRMWARE, NEW, booting_again, offer_updates
-from tests.support.etcd_stages import with_move_etcd
+from tests.support.etcd_stages import with_etcd_patch, with_move_etcd
 
 pytestmark = pytest.mark.full
 
@@ -38,7 +38,7 @@ def version(lab):
 
 def with_released_steps(plan):
     """Let kubeadm upgrade etcd, and set a resource of CoreDNS at the end, as plans of earlier releases do."""
-    (hop,) = (plan := with_move_etcd(plan)).hops
+    (hop,) = (plan := with_move_etcd(with_etcd_patch(plan))).hops
     resources = planned(KeepDnsResources(resources=("limits.memory=300Mi",)))
     stages = (*hop.stages, Stage(stage="dns-resources", targets=("cp1",), steps=resources))
     return replace(plan, hops=(replace(hop, stages=stages),))

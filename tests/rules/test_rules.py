@@ -45,6 +45,9 @@ def test_suggested_etcd_tags_reach_the_minimum_within_the_minor(file: Path) -> N
     assert versions == sorted(versions, key=str, reverse=True), "the newest tag comes first"
     assert all(version and version.line == rule.minimum.line and version >= rule.minimum for version in versions)
     assert rule.better in {None, *versions}
+    single = rule.for_members(1).minimum
+    assert single.line == rule.minimum.line
+    assert single <= rule.minimum
 
 
 @pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)

@@ -1,12 +1,15 @@
-"""Plans in which kubeadm moves etcd members, as earlier releases wrote them."""
+"""The stages for a patch release of etcd, as earlier releases wrote them."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import pairwise
 
 from kubectl_upgrade.planfile.plan import Plan, Stage, planned
+from kubectl_upgrade.planner.default_plan import default_plan
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
+from kubectl_upgrade.steps.etcd import PullEtcd
 from kubectl_upgrade.steps.kubelet import KubeletViaEndpoint, KubeletViaOwnApiserver
 from kubectl_upgrade.steps.released import MoveEtcd, PinEtcd, UnpinEtcd
 
@@ -54,6 +57,19 @@ def with_etcd_stages(text: str, version: str, tag: str, nodes: Sequence[str]) ->
     own = next((i for i, line in enumerate(lines) if line.startswith("  #")), len(lines))
     head = before[:at] + "".join(lines[:own])
     return head + stages + "".join(lines[own:]) + found + after
+
+
+def with_etcd_patch(plan: Plan) -> Plan:
+    """Add the patch release that only several members need to a plan of one hop for a single control plane."""
+    (hop,) = plan.hops
+    # the default plan has the patch if the given plan pulls any
+    pull = Stage(stage="prepare-etcd", targets=("cp1",), steps=planned(PullEtcd(version=hop.from_, tag="3.6.0-0")))
+    (default,) = default_plan(replace(plan, hops=(replace(hop, stages=(pull, *hop.stages)),))).plan.hops
+    stages = list(hop.stages)
+    for stage, following in pairwise(default.stages):
+        if stage.steps_of(PullEtcd, ReplaceEtcd):
+            stages.insert([one.stage for one in stages].index(following.stage), stage)
+    return replace(plan, hops=(replace(hop, stages=tuple(stages)),))
 
 
 def with_move_etcd(plan: Plan) -> Plan:

@@ -49,10 +49,11 @@ def _old_etcd(plan: Plan) -> Iterator[PlanWarning]:
     versions = ((node.name, etcd_version(node.versions.etcd)) for node in plan.control_planes)
     # kubeadm does not upgrade a member that is pinned to its minor
     members = {name: found for name, found in versions if found and (pinned is None or pinned.line != found.line)}
+    count = len(plan.control_planes)  # etcd-healthy refuses any other number of members
     for hop in plan.hops:
         steps: tuple[PinEtcd | ReplaceEtcd, ...] = (*hop.steps_of(PinEtcd), *hop.steps_of(ReplaceEtcd))
         tags = [tag for step in steps if (tag := etcd_version(step.tag))]
-        for rule in (rules.etcd for rules in rules_between(hop.from_, hop.to) if rules.etcd):
+        for rule in (rules.etcd.for_members(count) for rules in rules_between(hop.from_, hop.to) if rules.etcd):
             old = [name for name, version in members.items() if version < rule.minimum]
             if old and not any(tag >= rule.minimum and tag.line == rule.minimum.line for tag in tags):
                 yield PlanWarning(
