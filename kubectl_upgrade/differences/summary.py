@@ -20,6 +20,7 @@ from kubectl_upgrade.steps.renewal import ReconfigureNode
 
 # if a document differs in more ways than this, only the nodes of the rarest ones are named
 MAX_VARIANTS = 10
+_CONFIG_MAPS, _NOT_REPORTED = "ConfigMaps", "the trial did not report them"
 _KUBELETS, _CONTROL_PLANES = "kubelet configurations", "manifests and ConfigMaps"
 
 
@@ -102,6 +103,8 @@ class _OneHop:
                 documents[name][node] = comparison
             for gap in _gaps(step, comparison):
                 missing[gap].append(node)
+        if any(name.startswith(CONFIG_MAP) for name in documents):  # one node's trial reports them for all
+            missing.pop((_CONFIG_MAPS, _NOT_REPORTED), None)
         for name in sorted(documents, key=lambda name: (name.startswith(CONFIG_MAP), name)):
             variants = _variants(version, name, documents[name])
             for one in variants[:MAX_VARIANTS]:
@@ -154,12 +157,12 @@ def _subject(step: Step) -> str:
 def _gaps(step: Step, comparison: Comparison) -> Iterator[tuple[str, str]]:
     """What a trial that has passed does not show, and why."""
     yield from ((_KUBELETS if name == CONFIG else name, why) for name, why in comparison.not_shown.items())
-    why = f"the trial was skipped: {comparison.skipped}" if comparison.skipped else "the trial did not report them"
+    why = f"the trial was skipped: {comparison.skipped}" if comparison.skipped else _NOT_REPORTED
     names = [*comparison.differences, *comparison.not_shown]
     if not names:
         yield _subject(step), why
     elif isinstance(step, TryControlPlane) and step.add_ons and not any(name.startswith(CONFIG_MAP) for name in names):
-        yield "ConfigMaps", why
+        yield _CONFIG_MAPS, why
 
 
 def _variants(version: str, name: str, nodes: Mapping[str, Comparison]) -> list[Document]:

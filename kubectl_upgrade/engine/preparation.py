@@ -9,6 +9,7 @@ from itertools import takewhile
 from kubectl_upgrade.differences.compare import Comparison, compare, shows_differences
 from kubectl_upgrade.engine.on_nodes.between_runs import FENCE, OpenNode, open_node, release_node, require_no_run
 from kubectl_upgrade.engine.on_nodes.forecast import Forecaster, drains_of
+from kubectl_upgrade.engine.on_nodes.read_once import ObjectsRead
 from kubectl_upgrade.engine.pod_test.runner import PodTestRunner
 from kubectl_upgrade.engine.pod_test.scheduling import PodScheduling, delete_test_pods
 from kubectl_upgrade.engine.run_state.events import Note, StepBegins, StepEnds, StepSays, Watch
@@ -53,6 +54,7 @@ class Preparation:
     """one for each step forecast-drains that ran; `plan` writes at most one into a hop"""
     comparisons: dict[str, Comparison] = field(default_factory=dict)
     """id of a trial that has passed → what the upgrade will change on its node"""
+    read: ObjectsRead = field(default_factory=ObjectsRead)
 
     async def prepare(self) -> None:
         """Prepare all nodes, also after one has failed.
@@ -92,7 +94,7 @@ class Preparation:
             began = clock.monotonic()
             self.watch(StepBegins(step_id, planned.step.TITLE))
             progress = partial(self._progress, step_id)
-            act = partial(opened.act, step_id, action, progress)
+            act = partial(opened.act, step_id, self.read.with_proof(planned.step, action), progress)
             if isinstance(planned.step, ForecastDrains):
                 forecaster = Forecaster(
                     world=self.world,
@@ -108,6 +110,7 @@ class Preparation:
                     output = await self._pod_test(opened, step_id).run(planned.step, action)
                 else:
                     output = await act()
+                    self.read.remember(planned.step, output)
                 node.tried += tagged(output.splitlines(), Tag.TRIED, Tag.NOT_TRIED)
                 if shows_differences(planned.step):
                     self.comparisons[str(step_id)] = compare(output, hop.to, opened.machine)

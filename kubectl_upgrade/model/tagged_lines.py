@@ -28,6 +28,8 @@ class Tag(Enum):
     """NAME old|new BASE64: a file or ConfigMap. It may hold secrets, so such a line is never shown or saved."""
     NO_DOCUMENT = "No document: "
     """NAME, and why its difference is not known"""
+    OBJECTS_READ = "objects-read "
+    """PROOF: what a trial has read, which the trials of other nodes compare with their own data"""
     UPDATE = "update "
     """PACKAGE OLD NEW"""
     HELD = "held "

@@ -113,11 +113,15 @@ async def try_control_plane(action: Action, version: str, *further: str) -> None
         action.log(Tag.NOT_TRIED.line(action.node.why_no_trial))
         return
     async with action.phase("try"):
-        await action.takes(8, 12)
+        reads = not any(re.fullmatch(_READ_ELSEWHERE, word) for word in further)
+        await (action.takes(8, 12) if reads else action.takes(5, 7))
         if not any(re.fullmatch(f"{_BACKUP}|{_EMULATED}", word) for word in further):
-            documents.report_control_plane(action, Version.parse(version), config_maps="add-ons=stay" not in further)
+            config_maps = reads and "add-ons=stay" not in further
+            documents.report_control_plane(action, Version.parse(version), config_maps=config_maps)
         etcd = "" if action.cluster.configuration.etcd == "external" else "etcd, "
         action.log(Tag.TRIED.line(f"{etcd}API server, controller manager and scheduler of {version} start"))
+        if reads and not any(re.fullmatch(_BACKUP, word) for word in further):
+            action.log(Tag.OBJECTS_READ.line("5a1e5a1e5a1e5a1e:1345:0:1114926135:10"))
 
 
 async def forecast_drains(action: Action, version: str) -> None:
@@ -155,6 +159,7 @@ Model: TypeAlias = "Callable[..., Awaitable[None]]"
 _ARGUMENT = re.compile(r"[A-Za-z0-9][A-Za-z0-9._,:=+/-]{0,255}")
 _SPEED_UPS = r"apiserver-grace=([5-9]|[12][0-9])|nudge-kubelet=yes"
 _EMULATED = r"emulated=1\.[0-9]{1,4}"
+_READ_ELSEWHERE = r"read-elsewhere=[0-9a-f]{16}(:[0-9]{1,19}){4}"
 _MAY_LOSE = r"may-lose=[a-z0-9-]+\.[a-z0-9.-]+"
 _PINS = rf"{_SPEED_UPS}|{_EMULATED}"
 _REPOSITORY = r"[a-z0-9._/:-]+"
@@ -228,7 +233,7 @@ _OPTIONAL = {
     "rewrite-manifests": _SPEED_UPS,
     "take-pod-baseline": r"\S+",
     "try-pod": r"\S+",
-    "try-control-plane": rf"{_BACKUP}|{_EMULATED}|{_MAY_LOSE}|{_NEW_MANIFEST}|add-ons=stay",
+    "try-control-plane": rf"{_BACKUP}|{_EMULATED}|{_MAY_LOSE}|{_NEW_MANIFEST}|add-ons=stay|{_READ_ELSEWHERE}",
     **{f"{family}-{action}": "back" for family in _FAMILIES for action in _INSTALLING},
 }
 

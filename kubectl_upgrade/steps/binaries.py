@@ -207,6 +207,8 @@ class TryControlPlane(Trial):
     kept on a file system that only the trial can see, and that is removed even if the trial is killed. With external
     etcd, the copy is a snapshot taken with the API server's credentials, and etcd itself is not tested.
 
+    The objects are read on only one node, if the other nodes have the same data, API server and encryption keys.
+
     In a rollback, the current API server runs alongside the older one, to detect objects and fields that the older one
     would lose.
     """

@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
+from kubectl_upgrade.engine.on_nodes.read_once import ObjectsRead
 from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.sample import sample
+from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.steps.binaries import TryControlPlane, TryKubelet
 from tests.support import golden
 from tests.support.operator import Operator, when_stage_begins
@@ -39,3 +44,34 @@ async def test_a_kubelet_that_would_not_start_stops_the_run_before_any_change():
     with golden.raises(StepError):
         await operator.apply(plan)
     assert "apt-install-kubeadm" not in {record.action for record in model.trace}
+
+
+def proofs(model):
+    """For each trial of a control plane, in order: whether it was told what another one has read."""
+    trials = [record for record in model.trace if record.action == "try-control-plane"]
+    return [any(word.startswith("read-elsewhere=") for word in record.args) for record in trials]
+
+
+async def test_later_trials_get_the_proof_of_the_first():
+    operator = Operator(sample(3, 1))
+    await operator.apply(await operator.plan(options=OPTIONS))
+    assert proofs(operator.model) == [False, True, True]
+
+
+async def test_a_skipped_trial_proves_nothing():
+    operator = Operator(sample(3, 1))
+    plan = await operator.plan(options=OPTIONS)
+    first = next(stage for stage in plan.hops[0].stages if stage.stage == "trial").targets[0]
+    operator.model.nodes[first].why_no_trial = "ctr is not installed"
+    await operator.apply(plan)
+    assert proofs(operator.model) == [False, False, True]
+
+
+def test_a_proof_counts_only_for_the_same_trial_and_only_if_it_is_well_formed():
+    step, action = TryControlPlane(version=Version.parse("v1.37.3")), Action("try-control-plane", ("v1.37.3",), 1)
+    read = ObjectsRead()
+    read.remember(step, "objects-read 0123456789abcdef:7:0:99:1 may-lose=secrets.core")
+    assert read.with_proof(step, action) == action
+    read.remember(step, "objects-read 0123456789abcdef:7:0:99:1")
+    assert read.with_proof(step, action).args == ("v1.37.3", "read-elsewhere=0123456789abcdef:7:0:99:1")
+    assert read.with_proof(replace(step, emulated="v1.36"), action) == action

@@ -8,6 +8,7 @@ from itertools import product
 
 from kubectl_upgrade.differences.compare import Comparison, compare, shows_differences
 from kubectl_upgrade.engine.on_nodes.actions import newest_attempt, unit_stem
+from kubectl_upgrade.engine.on_nodes.read_once import ObjectsRead
 from kubectl_upgrade.engine.on_nodes.step_call import StepCall, action_runner
 from kubectl_upgrade.engine.run_state.run import Run, step_context
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
@@ -25,7 +26,9 @@ async def run_trial(call: StepCall[Trial]) -> None:
     async with action_runner(call) as (runner, action):
 
         async def act() -> str:
-            output = await runner(action)
+            read = call.run.state(ObjectsRead)
+            output = await runner(read.with_proof(call.step, action))
+            read.remember(call.step, output)
             if shows_differences(call.step):
                 comparison = compare(output, call.step.version, runner.machine)
                 await call.run.history.record(JournalEvent.DIFFERENCES, call.id, **comparison.entry())

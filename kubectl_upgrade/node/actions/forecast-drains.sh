@@ -39,6 +39,8 @@ run_components() {
     start_component etcd
     await_component etcd etcd_serves
     remove_webhooks
+    # They are most of a large database, and play no part in scheduling.
+    remove_from_copy secrets
     start_component kube-apiserver
     await_component kube-apiserver apiserver_is_ready
     start_component kube-scheduler

@@ -6,11 +6,12 @@
 # A reconfiguration names the manifests that change, with the hashes that were reviewed: kube-apiserver=sha256:…; and add-ons=stay
 # if kubeadm does not rewrite the add-ons.
 # It reports the manifests and kubeadm's ConfigMaps as they are, and as the upgrade will write them.
+# With read-elsewhere=PROOF, which another node's trial has reported, objects and ConfigMaps are skipped if they are the same here.
 # If the trial cannot run here, a line `Not tried: …` says why. That is a failure only in a rollback.
 
 . "${0%/*}/../lib/action.sh"
 include etcd-member await-etcd node-copy trial-stages trial-components trial-errors trial-objects trial-losses backup-files
-include trial-settings etcd-external trial-data trial-config-maps
+include trial-settings etcd-external trial-data trial-config-maps trial-equal-data
 
 check_argument VERSION "${1-}" "v$version_pattern"
 version=$1
@@ -18,6 +19,7 @@ backup=
 emulated=
 may_lose=
 add_ons_stay=
+proof=
 for further; do
     case $further in
         "$version") ;;
@@ -33,6 +35,10 @@ for further; do
         may-lose=*)
             check_argument KIND "$further" 'may-lose=[a-z0-9-]+\.[a-z0-9.-]+'
             may_lose=$may_lose,${further#*=}
+            ;;
+        read-elsewhere=*)
+            check_argument PROOF "$further" "read-elsewhere=$proof_pattern"
+            proof=${further#*=}
             ;;
         *) backup=$further ;;
     esac
@@ -78,15 +84,19 @@ prepare_copy() {
 
 # Stage 3, in a new network namespace: the components reach only each other.
 run_components() {
-    local begun revision parts data
+    local begun revision read_here=yes description='' seconds
     begun=$(seconds_since_boot)
     set_up_network
     [ ! -e "$trial_dir/etcd-today" ] || downgrade_copy
     start_component etcd
     await_component etcd etcd_serves
     revision=$(json_number revision "$(trial_etcdctl endpoint status -w json)")
+    if [ -z "$backup" ]; then
+        if [ -n "$proof" ] && was_read_elsewhere "$proof"; then read_here=''; else description=$(describe_copy "$revision"); fi
+    fi
     require_etcd_write
     remove_webhooks
+    [ -n "$read_here" ] || remove_from_copy secrets pods replicasets controllerrevisions jobs endpointslices
     [ -z "$backup" ] || start_current_apiserver
     start_component kube-apiserver
     await_component kube-apiserver apiserver_is_ready
@@ -97,24 +107,44 @@ run_components() {
     fi
     start_component kube-controller-manager
     start_component kube-scheduler
-    [ -n "$backup" ] || read_objects
-    if [ -n "$rewritten" ]; then
-        read_config_maps old >"$trial_dir/documents"
-        check_kept_settings
-        { rewrite_config_maps "$rewritten" >>"$trial_dir/documents" && cp "$trial_dir/documents" "$documents.new"; } || rm -f "$documents.new"
-        cat "$trial_dir/documents"
+    if [ -z "$read_here" ]; then
+        [ -z "$rewritten" ] || : >"$documents.new"
+    elif [ -z "$backup" ]; then
+        read_objects
+        [ -z "$rewritten" ] || try_config_maps || description=''
     fi
     await_component kube-controller-manager component_is_ready kube-controller-manager
     await_component kube-scheduler component_is_ready kube-scheduler
     [ -z "$emulated" ] || fail_if_alpha
-    parts="etcd, API server"
-    data="data"
+    seconds=$(($(seconds_since_boot) - begun))
+    if [ -n "$read_here" ]; then
+        report_success "$keys keys of etcd, $kinds kinds of objects, $seconds s"
+        [ -z "$description" ] || report_objects_read "$description:$seconds"
+    else
+        report_success "its objects equal those that another node's trial has read, $seconds s"
+        # The restart's time limit follows from this figure, and the real API server loads all objects.
+        seconds=$((seconds + ${proof##*:}))
+    fi
+    [ -z "$rewritten" ] || mv "$documents.new" "$documents" 2>/dev/null || rm -f "$documents"
+    { cat "$trial_dir/settings" "$trial_dir/hash" 2>/dev/null; echo "seconds $seconds"; } | save_state "tried-$version${emulated:+-as-$emulated}"
+}
+
+# Returns 1 if a part was skipped, which the next node then has to try.
+try_config_maps() {
+    local checked=yes
+    read_config_maps old >"$trial_dir/documents"
+    check_kept_settings || checked=''
+    { rewrite_config_maps "$rewritten" >>"$trial_dir/documents" && cp "$trial_dir/documents" "$documents.new"; } || rm -f "$documents.new"
+    cat "$trial_dir/documents"
+    [ -n "$checked" ] && [ -e "$documents.new" ]
+}
+
+# report_success DETAILS
+report_success() {
+    local parts="etcd, API server" data="data"
     ! etcd_is_external || { parts="API server" && data="a snapshot of the external etcd, which was not tried itself"; }
     report_tried "$parts, controller manager and scheduler of $version${emulated:+, behaving as v$emulated,} start with this node's settings and $data" \
-        "($keys keys of etcd, $kinds kinds of objects, $(($(seconds_since_boot) - begun)) s, $(memory_mib) MiB)"
-    [ -z "$rewritten" ] || mv "$documents.new" "$documents" 2>/dev/null || rm -f "$documents"
-    { cat "$trial_dir/settings" "$trial_dir/hash" 2>/dev/null; echo "seconds $(($(seconds_since_boot) - begun))"; } |
-        save_state "tried-$version${emulated:+-as-$emulated}"
+        "($1, $(memory_mib) MiB)"
 }
 
 case ${UPGRADE_CP_STAGE-} in

@@ -21,6 +21,11 @@ report_not_tried() {
     printf 'Not tried: %s\n' "$*"
 }
 
+# report_objects_read PROOF: what a trial has read, for the trials of other nodes (trial-equal-data.sh).
+report_objects_read() {
+    printf 'objects-read %s\n' "$1"
+}
+
 # report_not_saved TEXT: what a backup lacks, and why.
 report_not_saved() {
     printf 'Not saved: %s\n' "$*"

@@ -180,13 +180,17 @@ storage_prefix() {
     echo "/${prefix:-registry}"
 }
 
+# remove_from_copy RESOURCE…: delete all their objects. An API server loads every object when it starts.
+remove_from_copy() {
+    local resource
+    for resource; do trial_etcdctl del --prefix "$(storage_prefix)/$resource/" >/dev/null 2>&1; done
+}
+
 # Webhooks are unreachable in a trial. With failurePolicy Fail they would reject the API server's own writes, so they are deleted from
 # the copy. Conversion webhooks are turned off, or their custom resources could not be read.
 remove_webhooks() {
-    local kind key value_file
-    for kind in mutatingwebhookconfigurations validatingwebhookconfigurations; do
-        trial_etcdctl del --prefix "$(storage_prefix)/$kind/" >/dev/null 2>&1
-    done
+    local key value_file
+    remove_from_copy mutatingwebhookconfigurations validatingwebhookconfigurations
     mkdir -p "$trial_dir/definitions"
     trial_etcdctl get --prefix "$(storage_prefix)/apiextensions.k8s.io/customresourcedefinitions/" | awk -v folder="$trial_dir/definitions" '
         /^\// { key = $0 }

@@ -5,7 +5,7 @@ include common files find-kubeadm kept-settings kubeconfig local-apiserver saved
 
 upgraded_config_maps='kubeadm-config kubelet-config kube-proxy coredns'
 
-# Print a hash of what the result depends on, besides the manifests: the live ConfigMaps, and the settings that the plan keeps.
+# Print a hash of what the result depends on, besides the manifests: the live ConfigMaps, and the settings that the plan keeps or gives up.
 config_maps_hash() {
     local server name answer code
     server=$(local_apiserver 2>/dev/null)
@@ -14,7 +14,7 @@ config_maps_hash() {
             request_as_admin "$server$config_maps/$name"
             printf '%s\n' "$answer"
         done
-        cat "$kept_objects"
+        cat "$kept_objects" "$lost_names"
     } 2>/dev/null | sha256sum | cut -d ' ' -f 1
 }
 

@@ -1,0 +1,29 @@
+"""Passes on what one trial of the control plane has read, so that other nodes need not read the same objects again."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, field, replace
+
+from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.steps.base import Action, Step
+
+# A proof comes from one node and goes to another. node/lib/trial-equal-data.sh says what it means.
+_PROOF = re.compile(r"[0-9a-f]{16}(:[0-9]{1,19}){4}")
+
+
+@dataclass(slots=True)
+class ObjectsRead:
+    """The newest proof of each trial. It is not stored: the first trial of a resumed run reads all objects again."""
+
+    proofs: dict[Step, str] = field(default_factory=dict)
+
+    def with_proof(self, step: Step, action: Action) -> Action:
+        """The step's action, with the proof from another node if there is one."""
+        proof = self.proofs.get(step)
+        return replace(action, args=(*action.args, f"read-elsewhere={proof}")) if proof else action
+
+    def remember(self, step: Step, output: str) -> None:
+        """Take the proof from the output of an action that has succeeded."""
+        for proof in filter(_PROOF.fullmatch, Tag.OBJECTS_READ.texts(output.splitlines())):
+            self.proofs[step] = proof
