@@ -15,9 +15,9 @@ from bench.scale.control_plane import KWOK_LOG, ControlPlane, build, run_control
 from bench.scale.fill import fill
 from bench.scale.plan_once import FROM
 from kubectl_upgrade.simulation import objects
+from kubectl_upgrade.simulation.api_paths import BUDGETS, NODES, PODS
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.simulation.store import BUDGETS, NODES, PODS
 from kubectl_upgrade.world import RealClock
 from tests.lab.cache import Cache
 from tests.lab.host import run

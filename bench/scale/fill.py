@@ -10,9 +10,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from bench.scale.control_plane import ControlPlane
-from kubectl_upgrade.simulation.cluster import ModelCluster
-from kubectl_upgrade.simulation.status import present
-from kubectl_upgrade.simulation.store import (
+from kubectl_upgrade.simulation.api_paths import (
     BUDGETS,
     CONFIG_MAPS,
     DAEMON_SETS,
@@ -22,6 +20,8 @@ from kubectl_upgrade.simulation.store import (
     PODS,
     RESOURCES,
 )
+from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.status import present
 from kubectl_upgrade.world import Json
 from tests.lab.errors import LabError
 

@@ -6,8 +6,9 @@ from dataclasses import dataclass
 from typing import Literal
 
 from kubectl_upgrade.model.errors import ApiError
+from kubectl_upgrade.simulation.api_paths import ENDPOINT_SLICES, PODS, VALIDATING_WEBHOOKS, Location
 from kubectl_upgrade.simulation.objects import is_ready
-from kubectl_upgrade.simulation.store import ENDPOINT_SLICES, PODS, VALIDATING_WEBHOOKS, Location, Store
+from kubectl_upgrade.simulation.store import Store
 from kubectl_upgrade.world import Json
 
 _RESOURCES = {"Eviction": "pods/eviction"}

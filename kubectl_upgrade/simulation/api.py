@@ -10,13 +10,7 @@ from datetime import timedelta
 from typing import Any, TypeVar
 
 from kubectl_upgrade.model.errors import ApiError, ConnectTimeoutError
-from kubectl_upgrade.simulation.client import Client
-from kubectl_upgrade.simulation.faults import Point, UnplannedError
-from kubectl_upgrade.simulation.node import Node
-from kubectl_upgrade.simulation.pinned_pods import schedule_pinned
-from kubectl_upgrade.simulation.rollouts import deployment_changed
-from kubectl_upgrade.simulation.status import present, with_status
-from kubectl_upgrade.simulation.store import (
+from kubectl_upgrade.simulation.api_paths import (
     CONFIG_MAPS,
     DEPLOYMENTS,
     ENDPOINT_SLICES,
@@ -27,8 +21,14 @@ from kubectl_upgrade.simulation.store import (
     discovery,
     locate,
     not_served,
-    received,
 )
+from kubectl_upgrade.simulation.client import Client
+from kubectl_upgrade.simulation.faults import Point, UnplannedError
+from kubectl_upgrade.simulation.node import Node
+from kubectl_upgrade.simulation.pinned_pods import schedule_pinned
+from kubectl_upgrade.simulation.rollouts import deployment_changed
+from kubectl_upgrade.simulation.status import present, with_status
+from kubectl_upgrade.simulation.store import received
 from kubectl_upgrade.world import Json
 from kubectl_upgrade.world.list_page import shaped
 

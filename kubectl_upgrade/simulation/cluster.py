@@ -13,11 +13,12 @@ from kubectl_upgrade.model.errors import NodeUnreachableError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation import identity, objects
 from kubectl_upgrade.simulation.admission import Admission
+from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS, NODES, PODS
 from kubectl_upgrade.simulation.configuration import Configuration
 from kubectl_upgrade.simulation.faults import Faults, UnplannedError
 from kubectl_upgrade.simulation.node import ActionRecord, Node
 from kubectl_upgrade.simulation.state import Folder
-from kubectl_upgrade.simulation.store import CONFIG_MAPS, NODES, PODS, Store
+from kubectl_upgrade.simulation.store import Store
 from kubectl_upgrade.world import HookCall, Json
 
 if TYPE_CHECKING:  # these modules import this one

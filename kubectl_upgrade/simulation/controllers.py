@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from kubectl_upgrade.simulation import identity, objects
+from kubectl_upgrade.simulation.api_paths import PODS, STATEFUL_SETS
 from kubectl_upgrade.simulation.cluster import ModelCluster
-from kubectl_upgrade.simulation.store import PODS, STATEFUL_SETS
 from kubectl_upgrade.world import Json
 
 # the API server's default

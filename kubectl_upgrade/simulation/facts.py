@@ -8,13 +8,13 @@ from collections.abc import Callable, Sequence
 
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.simulation import containerd, control_plane_facts, identity, objects, packages, pod_test
+from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS, DEPLOYMENTS
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.control_plane_facts import NotObservedError
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.helper import Unit
 from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.simulation.releases import DEB_REVISION
-from kubectl_upgrade.simulation.store import CONFIG_MAPS, DEPLOYMENTS
 from kubectl_upgrade.world import FactOutput
 
 _DAY = 24 * 3600

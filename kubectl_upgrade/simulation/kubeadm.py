@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.versions import KUBELET_MAY_LAG, Version
 from kubectl_upgrade.simulation.action import Action, ActionFailedError
+from kubectl_upgrade.simulation.api_paths import DEPLOYMENTS, JOBS, PODS, Location
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.simulation.objects import CRI_SOCKET, DNS_RESOURCES, KUBE_SYSTEM, RUNTIME
@@ -22,7 +23,7 @@ from kubectl_upgrade.simulation.releases import (
 )
 from kubectl_upgrade.simulation.restarts import replace_static_pod
 from kubectl_upgrade.simulation.rollouts import roll_out_daemon_set, roll_out_deployment
-from kubectl_upgrade.simulation.store import DEPLOYMENTS, JOBS, PODS, Location, copied
+from kubectl_upgrade.simulation.store import copied
 
 # kubeadm's exit codes (cmd/kubeadm/app/util/error.go)
 FAILED = 1

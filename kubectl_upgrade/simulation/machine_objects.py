@@ -8,7 +8,8 @@ from collections.abc import Iterator
 from kubectl_upgrade.model.machines import MACHINE_CONTROLLER
 from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.simulation import identity
-from kubectl_upgrade.simulation.store import CONTROL_PLANE_API, copied
+from kubectl_upgrade.simulation.api_paths import CONTROL_PLANE_API
+from kubectl_upgrade.simulation.store import copied
 from kubectl_upgrade.world import Json
 
 

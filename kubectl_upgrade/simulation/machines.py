@@ -14,10 +14,7 @@ from kubectl_upgrade.model.machines import MACHINE_CONTROLLER
 from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation import identity, machine_objects
-from kubectl_upgrade.simulation.cluster import ModelCluster
-from kubectl_upgrade.simulation.node import Node, new_node
-from kubectl_upgrade.simulation.restarts import join, leave
-from kubectl_upgrade.simulation.store import (
+from kubectl_upgrade.simulation.api_paths import (
     CONTROL_PLANE_API,
     CONTROL_PLANES,
     EVENTS,
@@ -26,6 +23,9 @@ from kubectl_upgrade.simulation.store import (
     PODS,
     Location,
 )
+from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.node import Node, new_node
+from kubectl_upgrade.simulation.restarts import join, leave
 from kubectl_upgrade.world import Json
 
 # seconds

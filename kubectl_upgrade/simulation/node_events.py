@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from datetime import timedelta
 
+from kubectl_upgrade.simulation.api_paths import EVENTS
 from kubectl_upgrade.simulation.cluster import NOT_READY_AFTER, ModelCluster
 from kubectl_upgrade.simulation.node import Node
-from kubectl_upgrade.simulation.store import EVENTS
 
 # a Node that a plan found NotReady has been so since before the simulation's time 0
 _EARLIEST_SECONDS = -86_400

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from kubectl_upgrade.simulation import objects
+from kubectl_upgrade.simulation.api_paths import NODES, PODS
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.sandboxes import in_sandbox
-from kubectl_upgrade.simulation.store import NODES, PODS
 from kubectl_upgrade.world import Json
 
 _RETRY_SECONDS = 1.0

@@ -5,10 +5,10 @@ from __future__ import annotations
 import asyncio
 
 from kubectl_upgrade.simulation import identity
+from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, NODES, Location
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.simulation.node_events import record_removal
-from kubectl_upgrade.simulation.store import DAEMON_SETS, NODES, Location
 
 # seconds
 # the Node shows the new version some seconds after the kubelet's restart (lab)

@@ -5,9 +5,9 @@ from __future__ import annotations
 import asyncio
 
 from kubectl_upgrade.simulation import objects
+from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, DEPLOYMENTS, PODS
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.selectors import matches_labels
-from kubectl_upgrade.simulation.store import DAEMON_SETS, DEPLOYMENTS, PODS
 from kubectl_upgrade.simulation.workloads import ENDS_AFTER, READY_AFTER
 from kubectl_upgrade.world import Json
 

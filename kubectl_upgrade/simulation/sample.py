@@ -11,12 +11,12 @@ from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.simulation import identity, objects
+from kubectl_upgrade.simulation.api_paths import BUDGETS, CONFIG_MAPS, DAEMON_SETS, DEPLOYMENTS, LEASES, NAMESPACES
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.configuration import Configuration
 from kubectl_upgrade.simulation.machines import Machines
 from kubectl_upgrade.simulation.node import Node, SavedState, StaticPod, new_node
 from kubectl_upgrade.simulation.releases import COMPONENTS, RELEASES
-from kubectl_upgrade.simulation.store import BUDGETS, CONFIG_MAPS, DAEMON_SETS, DEPLOYMENTS, LEASES, NAMESPACES
 from kubectl_upgrade.simulation.workloads import Workloads
 
 # Addresses reserved for documentation (RFC 5737) and, for samples with thousands of workers, for benchmarks (RFC 2544):

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from kubectl_upgrade.simulation import objects
+from kubectl_upgrade.simulation.api_paths import EVENTS, PODS
 from kubectl_upgrade.simulation.cluster import ModelCluster
-from kubectl_upgrade.simulation.store import EVENTS, PODS
 from kubectl_upgrade.world import Json
 
 # the kubelet's backoff after a failed pod sync

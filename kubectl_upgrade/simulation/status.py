@@ -6,12 +6,7 @@ from collections.abc import Callable
 from typing import cast
 
 from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.cluster import ModelCluster
-from kubectl_upgrade.simulation.controllers import update_revision
-from kubectl_upgrade.simulation.node import Node
-from kubectl_upgrade.simulation.node_events import not_ready_since
-from kubectl_upgrade.simulation.selectors import matches_labels
-from kubectl_upgrade.simulation.store import (
+from kubectl_upgrade.simulation.api_paths import (
     BUDGETS,
     DAEMON_SETS,
     DEPLOYMENTS,
@@ -20,8 +15,13 @@ from kubectl_upgrade.simulation.store import (
     NODES,
     PODS,
     STATEFUL_SETS,
-    copied,
 )
+from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.controllers import update_revision
+from kubectl_upgrade.simulation.node import Node
+from kubectl_upgrade.simulation.node_events import not_ready_since
+from kubectl_upgrade.simulation.selectors import matches_labels
+from kubectl_upgrade.simulation.store import copied
 from kubectl_upgrade.world import Json
 
 

@@ -7,20 +7,12 @@ from datetime import timedelta
 from kubectl_upgrade.model.errors import ApiError, ConflictError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation import controllers, identity, objects
+from kubectl_upgrade.simulation.api_paths import BUDGETS, DAEMON_SETS, JOBS, PODS, REPLICA_SETS, STATEFUL_SETS, Location
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.sandboxes import in_sandbox
 from kubectl_upgrade.simulation.selectors import matches_labels
 from kubectl_upgrade.simulation.status import disruptions_allowed
-from kubectl_upgrade.simulation.store import (
-    BUDGETS,
-    DAEMON_SETS,
-    JOBS,
-    PODS,
-    REPLICA_SETS,
-    STATEFUL_SETS,
-    Location,
-)
 from kubectl_upgrade.world import Json
 
 # seconds; the lab drained a node in 0 to 12

@@ -14,8 +14,8 @@ from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.model.workloads import RunningImage
 from kubectl_upgrade.rules.add_ons import known_add_ons, recognise
 from kubectl_upgrade.simulation import objects
+from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, REPLICA_SETS
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.simulation.store import DAEMON_SETS, REPLICA_SETS
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support import golden
 from tests.support.checks import TARGET, findings_of, results_of

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubectl_upgrade.simulation.store import NAMESPACES
+from kubectl_upgrade.simulation.api_paths import NAMESPACES
 from tests.support import harm
 from tests.support.drains import small
 from tests.support.health_gate import pods_of

@@ -20,9 +20,9 @@ from kubectl_upgrade.planfile.expected import Progress
 from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Options, Selection
 from kubectl_upgrade.planner.workers import left_out_of
+from kubectl_upgrade.simulation.api_paths import NODES
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.simulation.store import NODES
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support import golden
 from tests.support.checks import TARGET, findings_of, found, host_of, messages_of, results_of, with_host, with_system

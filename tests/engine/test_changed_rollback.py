@@ -14,11 +14,11 @@ from kubectl_upgrade.model.errors import PlanError, StepError, StoppedError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Waiver
 from kubectl_upgrade.planner.options import Selection
+from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS, DEPLOYMENTS
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.objects import KUBE_SYSTEM
 from kubectl_upgrade.simulation.restarts import reboot
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.simulation.store import CONFIG_MAPS, DEPLOYMENTS
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.kubeadm import KeepSettings
 from tests.resilience.world import state_of

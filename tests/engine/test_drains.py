@@ -12,7 +12,7 @@ from kubectl_upgrade.engine.run_state.events import Event, StepBegins, StepEnds
 from kubectl_upgrade.model.errors import ApiError, StepError, StoppedError
 from kubectl_upgrade.planner.options import Options, PoolOptions
 from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.store import BUDGETS
+from kubectl_upgrade.simulation.api_paths import BUDGETS
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.base import Worker
 from kubectl_upgrade.steps.draining.drain import DrainNode

@@ -10,8 +10,8 @@ from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.model.awaited import Awaited, AwaitedPod
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.planner.options import Maintenance, Options
+from kubectl_upgrade.simulation.api_paths import DAEMON_SETS
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.simulation.store import DAEMON_SETS
 from kubectl_upgrade.world import Machine
 from tests.support import golden
 from tests.support.drains import add_budget

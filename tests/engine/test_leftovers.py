@@ -20,10 +20,10 @@ from kubectl_upgrade.model.errors import (
     StepError,
     UsageError,
 )
+from kubectl_upgrade.simulation.api_paths import locate
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.restarts import cut
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.simulation.store import locate
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded, leftovers

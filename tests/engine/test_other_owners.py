@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.store import POD_SETS
+from kubectl_upgrade.simulation.api_paths import POD_SETS
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.workloads.health import Workload
 from kubectl_upgrade.workloads.other_owners import OtherOwners

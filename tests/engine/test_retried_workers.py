@@ -13,9 +13,9 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.model.window import Window
 from kubectl_upgrade.planfile.plan import Plan, PlannedStep, planned
 from kubectl_upgrade.planner.options import PoolOptions
+from kubectl_upgrade.simulation.api_paths import BUDGETS
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault
-from kubectl_upgrade.simulation.store import BUDGETS
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.binaries import InstallKubelet
 from kubectl_upgrade.steps.kubeadm import KubeadmNode

@@ -13,8 +13,8 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS
 from kubectl_upgrade.simulation.objects import KUBE_SYSTEM
-from kubectl_upgrade.simulation.store import CONFIG_MAPS
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from tests.support.operator import Operator, leftovers

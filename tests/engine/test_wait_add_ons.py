@@ -8,8 +8,8 @@ from typing import Any
 from kubectl_upgrade.model.errors import NotFoundError, StepError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.api import SimulatedApi
+from kubectl_upgrade.simulation.api_paths import NODES
 from kubectl_upgrade.simulation.client import Client
-from kubectl_upgrade.simulation.store import NODES
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.base import WholeCluster
 from kubectl_upgrade.steps.waits import WaitAddOns

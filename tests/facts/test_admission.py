@@ -11,9 +11,9 @@ from kubectl_upgrade.facts.admission import outcome_of, read_admission
 from kubectl_upgrade.model.apiserver import Admission
 from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError
 from kubectl_upgrade.simulation.admission import Webhook
+from kubectl_upgrade.simulation.api_paths import MUTATING_BINDINGS, MUTATING_BINDINGS_BETA, QUOTAS, VALIDATING_WEBHOOKS
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.simulation.store import MUTATING_BINDINGS, MUTATING_BINDINGS_BETA, QUOTAS, VALIDATING_WEBHOOKS
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Cluster, Json
 from tests.support import golden

@@ -8,8 +8,8 @@ import pytest
 
 from kubectl_upgrade.facts.pods import keeps_empty_dir, moving_pod, must_move, pdb_matcher, read_moving_pods, selector
 from kubectl_upgrade.model.nodes import MovingPod
+from kubectl_upgrade.simulation.api_paths import PODS
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.simulation.store import PODS
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Json
 

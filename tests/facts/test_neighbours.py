@@ -6,8 +6,8 @@ from typing import Any
 
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns, read_unmanaged_add_ons
 from kubectl_upgrade.simulation import objects
+from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, DEPLOYMENTS
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.simulation.store import DAEMON_SETS, DEPLOYMENTS
 from kubectl_upgrade.simulation.world import simulated_world
 
 

@@ -12,10 +12,10 @@ from kubectl_upgrade.model.names import BASELINE_NAME
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.options import Maintenance, Options
+from kubectl_upgrade.simulation.api_paths import BUDGETS, Location
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.simulation.store import BUDGETS, Location
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support.operator import Operator
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from kubectl_upgrade.engine.run_state.events import StepEnds
 from kubectl_upgrade.simulation import objects
+from kubectl_upgrade.simulation.api_paths import DEPLOYMENTS, NAMESPACES, POD_SETS, PODS, RESOURCE_SLICES, Location
 from kubectl_upgrade.simulation.controllers import update_revision
-from kubectl_upgrade.simulation.store import DEPLOYMENTS, NAMESPACES, POD_SETS, PODS, RESOURCE_SLICES, Location
 from tests.support.health_gate import crash, pods_of
 from tests.support.workloads import add_pod, add_replica, add_stateful_set
 

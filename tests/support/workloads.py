@@ -6,8 +6,8 @@ import asyncio
 from dataclasses import replace
 
 from kubectl_upgrade.simulation import objects
+from kubectl_upgrade.simulation.api_paths import JOBS, PODS, STATEFUL_SETS
 from kubectl_upgrade.simulation.controllers import start_member
-from kubectl_upgrade.simulation.store import JOBS, PODS, STATEFUL_SETS
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from tests.support.health_gate import pods_of
 

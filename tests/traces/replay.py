@@ -14,13 +14,13 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.action import Action
+from kubectl_upgrade.simulation.api_paths import PODS
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.helper import Unit
 from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.simulation.rollback import current_state
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.simulation.store import PODS
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Fence, Machine
 from tests.traces.trace import Trace, facts

@@ -23,12 +23,12 @@ from kubectl_upgrade.model.names import LOCK_NAME
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions
+from kubectl_upgrade.simulation.api_paths import BUDGETS, LEASES, Location
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import ClientKilled
 from kubectl_upgrade.simulation.loop import VirtualLoop
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder, MemoryJournal
-from kubectl_upgrade.simulation.store import BUDGETS, LEASES, Location
 from kubectl_upgrade.simulation.world import simulated_world
 
 ROOT = Path(__file__).parents[2]

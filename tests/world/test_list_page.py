@@ -10,9 +10,9 @@ import pytest
 from kubectl_upgrade.facts.nodes import node_object
 from kubectl_upgrade.facts.pods import moving_pod, must_move
 from kubectl_upgrade.facts.shapes import NodeShape, PodShape
+from kubectl_upgrade.simulation.api_paths import NODES, PODS
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.status import present
-from kubectl_upgrade.simulation.store import NODES, PODS
 from kubectl_upgrade.world.list_page import ListPage, NoListError, shaped
 
 ITEMS: list[dict[str, Any]] = [

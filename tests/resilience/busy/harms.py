@@ -5,9 +5,9 @@ from __future__ import annotations
 from functools import partial
 
 from kubectl_upgrade.simulation import objects
+from kubectl_upgrade.simulation.api_paths import API_SERVICES, CSI_NODES, PODS
 from kubectl_upgrade.simulation.cluster import NOT_READY_AFTER
 from kubectl_upgrade.simulation.restarts import leave
-from kubectl_upgrade.simulation.store import API_SERVICES, CSI_NODES, PODS
 from tests.resilience.busy.cluster import BUGGY, Harm
 from tests.support import harm
 from tests.support.apps import fail, image_of, live

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.store import DAEMON_SETS, PODS
+from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, PODS
 from tests.resilience.busy.cluster import BUGGY
 from tests.support import harm
 from tests.support.apps import App, fail, live, timestamp

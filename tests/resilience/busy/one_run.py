@@ -10,8 +10,8 @@ from kubectl_upgrade.engine.run_state.events import Note, StageBegins, StepBegin
 from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions, Selection
+from kubectl_upgrade.simulation.api_paths import DAEMON_SETS
 from kubectl_upgrade.simulation.faults import ClientKilled
-from kubectl_upgrade.simulation.store import DAEMON_SETS
 from tests.resilience.busy import judge
 from tests.resilience.busy.cluster import BusyCluster
 from tests.resilience.busy.harms import HARMS

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from kubectl_upgrade.model.names import RUN_LABEL
 from kubectl_upgrade.simulation import objects
+from kubectl_upgrade.simulation.api_paths import PODS
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.node import new_node
 from kubectl_upgrade.simulation.node_events import record_node_event
 from kubectl_upgrade.simulation.restarts import join, leave
-from kubectl_upgrade.simulation.store import PODS
 from tests.resilience.busy.cluster import BUGGY
 from tests.resilience.busy.mess import release_daemon_set
 from tests.support.add_ons import is_cordoned, repeat
