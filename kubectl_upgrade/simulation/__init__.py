@@ -2,7 +2,7 @@
 
 Where a behaviour is modelled:
 
-- `kubeadm.py`: `kubeadm upgrade`, phase by phase
+- `kubeadm.py`: `kubeadm upgrade`, phase by phase; `kept_settings.py`: the manual settings that survive it
 - `one_restart.py`: a control plane and its kubelet are replaced in one restart, or put back
 - `actions.py`: every action that the tool runs on nodes, also those in `backups.py`, `packages.py` and `rollback.py`
 - `helper.py`: fences and the units of actions; `ssh.py`: how a client reaches them

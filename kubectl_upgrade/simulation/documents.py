@@ -11,7 +11,7 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.action import Action
 from kubectl_upgrade.simulation.control_plane_facts import current_manifest, rendered_manifest
-from kubectl_upgrade.simulation.kubeadm import kept_edits, without_dropped_gates
+from kubectl_upgrade.simulation.kept_settings import kept_edits, without_dropped_gates
 from kubectl_upgrade.simulation.releases import NODE_LOCAL_SOCKET_SINCE
 
 _ENDPOINT = f"containerRuntimeEndpoint: {objects.RUNTIME}\n"

@@ -11,8 +11,8 @@ from hashlib import sha256
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
+from kubectl_upgrade.simulation.kept_settings import drop_edits
 from kubectl_upgrade.simulation.kubeadm import (
-    drop_edits,
     emulated_by,
     keep_manifests,
     name_runtime,

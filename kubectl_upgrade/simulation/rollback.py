@@ -7,7 +7,7 @@ from copy import deepcopy
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.action import Action
 from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS, DEPLOYMENTS
-from kubectl_upgrade.simulation.kubeadm import give_dns_resources
+from kubectl_upgrade.simulation.kept_settings import give_dns_resources
 from kubectl_upgrade.simulation.node import SavedState
 from kubectl_upgrade.simulation.objects import KUBE_SYSTEM
 from kubectl_upgrade.simulation.rollouts import roll_out_daemon_set, roll_out_deployment

@@ -1,0 +1,64 @@
+"""Models the manual settings that a run keeps although kubeadm overwrites them: flags and CoreDNS's resources."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from kubectl_upgrade.simulation.action import Action
+from kubectl_upgrade.simulation.api_paths import DEPLOYMENTS
+from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.node import Node
+from kubectl_upgrade.simulation.objects import KUBE_SYSTEM
+from kubectl_upgrade.simulation.store import copied
+
+
+def kept_settings(node: Node) -> set[str]:
+    """The settings that keep-settings has recorded here in this run."""
+    return {arg for unit in node.units.values() if unit.action == "keep-settings" for arg in unit.args}
+
+
+def kept_edits(node: Node, component: str) -> list[str]:
+    """The manual edits of a manifest that this run keeps."""
+    static, kept = node.static_pods[component], kept_settings(node)
+    edits = [flag for flag in static.by_hand if f"{component}/{flag.partition('=')[0]}" in kept]
+    return without_dropped_gates(node, edits)
+
+
+def drop_edits(node: Node, component: str) -> None:
+    """A new manifest has only those manual edits that this run keeps."""
+    node.static_pods[component].by_hand = kept_edits(node, component)
+
+
+def without_dropped_gates(node: Node, flags: list[str]) -> list[str]:
+    """These flags without the feature gates that keep-settings has named in this run."""
+    recorded, found = kept_settings(node), []
+    for flag in flags:
+        name, _, value = flag.partition("=")
+        if name != "--feature-gates":
+            found.append(flag)
+        elif rest := ",".join(entry for entry in value.split(",") if f"drop={entry}" not in recorded):
+            found.append(f"{name}={rest}")
+    return found
+
+
+def give_dns_resources(cluster: ModelCluster, resources: Mapping[str, Mapping[str, str]]) -> None:
+    """Set the resource requests and limits of CoreDNS, if it is installed."""
+    found = cluster.store.find(DEPLOYMENTS, "coredns", KUBE_SYSTEM)
+    if found is not None:
+        found["spec"]["template"]["spec"]["containers"][0]["resources"] = copied(resources)
+
+
+async def keep_dns_resources(action: Action, *resources: str) -> None:
+    """Set single resources, such as `limits.memory=1Gi`."""
+    async with action.phase("patch"):
+        await action.takes(1)
+        found = action.cluster.store.find(DEPLOYMENTS, "coredns", KUBE_SYSTEM)
+        there = found["spec"]["template"]["spec"]["containers"][0]["resources"] if found is not None else {}
+        kinds = {kind: dict(there.get(kind) or {}) for kind in ("limits", "requests")}
+        for name, _, value in (resource.partition("=") for resource in resources):
+            kind, _, what = name.partition(".")
+            kinds[kind][what] = value
+        give_dns_resources(
+            action.cluster,
+            {kind: {what: size for what, size in sizes.items() if size != "none"} for kind, sizes in kinds.items()},
+        )
