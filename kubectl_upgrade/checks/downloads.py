@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering, finding_on
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.system import ImageSeen, ImageState, Offers, Packages
+from kubectl_upgrade.model.packages import ImageSeen, ImageState, Offers, Packages
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
 from kubectl_upgrade.model.versions import Version, package_version

@@ -14,8 +14,9 @@ from kubectl_upgrade.model.names import (
     RUN_LABEL,
 )
 from kubectl_upgrade.model.nodes import NodeObject
+from kubectl_upgrade.model.packages import Packages
 from kubectl_upgrade.model.records import RunRecord
-from kubectl_upgrade.model.system import Packages, System
+from kubectl_upgrade.model.system import System
 from kubectl_upgrade.package_families import DNF
 
 _MARKED = "is marked as being upgraded by {owner} (label {label})"

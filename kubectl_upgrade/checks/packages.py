@@ -9,7 +9,8 @@ from fnmatch import fnmatchcase
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering, finding_on, systems
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.system import Host, Packages, System
+from kubectl_upgrade.model.packages import Packages
+from kubectl_upgrade.model.system import Host, System
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
 from kubectl_upgrade.package_families import BINARY, FAMILIES

@@ -8,8 +8,8 @@ from datetime import UTC, datetime
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on, systems
 from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.packages import Offers
 from kubectl_upgrade.model.repository_key import RepositoryKey, SigningKey
-from kubectl_upgrade.model.system import Offers
 
 _STEP = "the step refresh-repository-key"
 

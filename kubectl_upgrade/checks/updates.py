@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering, finding_on
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.system import Update, Updates
+from kubectl_upgrade.model.packages import Update, Updates
 from kubectl_upgrade.model.text import several
 
 # the kernel (not each of its versions), container runtimes, libc and libssl, as the package managers name them

@@ -34,7 +34,7 @@ from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.machines import Machines
 from kubectl_upgrade.model.names import NAMESPACE
 from kubectl_upgrade.model.nodes import MovingPod, NodeObject, Pdb, drained
-from kubectl_upgrade.model.system import ImageSeen
+from kubectl_upgrade.model.packages import ImageSeen
 from kubectl_upgrade.model.unknown import NOT_ASKED, Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.model.workloads import Controllers

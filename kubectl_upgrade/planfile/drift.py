@@ -11,8 +11,9 @@ from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm, ManifestFiles
 from kubectl_upgrade.model.inventory import ControlPlane, ReplacedObjects
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS, CORDON_ANNOTATION
 from kubectl_upgrade.model.nodes import NodeObject
+from kubectl_upgrade.model.packages import Packages
 from kubectl_upgrade.model.records import RunRecord
-from kubectl_upgrade.model.system import Host, Packages
+from kubectl_upgrade.model.system import Host
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.planfile.expected import Expected, Progress, changed_in_turn, etcd_tags, expected, objects_restored

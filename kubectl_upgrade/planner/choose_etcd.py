@@ -5,7 +5,7 @@ from __future__ import annotations
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
-from kubectl_upgrade.model.system import ImageSeen
+from kubectl_upgrade.model.packages import ImageSeen
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.rules import etcd_after, etcd_repository, rules_between

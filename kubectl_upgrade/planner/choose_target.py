@@ -13,7 +13,7 @@ from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.logins import control_plane_login_error
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
-from kubectl_upgrade.model.system import Offers
+from kubectl_upgrade.model.packages import Offers
 from kubectl_upgrade.model.text import some_of, visible
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import LATEST_PATCH, RequestedVersion, Version, image_version

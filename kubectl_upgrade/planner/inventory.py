@@ -13,8 +13,9 @@ from kubectl_upgrade.model.inventory import ComponentVersions, ControlPlane, Man
 from kubectl_upgrade.model.machines import DeploymentObject
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.nodes import NodeObject, by_zone
+from kubectl_upgrade.model.packages import Packages
 from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
-from kubectl_upgrade.model.system import Host, Packages
+from kubectl_upgrade.model.system import Host
 from kubectl_upgrade.model.text import natural
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version, image_version

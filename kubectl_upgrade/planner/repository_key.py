@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from kubectl_upgrade.checks.base import systems
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.system import Offers
+from kubectl_upgrade.model.packages import Offers
 from kubectl_upgrade.planfile.plan import Hop, Stage, planned
 from kubectl_upgrade.planner.base_order import at_once
 from kubectl_upgrade.steps.binaries import FetchPackages

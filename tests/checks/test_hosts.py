@@ -16,7 +16,7 @@ from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.model.etcd import Etcd
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.kubelet_config import KubeletConfig, Setting
-from kubectl_upgrade.model.system import ImageSeen
+from kubectl_upgrade.model.packages import ImageSeen
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.sample import sample

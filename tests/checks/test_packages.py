@@ -12,7 +12,8 @@ from kubectl_upgrade.checks import CHECKS, blockers, run_checks
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.system import Host, PackageLock, Packages
+from kubectl_upgrade.model.packages import Packages
+from kubectl_upgrade.model.system import Host, PackageLock
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import needed_images

@@ -9,7 +9,7 @@ import pytest
 from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import StepError, StoppedError
 from kubectl_upgrade.model.etcd import EtcdMember
-from kubectl_upgrade.model.system import ImageSeen
+from kubectl_upgrade.model.packages import ImageSeen
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write

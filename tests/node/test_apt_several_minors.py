@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubectl_upgrade.model.system import Packages
+from kubectl_upgrade.model.packages import Packages
 from tests.support import golden
 from tests.support.checks import findings_of, with_host
 from tests.support.node.machine import KEEP, Machine

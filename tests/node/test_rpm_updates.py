@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from kubectl_upgrade.model.system import Reboot, Update, Updates
+from kubectl_upgrade.model.packages import Update, Updates
+from kubectl_upgrade.model.system import Reboot
 from tests.node.rpm_roots import REPO_FILES
 from tests.support.node.machine import KEEP, action_line
 from tests.support.node.rpm import OLD, SYSTEM, Node, node, rpm_overlays

@@ -10,7 +10,7 @@ from kubectl_upgrade.facts import kubelet_config
 from kubectl_upgrade.gather_and_plan import check_gathered, gather_for_upgrade, plan_upgrade
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.machines import Machines, NodeOwner
-from kubectl_upgrade.model.system import Offers, Packages
+from kubectl_upgrade.model.packages import Offers, Packages
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.planfile.read import load_unchecked

@@ -15,8 +15,9 @@ from kubectl_upgrade.model.kubeadm_config import AddOns, Corefile, CorefilePlugi
 from kubectl_upgrade.model.kubelet_config import KubeletConfig
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.nodes import NodeObject
+from kubectl_upgrade.model.packages import Packages
 from kubectl_upgrade.model.records import RunRecord
-from kubectl_upgrade.model.system import FreeSpace, Host, Packages, System
+from kubectl_upgrade.model.system import FreeSpace, Host, System
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Waiver
 

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.packages import Offers
 from kubectl_upgrade.model.repository_key import RepositoryKey, SigningKey
-from kubectl_upgrade.model.system import Offers
 from tests.support.checks import TARGET, with_host, with_system
 from tests.support.sample_facts import sample_facts
 

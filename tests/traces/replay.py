@@ -8,8 +8,9 @@ from dataclasses import dataclass, replace
 from kubectl_upgrade.facts.hosts import RECORDED
 from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.facts import HostFacts, Kubeadm, Kubelet, ManifestFiles
+from kubectl_upgrade.model.packages import Packages
 from kubectl_upgrade.model.records import RunRecord
-from kubectl_upgrade.model.system import Host, Packages
+from kubectl_upgrade.model.system import Host
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation import objects

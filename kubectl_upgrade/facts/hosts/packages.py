@@ -9,8 +9,8 @@ from contextlib import suppress
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.facts.hosts.openpgp import signing_keys
+from kubectl_upgrade.model.packages import IMAGE_STATES, ImageSeen, Offers, Packages, Update, Updates
 from kubectl_upgrade.model.repository_key import RepositoryKey, SigningKey
-from kubectl_upgrade.model.system import IMAGE_STATES, ImageSeen, Offers, Packages, Update, Updates
 from kubectl_upgrade.model.versions import Version, package_version
 
 

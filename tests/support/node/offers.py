@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kubectl_upgrade.model.system import Offers
+from kubectl_upgrade.model.packages import Offers
 from tests.support.node.machine import Machine
 
 
