@@ -18,10 +18,10 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.model.virtual_ip import holders
 from kubectl_upgrade.planfile.plan import Hop, Plan, PlannedStep, Stage, planned
+from kubectl_upgrade.planner.assembly import Basis, assembled, order_of
 from kubectl_upgrade.planner.backups import target_of, with_objects
 from kubectl_upgrade.planner.base_order import BaseOrder, marked, only_if
 from kubectl_upgrade.planner.inventory import component_version, control_plane_entry, leader_first, managed_of, pools_of
-from kubectl_upgrade.planner.make_plan import Basis, assembled, order_of
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.planner.workers import left_out_of
 from kubectl_upgrade.rules import rules_between

@@ -13,7 +13,7 @@ from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.kubeadm_config import Broken
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.planner.make_plan import errors_of
+from kubectl_upgrade.planner.assembly import errors_of
 from kubectl_upgrade.rules import known_minors, rules_for
 from tests.support import golden
 from tests.support.checks import TARGET, findings_of, results_of, with_add_ons

@@ -1,0 +1,155 @@
+"""What upgrade and rollback plans share: the settings of a hop's order, and the parts of a plan around its hops."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import TypeVar
+
+from kubectl_upgrade.checks import CHECKS, CheckResult
+from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.inventory import (
+    ClusterConfiguration,
+    ControlPlane,
+    Pool,
+)
+from kubectl_upgrade.model.kubelet_endpoint import may_use_endpoint, one_restart_obstacle
+from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.planfile.findings import equal_ones_together
+from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PlanCluster, PreflightEntry
+from kubectl_upgrade.planfile.read import MADE_BY
+from kubectl_upgrade.planner.base_order import BaseOrder
+from kubectl_upgrade.planner.clean_up import with_clean_up
+from kubectl_upgrade.planner.connection_hold import with_connection_hold
+from kubectl_upgrade.planner.hooks import with_hooks
+from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.planner.pod_test import with_pod_test
+from kubectl_upgrade.planner.repository_key import with_key_refresh
+from kubectl_upgrade.planner.windows import with_window
+from kubectl_upgrade.planner.workers import left_out_of
+from kubectl_upgrade.steps.draining.drain import DrainNode
+
+OrderKind = TypeVar("OrderKind", bound=BaseOrder)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Basis:
+    """What every hop of a plan depends on."""
+
+    facts: Facts
+    check_results: Sequence[CheckResult]
+    options: Options
+    control_planes: tuple[ControlPlane, ...]
+    pools: tuple[Pool, ...]
+
+    @property
+    def planned_facts(self) -> Facts:
+        """The facts without the workers that the plan excludes, which is how checks see them."""
+        return self.facts.without(left_out_of(self.facts, self.options.selection))
+
+
+def assembled(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, ...]) -> Plan:
+    """Put a plan together from its parts. `way`: the versions at its start and its end."""
+    facts, options, config = basis.facts, basis.options, basis.facts.kubeadm_config
+    tested = with_pod_test(hops, len(facts.linux), only_control_planes=len(facts.linux) == len(basis.control_planes))
+    plan = Plan(
+        made_by=MADE_BY,
+        cluster=PlanCluster(
+            name=visible(config.cluster_name), uid=facts.uid, ca_hash=facts.ca_hash, from_=way[0], to=way[1]
+        ),
+        cluster_configuration=ClusterConfiguration(
+            control_plane_endpoint=config.control_plane_endpoint,
+            image_repository=config.image_repository,
+            etcd=config.etcd,
+            etcd_image_tag=config.etcd_image_tag,
+            etcd_image_repository=config.etcd_image_repository,
+            dns_image_repository=config.dns_image_repository,
+            dns_image_tag=config.dns_image_tag,
+            dns_disabled=config.dns_disabled,
+            proxy_disabled=config.proxy_disabled,
+        ),
+        control_planes=basis.control_planes,
+        pools=basis.pools,
+        preflight=equal_ones_together(_preflight(basis.check_results)),
+        waivers=tuple(
+            replace(waiver, kubeadm_errors=errors_of(waiver.check, basis.check_results))
+            for waiver in sorted(options.waivers, key=lambda waiver: waiver.check)
+        ),
+        availability=PROBE if options.availability_probe and hops else None,
+        surge=options.surged if any(hop.steps_of(DrainNode) for hop in hops) else (),
+        hops=with_window(
+            with_clean_up(with_hooks(with_key_refresh(tested, facts), options.hooks or {})),
+            options.pool_options.window,
+            basis.control_planes,
+        ),
+    )
+    return with_connection_hold(plan)
+
+
+def order_of(
+    kind: Callable[..., OrderKind],
+    way: tuple[Version, Version],
+    facts: Facts,
+    check_results: Sequence[CheckResult],
+    options: Options,
+    **further: object,
+) -> OrderKind:
+    """Build a hop's order from the facts and options that upgrades and rollbacks share. `way`: the versions at its
+    start and its end. `further`: the fields that are specific to `kind`.
+    """
+    return kind(
+        from_=way[0],
+        to=way[1],
+        stacked_etcd=facts.kubeadm_config.etcd == "stacked",
+        members=len(facts.control_planes),
+        ignored=_ignored_errors(facts, check_results),
+        max_unavailable=options.max_unavailable,
+        drain_seconds=options.drain_seconds,
+        pool_options=options.pool_options,
+        label_pools=options.label_pools,
+        unmanaged_pods="delete" if "unmanaged-pods" in options.waived else "stop",
+        surge=bool(options.surged),
+        one_restart=options.one_restart and not one_restart_obstacle(facts, max(way)),
+        kubelet_via_endpoint=options.kubelet_via_endpoint and may_use_endpoint(facts),
+        trial=options.trial,
+        nodes=len(facts.linux),
+        **further,
+    )
+
+
+def waived(name: str, check_results: Sequence[CheckResult]) -> bool:
+    """Whether this check has a finding that the user waived. A waiver without a finding has no effect."""
+    return any(check_result.check == name and check_result.result == "waived" for check_result in check_results)
+
+
+def errors_of(name: str, check_results: Sequence[CheckResult]) -> tuple[str, ...]:
+    """Errors of kubeadm that steps may ignore because this check is waived."""
+    return CHECKS[name].kubeadm_errors if waived(name, check_results) else ()
+
+
+def _ignored_errors(facts: Facts, check_results: Sequence[CheckResult]) -> Mapping[str, tuple[str, ...]]:
+    """Node → the kubeadm errors that steps may ignore there, because a finding for that node or for the whole cluster
+    is waived. A worker that was not probed is assumed to have the findings of the others.
+    """
+    found = [(one.check, one.finding.node) for one in check_results if one.finding and one.result == "waived"]
+    ignored = {}
+    for node in facts.linux:
+        seen = isinstance(facts.hosts.get(node.name), HostFacts)
+        checks = [check for check, where in found if not seen or where in {None, node.name}]
+        ignored[node.name] = tuple(sorted({error for check in checks for error in CHECKS[check].kubeadm_errors}))
+    return ignored
+
+
+def _preflight(check_results: Sequence[CheckResult]) -> Iterator[PreflightEntry]:
+    """The findings of the checks. Checks that passed are omitted, so that a reviewer reads only what matters."""
+    for one in check_results:
+        if one.finding is not None:
+            yield PreflightEntry(
+                check=one.check,
+                result=one.result,
+                node=one.finding.node,
+                message=visible(one.finding.message),
+                fix=visible(one.finding.fix),
+                diff=tuple(map(visible, one.finding.diff)),
+            )
