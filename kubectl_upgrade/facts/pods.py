@@ -119,6 +119,11 @@ def qualified_kind(owner: Json) -> str:
     return str(owner["kind"]) if group in _BUILT_IN else f"{owner['kind']}.{group}"
 
 
+def pod_name(pod: Json) -> str:
+    """`namespace/name`."""
+    return f"{pod['metadata']['namespace']}/{pod['metadata']['name']}"
+
+
 def must_move(pod: Json) -> bool:
     """Whether a drain has to move it. Mirror pods, pods of DaemonSets, finished pods and our test pods stay."""
     if MIRROR in (pod["metadata"].get("annotations") or {}) or is_test_pod(pod):

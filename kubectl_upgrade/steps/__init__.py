@@ -21,6 +21,7 @@ from kubectl_upgrade.steps import (  # noqa: F401 - importing a module registers
     renewal,
     repository_key,
     rollback,
+    run_label,
     waits,
 )
 from kubectl_upgrade.steps.base import REGISTERED, Step

@@ -7,8 +7,9 @@ from typing import ClassVar, Literal
 
 from kubectl_upgrade.model.types import Seconds, Sha256
 from kubectl_upgrade.steps.base import SHOWN, Step, step
-from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode, UnmarkNode
+from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.effects import Effects, Site, other
+from kubectl_upgrade.steps.run_label import UnmarkNode
 
 _UNDO = "only by your own scripts"
 

@@ -7,7 +7,7 @@ from datetime import datetime
 from typing import Literal, TypeAlias
 
 from kubectl_upgrade.facts.nodes import node_object
-from kubectl_upgrade.facts.pods import is_ready
+from kubectl_upgrade.facts.pods import is_ready, pod_name
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.apiserver import Apiserver
 from kubectl_upgrade.model.clocks import TOKEN_SECONDS, ClockOffset, agreed_offset, skew
@@ -24,7 +24,6 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.wait_limit import WaitLimit
 from kubectl_upgrade.steps.api_objects import read_node
 from kubectl_upgrade.steps.base import SHOWN, Action, NodeTarget, Step, StepContext, machine, step
-from kubectl_upgrade.steps.draining.evictions import pod_name
 from kubectl_upgrade.steps.effects import Effects, Site, command, packages
 from kubectl_upgrade.steps.effects.restart import before_stop
 from kubectl_upgrade.world import Json

@@ -15,7 +15,7 @@ from kubectl_upgrade.planfile.plan import PARALLEL, planned
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.steps.draining.drain import MarkNode
+from kubectl_upgrade.steps.run_label import MarkNode
 from tests.resilience.world import state_of
 from tests.support import golden
 from tests.support.operator import (

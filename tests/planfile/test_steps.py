@@ -8,8 +8,8 @@ from kubectl_upgrade.documents.codec import decoder, encode
 from kubectl_upgrade.documents.problem import dotted
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import PlannedStep
-from kubectl_upgrade.steps.draining.drain import MarkNode
 from kubectl_upgrade.steps.kubeadm import KubeadmApply
+from kubectl_upgrade.steps.run_label import MarkNode
 from kubectl_upgrade.steps.waits import WaitEtcd
 from tests.support import golden
 

@@ -14,7 +14,8 @@ from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.model.nodes import Pdb
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.steps.draining.drain import UncordonNode, guarded
+from kubectl_upgrade.steps.draining.delays import guarded
+from kubectl_upgrade.steps.draining.drain import UncordonNode
 from kubectl_upgrade.workloads.holds import blocking_operator
 
 # the number of a node's pods that each PodDisruptionBudget selects, as it was just before the drain

@@ -15,8 +15,9 @@ from kubectl_upgrade.engine.run_state.retry import GOOD_ANSWERS
 from kubectl_upgrade.engine.run_state.run import Run, step_context
 from kubectl_upgrade.model.errors import AccessError
 from kubectl_upgrade.steps.base import Condition, Step
-from kubectl_upgrade.steps.draining.drain import UncordonNode, UnmarkNode
+from kubectl_upgrade.steps.draining.drain import UncordonNode
 from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode
+from kubectl_upgrade.steps.run_label import UnmarkNode
 from kubectl_upgrade.steps.waits import WaitControlPlane, WaitEtcd
 
 # Enough for kubeadm to find a node up to date, but not for it to restart a static pod.

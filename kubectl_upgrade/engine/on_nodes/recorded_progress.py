@@ -16,7 +16,8 @@ from kubectl_upgrade.planfile.overlap import overlapped_step
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import StageTarget, stage_targets
 from kubectl_upgrade.steps.base import Managed, Worker
-from kubectl_upgrade.steps.draining.drain import DrainNode, UnmarkNode
+from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.steps.run_label import UnmarkNode
 
 
 def finished_targets(plan: Plan, run: str, facts: Facts) -> tuple[str, ...]:

@@ -13,11 +13,12 @@ from kubectl_upgrade.planfile.plan import Kind
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import InstallKubeadm
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
-from kubectl_upgrade.steps.draining.drain import DrainNode, MarkNode, UnmarkNode
+from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.etcd import BackupEtcd, PullEtcd
 from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.kubelet import KubeletViaEndpoint, KubeletViaOwnApiserver
 from kubectl_upgrade.steps.released import MoveEtcd, PinEtcd, UnpinEtcd
+from kubectl_upgrade.steps.run_label import MarkNode, UnmarkNode
 from kubectl_upgrade.steps.traits import changes_only_kubelet, is_a, needs_drain
 from kubectl_upgrade.steps.waits import WaitControlPlane, WaitEtcd
 

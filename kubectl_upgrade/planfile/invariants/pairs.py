@@ -10,10 +10,11 @@ from kubectl_upgrade.planfile.plan import DRAIN, DRAIN_WAIVER
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import InstallKubelet
 from kubectl_upgrade.steps.containerd import InstallContainerd
-from kubectl_upgrade.steps.draining.drain import DrainNode, MarkNode, UncordonNode, UnmarkNode
+from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.kubelet import ReplaceKubelet, RestartKubelet
 from kubectl_upgrade.steps.maintenance import RebootNode, WaitMachine
+from kubectl_upgrade.steps.run_label import MarkNode, UnmarkNode
 from kubectl_upgrade.steps.traits import (
     changes_kubelet,
     installs_kubelet,

@@ -1,9 +1,9 @@
-"""Steps that take a node out of service and back: label, cordon, drain and uncordon it."""
+"""Steps that take a node out of service and back: cordon, drain and uncordon it."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import field, replace
+from collections.abc import Mapping, Sequence
+from dataclasses import field
 from functools import partial
 from typing import Literal
 
@@ -14,18 +14,19 @@ from kubectl_upgrade.facts.pods import (
     keeps_empty_dir,
     moving_pod,
     must_move,
+    pod_name,
     read_pdbs,
 )
 from kubectl_upgrade.model.errors import NodeSkippedError, StepError
-from kubectl_upgrade.model.names import CORDON_ANNOTATION, EPOCH_ANNOTATION, RUN_LABEL
+from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.model.nodes import MovingPod
-from kubectl_upgrade.model.text import several, some_of
+from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.types import Seconds
-from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.wait_limit import WaitLimit
 from kubectl_upgrade.steps.api_objects import change_node, read_node
 from kubectl_upgrade.steps.base import SHOWN, EvictionRefusedError, Permission, Step, StepContext, Worker, step
-from kubectl_upgrade.steps.draining.evictions import Evictions, pod_name
+from kubectl_upgrade.steps.draining.delays import expected_delays
+from kubectl_upgrade.steps.draining.evictions import Evictions
 from kubectl_upgrade.steps.draining.surge import cancel_restarts, surged_deployment
 from kubectl_upgrade.steps.draining.unfinished_work import UnfinishedWork, UnfinishedWorkError
 from kubectl_upgrade.steps.effects import NODE, Effects, Site, api
@@ -206,100 +207,3 @@ async def _give_up(context: StepContext) -> str:
     await cancel_restarts(context)
     lifted = await uncordon(context)
     return f"{'the node was uncordoned' if lifted else 'this run did not cordon it'}; its kubelet is still running"
-
-
-def expected_delays(pods: Sequence[Json], matchers: Maybe[Sequence[PdbMatcher]], limit_seconds: int) -> list[str]:
-    """Predict what will delay the drain of these pods: one line for each PodDisruptionBudget and each slow pod."""
-    slow = [pod for pod in pods if pod["spec"].get("terminationGracePeriodSeconds", 0) > limit_seconds]
-    lines = [
-        f"{pod['metadata']['namespace']}/{pod['metadata']['name']} may take "
-        f"{pod['spec']['terminationGracePeriodSeconds']} s to terminate; the drain times out after {limit_seconds} s"
-        for pod in slow
-    ]
-    if isinstance(matchers, Unknown):
-        return [*lines, f"PodDisruptionBudgets could not be read: {matchers.reason}"]
-    return [*lines, *_budgets(guarded(pods, matchers))]
-
-
-def guarded(pods: Sequence[Json], matchers: Sequence[PdbMatcher]) -> dict[PdbMatcher, list[MovingPod]]:
-    """Map each PodDisruptionBudget to the pods that it selects."""
-    found: dict[PdbMatcher, list[MovingPod]] = {}
-    grouped = by_namespace(matchers)
-    for pod in pods:
-        near = grouped.get(pod["metadata"]["namespace"], [])
-        moving = moving_pod(pod, near)
-        for matcher in near:
-            if matcher.budget.name in moving.budgets:
-                found.setdefault(replace(matcher, budget=matcher.budget.over(moving)), []).append(moving)
-    return found
-
-
-def _budgets(found: Mapping[PdbMatcher, Sequence[MovingPod]]) -> Iterator[str]:
-    for matcher, pods in found.items():
-        budget = matcher.budget
-        twice = [str(pod) for pod in pods if len(pod.budgets) > 1]
-        if twice:
-            names = " and ".join(pods[0].budgets)
-            yield f"PDBs {names} both select {some_of(twice)}: the Eviction API never evicts such a pod"
-            continue
-        held = [str(pod) for pod in pods if budget.holds(pod)]
-        if held:
-            never = "never allows an eviction" if budget.never else "allows no eviction now"
-            yield f"PDB {budget} ({budget.rule}) {never}, {budget.lack}: {some_of(held)}"
-        elif len(pods) > budget.allowed > 0:
-            allowed = several(budget.allowed, "eviction")
-            yield f"PDB {budget} ({budget.rule}) allows {allowed} at a time, but covers {len(pods)} pods on this node"
-
-
-@step(
-    "label the node with the run ID",
-    work="housekeeping",
-    seconds=1,
-    restarts=(),
-    software="none",
-    requires=None,
-    before_actions=True,
-    runs_before_turn=True,
-    undo="unmark-node removes the label",
-)
-class MarkNode(Step):
-    """Label the node with this run. Other runs refuse to plan or apply while the label is there."""
-
-    def effects(self, site: Site) -> Effects:
-        yield api("patch", "nodes", NODE, "adds the label")
-
-    async def done(self, context: StepContext) -> bool:
-        node = await read_node(context)
-        return bool(node["metadata"].get("labels", {}).get(RUN_LABEL) == context.short_run_id)
-
-    async def run(self, context: StepContext) -> None:
-        await change_node(context, lambda _: {"metadata": {"labels": {RUN_LABEL: context.short_run_id}}})
-
-
-@step("remove the run ID label", work="housekeeping", seconds=1, restarts=(), software="none", requires=None)
-class UnmarkNode(Step):
-    """Remove the label that mark-node set, and no other run's."""
-
-    def effects(self, site: Site) -> Effects:
-        yield api("patch", "nodes", NODE, "removes the label")
-
-    async def done(self, context: StepContext) -> bool:
-        return not _marks(await read_node(context), context.short_run_id)
-
-    async def run(self, context: StepContext) -> None:
-        def remove(node: Json) -> Json | None:
-            marks = _marks(node, context.short_run_id)
-            return {"metadata": {kind: dict.fromkeys(names) for kind, names in marks.items()}} if marks else None
-
-        await change_node(context, remove)
-
-
-def _marks(node: Json, short_run_id: str) -> dict[str, list[str]]:
-    """Return this run's marks on the Node: its label, and the annotation that a take-over sets."""
-    metadata = node["metadata"]
-    found: dict[str, list[str]] = {}
-    if (metadata.get("labels") or {}).get(RUN_LABEL) == short_run_id:
-        found["labels"] = [RUN_LABEL]
-    if (metadata.get("annotations") or {}).get(EPOCH_ANNOTATION, "").startswith(f"{short_run_id}-"):
-        found["annotations"] = [EPOCH_ANNOTATION]
-    return found
