@@ -10,12 +10,12 @@ from kubectl_upgrade.differences.compare import Comparison, compare, shows_diffe
 from kubectl_upgrade.engine.on_nodes.between_runs import FENCE, OpenNode, open_node, release_node, require_no_run
 from kubectl_upgrade.engine.on_nodes.forecast import Forecaster, drains_of
 from kubectl_upgrade.engine.on_nodes.read_once import ObjectsRead
+from kubectl_upgrade.engine.one_stage import for_each_target
 from kubectl_upgrade.engine.pod_test.runner import PodTestRunner
 from kubectl_upgrade.engine.pod_test.scheduling import PodScheduling, delete_test_pods
 from kubectl_upgrade.engine.run_state.events import Note, StepBegins, StepEnds, StepSays, Watch
 from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import Stop
-from kubectl_upgrade.engine.schedule import for_each_target
 from kubectl_upgrade.forecast.result import Forecast
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
