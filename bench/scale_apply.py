@@ -26,7 +26,7 @@ from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.steps.base import Target, Worker
+from kubectl_upgrade.steps.targets import Target, Worker
 
 _TARGET = RequestedVersion.parse("v1.35.4")
 

@@ -13,10 +13,11 @@ from kubectl_upgrade.model.text import natural
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
 from kubectl_upgrade.planfile.targets import targets_of_hop
-from kubectl_upgrade.steps.base import Step, Target
+from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import TryControlPlane, TryKubelet
 from kubectl_upgrade.steps.kubeadm import KeepSettings, KubeadmUpgrade
 from kubectl_upgrade.steps.renewal import ReconfigureNode
+from kubectl_upgrade.steps.targets import Target
 
 # if a document differs in more ways than this, only the nodes of the rarest ones are named
 MAX_VARIANTS = 10

@@ -16,7 +16,7 @@ from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.planfile.overlap import overlapped_step
 from kubectl_upgrade.planfile.plan import Hop, PlannedStep, Stage
 from kubectl_upgrade.planfile.targets import StageTarget
-from kubectl_upgrade.steps.base import Target
+from kubectl_upgrade.steps.targets import Target
 
 
 @dataclass(slots=True)

@@ -18,7 +18,7 @@ from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.planfile.plan import PlannedStep
 from kubectl_upgrade.planfile.targets import stage_targets
-from kubectl_upgrade.steps.base import machine
+from kubectl_upgrade.steps.targets import machine
 
 
 async def finish_in_flight(run: Run, *, known: bool) -> None:

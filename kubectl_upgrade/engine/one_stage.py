@@ -22,7 +22,7 @@ from kubectl_upgrade.model.errors import LockedError, StepError, StoppedError, U
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.planfile.plan import PARALLEL, Hop, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, nodes_at_once
-from kubectl_upgrade.steps.base import Target, WholeCluster, Worker
+from kubectl_upgrade.steps.targets import Target, WholeCluster, Worker
 
 
 async def run_stage(run: Run, hop: Hop, stage: Stage, targets: Sequence[Target]) -> None:

@@ -12,7 +12,8 @@ from kubectl_upgrade.engine.on_nodes.step_call import StepCall, run_step
 from kubectl_upgrade.engine.on_nodes.step_journal import StepJournal, StepResult
 from kubectl_upgrade.engine.step_table import Handling, handlings_of
 from kubectl_upgrade.planfile.plan import PlannedStep
-from kubectl_upgrade.steps.base import Step, WholeCluster, machine
+from kubectl_upgrade.steps.base import Step
+from kubectl_upgrade.steps.targets import WholeCluster, machine
 
 
 async def do_step(past: PastActions, planned: PlannedStep) -> float:

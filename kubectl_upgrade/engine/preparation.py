@@ -23,10 +23,10 @@ from kubectl_upgrade.model.tagged_lines import Tag, tagged
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
 from kubectl_upgrade.planfile.targets import node_targets, targets_of
-from kubectl_upgrade.steps.base import NodeTarget, Target, WholeCluster, machine
 from kubectl_upgrade.steps.etcd import BackupEtcd
 from kubectl_upgrade.steps.forecast import ForecastDrains
 from kubectl_upgrade.steps.pod_test import TakePodBaseline
+from kubectl_upgrade.steps.targets import NodeTarget, Target, WholeCluster, machine
 from kubectl_upgrade.world import World
 
 

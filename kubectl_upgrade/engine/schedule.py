@@ -20,7 +20,7 @@ from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.ids import TargetId
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.planfile.targets import stage_targets, targets_of
-from kubectl_upgrade.steps.base import Managed, Target, Worker
+from kubectl_upgrade.steps.targets import Managed, Target, Worker
 
 
 async def run_stages(run: Run, absent: frozenset[str], limits: Limits) -> None:

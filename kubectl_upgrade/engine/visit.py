@@ -24,7 +24,7 @@ from kubectl_upgrade.model.records import NOTHING_RAN
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import PlannedStep
 from kubectl_upgrade.planfile.targets import StageTarget
-from kubectl_upgrade.steps.base import NodeTarget, WholeCluster, Worker, machine
+from kubectl_upgrade.steps.targets import NodeTarget, WholeCluster, Worker, machine
 
 
 @dataclass(slots=True)

@@ -13,9 +13,10 @@ from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import StageTarget, stage_targets, stages_of
 from kubectl_upgrade.rules import etcd_after
-from kubectl_upgrade.steps.base import Step, Target, WholeCluster
+from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.released import MoveEtcd, PinEtcd
 from kubectl_upgrade.steps.rollback import RestoreObjects
+from kubectl_upgrade.steps.targets import Target, WholeCluster
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -10,7 +10,7 @@ from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.steps.base import Managed
+from kubectl_upgrade.steps.targets import Managed
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,7 +9,7 @@ from kubectl_upgrade.model.inventory import Pool
 from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment, needs_rollout
 from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.plan import Hop, Plan, PlannedStep, PoolTargets, Stage
-from kubectl_upgrade.steps.base import Managed, NodeTarget, Target, WholeCluster, Worker
+from kubectl_upgrade.steps.targets import Managed, NodeTarget, Target, WholeCluster, Worker
 
 # targets whose nodes are replaced by controllers in the cluster
 MANAGED = frozenset({"machineDeployments", "clusterTopologies"})

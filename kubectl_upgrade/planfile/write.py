@@ -14,7 +14,7 @@ from kubectl_upgrade.planfile.findings import grouped
 from kubectl_upgrade.planfile.overview import overview, title
 from kubectl_upgrade.planfile.plan import PARALLEL, Hop, Plan, PoolTargets, Stage
 from kubectl_upgrade.planfile.targets import staying_pools, targets_of_hop
-from kubectl_upgrade.steps.base import Managed, Step, Target, Worker
+from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import InstallKubelet
 from kubectl_upgrade.steps.control_plane import KubeadmPreflight
 from kubectl_upgrade.steps.draining.drain import DrainNode
@@ -25,6 +25,7 @@ from kubectl_upgrade.steps.kubelet import CleanKubeletFlags, KubeletViaEndpoint
 from kubectl_upgrade.steps.maintenance import RebootNode
 from kubectl_upgrade.steps.released import MoveEtcd
 from kubectl_upgrade.steps.renewal import Renewal
+from kubectl_upgrade.steps.targets import Managed, Target, Worker
 from kubectl_upgrade.steps.traits import upgrades_in_one_restart
 from kubectl_upgrade.steps.waits import WaitControlPlane
 

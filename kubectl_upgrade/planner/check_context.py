@@ -22,12 +22,12 @@ from kubectl_upgrade.planner.dropped_gates import missed_gates
 from kubectl_upgrade.planner.label_pools import limits_of, members_of
 from kubectl_upgrade.planner.options import Options, drain_cap_seconds
 from kubectl_upgrade.planner.workers import left_out_of
-from kubectl_upgrade.steps.base import Managed
 from kubectl_upgrade.steps.clean_up import CleanUp
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
 from kubectl_upgrade.steps.released import PinEtcd
+from kubectl_upgrade.steps.targets import Managed
 
 
 def context_of_options(options: Options, facts: Facts, target: Version, *, rollback: bool = False) -> CheckContext:

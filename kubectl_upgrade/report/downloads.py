@@ -14,11 +14,12 @@ from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import stages_of
 from kubectl_upgrade.planner.default_plan import default_plan
 from kubectl_upgrade.rules import OFFICIAL_REGISTRY, needed_images, unknown_images
-from kubectl_upgrade.steps.base import NodeTarget, Step, Worker
+from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import PackageStep, PullImages
 from kubectl_upgrade.steps.containerd import FetchContainerd
 from kubectl_upgrade.steps.etcd import BackupEtcd, PullEtcd
 from kubectl_upgrade.steps.maintenance import InstallUpdates
+from kubectl_upgrade.steps.targets import NodeTarget, Worker
 
 _BINARIES = ("kubeadm", "kubelet", "kubectl")
 # the package manager chooses their versions

@@ -8,7 +8,7 @@ from math import ceil
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.planfile.plan import PARALLEL, Plan, PlannedStep, PoolTargets, Stage
 from kubectl_upgrade.steps import STEPS
-from kubectl_upgrade.steps.base import Target, Worker
+from kubectl_upgrade.steps.targets import Target, Worker
 
 # stands for the time that a target spends outside its steps, in a stage that changes it
 GATE = "gate"

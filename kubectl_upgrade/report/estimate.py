@@ -14,7 +14,7 @@ from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.plan import Plan, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, stages_of
 from kubectl_upgrade.report.durations import GATE, DurationEstimate
-from kubectl_upgrade.steps.base import Step, Target
+from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import TryControlPlane
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.etcd import BackupEtcd
@@ -22,6 +22,7 @@ from kubectl_upgrade.steps.forecast import ForecastDrains
 from kubectl_upgrade.steps.hooks import Hook
 from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.restart import OneRestart
+from kubectl_upgrade.steps.targets import Target
 from kubectl_upgrade.world import Json
 
 # what each GiB adds to a step that copies etcd's data, or starts etcd and an API server with it

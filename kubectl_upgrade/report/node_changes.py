@@ -10,8 +10,8 @@ from kubectl_upgrade.engine.effects import effects_of_engine
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.effects import StepEffects, effects_of, on_node
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.steps.base import Target, WholeCluster
 from kubectl_upgrade.steps.effects import Effect
+from kubectl_upgrade.steps.targets import Target, WholeCluster
 
 LEGEND = "`*` is any text, `{a,b}` is any of these, and `[word]` is optional."
 _ENGINE = "every run"

@@ -20,7 +20,7 @@ from kubectl_upgrade.engine.run_state.events import (
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
 from kubectl_upgrade.planfile.targets import stages_of
 from kubectl_upgrade.report.durations import DurationEstimate
-from kubectl_upgrade.steps.base import Target
+from kubectl_upgrade.steps.targets import Target
 
 
 @dataclass(slots=True)

@@ -28,9 +28,9 @@ from kubectl_upgrade.report.excuses import health_excuses, health_verdict, skipp
 from kubectl_upgrade.report.skipped_trials import SkippedTrial, skipped_trials
 from kubectl_upgrade.report.times import NodeTimes, times_of
 from kubectl_upgrade.steps import STEPS
-from kubectl_upgrade.steps.base import Target, Worker
 from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.restart import OneRestart
+from kubectl_upgrade.steps.targets import Target, Worker
 from kubectl_upgrade.world import Json
 
 Role: TypeAlias = Literal["control plane", "worker", "cluster"]

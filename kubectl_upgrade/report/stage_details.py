@@ -11,7 +11,8 @@ from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import stages_of
 from kubectl_upgrade.planfile.write import stage_comment
 from kubectl_upgrade.report.changes import in_words
-from kubectl_upgrade.steps.base import Step, Target, WholeCluster
+from kubectl_upgrade.steps.base import Step
+from kubectl_upgrade.steps.targets import Target, WholeCluster
 
 
 class StepDetail(NamedTuple):

@@ -8,74 +8,13 @@ from dataclasses import dataclass, field
 from typing import ClassVar, Literal, Protocol, TypeAlias, TypeVar, dataclass_transform
 
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane, Pool, PoolNode
-from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
+from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
+from kubectl_upgrade.model.planned_machines import MachineDeployment
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.effects import Effects, Site
+from kubectl_upgrade.steps.targets import NodeTarget, Target, WholeCluster
 from kubectl_upgrade.workloads.last_replicas import LastReplicas
-from kubectl_upgrade.world import Clock, Cluster, Machine, Nodes
-
-
-@dataclass(frozen=True, slots=True)
-class Worker:
-    """A worker, and the pool whose package manager and patches it shares."""
-
-    node: PoolNode
-    pool: Pool
-
-    @property
-    def name(self) -> str:
-        return self.node.name
-
-    @property
-    def uid(self) -> str:
-        return self.node.uid
-
-    @property
-    def address(self) -> str:
-        return self.node.address
-
-    @property
-    def packages(self) -> str:
-        return self.pool.packages
-
-    @property
-    def patches(self) -> str:
-        return self.pool.patches
-
-
-@dataclass(frozen=True, slots=True)
-class WholeCluster:
-    """The target of steps that change the cluster and no single node."""
-
-    name: str = "cluster"
-
-
-@dataclass(frozen=True, slots=True)
-class Managed(WholeCluster):
-    """A MachineDeployment or Cluster. Its controllers replace its nodes, so no step runs on them.
-
-    Its name is `namespace:name`, which cannot collide with the name of a Node.
-    """
-
-    entry: MachineDeployment | ClusterTopology = field(kw_only=True)
-
-    @classmethod
-    def of(cls, entry: MachineDeployment | ClusterTopology) -> Managed:
-        return cls(f"{entry.namespace}:{entry.name}", entry=entry)
-
-    @property
-    def uid(self) -> str:
-        return self.entry.uid
-
-
-NodeTarget: TypeAlias = ControlPlane | Worker
-Target: TypeAlias = ControlPlane | Worker | WholeCluster
-
-
-def machine(target: NodeTarget) -> Machine:
-    """The node's name and address, for ssh."""
-    return Machine(target.name, target.address)
+from kubectl_upgrade.world import Clock, Cluster, Nodes
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -12,10 +12,11 @@ from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.types import MinorLine, Pattern, Size
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.package_families import FAMILIES
-from kubectl_upgrade.steps.base import Action, NodeTarget, Step, StepContext, step
+from kubectl_upgrade.steps.base import Action, Step, StepContext, step
 from kubectl_upgrade.steps.effects import Effects, Site, packages
 from kubectl_upgrade.steps.effects.images import TRIAL_EFFECTS, pull_images
 from kubectl_upgrade.steps.restart import manifest_arguments
+from kubectl_upgrade.steps.targets import NodeTarget
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

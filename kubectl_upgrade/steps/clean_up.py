@@ -9,8 +9,9 @@ from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.steps.base import Action, NodeTarget, Step, StepContext, step
+from kubectl_upgrade.steps.base import Action, Step, StepContext, step
 from kubectl_upgrade.steps.effects import Effects, Site, command, file, only
+from kubectl_upgrade.steps.targets import NodeTarget
 
 # more than the limit that the action sets itself
 _LIMIT_SECONDS = 180

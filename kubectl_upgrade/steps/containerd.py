@@ -8,9 +8,10 @@ from typing import Annotated
 from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.model.tagged_lines import Tag, tagged
 from kubectl_upgrade.model.types import ContainerdVersion, Sha256, Size
-from kubectl_upgrade.steps.base import Action, NodeTarget, Step, StepContext, step
+from kubectl_upgrade.steps.base import Action, Step, StepContext, step
 from kubectl_upgrade.steps.effects import Effects, Site, command, file, only, other, packages
 from kubectl_upgrade.steps.effects.restart import before_stop
+from kubectl_upgrade.steps.targets import NodeTarget
 
 _TARBALL = "if containerd was installed from a tarball"
 

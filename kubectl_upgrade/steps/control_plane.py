@@ -6,7 +6,7 @@ from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.model.types import EtcdTag, KubeadmError, MinorLine
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.steps.base import Action, NodeTarget, Step, step
+from kubectl_upgrade.steps.base import Action, Step, step
 from kubectl_upgrade.steps.binaries import InstallKubeadm, older_binary
 from kubectl_upgrade.steps.effects import Effects, Site, file, kubeadm, only, packages
 from kubectl_upgrade.steps.effects.images import TRIAL_EFFECTS
@@ -14,6 +14,7 @@ from kubectl_upgrade.steps.effects.restart import kubelet_binary, one_restart
 from kubectl_upgrade.steps.kubeadm import ignored, older_manifest
 from kubectl_upgrade.steps.restart import OneRestart
 from kubectl_upgrade.steps.rollback import PUTS_ITSELF_BACK, RestoreStaticPods
+from kubectl_upgrade.steps.targets import NodeTarget
 
 # Enough to repeat the trial if settings have changed, to wait five minutes each for the new components and for a
 # revert, and to install the kubelet's package.

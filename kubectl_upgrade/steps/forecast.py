@@ -7,9 +7,10 @@ from dataclasses import field
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
 from kubectl_upgrade.model.types import Seconds
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.steps.base import SHOWN, Action, NodeTarget, Step, step
+from kubectl_upgrade.steps.base import SHOWN, Action, Step, step
 from kubectl_upgrade.steps.effects import Effects, Site
 from kubectl_upgrade.steps.effects.images import TRIAL_EFFECTS
+from kubectl_upgrade.steps.targets import NodeTarget
 
 # enough to copy a database of 8 GiB, and for an API server to read it
 _START_SECONDS = 7200

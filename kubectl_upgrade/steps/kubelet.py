@@ -9,11 +9,12 @@ from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.model.types import KubeadmError, OneOf, Size
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.steps.base import Action, NodeTarget, Step, step
+from kubectl_upgrade.steps.base import Action, Step, step
 from kubectl_upgrade.steps.binaries import InstallKubeadm, InstallKubelet, older_binary
 from kubectl_upgrade.steps.effects import Effects, Site, command, file, kubeadm, only, packages
 from kubectl_upgrade.steps.effects.restart import RESTART_KUBELET, before_stop, exchange, kubelet_binary
 from kubectl_upgrade.steps.kubeadm import ConfiguresWorker, ignored
+from kubectl_upgrade.steps.targets import NodeTarget
 
 _POD_INFRA = "pod-infra-container-image"
 # flags that only the kubeadm of this minor removes from that file when it upgrades a node

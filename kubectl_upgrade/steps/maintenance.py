@@ -23,9 +23,10 @@ from kubectl_upgrade.model.types import ContainerdVersion, Seconds
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.wait_limit import WaitLimit
 from kubectl_upgrade.steps.api_objects import read_node
-from kubectl_upgrade.steps.base import SHOWN, Action, NodeTarget, Step, StepContext, machine, step
+from kubectl_upgrade.steps.base import SHOWN, Action, Step, StepContext, step
 from kubectl_upgrade.steps.effects import Effects, Site, command, packages
 from kubectl_upgrade.steps.effects.restart import before_stop
+from kubectl_upgrade.steps.targets import NodeTarget, machine
 from kubectl_upgrade.world import Json
 
 Take: TypeAlias = Literal["security", "all"]

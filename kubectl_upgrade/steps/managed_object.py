@@ -11,7 +11,8 @@ from kubectl_upgrade.model.names import ROLLOUT_ANNOTATION, ROLLOUT_LABEL
 from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.api_objects import change_object
-from kubectl_upgrade.steps.base import Managed, StepContext
+from kubectl_upgrade.steps.base import StepContext
+from kubectl_upgrade.steps.targets import Managed
 from kubectl_upgrade.world import Json
 
 

@@ -7,8 +7,9 @@ from dataclasses import field
 from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.types import Seconds
-from kubectl_upgrade.steps.base import SHOWN, Action, NodeTarget, Step, StepContext, Worker, step
+from kubectl_upgrade.steps.base import SHOWN, Action, Step, StepContext, step
 from kubectl_upgrade.steps.effects import Effects, Site, api, only
+from kubectl_upgrade.steps.targets import NodeTarget, Worker
 
 _UNDO = "not needed: the step deletes its pod, and the end of the run deletes the pod of an interrupted step"
 # how long the action may take beyond its waits for the pod

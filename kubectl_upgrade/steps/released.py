@@ -19,10 +19,11 @@ from kubectl_upgrade.model.names import ETCD_TAG_ANNOTATION
 from kubectl_upgrade.model.types import EtcdTag, Pattern, Size
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG, PATCH_KUBEADM_CONFIG, change_kubeadm_config
-from kubectl_upgrade.steps.base import Action, NodeTarget, Step, StepContext, step
+from kubectl_upgrade.steps.base import Action, Step, StepContext, step
 from kubectl_upgrade.steps.effects import Effects, Site, api, kubeadm
 from kubectl_upgrade.steps.effects.restart import before_stop
 from kubectl_upgrade.steps.kubeadm import LIMIT_SECONDS
+from kubectl_upgrade.steps.targets import NodeTarget
 from kubectl_upgrade.world import Json
 
 _FORGET = f"kubectl -n kube-system annotate cm kubeadm-config {ETCD_TAG_ANNOTATION}-"

@@ -8,11 +8,12 @@ from typing import Annotated
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.types import CertificateName, Size
-from kubectl_upgrade.steps.base import Action, NodeTarget, StepContext, step
+from kubectl_upgrade.steps.base import Action, StepContext, step
 from kubectl_upgrade.steps.effects import Effects, Site, command, file, kubeadm
 from kubectl_upgrade.steps.effects.restart import exchange, one_restart
 from kubectl_upgrade.steps.restart import OneRestart, manifest_arguments
 from kubectl_upgrade.steps.rollback import PUTS_ITSELF_BACK
+from kubectl_upgrade.steps.targets import NodeTarget
 
 _ACTION = "renew-files"
 # five minutes for the new components, and five more if the previous ones have to be restored

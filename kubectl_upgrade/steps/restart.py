@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, fields
 
 from kubectl_upgrade.model.inventory import ControlPlane
-from kubectl_upgrade.steps.base import NodeTarget, Step
+from kubectl_upgrade.steps.base import Step
+from kubectl_upgrade.steps.targets import NodeTarget
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -7,11 +7,12 @@ from dataclasses import dataclass
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
 from kubectl_upgrade.model.types import EtcdTagOrNone
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.steps.base import Action, NodeTarget, Step, step
+from kubectl_upgrade.steps.base import Action, Step, step
 from kubectl_upgrade.steps.effects import Effects, Site, api, kubeadm
 from kubectl_upgrade.steps.effects.restart import one_restart
 from kubectl_upgrade.steps.kubeadm import KUBELETS_GRACE, Grace, optional_arguments
 from kubectl_upgrade.steps.restart import OneRestart
+from kubectl_upgrade.steps.targets import NodeTarget
 
 PUTS_ITSELF_BACK = (
     "if a component does not become ready, the node restores the previous files automatically, even after a power "

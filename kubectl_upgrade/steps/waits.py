@@ -20,7 +20,8 @@ from kubectl_upgrade.model.types import Range, Seconds
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.steps.api_objects import read_node
-from kubectl_upgrade.steps.base import SHOWN, Condition, Permission, Step, StepContext, machine, step
+from kubectl_upgrade.steps.base import SHOWN, Condition, Permission, Step, StepContext, step
+from kubectl_upgrade.steps.targets import machine
 from kubectl_upgrade.world import Clock, Json
 
 # The wait ends once kube-proxy is updated on this many nodes. A larger rollout continues during the next steps.

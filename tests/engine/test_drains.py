@@ -14,10 +14,10 @@ from kubectl_upgrade.planner.options import Options, PoolOptions
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import BUDGETS
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.steps.base import Worker
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.draining.evictions import Evictions
 from kubectl_upgrade.steps.draining.refusals import Refusals
+from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.world import Json
 from tests.support.drains import add_budget, add_workload, delete_budget, notes, options, small, upgraded_workers
 from tests.support.operator import Operator, assert_upgraded, leftovers, when_stage_begins

@@ -27,7 +27,7 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.restarts import cut
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.steps.base import Worker
+from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.world import Clock, Fence, Journal
 from tests.support.operator import Operator
 from tests.support.output import lines_with

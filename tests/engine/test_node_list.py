@@ -16,7 +16,7 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault, Point
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.steps.base import Worker
+from kubectl_upgrade.steps.targets import Worker
 from tests.support.operator import Operator
 
 

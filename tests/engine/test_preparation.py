@@ -5,7 +5,7 @@ from __future__ import annotations
 from kubectl_upgrade.engine.on_nodes.between_runs import FENCE
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.steps.base import machine
+from kubectl_upgrade.steps.targets import machine
 from tests.support.operator import Operator, changed_nodes
 from tests.support.preparation import prepared
 

@@ -11,7 +11,7 @@ from kubectl_upgrade.simulation.api import SimulatedApi
 from kubectl_upgrade.simulation.api_paths import NODES
 from kubectl_upgrade.simulation.client import Client
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.steps.base import WholeCluster
+from kubectl_upgrade.steps.targets import WholeCluster
 from kubectl_upgrade.steps.waits import WaitAddOns
 from kubectl_upgrade.world import Json
 from tests.support import golden

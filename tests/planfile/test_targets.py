@@ -9,7 +9,7 @@ import pytest
 from kubectl_upgrade.planfile.plan import Plan, PoolTargets, Stage
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.targets import targets_of
-from kubectl_upgrade.steps.base import WholeCluster, Worker
+from kubectl_upgrade.steps.targets import WholeCluster, Worker
 
 
 @pytest.fixture

@@ -108,7 +108,7 @@ def _work_done(plan: Plan, history: History) -> str:
 def _finished_rollouts(plan: Plan, history: History) -> str:
     """Count the MachineDeployments and topologies whose Machines were replaced, as in ` and 1 of 2 groups`."""
     from kubectl_upgrade.planfile.targets import awaiting_deletion, left_behind, rolled_out, stage_targets
-    from kubectl_upgrade.steps.base import Managed
+    from kubectl_upgrade.steps.targets import Managed
 
     planned = {one.target.name for one in stage_targets(plan) if isinstance(one.target, Managed)}
     behind = {*left_behind(plan), *awaiting_deletion(plan)}

@@ -19,7 +19,7 @@ from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.targets import left_behind, rolled_out
-from kubectl_upgrade.steps.base import machine
+from kubectl_upgrade.steps.targets import machine
 from kubectl_upgrade.world import World
 
 __all__ = ["ClusterState", "State", "cluster_state"]

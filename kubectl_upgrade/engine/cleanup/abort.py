@@ -35,7 +35,7 @@ from kubectl_upgrade.model.names import NAMESPACE, PLAN_REPAIR
 from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.read import load_unchecked
-from kubectl_upgrade.steps.base import NodeTarget
+from kubectl_upgrade.steps.targets import NodeTarget
 from kubectl_upgrade.world import World
 
 

@@ -20,7 +20,7 @@ from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.backups import backups_of, choose_backups
-from kubectl_upgrade.steps.base import NodeTarget, machine
+from kubectl_upgrade.steps.targets import NodeTarget, machine
 from kubectl_upgrade.world import World
 
 

@@ -23,11 +23,12 @@ from kubectl_upgrade.model.names import BASELINE_NAME, LOCK_COLLECTION, PROBE_NA
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.targets import node_targets
-from kubectl_upgrade.steps.base import NodeTarget, Step, Target, Worker, machine
+from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.draining.surge import cancel_restarts
 from kubectl_upgrade.steps.hooks import AfterUncordon, BeforeUncordon, Hook
 from kubectl_upgrade.steps.run_label import UnmarkNode
+from kubectl_upgrade.steps.targets import NodeTarget, Target, Worker, machine
 from kubectl_upgrade.workloads.excuses.uncounted import deleted_too_late
 
 _LEFT = "{} has left the cluster; if it comes back: rm -r /var/lib/upgrade-cp there"

@@ -25,12 +25,13 @@ from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.targets import StageTarget, stage_targets, stages_of
 from kubectl_upgrade.steps import managed_object
 from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG
-from kubectl_upgrade.steps.base import Action, Managed, NodeTarget, Step, WholeCluster, machine
+from kubectl_upgrade.steps.base import Action, Step
 from kubectl_upgrade.steps.emulation import EndEmulation, finish_emulation
 from kubectl_upgrade.steps.etcd import CANCEL, CANCEL_BY_HAND, AllowEtcdDowngrade
 from kubectl_upgrade.steps.kubeadm import GIVE_BACK, KeepSettings, KubeadmApply
 from kubectl_upgrade.steps.kubelet import RESTORE_SERVER_BY_HAND, KubeletViaEndpoint, KubeletViaOwnApiserver
 from kubectl_upgrade.steps.released import PinEtcd, UnpinEtcd, clear_pin, forget_pin, read_pin
+from kubectl_upgrade.steps.targets import Managed, NodeTarget, WholeCluster, machine
 
 _VIA_OWN = KubeletViaOwnApiserver()
 

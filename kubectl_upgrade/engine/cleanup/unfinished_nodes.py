@@ -10,9 +10,9 @@ from kubectl_upgrade.model.journal_event import JournalEvent
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.targets import stage_targets
-from kubectl_upgrade.steps.base import Target, Worker
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.run_label import UnmarkNode
+from kubectl_upgrade.steps.targets import Target, Worker
 
 LEFT, REPLACED = "has left the cluster", "was replaced after the plan was created"
 # how long to retry when asking the API whether a failed worker still exists

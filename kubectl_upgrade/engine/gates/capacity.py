@@ -15,7 +15,7 @@ from kubectl_upgrade.model.awaited import Awaited
 from kubectl_upgrade.model.errors import StepError, awaiting
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.planfile.plan import Stage
-from kubectl_upgrade.steps.base import Worker
+from kubectl_upgrade.steps.targets import Worker
 
 _CAPACITY_SECONDS = 300
 _CAPACITY_POLL_SECONDS = 2.0

@@ -11,7 +11,7 @@ from kubectl_upgrade.model.errors import StepError, awaiting
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.model.quorum import apiserver_problem, etcd_problem, external_etcd_problem, survives_one_stop
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.steps.base import machine
+from kubectl_upgrade.steps.targets import machine
 from kubectl_upgrade.world import World
 
 # etcd members recover within seconds after a kubelet restart; longer means that something is wrong

@@ -17,7 +17,7 @@ from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.names import RUN_LABEL
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.planfile.targets import StageTarget
-from kubectl_upgrade.steps.base import Managed, Worker
+from kubectl_upgrade.steps.targets import Managed, Worker
 
 
 async def pass_gate(run: Run, stage_target: StageTarget, phase: Phase) -> None:

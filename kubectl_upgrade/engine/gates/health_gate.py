@@ -16,7 +16,7 @@ from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.excuse import Excuse, Kind
 from kubectl_upgrade.model.journal_event import JournalEvent
 from kubectl_upgrade.model.text import several
-from kubectl_upgrade.steps.base import Managed, Target, Worker
+from kubectl_upgrade.steps.targets import Managed, Target, Worker
 from kubectl_upgrade.workloads.excuses.scope import SETTLE_SECONDS, Scope
 from kubectl_upgrade.workloads.excuses.uncounted import NO_BASELINE, too_recent, uncounted, unread_kinds
 from kubectl_upgrade.workloads.health import DAEMON_SET, NODE, Baseline, Health, Workload, is_ignored

@@ -14,8 +14,8 @@ from kubectl_upgrade.engine.on_nodes.phase import Phase
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.planfile.targets import StageTarget
-from kubectl_upgrade.steps.base import Worker
 from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.workloads.excuses.scope import unrelated
 from kubectl_upgrade.workloads.health import (
     CONDITION,

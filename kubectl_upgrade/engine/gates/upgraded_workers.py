@@ -15,7 +15,7 @@ from kubectl_upgrade.model.errors import StepError, awaiting
 from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, targets_of
-from kubectl_upgrade.steps.base import Managed, Worker
+from kubectl_upgrade.steps.targets import Managed, Worker
 
 _SETTLE_SECONDS = 300
 _POLL_SECONDS = 5.0

@@ -12,8 +12,8 @@ from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, targets_of
-from kubectl_upgrade.steps.base import machine
 from kubectl_upgrade.steps.etcd import BackupEtcd
+from kubectl_upgrade.steps.targets import machine
 from kubectl_upgrade.world import BACKUP_SUMS, Fence, Machine, World
 from kubectl_upgrade.world.backup_directory import NodeBackup
 

@@ -24,8 +24,9 @@ from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.planfile.plan import Plan, PlannedStep
 from kubectl_upgrade.planfile.targets import StageTarget, stage_targets
 from kubectl_upgrade.steps import STEPS
-from kubectl_upgrade.steps.base import NodeTarget, Step, WholeCluster
+from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.steps.targets import NodeTarget, WholeCluster
 
 
 class _RecordHeader(msgspec.Struct):

@@ -31,7 +31,7 @@ from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import node_targets
-from kubectl_upgrade.steps.base import NodeTarget, machine
+from kubectl_upgrade.steps.targets import NodeTarget, machine
 from kubectl_upgrade.world import Fence, Machine, World
 
 

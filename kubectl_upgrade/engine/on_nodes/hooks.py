@@ -18,8 +18,9 @@ from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.targets import StageTarget, stages_of
-from kubectl_upgrade.steps.base import NodeTarget, Step, Target, WholeCluster, Worker
+from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.hooks import AfterUncordon, Hook
+from kubectl_upgrade.steps.targets import NodeTarget, Target, WholeCluster, Worker
 from kubectl_upgrade.world import HookCall
 
 

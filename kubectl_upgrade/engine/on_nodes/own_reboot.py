@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from kubectl_upgrade.engine.on_nodes.step_call import StepCall
-from kubectl_upgrade.steps.base import machine
 from kubectl_upgrade.steps.maintenance import RebootNode
+from kubectl_upgrade.steps.targets import machine
 
 
 async def announce_own_reboot(call: StepCall[RebootNode]) -> None:

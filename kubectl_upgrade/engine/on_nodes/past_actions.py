@@ -12,7 +12,8 @@ from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.planfile.plan import PlannedStep
 from kubectl_upgrade.planfile.targets import StageTarget
-from kubectl_upgrade.steps.base import Action, WholeCluster
+from kubectl_upgrade.steps.base import Action
+from kubectl_upgrade.steps.targets import WholeCluster
 
 # facts that prove or disprove that a target's actions are done
 PROOFS = ("run", "kubeadm", "manifests")

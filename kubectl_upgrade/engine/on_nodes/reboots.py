@@ -12,8 +12,8 @@ from kubectl_upgrade.model.errors import NodeUnreachableError
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import node_targets
-from kubectl_upgrade.steps.base import NodeTarget, Worker, machine
 from kubectl_upgrade.steps.maintenance import RebootNode
+from kubectl_upgrade.steps.targets import NodeTarget, Worker, machine
 from kubectl_upgrade.world import World
 
 

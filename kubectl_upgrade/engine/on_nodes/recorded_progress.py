@@ -15,9 +15,9 @@ from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.planfile.overlap import overlapped_step
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import StageTarget, stage_targets
-from kubectl_upgrade.steps.base import Managed, Worker
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.run_label import UnmarkNode
+from kubectl_upgrade.steps.targets import Managed, Worker
 
 
 def finished_targets(plan: Plan, run: str, facts: Facts) -> tuple[str, ...]:

@@ -21,7 +21,8 @@ from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import PlannedStep
 from kubectl_upgrade.planfile.targets import StageTarget
-from kubectl_upgrade.steps.base import Action, NodeTarget, Step, Target, WholeCluster, machine
+from kubectl_upgrade.steps.base import Action, Step
+from kubectl_upgrade.steps.targets import NodeTarget, Target, WholeCluster, machine
 
 S_co = TypeVar("S_co", bound=Step, covariant=True)
 

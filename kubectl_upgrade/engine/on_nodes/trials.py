@@ -16,8 +16,8 @@ from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.journal_event import JournalEvent
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, targets_of
-from kubectl_upgrade.steps.base import WholeCluster, machine
 from kubectl_upgrade.steps.binaries import Trial
+from kubectl_upgrade.steps.targets import WholeCluster, machine
 from kubectl_upgrade.world import Json
 
 

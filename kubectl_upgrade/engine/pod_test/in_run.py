@@ -17,8 +17,9 @@ from kubectl_upgrade.facts.nodes import read_node
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.planfile.plan import Stage
-from kubectl_upgrade.steps.base import Action, Worker
+from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.steps.pod_test import TakePodBaseline, TryPod
+from kubectl_upgrade.steps.targets import Worker
 
 # if this many workers of a pool cannot start a test pod, the cause is the same on the others
 _MOST_UNTESTED = 3

@@ -31,8 +31,8 @@ from kubectl_upgrade.model.pod_test import PodTest
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.planfile.plan import PARALLEL
 from kubectl_upgrade.planfile.targets import StageTarget
-from kubectl_upgrade.steps.base import Worker, machine
 from kubectl_upgrade.steps.pod_test import TakePodBaseline
+from kubectl_upgrade.steps.targets import Worker, machine
 
 # a control plane gets only one pod, and the client does not know how slow the machine is
 _START_SECONDS = 180

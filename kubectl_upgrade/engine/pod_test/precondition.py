@@ -15,9 +15,9 @@ from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.text import some_of, visible
 from kubectl_upgrade.planfile.plan import PARALLEL, Hop, Plan, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, targets_of
-from kubectl_upgrade.steps.base import Worker
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.pod_test import TakePodBaseline
+from kubectl_upgrade.steps.targets import Worker
 
 # so many nodes get a second pod before the run stops, and so many errors are quoted
 _FEW = 3

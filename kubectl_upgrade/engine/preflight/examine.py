@@ -33,8 +33,8 @@ from kubectl_upgrade.planfile.expected import Progress, changed_in_turn
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.planner.check_context import context_of_plan
-from kubectl_upgrade.steps.base import Managed
 from kubectl_upgrade.steps.maintenance import InstallUpdates, RebootNode
+from kubectl_upgrade.steps.targets import Managed
 from kubectl_upgrade.world import Machine, World
 
 # these checks may fail on a node that the run is upgrading; the run's own waits verify the node afterwards

@@ -17,7 +17,7 @@ from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.targets import node_targets
-from kubectl_upgrade.steps.base import Worker, machine
+from kubectl_upgrade.steps.targets import Worker, machine
 from kubectl_upgrade.world import World
 
 _RUN = re.compile(r"[0-9a-f]{8}|[0-9a-f]{32}")

@@ -19,7 +19,8 @@ from kubectl_upgrade.model.journal_event import JournalEvent
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage, digest
 from kubectl_upgrade.planfile.write import write
-from kubectl_upgrade.steps.base import Act, StepContext, Target, machine
+from kubectl_upgrade.steps.base import Act, StepContext
+from kubectl_upgrade.steps.targets import Target, machine
 from kubectl_upgrade.workloads.last_replicas import LastReplicas
 from kubectl_upgrade.workloads.read_health import HealthReader
 from kubectl_upgrade.world import Fence, Journal, World

@@ -17,7 +17,7 @@ from kubectl_upgrade.planfile.targets import left_behind, stages_of, targets_of_
 from kubectl_upgrade.planner.default_plan import default_plan
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 from kubectl_upgrade.steps import STEPS
-from kubectl_upgrade.steps.base import Step, Worker
+from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import TryControlPlane
 from kubectl_upgrade.steps.clean_up import CleanUp
 from kubectl_upgrade.steps.containerd import ContainerdStep
@@ -26,6 +26,7 @@ from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.etcd import BackupEtcd, PullEtcd
 from kubectl_upgrade.steps.kubeadm import KubeadmApply
 from kubectl_upgrade.steps.renewal import Renewal
+from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.steps.traits import needs_drain
 
 

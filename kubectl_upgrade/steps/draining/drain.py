@@ -24,12 +24,13 @@ from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.types import Seconds
 from kubectl_upgrade.model.wait_limit import WaitLimit
 from kubectl_upgrade.steps.api_objects import change_node, read_node
-from kubectl_upgrade.steps.base import SHOWN, EvictionRefusedError, Permission, Step, StepContext, Worker, step
+from kubectl_upgrade.steps.base import SHOWN, EvictionRefusedError, Permission, Step, StepContext, step
 from kubectl_upgrade.steps.draining.delays import expected_delays
 from kubectl_upgrade.steps.draining.evictions import Evictions
 from kubectl_upgrade.steps.draining.surge import cancel_restarts, surged_deployment
 from kubectl_upgrade.steps.draining.unfinished_work import UnfinishedWork, UnfinishedWorkError
 from kubectl_upgrade.steps.effects import NODE, Effects, Site, api
+from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.workloads.holds import may_need_majority
 from kubectl_upgrade.world import Json
 
