@@ -8,11 +8,7 @@ from typing import TypeVar
 
 from kubectl_upgrade.checks import CHECKS, CheckResult
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.inventory import (
-    ClusterConfiguration,
-    ControlPlane,
-    Pool,
-)
+from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane, Pool
 from kubectl_upgrade.model.kubelet_endpoint import may_use_endpoint, one_restart_obstacle
 from kubectl_upgrade.model.text import visible
 from kubectl_upgrade.model.versions import Version

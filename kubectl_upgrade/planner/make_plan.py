@@ -11,10 +11,7 @@ from kubectl_upgrade.checks.stored_data import storage_settings
 from kubectl_upgrade.model.capacity_drains import shrinking_in_reconfiguration, shrinking_in_upgrade
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.inventory import (
-    ReplacedObjects,
-    ReviewedConfiguration,
-)
+from kubectl_upgrade.model.inventory import ReplacedObjects, ReviewedConfiguration
 from kubectl_upgrade.model.kept_settings import settings_to_keep
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version

@@ -13,14 +13,7 @@ from tests.support import add_ons, harm
 from tests.support.add_ons import REBOOTS, add_pdb, is_cordoned, repeat
 from tests.support.drains import notes, small, upgraded_workers
 from tests.support.health_gate import finish, place, pods_of
-from tests.support.workloads import (
-    DO_NOT_EVICT,
-    add_pod,
-    add_replica,
-    add_stateful_set,
-    findings_in,
-    was_evicted,
-)
+from tests.support.workloads import DO_NOT_EVICT, add_pod, add_replica, add_stateful_set, findings_in, was_evicted
 
 WORKERS = ("w1", "w2", "w3")
 

@@ -19,15 +19,7 @@ from tests.support.drains import notes, small, upgraded_workers
 from tests.support.health_gate import finish, pods_of, stop
 from tests.support.operator import when_step_ends
 from tests.support.windows import EVENING, set_clock, window_for_workers_only
-from tests.support.workloads import (
-    add_job,
-    add_pod,
-    findings_in,
-    has_failed,
-    was_evicted,
-    with_drains,
-    with_steps,
-)
+from tests.support.workloads import add_job, add_pod, findings_in, has_failed, was_evicted, with_drains, with_steps
 
 
 def drain_seconds(operator):

@@ -5,11 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from kubectl_upgrade.facts.pods import (
-    PdbMatcher,
-    by_namespace,
-    moving_pod,
-)
+from kubectl_upgrade.facts.pods import PdbMatcher, by_namespace, moving_pod
 from kubectl_upgrade.model.nodes import MovingPod
 from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.unknown import Maybe, Unknown
