@@ -47,13 +47,14 @@ def prepare(
     """Download packages and images to the nodes and test the new version there, days before the upgrade.
 
     Changes nothing else, takes no lock, and reports for each node whether it is ready. `apply` then skips the
-    downloads, and also the test if it is at most seven days old and the settings are still the same.
+    downloads, and also the test if it is at most seven days old and the settings are still the same. In a plan
+    across several minor versions, only the first one is prepared.
 
     It prints what the upgrade will change in static pod manifests, kubelet configurations and kubeadm's ConfigMaps,
     with secrets redacted.
 
     It also rehearses the plan's drains on a copy of the cluster, with the new kube-scheduler, and reports what they
-    will do to each workload. It exits with code 4 if a drain would deadlock.
+    will do to each workload. It exits with code 4 if a drain would deadlock, or cause a permanent outage.
     """
     if output is not Output.TEXT and progress is ProgressForm.JSON:
         raise UsageError("--output and --progress json would both write to stdout", fix="leave one of them out")

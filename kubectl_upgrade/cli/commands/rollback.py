@@ -18,7 +18,7 @@ from kubectl_upgrade.cli.flag_groups import grouped
 from kubectl_upgrade.cli.flags.choices import Surge
 from kubectl_upgrade.cli.flags.hooks import NoHooks, print_hooks
 from kubectl_upgrade.cli.flags.planning import Force, Waive, WaiveUntil, waivers_of
-from kubectl_upgrade.cli.flags.workers import WorkerFlags
+from kubectl_upgrade.cli.flags.workers import RollbackWorkerFlags
 from kubectl_upgrade.cli.plan_file import STDIN, load_plan, require_directory
 from kubectl_upgrade.cli.plan_origin import origin_of
 from kubectl_upgrade.cli.terminal.findings import print_check_results
@@ -40,7 +40,7 @@ _CHOICES = ("waive", "waive_until", "force", "no_trial", "may_lose", "surge", "n
 
 
 @connected
-@grouped("workers", WorkerFlags)
+@grouped("workers", RollbackWorkerFlags)
 def rollback(
     which: Annotated[
         str,
@@ -54,7 +54,7 @@ def rollback(
     *,
     invocation: typer.Context,
     connection: Connection,
-    workers: WorkerFlags,
+    workers: RollbackWorkerFlags,
     output: Annotated[
         Path | None, typer.Option("--output", "-o", metavar="FILE", help="Write the plan to FILE, not to stdout.")
     ] = None,
@@ -78,7 +78,8 @@ def rollback(
 ) -> None:
     """Write a plan that rolls back the last upgrade, using the backups that it left on the control planes.
 
-    Nothing changes until you `apply` that plan. Data that was written to the cluster after the upgrade is kept.
+    The cluster returns to the version in those backups, at most one minor version back. Nothing changes until you
+    `apply` that plan. Data that was written to the cluster after the upgrade is kept.
     """
     if workers.select:
         raise UsageError(
@@ -106,7 +107,7 @@ def rollback(
 
     print_check_results(found.check_results)
     notify(found.undoes())
-    origin = origin_of(invocation, WorkerFlags, _CHOICES)
+    origin = origin_of(invocation, RollbackWorkerFlags, _CHOICES)
     stops = write_plan(found.plan, output, "rollback", origin=origin, blockers=len(blockers(found.check_results)))
     print_hooks(found.plan, {})
     if stops:

@@ -189,6 +189,31 @@ class WorkerFlags:
         return chosen
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RollbackWorkerFlags(WorkerFlags):
+    """The same flags, with the help of `rollback`, which cannot leave a newer kubelet running."""
+
+    select: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--select",
+            metavar="NODE|LABELS",
+            help="Refused in a rollback, because no kubelet may be newer than the control planes.",
+            rich_help_panel=topics.WORKERS,
+        ),
+    ] = None
+    exclude: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--exclude",
+            metavar="NODE|LABELS",
+            autocompletion=nodes,
+            help="Leave out these workers because they are down: a node name or a label selector; repeatable.",
+            rich_help_panel=topics.WORKERS,
+        ),
+    ] = None
+
+
 def window_of(text: str) -> Window:
     """Parse `[DAYS] FROM-TO ZONE`. Raises UsageError if it is invalid."""
     match = _WINDOW.fullmatch(text.strip())
