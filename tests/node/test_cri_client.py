@@ -53,6 +53,19 @@ def test_images_are_pulled_in_advance_and_then_need_no_registry(node):
     assert node.run(f"ls -d {KEEP}/cri.* /run/cri.*").text.count("No such file") == 2
 
 
+def test_ctr_does_not_pull_what_the_runtime_can(node):
+    node.must(f"ln -s {SOCKET} /run/containerd.sock")
+    node.write("/var/lib/kubelet/config.yaml", "containerRuntimeEndpoint: unix:///run/containerd.sock\n")
+    node.program("ctr", '#!/bin/sh\necho "$*" >>/asked\n')
+    with registries(node):
+        done = pull(node, "worker")
+        assert done.code == 0, done.text
+        asked = node.must("cat /asked").split()
+        assert ("ls" in asked, "pull" in asked) == (True, False)
+        node.must("rm $(command -v ctr)")
+        assert present(node) == {"kube-proxy:1", "pause:1"}
+
+
 def test_the_runtimes_error_is_shown(node):
     done = pull(node, "worker")
     assert (done.code, "corp.example/kube-proxy:1" in done.text, "failed to" in done.text) == (1, True, True), done.text

@@ -82,7 +82,7 @@ has_image() {
     esac
 }
 
-# pull_image IMAGE: pull it with `client`. Sets `pull_log` to the file that has the output.
+# pull_image IMAGE: pull it through the CRI if possible. Sets `pull_log` to the file that has the output.
 pull_image() {
     local hosts
     pull_log=$UPGRADE_CP_KEEP/pull.out
@@ -91,6 +91,8 @@ pull_image() {
         curl) _with_image_service 900 cri_pull "$1" ;;
         none) echo "the kubelet's runtime endpoint is not a Unix socket, and crictl is not installed" && false ;;
         ctr)
+            # ctr takes twice the CPU time, because every layer passes through it. But curl may lack HTTP/2.
+            _with_image_service 900 cri_pull "$1" && return
             # ctr does not use the CRI plugin's mirrors by itself
             hosts=$(hosts_directories | while read -r hosts; do [ ! -d "$hosts" ] || echo "$hosts"; done | head -n 1)
             run_image_client pull ${hosts:+--hosts-dir "$hosts"} "$(full_image_name "$1")"

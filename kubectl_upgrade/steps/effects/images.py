@@ -18,4 +18,4 @@ def pull_images(version: Version, site: Site, note: str = "") -> Effects:
     else:
         yield command(f"{{crictl,ctr}} [images] pull */{{kube-proxy:{version},coredns:*,pause:*}}")
         yield from only("if crictl or ctr cannot pull an image", through_kubeadm)
-    yield from only("if no installed client can pull as the kubelet does", other("pulls these images through CRI"))
+    yield from only("if crictl is not installed", other("pulls these images through CRI"))
