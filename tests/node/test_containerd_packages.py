@@ -6,7 +6,15 @@ from tests.lab import containerd_releases as releases
 from tests.lab.containerd_releases import NEW, OLD
 from tests.node.rpm_roots import REPO_FILES
 from tests.support import golden
-from tests.support.node.containerd import CONFIG, cache, debian_binaries, import_pause, remove_large_files, start
+from tests.support.node.containerd import (
+    CONFIG,
+    cache,
+    debian_binaries,
+    import_pause,
+    remove_large_files,
+    remove_newer_package,
+    start,
+)
 from tests.support.node.rpm import node, rpm_overlays
 
 __all__ = ["node", "rpm_overlays"]  # fixtures
@@ -40,8 +48,9 @@ INSTALL = {
 
 @pytest.fixture
 def debian(bare):
+    remove_newer_package(bare)
     bare.must(f"""set -e
-        mkdir /os; cd /os; ln -s {releases.packages(cache())}/*.deb .; apt-ftparchive packages . >Packages
+        mkdir /os; cd /os; ln -s {releases.packages(cache())}/*.deb .; dpkg-scanpackages --multiversion . >Packages
         rm -rf /etc/apt/sources.list.d/*; echo 'deb [trusted=yes] copy:/os ./' >/etc/apt/sources.list
         apt-get -qq update; dpkg -i containerd_{OLD}*.deb; apt-mark hold containerd""")
     yield bare
