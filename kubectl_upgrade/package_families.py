@@ -21,8 +21,7 @@ class Family:
         directory, and changes nothing else on the node.
 
         Its arguments are VERSION (`1.35.4`), LINE (`v1.35`) and optionally `back`, which allows
-        downgrades. A family that can reinstall the previous kubelet is listed in `lib/kubelet-revert.sh`, and saves
-        that kubelet unless the last argument is `new-only`.
+        downgrades. A family that can reinstall the previous kubelet is listed in `lib/kubelet-revert.sh`.
         """
         return f"{self.name}-fetch-packages"
 

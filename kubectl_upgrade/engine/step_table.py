@@ -17,7 +17,6 @@ from kubectl_upgrade.engine.gates.node_records import recorded_taints
 from kubectl_upgrade.engine.gates.rollback_gate import require_older_kubelets
 from kubectl_upgrade.engine.gates.settling import wait_for_control_plane, wait_for_etcd
 from kubectl_upgrade.engine.on_nodes.backups import fetch_backups
-from kubectl_upgrade.engine.on_nodes.downloads import fetch_packages
 from kubectl_upgrade.engine.on_nodes.forecast import run_forecast
 from kubectl_upgrade.engine.on_nodes.hooks import has_run, returning_to_service, run_planned_hook
 from kubectl_upgrade.engine.on_nodes.own_reboot import announce_own_reboot
@@ -28,7 +27,7 @@ from kubectl_upgrade.engine.pod_test.precondition import require_pods_to_start
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import FetchPackages, TryControlPlane, TryKubelet
+from kubectl_upgrade.steps.binaries import TryControlPlane, TryKubelet
 from kubectl_upgrade.steps.control_plane import RestoreControlPlane
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.etcd import AllowEtcdDowngrade, BackupEtcd
@@ -69,7 +68,6 @@ class Handling(Generic[S]):
 
 # All rows that match a step apply to it, from top to bottom. The `around` of an earlier row encloses later rows.
 STEP_TABLE: tuple[Handling[Any], ...] = (
-    Handling(FetchPackages, run=fetch_packages),
     Handling(BackupEtcd, after_stage=fetch_backups),
     Handling((TryKubelet, TryControlPlane), run=run_trial, after_stage=recover_differences),
     Handling(ForecastDrains, run=run_forecast),

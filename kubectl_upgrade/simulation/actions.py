@@ -174,7 +174,7 @@ _NEW_MANIFEST = r"(etcd|kube-[a-z-]+)=sha256:[0-9a-f]{64}"
 _FILE = rf"kubelet|certificates|names|{_NEW_MANIFEST}"
 
 _FAMILIES = ("apt", "dnf", "zypper", "binary")
-_INSTALLING = ("install-kubeadm", "install-kubelet")
+_INSTALLING = ("fetch-packages", "install-kubeadm", "install-kubelet")
 # action → its model, and the pattern of each argument; others have `change_nothing`
 ACTIONS: Mapping[str, tuple[Model, tuple[str, ...]]] = {
     **{f"{family}-fetch-packages": (packages.fetch_packages, (_BARE, r"v1\.[0-9]+")) for family in _FAMILIES},
@@ -236,7 +236,6 @@ _OPTIONAL = {
     "try-pod": r"\S+",
     "try-control-plane": rf"{_BACKUP}|{_EMULATED}|{_MAY_LOSE}|{_NEW_MANIFEST}|add-ons=stay|{_READ_ELSEWHERE}",
     **{f"{family}-{action}": "back" for family in _FAMILIES for action in _INSTALLING},
-    **{f"{family}-fetch-packages": "back|new-only" for family in _FAMILIES},
 }
 
 

@@ -12,9 +12,9 @@ from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.simulation.releases import DEB_REVISION, NEWEST_PATCH, RELEASES, unknown_flags
 
 
-async def fetch_packages(action: Action, version: str, line: str, *options: str) -> None:
-    """Download the packages of the new version and, without `new-only`, of the running one."""
-    _refuse_downgrade(action.node, version, tuple(option for option in options if option == "back"))
+async def fetch_packages(action: Action, version: str, line: str, *rollback: str) -> None:
+    """Download the packages of the new version, and of the running one."""
+    _refuse_downgrade(action.node, version, rollback)
     node, wanted = action.node, Version.parse(version)
     async with action.phase("fetch"):
         if wanted in node.fetched:
@@ -26,7 +26,7 @@ async def fetch_packages(action: Action, version: str, line: str, *options: str)
         if refusal:
             raise ActionFailedError(REFUSED, f"kubelet {wanted} would not start: unknown flag: {refusal[0]}")
         node.fetched.add(wanted)
-        if node.packages["kubelet"] != wanted and "new-only" not in options:
+        if node.packages["kubelet"] != wanted:
             node.kept_kubelet = node.packages["kubelet"]
         action.log(f"the packages of {version} are downloaded")
 

@@ -39,9 +39,8 @@ class PackageStep(Step):
     non_disruptive=True,
 )
 class FetchPackages(PackageStep):
-    """Download the packages that will be installed. If the plan has restart-kubelet, also download the package of the
-    running kubelet, so that it can be reinstalled. The node's package sources, installed packages and holds do not
-    change.
+    """Download the packages that will be installed. Also download the package of the running kubelet, so that it can be
+    reinstalled. The node's package sources, installed packages and holds do not change.
     """
 
     def effects(self, site: Site) -> Effects:

@@ -12,7 +12,6 @@ from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import PreflightError, StepError, StoppedError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import PARALLEL, planned
-from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
@@ -175,16 +174,6 @@ async def test_a_successor_cleans_workers_that_were_only_prepared(operator: Oper
     assert await leftovers(operator.model) == []
     fetched = [r.node for r in operator.model.trace if r.action == "apt-fetch-packages"]
     assert len(fetched) == len(set(fetched)), "packages were downloaded twice"
-
-
-@pytest.mark.parametrize(("one_restart", "kept"), [(True, None), (False, OLD)])
-async def test_the_running_kubelet_is_downloaded_only_if_a_step_can_reinstall_it(operator, one_restart, kept):
-    plan = await operator.plan(options=Options(availability_probe=False, one_restart=one_restart))
-    operator.limits = Limits(pause_after="prepare")
-    with pytest.raises(StoppedError):
-        await operator.apply(plan)
-    node = operator.model.nodes["cp1"]
-    assert (node.fetched, node.kept_kubelet) == ({plan.hops[0].to}, kept)
 
 
 async def test_a_kubelet_that_does_not_stay_up_is_rolled_back_and_tried_again(operator: Operator) -> None:

@@ -51,17 +51,6 @@ def test_fetches_new_and_current_packages_and_changes_nothing(node: Machine) -> 
     assert done.text.splitlines()[-1] == "the packages of 1.35.4 are downloaded"
 
 
-def test_new_only_leaves_out_the_installed_kubelet(node: Machine) -> None:
-    done = node.act("apt-fetch-packages", "1.35.4", "v1.35", "new-only")
-    assert done.code == 0, done.text
-    assert archives(node) == {"kubeadm_1.35.4-1.2", "kubelet_1.35.4-1.1", "kubectl_1.35.4-1.1"}
-    assert node.act("apt-install-kubelet", "1.35.4").code == 0
-    node.must(f"rm -r {KEEP}")
-    done = node.act("apt-fetch-packages", "1.34.4", "v1.34", "back", "new-only")
-    assert done.code == 0, done.text
-    assert archives(node) == {"kubelet_1.34.4-1.1", "kubectl_1.34.4-1.1"}
-
-
 def test_a_second_run_needs_no_repository(node: Machine) -> None:
     fetch(node)
     node.must("umount /repo")

@@ -67,12 +67,6 @@ def test_fetches_new_and_current_programs_and_changes_nothing(node: Machine) -> 
     assert done.text.splitlines()[-1] == FETCHED
 
 
-def test_new_only_leaves_out_the_installed_kubelet(node: Machine) -> None:
-    done = node.act("binary-fetch-packages", "1.35.4", "v1.35", "new-only")
-    assert done.code == 0, done.text
-    assert node.must(f"ls {STORE}").split() == ["kubeadm", "kubectl", "kubelet"]
-
-
 def test_installs_fetched_programs_without_the_server(node: Machine) -> None:
     assert fetch(node).code == 0
     node.file(LOCATION).unlink()

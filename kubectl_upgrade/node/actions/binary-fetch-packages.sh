@@ -1,6 +1,6 @@
 #!/bin/sh
 # Download kubeadm, kubelet and kubectl VERSION (1.35.4) of the minor LINE (v1.35), and save a copy of the installed
-# kubelet. The installed binaries do not change. The argument `back` marks a rollback, and `new-only` leaves out the copy.
+# kubelet. The installed binaries do not change. The last argument is `back` in a rollback.
 
 . "${0%/*}/../lib/action.sh"
 include binary binary-paths kubelet-flags
@@ -36,7 +36,7 @@ fi
 if fetch_missing kubelet "$1"; then
     # kubeadm has yet to remove obsolete flags from its own file
     kubelet_accepts_flags "$downloads/kubelet" /var/lib/kubelet/kubeadm-flags.env || fail_for_kubelet_flags "$1"
-    [ "${4-${3-}}" = new-only ] || save_installed_kubelet
+    save_installed_kubelet
 fi
 fetch_kubectl "$1" "${3-}"
 info "the binaries of $1 are on this node"

@@ -103,9 +103,8 @@ unpack_binary() {
     local deb
     unpacked_dir=$UPGRADE_CP_KEEP/$1-new
     make_empty_directory "$unpacked_dir"
+    apt_install --download-only "$1=$2" || fail "cannot download $1 $2" "$fix_package_error"
     deb=${sandbox:-/var/cache/apt}/archives/$1_$2_$(dpkg --print-architecture).deb
-    # a sandbox is in use only after apt has accepted its packages, in download_packages or all_downloaded
-    [ -n "$sandbox" ] || apt_install --download-only "$1=$2" || fail "cannot download $1 $2" "$fix_package_error"
     if [ ! -e "$deb" ]; then # apt does not cache packages of a file: repository
         (cd "$unpacked_dir" && apt_get download "$1=$2") || fail "cannot download $1 $2" "$fix_package_error"
         deb=$(find "$unpacked_dir" -name '*.deb')

@@ -60,13 +60,13 @@ unpack_and_test() {
     done
 }
 
-# fetch_packages VERSION LINE [back] [new-only]
+# fetch_packages VERSION LINE [back]
 # shellcheck disable=SC2086 # `wanted` is a list of words
 fetch_packages() {
     local wanted
     check_argument VERSION "${1-}" "$version_pattern"
     check_argument LINE "${2-}" "v1\\.$number"
-    [ "${3-}" = new-only ] || set_direction "${3-}"
+    set_direction "${3-}"
     recover_transaction
     if all_fetched "$1"; then
         info "the packages of $1 are already downloaded"
@@ -85,7 +85,7 @@ fetch_packages() {
         unpack_and_test $wanted
         require_free_space /usr "$(unpacked_bytes $wanted)" "to install$wanted"
     fi
-    [ "${4-${3-}}" = new-only ] || download_current_kubelet "$1"
+    download_current_kubelet "$1"
     printf '%s\n' $wanted | sed '/^$/d' | save_state fetched || exit 1
     echo "$1" | save_state fetched-version || exit 1
     info "the packages of $1 are downloaded"
