@@ -40,4 +40,6 @@ add_kubelet() {
     fi
     { mkdir -p "${destination%/*}" && cp "$kubelet" "$destination" && cp --attributes-only --preserve=all "$file" "$destination"; } ||
         fail "cannot write $destination" "$fix_disk_space; nothing was changed"
+    # The exchange flushes only what it stages, and the target of a link is already in its place.
+    [ "$destination" = "$3$file" ] || flush "$destination" "${destination%/*}" "${destination%/*/*}/" || fail_to_write "$destination"
 }
