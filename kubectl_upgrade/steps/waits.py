@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -160,10 +161,17 @@ class WaitEtcd(Step):
         with awaiting(lambda: Awaited(nodes=[node.name for node in context.control_planes])):
             await context.until(what, self.timeout_seconds, lambda: self.missing(context))
 
-    async def missing(self, context: StepContext) -> str | None:
-        """Check every control plane once, and say what is wrong."""
-        hosts = await probe_hosts(context.nodes, [machine(node) for node in context.control_planes], self.READS)
-        return etcd_problem(hosts, self.members) or apiserver_problem(hosts)
+    async def missing(self, context: StepContext, apiserver_ready_on: str = "") -> str | None:
+        """Check every control plane once, and say what is wrong.
+
+        `apiserver_ready_on`: a node whose API server the caller has just found ready.
+        """
+        machines = [machine(node) for node in context.control_planes]
+        own, others = await asyncio.gather(
+            probe_hosts(context.nodes, [one for one in machines if one.name == apiserver_ready_on], ("etcd",)),
+            probe_hosts(context.nodes, [one for one in machines if one.name != apiserver_ready_on], self.READS),
+        )
+        return etcd_problem(own | others, self.members) or apiserver_problem(others)
 
 
 @step(

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+from collections import Counter
 from dataclasses import replace
 
 import pytest
@@ -39,6 +41,7 @@ class EtcdChecks:
 
     def __init__(self, nodes):
         self.nodes, self.step, self.after = nodes, "", []
+        self.asked = Counter()
 
     def __getattr__(self, name):
         return getattr(self.nodes, name)
@@ -48,6 +51,7 @@ class EtcdChecks:
             self.step = f"{event.id.target}/{event.id.step}"
 
     async def probe(self, machine, facts):
+        self.asked.update((self.step, machine.name, fact) for fact in facts)
         if machine.name == "cp1" and "etcd" in facts:
             self.after.append(self.step)
         return await self.nodes.probe(machine, facts)
@@ -60,3 +64,21 @@ async def test_the_next_gate_checks_once_unless_a_hook_has_run_since_the_waits(h
     world = replace(world, nodes=EtcdChecks(world.nodes))
     await execute(world, await preflight(world, plan), ApplyOptions(who="ops", watch=world.nodes.watch, stop=Stop()))
     assert world.nodes.after.count("cp2/unmark-node") == checks
+
+
+async def test_etcd_is_checked_only_once_the_node_is_ready_and_its_api_server_once_in_each_poll():
+    operator = Operator(sample(3, 1))
+    plan, world = await operator.plan(), operator.world()
+    nodes, step = EtcdChecks(world.nodes), "cp1/wait-control-plane"
+
+    def watch(event):
+        nodes.watch(event)
+        if nodes.step == step and isinstance(event, StepBegins):
+            pod = operator.model.nodes["cp1"].static_pods["kube-scheduler"]
+            pod.running = False
+            asyncio.get_running_loop().call_later(10, lambda: setattr(pod, "running", True))
+
+    world = replace(world, nodes=nodes)
+    await execute(world, await preflight(world, plan), ApplyOptions(who="ops", watch=watch, stop=Stop()))
+    assert nodes.asked[step, "cp1", "apiserver"] == nodes.asked[step, "cp1", "components"] > 3
+    assert [nodes.asked[step, name, "etcd"] for name in ("cp1", "cp2", "cp3")] == [3, 3, 3]

@@ -5,7 +5,6 @@ Each of them requires three successes in a row. They count the same series inste
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import partial
@@ -13,8 +12,7 @@ from functools import partial
 from kubectl_upgrade.engine.on_nodes.step_call import StepCall
 from kubectl_upgrade.engine.run_state.retry import GOOD_ANSWERS
 from kubectl_upgrade.engine.run_state.run import Run, step_context
-from kubectl_upgrade.model.errors import AccessError
-from kubectl_upgrade.steps.base import Condition, Step
+from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.draining.drain import UncordonNode
 from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode
 from kubectl_upgrade.steps.run_label import UnmarkNode
@@ -37,7 +35,7 @@ class _Series:
 
 
 async def wait_for_control_plane(call: StepCall[WaitControlPlane]) -> None:
-    """Run wait-control-plane. If wait-etcd is the next step, each poll also makes that step's check."""
+    """Run wait-control-plane. If wait-etcd is the next step, each successful poll also makes that step's check."""
     series = call.run.state(_Series)
     context = step_context(call.run, call.target, call.id)
     following = next(_following(call), None)
@@ -45,19 +43,14 @@ async def wait_for_control_plane(call: StepCall[WaitControlPlane]) -> None:
     series.ahead, series.settled_at = 0, float("-inf")
 
     async def with_etcd(etcd: WaitEtcd) -> str | None:
-        missing, unsettled = await asyncio.gather(_check(own), etcd.missing(context))
-        # successes from before the node was ready say nothing about its new components
-        series.ahead = 0 if missing or unsettled else series.ahead + 1
+        # successes from before the node was ready would say nothing about its new components
+        successes, series.ahead = series.ahead, 0
+        missing = await own()
+        if missing is None and await etcd.missing(context, apiserver_ready_on=context.node.name) is None:
+            series.ahead = successes + 1
         return missing
 
     await call.step.wait(context, partial(with_etcd, following) if isinstance(following, WaitEtcd) else own)
-
-
-async def _check(condition: Condition) -> str | None:
-    try:
-        return await condition()
-    except AccessError as error:
-        return error.message
 
 
 async def wait_for_etcd(call: StepCall[WaitEtcd]) -> None:
