@@ -72,6 +72,11 @@ def probe(facts: Sequence[str], binaries_url: str = "", containerd_url: str = ""
     return _program("probe.sh", [_fact_line(binaries_url, containerd_url, *fact.split(" ")) for fact in facts])
 
 
+def for_pipe(script: bytes) -> bytes:
+    """Prepare a script for a shell's stdin. bash reads a pipe one byte at a time, so it takes the script from cat."""
+    return b'! command -v shopt >/dev/null || eval "$(command -p cat)"\n' + script
+
+
 def _fact_line(binaries_url: str, containerd_url: str, name: str, *arguments: str) -> str:
     for argument in arguments:
         if not ARGUMENT.fullmatch(argument):

@@ -19,7 +19,7 @@ from kubectl_upgrade.model.errors import (
 from kubectl_upgrade.model.text import redacted
 from kubectl_upgrade.node import fact_seconds
 from kubectl_upgrade.world import FactOutput, Fence, Machine, Nodes, UnitStatus
-from kubectl_upgrade.world.bundle import ARGUMENT, Bundle, probe
+from kubectl_upgrade.world.bundle import ARGUMENT, Bundle, for_pipe, probe
 from kubectl_upgrade.world.download import Download
 from kubectl_upgrade.world.helper_answers import (
     LONGEST_OUTPUT,
@@ -183,6 +183,7 @@ class SshNodes(Nodes):
     async def _call(  # noqa: PLR0913, PLR0917 - as Ssh.call
         self, machine: Machine, doing: str, words: list[str], program: bytes, limit: float, usual: float = 0
     ) -> Answer:
+        program = program if words else for_pipe(program)
         with self._missing_helper_explained(machine, doing):
             answer = await self._ssh.call(machine, doing, words, program, limit * self._slowness[machine.name], usual)
         for reported in _SLOWNESS.findall(answer.stdout):

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from kubectl_upgrade import node
-from kubectl_upgrade.world.bundle import Bundle, probe
+from kubectl_upgrade.world.bundle import Bundle, for_pipe, probe
 from tests.support import golden
 
 
@@ -46,11 +46,12 @@ def test_our_bundle_holds_the_helper_and_every_action() -> None:
     assert not [path for path in files if path.startswith("facts/")]
 
 
-def test_a_truncated_probe_runs_nothing() -> None:
-    program = probe(["host"])
-    whole = subprocess.run(["dash"], input=program, capture_output=True, check=True)
-    assert b"\nupgrade-cp: host " in whole.stdout
-    cut = subprocess.run(["dash"], input=program[:-2], capture_output=True, check=False)
+@pytest.mark.parametrize("shell", [["dash"], ["bash", "--posix"]], ids=["dash", "bash"])
+def test_a_truncated_probe_runs_nothing(shell: list[str]) -> None:
+    program = for_pipe(probe(["host"]))
+    whole = subprocess.run(shell, input=program, capture_output=True, check=True)
+    assert whole.stdout.count(b"\nupgrade-cp: host ") == 1
+    cut = subprocess.run(shell, input=program[:-2], capture_output=True, check=False)
     assert cut.stdout == b""
 
 
