@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
+from functools import cache
 from importlib.resources import files
 
 _HERE = files(__name__)
@@ -14,6 +15,7 @@ _COMMENT = re.compile(r"^\s*#.*", re.MULTILINE)
 _TIME_LIMIT = re.compile(r"^# Time limit: (\d+) s\.$", re.MULTILINE)
 
 
+@cache
 def fact(name: str) -> str:
     """The whole script that observes one fact (`etcd`). FileNotFoundError when there is no such fact."""
     return "set -u\n" + inlined(_HERE.joinpath("facts", f"{name}.sh").read_text())

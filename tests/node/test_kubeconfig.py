@@ -15,6 +15,7 @@ from tests.node.manifests import manifest
 
 KUBELET, ADMIN = "system:node:cp1", "kubernetes-admin"
 CURRENT = "/var/lib/kubelet/pki/kubelet-client-current.pem"
+VERSION = b'{"major":"1","minor":"36","gitVersion":"v1.36.3"}\n'
 CONFIGURATION = '{"data": {"ClusterConfiguration": "kubernetesVersion: v1.36.3\\n"}}'
 
 
@@ -32,9 +33,9 @@ class ApiServer(BaseHTTPRequestHandler):
             self.close_connection = True
             return
         user = dict(pair for (pair,) in self.connection.getpeercert()["subject"])["commonName"]
-        allowed = self.path == "/readyz" or (user, self.path) == (ADMIN, "/metrics")
+        allowed = self.path in {"/readyz", "/version"} or (user, self.path) == (ADMIN, "/metrics")
         self.send_response(200 if allowed else 403)
-        body = f"{user} asks for {self.path}".encode()
+        body = VERSION if self.path == "/version" else f"{user} asks for {self.path}".encode()
         # Like the real API server, mark where the body ends. Otherwise curl cannot tell that it is complete.
         self.send_header("Content-Length", str(len(body) + self.missing_bytes))
         self.end_headers()
@@ -98,7 +99,7 @@ def _embedded(pki, name):
 @pytest.fixture
 def control_plane(bare, pki, port):
     """The kubelet's certificate and key share a file, as kubeadm leaves them. The administrator's are embedded."""
-    ApiServer.missing_bytes = 0
+    ApiServer.missing_bytes, ApiServer.protocol_version = 0, "HTTP/1.0"
     bare.write(CURRENT, (pki / "kubelet.crt").read_text() + (pki / "kubelet.key").read_text())
     bare.write("/etc/kubernetes/kubelet.conf", _kubeconfig(pki, client_certificate=CURRENT, client_key=CURRENT))
     bare.write("/etc/kubernetes/admin.conf", _embedded(pki, "admin"))
@@ -111,6 +112,13 @@ def test_the_kubelets_user_can_ask_for_readiness(control_plane):
     assert control_plane.fact("apiserver").ready
     control_plane.write("/etc/kubernetes/kubelet.conf", "clusters: []\n")
     assert not control_plane.fact("apiserver").ready
+
+
+@pytest.mark.parametrize("protocol", ["HTTP/1.1", "HTTP/1.0"], ids=["connection kept", "connection closed"])
+def test_the_version_is_read_after_the_readiness(control_plane, protocol):
+    ApiServer.protocol_version = protocol
+    found = control_plane.fact("apiserver")
+    assert (found.ready, str(found.version)) == (True, "v1.36.3")
 
 
 def test_an_administrator_asks_for_a_kubelet_with_another_login(control_plane):

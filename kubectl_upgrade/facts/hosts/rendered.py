@@ -43,6 +43,8 @@ def rendered(lines: Lines) -> Rendered:
         component: tuple(
             _differences(manifest_parts(manifests[component], component), manifest_parts(text, component), component)
         )
+        if text != manifests[component]
+        else ()
         for component, text in wanted.items()
     }
     differing = {manifest_setting(component, one.what) for component, found in differences.items() for one in found}

@@ -17,6 +17,9 @@ for record in "$base"/units/*/; do
     unit=${record##*/}
     state=$(unit_state "$record" "$unit") || exit 1
     case $state in exited*) ;; *) state="$state -" ;; esac
-    started=$(sed -n 's/^started //p' "$record/start")
-    echo "unit $unit $state ${started:-0} $(sed -n 's/^action //p' "$record/start")"
+    started='' action=''
+    while read -r key value; do
+        case $key in started) started=$value ;; action) action=$value ;; esac
+    done <"$record/start"
+    echo "unit $unit $state ${started:-0} $action"
 done

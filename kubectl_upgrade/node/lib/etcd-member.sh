@@ -13,16 +13,17 @@ etcd_key=${etcd_ca%/*}/healthcheck-client.key
 etcd_processes() {
     local pid
     for pid in $(pids_named etcd); do
-        [ "$(readlink "/proc/$pid/ns/net")" != "$(readlink /proc/self/ns/net)" ] || echo "/proc/$pid"
+        [ ! "/proc/$pid/ns/net" -ef /proc/self/ns/net ] || echo "/proc/$pid"
     done
 }
 
 # etcd_option PROCESS NAME: print the value with which that etcd was started. A flag overrides the environment.
 etcd_option() {
-    {
-        tr '\0' '\n' <"$1/environ" | sed -n "s/^ETCD_$(echo "$2" | tr 'a-z-' 'A-Z_')=//p"
-        tr '\0' '\n' <"$1/cmdline" | sed -n "/^--*$2\$/ { n; p; }; s/^--*$2=//p"
-    } 2>/dev/null | tail -n 1
+    cat "$1/environ" "$1/cmdline" 2>/dev/null | tr '\0' '\n' | awk -v name="$2" '
+        BEGIN { variable = "ETCD_" toupper(name); gsub(/-/, "_", variable) }
+        sub("^(" variable "|--*" name ")=", "") || ($0 ~ ("^--*" name "$") && (getline) > 0) { last = $0 "\n" }
+        END { printf "%s", last }
+    '
 }
 
 # _etcdctl_directory PROCESS: print the directory on its container's PATH that has etcdctl, as seen from the node.
@@ -41,7 +42,8 @@ find_member() {
     member=
     why="no $etcd_manifest on this node"
     [ -e "$etcd_manifest" ] || return 1
-    etcd_url=$(manifest_flag etcd advertise-client-urls | cut -d , -f 1)
+    etcd_url=$(manifest_flag etcd advertise-client-urls)
+    etcd_url=${etcd_url%%,*}
     why="no --advertise-client-urls in $etcd_manifest"
     [ -n "$etcd_url" ] || return 1
     user=$(manifest_value etcd user)

@@ -19,6 +19,6 @@ kubelet_pods() {
 # and annotations cannot imitate one, because quotes inside a string are escaped.
 static_pods_of() {
     sed 's/{"metadata":{"name":/\n&/g' |
-        grep '^{"metadata":{"name":"[a-z0-9.-]\{1,253\}","namespace":"kube-system","uid":"[0-9a-f]\{32\}",' |
+        grep '^{"metadata":{"name":"[a-z0-9.-]\{1,\}","namespace":"kube-system","uid":"[0-9a-f]\{32\}",' |
         grep '"tier":"control-plane"'
 }

@@ -2,14 +2,15 @@
 
 # unit_state RECORD UNIT: print absent, running, exited N or interrupted. Returns 69 if systemd does not answer.
 unit_state() {
-    local this_boot active exit_code
+    local boot_id line this_boot active exit_code
     if [ ! -e "$1/start" ]; then
         echo absent
         return
     fi
     # a unit of an earlier boot is not running, even if another one has its name now
     this_boot=
-    ! grep -qxF "boot-id $(cat /proc/sys/kernel/random/boot_id)" "$1/start" || this_boot=yes
+    read -r boot_id </proc/sys/kernel/random/boot_id
+    while read -r line; do [ "$line" != "boot-id $boot_id" ] || this_boot=yes; done <"$1/start"
     if [ ! -e "$1/exit" ] && [ -n "$this_boot" ]; then
         # is-active exits 3 for a unit that has ended
         active=$(systemctl is-active "$2.service" </dev/null)
