@@ -10,6 +10,7 @@ from kubectl_upgrade.engine.on_nodes.evidence import Traces
 from kubectl_upgrade.engine.on_nodes.fences import fence_node
 from kubectl_upgrade.engine.on_nodes.past_actions import PROOFS, PastActions
 from kubectl_upgrade.engine.on_nodes.phase import Phase
+from kubectl_upgrade.engine.on_nodes.read_once import without_proof
 from kubectl_upgrade.engine.one_step import do_step
 from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import Run
@@ -101,7 +102,7 @@ def _was_started(past: PastActions, planned: PlannedStep) -> bool:
     wanted = past.action(planned)
     if attempt is None or wanted is None:
         return False
-    if attempt.action != (wanted.name, *wanted.args):
+    if without_proof(attempt.action) != (wanted.name, *wanted.args):
         raise PlanError(
             f"{past.stage_target.id_of(planned)} was started as `{' '.join(attempt.action)}`, but this plan has "
             f"`{' '.join((wanted.name, *wanted.args))}`: run {past.run.short_id} was started with a different "

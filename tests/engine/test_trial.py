@@ -10,11 +10,12 @@ from kubectl_upgrade.engine.on_nodes.read_once import ObjectsRead
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.steps.binaries import TryControlPlane, TryKubelet
 from tests.support import golden
-from tests.support.operator import Operator, when_stage_begins
+from tests.support.operator import Operator, assert_upgraded, when_stage_begins
 
 OPTIONS = Options(trial=True, availability_probe=False)
 
@@ -75,3 +76,16 @@ def test_a_proof_counts_only_for_the_same_trial_and_only_if_it_is_well_formed():
     read.remember(step, "objects-read 0123456789abcdef:7:0:99:1")
     assert read.with_proof(step, action).args == ("v1.37.3", "read-elsewhere=0123456789abcdef:7:0:99:1")
     assert read.with_proof(replace(step, emulated="v1.36"), action) == action
+
+
+async def test_a_takeover_without_the_api_accepts_a_trial_that_has_a_proof():
+    operator = Operator(sample(3, 1))
+    plan = await operator.plan(options=OPTIONS)
+    operator.model.faults.add(Fault(kind="action-fails", node="cp2", action="try-control-plane", moment=""))
+    with pytest.raises(StepError):
+        await operator.apply(plan)
+    assert proofs(operator.model) == [False, True]
+    run = await operator.run_id()
+    operator.model.api_cut_until = operator.model.now + 200
+    await operator.successor().apply(plan, take_over=run[:8])
+    assert_upgraded(operator.model)

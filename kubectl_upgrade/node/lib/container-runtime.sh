@@ -84,7 +84,7 @@ has_image() {
 
 # pull_image IMAGE: pull it through the CRI if possible. Sets `pull_log` to the file that has the output.
 pull_image() {
-    local hosts
+    local hosts begun
     pull_log=$UPGRADE_CP_KEEP/pull.out
     case $client in
         crictl) run_image_client pull "$1" ;;
@@ -92,7 +92,10 @@ pull_image() {
         none) echo "the kubelet's runtime endpoint is not a Unix socket, and crictl is not installed" && false ;;
         ctr)
             # ctr takes twice the CPU time, because every layer passes through it. But curl may lack HTTP/2.
+            begun=$(seconds_since_boot)
             _with_image_service 900 cri_pull "$1" && return
+            # A registry that stalls would stall ctr too.
+            [ $(($(seconds_since_boot) - begun)) -lt $((300 * SLOWNESS)) ] || return 1
             # ctr does not use the CRI plugin's mirrors by itself
             hosts=$(hosts_directories | while read -r hosts; do [ ! -d "$hosts" ] || echo "$hosts"; done | head -n 1)
             run_image_client pull ${hosts:+--hosts-dir "$hosts"} "$(full_image_name "$1")"
