@@ -108,12 +108,20 @@ def ingress(machine, monkeypatch):
 def test_every_example_has_a_test_here():
     assert len(BLOCKS) == len(EXAMPLES)
     assert set(EXAMPLES) == {
+        "before-drain",
         "after-uncordon",
         "after-uncordon: ingress",
         "before-hop",
         "after-apply: chat",
         "after-apply: Prometheus",
     }
+
+
+@pytest.mark.parametrize(("ssh", "exit_code"), [("echo", 0), ("exit 255", 255), ("echo No such server.", 1)])
+def test_before_drain_succeeds_only_if_haproxy_drains_the_node(machine, ssh, exit_code):
+    machine.command("ssh", ssh)
+    assert machine.run("before-drain", NODE="w1") == exit_code
+    assert "workers/w1 state drain" in machine.calls("ssh")[0]
 
 
 def test_after_uncordon_waits_through_an_error_and_degraded_volumes(machine):

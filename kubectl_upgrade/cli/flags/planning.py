@@ -72,9 +72,9 @@ Waive: TypeAlias = Annotated[
     list[str] | None,
     typer.Option(
         "--waive",
-        metavar="CHECK=REASON[@until=DATE]",
+        metavar="CHECK=REASON@until=DATE",
         autocompletion=waivable,
-        help="Accept the findings of a check until DATE; repeatable.",
+        help="Accept all findings of a check until DATE (YYYY-MM-DD); repeatable.",
         rich_help_panel=topics.WAIVERS,
     ),
 ]

@@ -83,7 +83,7 @@ class WorkerFlags:
             "--soak",
             parser=whole_seconds,
             metavar="TIME",
-            help="Wait this long after the canaries, such as 10m.",
+            help="Keep `apply` waiting this long after the canaries, such as 10m; at most 24h.",
             rich_help_panel=topics.WORKERS,
         ),
     ] = None

@@ -32,7 +32,7 @@ _FLAGS = {
     "`rehearse PLAN` runs the plan on a simulated cluster",
     ("--resume", "--continue"): "`apply PLAN` continues a stopped run without any flag",
     ("--skip", "--skip-node", "--skip-nodes", "--skip-check", "--skip-checks", "--ignore-preflight-errors"): "`plan "
-    "--exclude NODE` skips a worker, and `plan --waive CHECK=REASON` accepts the findings of a check",
+    "--exclude NODE` skips a worker, and `plan --waive CHECK=REASON@until=DATE` accepts a check's findings",
     ("--limit", "--target"): "`plan --select NODE` upgrades only some workers; `plan --to VERSION` sets the version",
     ("--ssh-key", "--ssh-identity", "--identity-file", "--private-key", "-i"): "load the key with ssh-add; or set "
     f"IdentityFile {_SSH_CONFIG}",
