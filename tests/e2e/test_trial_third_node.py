@@ -61,7 +61,7 @@ def stopped_apply(lab, operator, order):
     forget_trials(lab, order)
     before = [lab.run(node, MANIFESTS).out for node in order]
     plan = operator.plan(operator.state / "plan.yaml", *WAIVER)
-    output = operator.run("apply", str(plan), "--yes", "--verbose", code=1).stderr
+    output = operator.run("apply", str(plan), "--yes", "--verbose", code=5).stderr
     operator.run("abort", "--yes")
     assert lines_with(output, f"try-control-plane on {order[2]} exited 1")
     assert [lab.run(node, MANIFESTS).out for node in order] == before
