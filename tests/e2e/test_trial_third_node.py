@@ -111,12 +111,20 @@ def test_a_damaged_etcd_member(lab, operator, order):
     damage = rf"""
         cd /var/lib/etcd/member/snap
         until grep -qaF {key} db; do sleep 0.1; done
+        pkill -STOP -x etcd # every write moves the page that holds the newest objects
         for at in $(LC_ALL=C grep -obazP '(?s){key}.{{1,20}}?\Kk8s$' db | tr '\0' '\n' | cut -d : -f 1); do
             printf XXX | dd of=db bs=1 seek=$at conv=notrunc status=none
         done
+        pkill -CONT -x etcd
     """
-    lab.run(order[2], damage)
-    stored = [lab.run(node, f"{ETCDCTL} get {key} --print-value-only | head -c 3").out for node in order]
-    assert stored == ["k8s", "k8s", "XXX"]
+
+    def stored(node):
+        return lab.run(node, f"{ETCDCTL} get {key} --print-value-only | head -c 3").out
+
+    for _ in range(5):  # etcd may have been stopped in the middle of a commit
+        lab.run(order[2], damage)
+        if stored(order[2]) == "XXX":
+            break
+    assert [stored(node) for node in order] == ["k8s", "k8s", "XXX"]
     output = stopped_apply(lab, operator, order)
     assert re.search(r"cannot read .*podtemplates.default.damaged", output), output
