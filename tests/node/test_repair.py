@@ -24,7 +24,7 @@ VOLUMES = f"""\
 SYSTEMCTL = f"""#!/bin/sh
 case "$*" in
     *--property=MainPID\\ --value) echo 0 ;;
-    "start kubelet") [ -e {HOLD} ] || setsid etcd {" ".join(flags())} >>/etcd.log 2>&1 </dev/null & ;;
+    "start kubelet") [ ! -e {HOLD} ] || exit 0; setsid etcd {" ".join(flags())} >>/etcd.log 2>&1 </dev/null & ;;
 esac
 """
 

@@ -33,7 +33,7 @@ _ACTIONS = {
 _SYSTEMCTL = f"""#!/bin/sh
 case "$*" in
     *--property=MainPID\\ --value) echo 0 ;;
-    "start kubelet") [ -e {_HOLD} ] || setsid sh /start-etcd >>/etcd.log 2>&1 </dev/null & ;;
+    "start kubelet") [ ! -e {_HOLD} ] || exit 0; setsid sh /start-etcd >>/etcd.log 2>&1 </dev/null & ;;
 esac
 """
 
