@@ -10,13 +10,13 @@ from kubectl_upgrade.engine.on_nodes.evidence import Traces
 from kubectl_upgrade.engine.on_nodes.fences import fence_node
 from kubectl_upgrade.engine.on_nodes.past_actions import PROOFS, PastActions
 from kubectl_upgrade.engine.on_nodes.phase import Phase
-from kubectl_upgrade.engine.on_nodes.read_once import without_proof
 from kubectl_upgrade.engine.one_step import do_step
 from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.model.read_proof import without_proof
 from kubectl_upgrade.planfile.plan import PlannedStep
 from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.steps.targets import machine

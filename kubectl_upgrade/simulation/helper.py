@@ -11,6 +11,7 @@ from typing import Literal
 
 from kubectl_upgrade.model.errors import LockedError, NodeBusyError
 from kubectl_upgrade.model.names import PREPARE_RUN_ID, REPAIR_RUN_SUFFIX
+from kubectl_upgrade.model.read_proof import without_proof
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.world import Fence, UnitStatus
 
@@ -95,7 +96,8 @@ class NodeWithHelper:
             raise UnplannedError(f"{name} is not a unit's name")
         self.require_fence(fence)
         if known := self.units.get(name):
-            if (known.action, known.args) != (action, tuple(args)):
+            # helper.sh attaches whatever the arguments are. A resumed run no longer has the proof.
+            if (known.action, without_proof(known.args)) != (action, without_proof(args)):
                 raise UnplannedError(f"{self.name}: {name} is {known.action} {known.args}, not {action} {args}")
             return None
         if busy := self.running_unit:

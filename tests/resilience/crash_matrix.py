@@ -19,6 +19,7 @@ from typing import Any, Literal, TypeAlias
 
 from bench.figures import print_error, print_figure
 from kubectl_upgrade.model.errors import PlanError, UpgradeError
+from kubectl_upgrade.model.read_proof import without_proof
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.simulation import loop
@@ -293,7 +294,11 @@ def _repeated(model: ModelCluster, expected: Undisturbed) -> str:
 def _succeeded(model: ModelCluster) -> Counter[FinishedAction]:
     """The arguments of the test pod's actions are left out, because each pod has another UID."""
     return Counter(
-        (record.node, record.action, () if record.action in {"take-pod-baseline", "try-pod"} else record.args)
+        (
+            record.node,
+            record.action,
+            () if record.action in {"take-pod-baseline", "try-pod"} else without_proof(record.args),
+        )
         for record in model.trace
         if record.exit_code == 0
     )

@@ -18,6 +18,7 @@ from pathlib import Path
 from random import Random
 from tempfile import TemporaryDirectory
 
+from kubectl_upgrade.model.read_proof import without_proof
 from kubectl_upgrade.simulation.faults import Fault
 from tests.support.operator import assert_upgraded, leftovers
 from tests.waves.fleet import Fleet, Site
@@ -122,7 +123,9 @@ def _reboots(site: Site) -> list[int]:
 
 
 def _assert_done_once(site: Site) -> None:
-    succeeded = Counter((one.node, one.action, one.args) for one in site.model.trace if one.exit_code == 0)
+    succeeded = Counter(
+        (one.node, one.action, without_proof(one.args)) for one in site.model.trace if one.exit_code == 0
+    )
     assert max(succeeded.values()) == 1, [(one.node, one.action, one.unit, one.exit_code) for one in site.model.trace]
     assert site.loop.run_until_complete(leftovers(site.model)) in ([], ["upgrade-cp-last"])
     assert set(_reboots(site)) == {1 if site.kind == "reboot" else 0}

@@ -2,15 +2,11 @@
 
 from __future__ import annotations
 
-import re
 from dataclasses import dataclass, field, replace
 
+from kubectl_upgrade.model.read_proof import PROOF, PROOF_PREFIX
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.steps.base import Action, Step
-
-# A proof comes from one node and goes to another. node/lib/trial-equal-data.sh says what it means.
-_PROOF = re.compile(r"[0-9a-f]{16}(:[0-9]{1,19}){4}")
-_ARGUMENT = "read-elsewhere="
 
 
 @dataclass(slots=True)
@@ -22,14 +18,9 @@ class ObjectsRead:
     def with_proof(self, step: Step, action: Action) -> Action:
         """The step's action, with the proof from another node if there is one."""
         proof = self.proofs.get(step)
-        return replace(action, args=(*action.args, _ARGUMENT + proof)) if proof else action
+        return replace(action, args=(*action.args, PROOF_PREFIX + proof)) if proof else action
 
     def remember(self, step: Step, output: str) -> None:
         """Take the proof from the output of an action that has succeeded."""
-        for proof in filter(_PROOF.fullmatch, Tag.OBJECTS_READ.texts(output.splitlines())):
+        for proof in filter(PROOF.fullmatch, Tag.OBJECTS_READ.texts(output.splitlines())):
             self.proofs[step] = proof
-
-
-def without_proof(words: tuple[str, ...]) -> tuple[str, ...]:
-    """The name and arguments of an action that a node has recorded, as the plan has them."""
-    return tuple(word for word in words if not word.startswith(_ARGUMENT))
