@@ -44,6 +44,8 @@ test_moved_socket.py:
   passed: {commit: 8350ea8f26c8, finished: '2026-12-29T18:07:02Z', seconds: 372}
 test_one_drain.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T14:21:28Z', seconds: 3379}
+test_one_node_script.py:
+  passed: {commit: d6ce779731a8, finished: '2026-12-30T19:52:07Z', seconds: 382}
 test_one_restart.py:
   passed: {commit: 1c267b7326a2, finished: '2026-12-29T11:37:17Z', seconds: 1428}
 test_plain_binaries.py:
