@@ -7,7 +7,7 @@ BIN := .venv/bin
 LAB := $(BIN)/python -m tests.lab
 PYTEST := $(BIN)/pytest -n auto --dist worksteal
 
-.PHONY: scenarios repairs golden matrix matrix-quick product dev test-root test-slow lab-cache crash-matrix chaos busy lives races waves mutation fuzz help demo test packages e2e e2e-typical e2e-tutorial e2e-full lab bench bench-plan bench-prepare bench-upgrade bench-wave lint schema examples docs recording
+.PHONY: scenarios repairs golden matrix matrix-quick product dev test-root test-slow test-cases test-faults lab-cache crash-matrix chaos busy lives races waves mutation fuzz help demo test packages e2e e2e-typical e2e-tutorial e2e-full lab bench bench-plan bench-prepare bench-upgrade bench-wave lint schema examples docs recording
 .DEFAULT_GOAL := help
 
 help:  ## List the targets
@@ -23,11 +23,16 @@ demo: product  ## Plan, review and apply an upgrade on a simulated cluster
 	@echo "This needs no installation. To use the plugin with kubectl, run: pipx install ."
 	@$(BIN)/kubectl-upgrade_cp rehearse >/dev/null
 
-test: dev  ## Run the tests that need neither root nor a cluster
+test: dev  ## Run the quick tests, which need neither root nor a cluster
 	$(PYTEST) -m 'not slow and not root and not lab and not full'
 
-test-slow: dev  ## Run hundreds of simulated crashes, races and random faults
-	$(PYTEST) -m 'slow and not root'
+test-slow: test-cases test-faults  ## Run the other tests that need neither root nor a cluster
+
+test-cases: dev  ## The first part of test-slow: further cases of what make test covers
+	$(PYTEST) -m 'slow and not root' --ignore tests/resilience
+
+test-faults: dev  ## The second part of test-slow: hundreds of simulated crashes, races and random faults
+	$(PYTEST) -m 'slow and not root' tests/resilience
 
 test-root: dev  ## Test with real package managers, ssh, kubectl, krew and API servers (root; run make packages lab-cache first)
 	$(PYTEST) -m 'root and not lab and not full'

@@ -1,4 +1,4 @@
-"""Marks tests that need root, and runs `async def test_...`."""
+"""Marks tests that need root and the repeated cases of a test, and runs `async def test_...`."""
 
 from __future__ import annotations
 
@@ -43,6 +43,19 @@ def pytest_collection_modifyitems(items):
     for item in items:
         if not _FIXTURES_THAT_NEED_ROOT.isdisjoint(getattr(item, "fixturenames", ())):
             item.add_marker(pytest.mark.root)
+    _mark_repeated_cases(items)
+
+
+def _mark_repeated_cases(items):
+    """Of the cases of a `repeated` test that `make test` would run, keep the first."""
+    kept = set()
+    for item in items:
+        markers = {marker.name for marker in item.iter_markers()}
+        if "repeated" in markers and markers.isdisjoint({"slow", "root"}):
+            test = item.nodeid.partition("[")[0]
+            if test in kept:
+                item.add_marker(pytest.mark.slow)
+            kept.add(test)
 
 
 def pytest_terminal_summary(terminalreporter, config):

@@ -17,7 +17,7 @@ jobs:
         env: {PYTEST_ADDOPTS: --durations=25}
   slow:
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5

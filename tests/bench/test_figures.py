@@ -32,6 +32,7 @@ def test_functions_are_timed_in_turn() -> None:
     assert min(seconds) > 0
 
 
+@pytest.mark.slow
 def test_a_program_is_measured(tmp_path: Path) -> None:
     out = tmp_path / "out"
     text = "data = bytearray(50_000_000); print(len(data))"
@@ -42,11 +43,13 @@ def test_a_program_is_measured(tmp_path: Path) -> None:
     assert ended.seconds > 0
 
 
+@pytest.mark.slow
 def test_measuring_a_program_that_fails_raises_an_error() -> None:
     with pytest.raises(subprocess.CalledProcessError):
         run_measured([sys.executable, "-c", "raise SystemExit(3)"])
 
 
+@pytest.mark.slow
 def test_other_benchmarks_run_when_one_fails(capfd: pytest.CaptureFixture[str]) -> None:
     assert program.main(("nothing_of_this_name", "upgrade.figures")) == 1
     printed = capfd.readouterr().err
@@ -55,6 +58,7 @@ def test_other_benchmarks_run_when_one_fails(capfd: pytest.CaptureFixture[str]) 
     assert "upgrade.figures failed" not in printed
 
 
+@pytest.mark.slow
 def test_a_small_apply_has_every_figure(capsys: pytest.CaptureFixture[str]) -> None:
     scale_apply.main(["--workers", "4"])
     figures = {line["name"]: line["value"] for line in map(json.loads, capsys.readouterr().out.splitlines())}

@@ -10,6 +10,7 @@ from email.message import Message
 from pathlib import Path
 from urllib.parse import urlsplit
 
+import pytest
 import yaml
 
 from bench.plan_cost.counting import CountedSsh, counted_api
@@ -30,6 +31,7 @@ class Server:
         return 404 if path == "/away" else 200, answer, json.dumps(echo).encode()
 
 
+@pytest.mark.slow
 def test_each_request_is_counted_once_and_passed_on(tmp_path: Path) -> None:
     with counted_api(Server(), tmp_path / "kubeconfig") as requests:
         server = yaml.safe_load((tmp_path / "kubeconfig").read_text())["clusters"][0]["cluster"]["server"]

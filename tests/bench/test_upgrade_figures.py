@@ -129,6 +129,7 @@ def test_results_are_saved(tmp_path: Path) -> None:
     assert again.of([Size(3, 2), Size(3, 6)], ["documented", "ours"]) == [ALL[0], result("ours", 400, 90)]
 
 
+@pytest.mark.slow
 def test_the_machines_load_is_measured_saved_and_printed(tmp_path: Path) -> None:
     with measuring(tmp_path) as load:
         sum(range(10**7))

@@ -49,6 +49,7 @@ def documented(tmp_path: Path) -> tuple[str, list[str]]:
     return output, (tmp_path / "calls").read_text().splitlines()
 
 
+@pytest.mark.slow
 def test_documented_sh_upgrades_one_node_after_the_other(documented: tuple[str, list[str]]) -> None:
     _, calls = documented
     assert calls[:16] == [
@@ -74,6 +75,7 @@ def test_documented_sh_upgrades_one_node_after_the_other(documented: tuple[str, 
     assert kubeadm[1:] == [f"{name}: {node}" for name in ("cp2", "w1", "w2")]
 
 
+@pytest.mark.slow
 def test_documented_sh_prints_the_time_of_kubeadm_on_each_node(documented: tuple[str, list[str]]) -> None:
     output, _ = documented
     times = kubeadm_times(output, ["cp1", "cp2", "w1", "w2"])
@@ -109,6 +111,7 @@ def test_times_are_parsed_from_shell_and_ansible_output() -> None:
         kubeadm_times(output, ["w1", "cp1", "cp3"])
 
 
+@pytest.mark.slow
 def test_a_hanging_program_is_killed_with_its_children(tmp_path: Path) -> None:
     script = f"sleep 600 & echo $! >{tmp_path}/child; wait"
     with pytest.raises(CommandError, match="did not end"):

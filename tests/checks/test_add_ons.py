@@ -69,6 +69,7 @@ def test_a_retired_add_on_warns():
     golden.check(line, "warn", "ingress-nginx", "1.15")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("images", ["calico/node:v9.0.0", "calico/node:latest", Unknown("forbidden")])
 def test_what_is_not_judged_neither_passes_nor_fails_the_command(images):
     facts = running(images) if isinstance(images, str) else replace(sample_facts(), running_images=images)
@@ -77,6 +78,7 @@ def test_what_is_not_judged_neither_passes_nor_fails_the_command(images):
     assert "not judged" in str(result)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("to", "expected"), [("v1.35.4", ["Cilium 1.18", "KEDA 2.18"]), ("v1.34.9", [])])
 async def test_a_minor_upgrade_judges_what_runs(to, expected):
     model = sample(1, 1)

@@ -55,6 +55,7 @@ def test_data_that_was_encrypted_since_has_to_be_decrypted_first():
     golden.check(found.finding.fix)
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("today", "backup"),
     [

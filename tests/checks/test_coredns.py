@@ -32,6 +32,7 @@ STRANGE = (
 )
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("text", "target", "message"),
     [
@@ -60,6 +61,7 @@ def test_a_later_hop_may_have_to_migrate_the_corefile() -> None:
     golden.check(results_of(facts, "coredns-migratable", "v1.36.3"), "blocker", "v1.36")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("image", "blocks"),
     [
@@ -80,6 +82,7 @@ def test_a_coredns_version_that_kubeadm_cannot_upgrade_blocks(image: str, blocks
     assert not blockers(run_checks(left_alone, CheckContext(TARGET), {"coredns-migratable"}))
 
 
+@pytest.mark.slow
 def test_a_cluster_without_coredns_needs_a_waiver() -> None:
     facts = with_add_ons(sample_facts(), corefile=None, dns_images=())
     (check_result,) = blockers(run_checks(facts, CheckContext(TARGET)))
@@ -101,6 +104,7 @@ def ignored_with_waiver(facts, target):
     return errors_of(name, run_checks(facts, CheckContext(Version.parse(target)), {name}))
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("minor", known_minors()[-2:])
 def test_a_coredns_from_a_patch_release_without_rules_does_not_block_the_next_patch(minor):
     images = rules_for(Version.parse(f"{minor}.0")).images[-1]
@@ -112,6 +116,7 @@ def test_a_coredns_from_a_patch_release_without_rules_does_not_block_the_next_pa
     assert not ignored_with_waiver(facts, target), "kubeadm must still refuse a CoreDNS that it does not know"
 
 
+@pytest.mark.slow
 def test_a_plugin_only_warns_for_a_patch_release_without_rules_and_can_still_be_waived():
     facts = _dns(sample_facts(), STRANGE)
     golden.check(results_of(facts, "coredns-migratable", "v1.35.99"), "warn", "template")

@@ -36,6 +36,7 @@ def test_every_check_of_every_module_is_listed() -> None:
     assert found == set(CHECKS)
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("name", CHECKS)
 def test_every_check_says_what_it_is_and_is_tested(name: str) -> None:
     check = CHECKS[name]
@@ -56,6 +57,7 @@ def _clusters() -> tuple[Facts, ...]:
     return facts, external, replace(facts, hosts={name: HostFacts() for name in facts.hosts})
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("name", CHECKS)
 def test_no_check_reads_more_than_it_declares(name: str) -> None:
     """conftest.py holds every test in this folder to that; this one tries all minors."""

@@ -29,6 +29,7 @@ def rule(resource, **fields):
     return {"rules": [{"apiGroups": [""], "operations": ["*"], "resources": [resource], **fields}]}
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("workers", "kinds", "nodes", "fields", "expected"),
     [

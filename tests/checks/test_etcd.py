@@ -73,6 +73,7 @@ def test_different_etcd_versions_are_reported(version: str, apiserver: str, mess
     assert [line.startswith(message) for line in found] == ([True] if message else [])
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("size", "quota", "level"),
     [
@@ -133,6 +134,7 @@ def test_an_etcd_member_too_old_for_the_next_etcd_is_reported(cluster: str, targ
     assert levels_of(facts, "etcd-minimum", target) == ([(level, "cp2")] if level else [])
 
 
+@pytest.mark.slow
 def test_an_old_etcd_member_is_reported_with_a_fix() -> None:
     facts = with_etcd_versions(sample_facts(version="v1.33.9"), cp1="3.5.24")
     (found,) = findings_of(facts, "etcd-minimum", "v1.34.4")

@@ -167,6 +167,7 @@ async def _gather(ahead: dict[str, float], here: float = 0) -> Facts:
     return replace(facts, hosts=hosts)
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("node", "ahead", "level", "word"),
     [
@@ -221,6 +222,7 @@ def test_the_common_time_ignores_a_wrong_clock() -> None:
     assert agreed_offset([ClockOffset(0, 1), ClockOffset(0.5, 2), ClockOffset(60, 61)]) == ClockOffset(0.5, 1)
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("target", "fails", "waived", "blocks"),
     [

@@ -166,6 +166,7 @@ def test_manual_changes_are_named_without_secrets() -> None:
     assert scheduler.diff == ("- container sidecar: (not shown)", "- env TOKEN: (not shown)")
 
 
+@pytest.mark.slow
 async def test_a_flag_that_only_the_manifest_has() -> None:
     model = sample()
     model.configuration.extra_args["kube-apiserver"] = {"profiling": "false"}
@@ -214,6 +215,7 @@ def test_an_api_server_that_could_not_read_what_is_stored_blocks(flag: str) -> N
     assert results_of(patched, "stored-data-readable")[0].startswith("blocker cp2, cp3: ")
 
 
+@pytest.mark.slow
 async def test_edits_are_found_during_an_upgrade() -> None:
     model = sample()
     model.nodes["cp2"].packages["kubeadm"] = TARGET

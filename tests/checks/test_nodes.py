@@ -151,6 +151,7 @@ def test_an_unhealthy_worker_that_answers_is_not_off():
     golden.check(finding.fix, "--exclude", "w2")
 
 
+@pytest.mark.slow
 def test_workers_block_when_none_of_them_answers():
     facts = _off("w1", "w2")
     assert left_out_of(facts, Selection()) == frozenset()
@@ -180,6 +181,7 @@ def _with_marks(name, **marks):
     return model
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "marks",
     [

@@ -16,6 +16,7 @@ from tests.support.checks import TARGET, findings_of, found, messages_of, with_h
 from tests.support.sample_facts import sample_facts
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     "label",
     [

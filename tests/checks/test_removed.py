@@ -157,6 +157,7 @@ def test_removed_flags_of_a_pinned_etcd_only_warn() -> None:
     golden.check(finding.message, "3.6.11-0")
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("rules", ALL, ids=lambda rules: rules.minor)
 def test_every_removed_feature_gate_blocks_unless_it_has_its_permanent_value(rules: Rules) -> None:
     below, target = hop_to(rules)

@@ -113,6 +113,7 @@ async def test_the_version_patch_is_sent_as_a_dry_run(does, text, result):
     assert model.landed == []
 
 
+@pytest.mark.slow
 async def test_apply_repeats_the_dry_run_unless_the_rollout_was_removed_from_the_plan():
     model = cluster(pool())
     operator = Operator(model)
@@ -163,6 +164,7 @@ async def test_on_delete_in_a_topology_holds_up_later_machine_deployments():
     assert reported(await Operator(model).plan(TO), "blocker") == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("annotation", "held"), [("defer-upgrade", 1), ("hold-upgrade-sequence", 2)])
 async def test_a_deferred_upgrade_is_treated_like_a_pause(annotation, held):
     model = cluster(TOPOLOGY, *(capi(f"md-{number}", topology=True, replicas=1) for number in range(3)))

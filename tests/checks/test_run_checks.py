@@ -33,6 +33,7 @@ def test_a_healthy_cluster_passes_every_check() -> None:
     } == {("package-holds", "info")}
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("name", CHECKS)
 def test_every_blocker_has_a_fix(name: str) -> None:
     """Reads the source: every blocker has a fix."""
@@ -50,6 +51,7 @@ def test_mandatory_checks_cannot_be_waived() -> None:
     assert [j.check for j in blockers(run_checks(facts, CheckContext(TARGET), mandatory))] == ["nodes-ready"]
 
 
+@pytest.mark.slow
 async def test_a_simulated_cluster_is_healthy() -> None:
     check_results = run_checks(await gather(simulated_world(sample())), CheckContext(TARGET))
     assert {(j.check, j.result) for j in check_results if j.result != "pass"} == {("package-holds", "info")}
@@ -90,6 +92,7 @@ def test_a_check_names_the_fact_that_it_lacks() -> None:
     golden.check(told, "cp2", "kubelet-steady")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("version", ["v1.28.3", "v1.29.6", "v1.32.9", "v1.34.4", "v1.35.4", "v1.36.5"])
 def test_a_healthy_cluster_passes(version: str) -> None:
     at = Version.parse(version)

@@ -51,6 +51,7 @@ def hooks(tmp_path, monkeypatch):
     return tmp_path / "upgrade-cp" / "hooks"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("words", "settings", "exit_code", "named"),
     [
@@ -71,6 +72,7 @@ def test_a_refusal_is_a_failure(hooks, words, settings, exit_code, named):
     assert done.stderr.endswith(call["SUMMARY"] + "\n")
 
 
+@pytest.mark.slow
 def test_a_pause_an_upgrade_a_repetition_and_an_unreachable_cluster(tmp_path):
     hooks = install(tmp_path / "hooks")
     with closing(Fleet(tmp_path)) as fleet:
@@ -113,6 +115,7 @@ def test_a_hook_that_fails_or_may_not_run_changes_neither_success_nor_error(hook
     assert "sha256:0" in done.stderr.splitlines()[-2]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_a_signal_stops_only_the_hook(hooks, number):
     install(hooks, "echo started; exec sleep 600")

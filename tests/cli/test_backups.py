@@ -58,6 +58,7 @@ def stored(operator):
     return {name: [*operator.model.nodes[name].saved_states] for name in NODES}
 
 
+@pytest.mark.slow
 async def test_each_backup_is_listed_with_its_rollback(capsys):
     operator, old, new = await upgraded()
     first, *rows = (await listed(operator, capsys)).out.splitlines()
@@ -76,6 +77,7 @@ async def test_each_backup_is_listed_with_its_rollback(capsys):
     assert found["nodes"][0]["madeAt"].startswith(operator.model.epoch.date().isoformat())
 
 
+@pytest.mark.slow
 async def test_only_what_no_rollback_needs_is_deleted(capsys):
     operator, old, new = await upgraded()
     await pruned(operator)
@@ -89,6 +91,7 @@ async def test_only_what_no_rollback_needs_is_deleted(capsys):
     assert await pruned(operator) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("older", [None, 0], ids=["by name", "by age"])
 async def test_a_needed_backup_is_deleted_after_a_yes_that_knows_what_is_lost(capsys, older):
     operator, old, new = await upgraded()
@@ -105,6 +108,7 @@ async def test_a_needed_backup_is_deleted_after_a_yes_that_knows_what_is_lost(ca
         await plan_rollback(simulated_world(operator.model), Options())
 
 
+@pytest.mark.slow
 async def test_young_backups_and_unknown_names_are_left_alone():
     operator, old, new = await upgraded()
     assert await pruned(operator, older=1) == []
@@ -113,6 +117,7 @@ async def test_young_backups_and_unknown_names_are_left_alone():
     assert stored(operator) == {key: [old, new] for key in NODES}
 
 
+@pytest.mark.slow
 async def test_a_control_plane_that_does_not_answer_is_unknown(capsys):
     operator, old, new = await upgraded()
     operator.model.nodes["cp3"].up = False
@@ -134,6 +139,7 @@ async def test_another_machine_at_a_nodes_address_is_left_alone(capsys):
     assert stored(operator) == {"cp1": [], "cp2": [old, new], "cp3": []}
 
 
+@pytest.mark.slow
 async def test_nothing_is_deleted_while_a_run_holds_the_cluster(capsys):
     operator, old, new = await upgraded()
     operator.limits = Limits(pause_after="backup")

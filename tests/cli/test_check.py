@@ -80,6 +80,7 @@ def printed_check(model: ModelCluster, output: Output, to: str = "") -> str:
     return printed(loop.run(check_upgrade(simulated_world(model), RequestedVersion.parse(to))), output)
 
 
+@pytest.mark.slow
 def test_a_healthy_cluster_passes(model: ModelCluster, capsys: pytest.CaptureFixture[str]) -> None:
     run_command(check, model, to="latest-patch")
     out, err = capsys.readouterr()
@@ -87,6 +88,7 @@ def test_a_healthy_cluster_passes(model: ModelCluster, capsys: pytest.CaptureFix
     assert {row.split()[0] for row in out.splitlines()} == {"ok", "info"}
 
 
+@pytest.mark.slow
 def test_a_blocker_gives_exit_code_4_and_comes_first(
     unhealthy: ModelCluster, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -116,6 +118,7 @@ class HalfBlind(Simulated):
         return replace(super().world(), nodes=HalfSilentNodes(Client(self.model)))
 
 
+@pytest.mark.slow
 def test_what_a_check_could_not_see_is_no_success(model: ModelCluster, capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(AccessError) as caught:
         unwrap(check)(invocation=None, connection=HalfBlind(model=model))
@@ -135,6 +138,7 @@ def test_json_and_yaml_have_the_same_content(unhealthy: ModelCluster) -> None:
     assert passed == {"check": "known-minor", "result": "pass", "node": None, "message": "", "fix": "", "diff": []}
 
 
+@pytest.mark.slow
 def test_a_waived_finding_does_not_block(model: ModelCluster, capsys: pytest.CaptureFixture[str]) -> None:
     model.nodes["w1"].cgroup = "v1"
     model.configuration.fail_cgroup_v1 = False
@@ -148,6 +152,7 @@ def test_a_waived_finding_does_not_block(model: ModelCluster, capsys: pytest.Cap
     assert found["result"] == "waived"
 
 
+@pytest.mark.slow
 def test_a_version_that_a_control_plane_cannot_get_is_not_chosen(
     model: ModelCluster, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -158,6 +163,7 @@ def test_a_version_that_a_control_plane_cannot_get_is_not_chosen(
     golden.check_lines(err, "cp2", "v1.35.4")
 
 
+@pytest.mark.slow
 def test_a_minor_on_the_way_that_nobody_offers_blocks_check_and_plan_alike(
     model: ModelCluster, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -180,6 +186,7 @@ def test_the_suggested_command_quotes_the_file_name(
     golden.check(capsys.readouterr().err.splitlines()[-1], file)
 
 
+@pytest.mark.slow
 def test_apply_is_suggested_only_for_a_plan_without_blockers(unhealthy, tmp_path, capsys):
     for output in (tmp_path / "p.yaml", None):
         with pytest.raises(PreflightError):
@@ -201,6 +208,7 @@ def test_no_version_is_chosen_without_an_answer_of_every_control_plane(model: Mo
         printed_check(model, Output.TABLE)
 
 
+@pytest.mark.slow
 def test_each_waiver_has_its_own_end_date(model: ModelCluster, capsys: pytest.CaptureFixture[str]) -> None:
     run_command(
         plan,

@@ -26,6 +26,7 @@ def _run(*words: str, code: int = 0, stdin: str = "") -> subprocess.CompletedPro
     return done
 
 
+@pytest.mark.slow
 def test_the_program_starts() -> None:
     done = subprocess.run([PROGRAM, "status", "nowhere.yaml"], capture_output=True, text=True, check=False)
     assert (done.returncode, done.stdout) == (2, "")
@@ -116,6 +117,7 @@ def test_help_loads_no_command_and_nothing_heavy() -> None:
     assert done.stdout.splitlines()[-1] == "loaded"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["check", "plan", "rollback"])
 def test_a_refused_connection_is_reported_before_the_checks_are_loaded(tmp_path: Path, name: str) -> None:
     script = """if True:
@@ -188,6 +190,7 @@ def test_usage_errors_have_their_exit_code(words: tuple[str, ...], code: int, me
     assert done.stdout == ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("fault", "ended"), [("client-kill,node=cp1", 1), ("node-reboot,node=w1", 0)])
 def test_a_fault_ends_no_more_than_one_apply(fault: str, ended: int) -> None:
     message = _run("rehearse", "--pace", "0", "--fault", fault).stderr
@@ -195,6 +198,7 @@ def test_a_fault_ends_no_more_than_one_apply(fault: str, ended: int) -> None:
     assert f"fault {fault}: fired" in message
 
 
+@pytest.mark.slow
 def test_a_full_disk_behind_stdout_is_reported() -> None:
     with Path("/dev/full").open("w") as full:
         done = subprocess.run([PROGRAM, "explain"], stdout=full, stderr=subprocess.PIPE, text=True, check=False)
@@ -213,11 +217,13 @@ def rehearsed(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, str]:
     return file, done.stderr
 
 
+@pytest.mark.slow
 def test_a_simulated_run_that_never_succeeds_fails() -> None:
     done = _run("rehearse", "--pace", "0", "--fault", "client-kill,action=kubeadm-apply,times=99", code=5)
     assert "the client was killed in every apply" in done.stderr
 
 
+@pytest.mark.slow
 def test_rehearse_plans_and_applies_a_sample(rehearsed: tuple[Path, str]) -> None:
     file, message = rehearsed
     assert len(load_unchecked(file.read_bytes(), str(file)).control_planes) == 3
@@ -227,6 +233,7 @@ def test_rehearse_plans_and_applies_a_sample(rehearsed: tuple[Path, str]) -> Non
     assert lines_with(message.splitlines()[-1], "Simulated", "Upgraded 6 nodes")
 
 
+@pytest.mark.slow
 def test_rehearse_takes_a_plan_and_goes_on_after_a_pause(rehearsed: tuple[Path, str], tmp_path: Path) -> None:
     text = rehearsed[0].read_text().replace("- stage: add-ons\n", "- stage: add-ons\n    after: {pause: true}\n")
     paused = tmp_path / "paused.yaml"
@@ -237,6 +244,7 @@ def test_rehearse_takes_a_plan_and_goes_on_after_a_pause(rehearsed: tuple[Path, 
     assert "ended at v1.37.3" in message
 
 
+@pytest.mark.slow
 def test_rehearse_shows_what_faults_do(rehearsed: tuple[Path, str]) -> None:
     """The client is killed, a node reboots and a step fails. Each takes one more apply, and the result is the same."""
     faults = (
@@ -257,6 +265,7 @@ def test_rehearse_shows_what_faults_do(rehearsed: tuple[Path, str]) -> None:
     assert f"The run succeeded, but --fault {faults[3]} never fired" in done.stderr
 
 
+@pytest.mark.slow
 def test_a_fault_without_a_place_waits_for_the_first_step(rehearsed: tuple[Path, str]) -> None:
     message = _run("rehearse", "--pace", "0", str(rehearsed[0]), "--fault", "client-kill").stdout
     assert message.index("download packages ...") < message.index("the client was killed")
@@ -277,6 +286,7 @@ def test_apply_takes_stages_and_workers_of_the_plan(
     assert message in " ".join(done.stderr.split())
 
 
+@pytest.mark.slow
 def test_backup_to_needs_a_writable_folder(rehearsed: tuple[Path, str], tmp_path: Path) -> None:
     file = tmp_path / "file"
     file.write_text("")
@@ -292,6 +302,7 @@ def test_backup_to_needs_a_writable_folder(rehearsed: tuple[Path, str], tmp_path
     assert "/var/backups" not in _run("rehearse", "--pace", "0", str(without)).stdout
 
 
+@pytest.mark.slow
 def test_validate_prints_the_digest_that_apply_accepts(rehearsed: tuple[Path, str]) -> None:
     out = _run("validate", str(rehearsed[0])).stdout
     assert "valid, v1.36.3 -> v1.37.3" in out
@@ -303,6 +314,7 @@ def test_apply_asks_only_on_a_terminal(rehearsed: tuple[Path, str]) -> None:
     assert "add --yes" in _run("apply", str(rehearsed[0]), code=2).stderr
 
 
+@pytest.mark.slow
 def test_kubelets_that_no_stage_upgrades_are_reported(rehearsed: tuple[Path, str], tmp_path: Path) -> None:
     text = rehearsed[0].read_text()
     partial = tmp_path / "partial.yaml"
@@ -334,6 +346,7 @@ def test_flags_that_would_make_an_unusable_plan_are_refused(words: tuple[str, ..
     assert message in " ".join(_run("plan", "--to", "v1.37.3", *words, code=2).stderr.split())
 
 
+@pytest.mark.slow
 def test_a_bug_report_is_written_without_a_home_folder(tmp_path: Path) -> None:
     locked = tmp_path / "file"
     locked.write_text("")

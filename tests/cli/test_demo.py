@@ -52,6 +52,7 @@ def demo_at_the_review():
             os.close(its)
 
 
+@pytest.mark.slow
 def test_the_review_stays_on_the_screen_until_enter_is_pressed():
     with demo_at_the_review() as (_, terminal, screen, until):
         assert all(text in "\n".join(screen.display) for text in ("Upgrade of sample", "Rollback", "WARN"))

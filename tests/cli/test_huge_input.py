@@ -50,6 +50,7 @@ def assert_refused(done, exit_code, *names):
     assert all(str(name) in done.stderr for name in names), done.stderr
 
 
+@pytest.mark.slow
 @linux
 def test_a_huge_plan_a_device_and_a_directory_with_a_huge_plan(tmp_path):
     plan = sparse(tmp_path / "prod" / "eu-1.upgrade.yaml")
@@ -58,6 +59,7 @@ def test_a_huge_plan_a_device_and_a_directory_with_a_huge_plan(tmp_path):
     assert_refused(capped(tmp_path, "show", ENDLESS), 3, ENDLESS, "4 MiB")
 
 
+@pytest.mark.slow
 @linux
 def test_an_endless_plan_from_stdin_and_from_a_fifo(tmp_path):
     with subprocess.Popen(["yes"], stdout=subprocess.PIPE) as writer:
@@ -70,12 +72,14 @@ def test_an_endless_plan_from_stdin_and_from_a_fifo(tmp_path):
     assert_refused(done, 3, fifo, "4 MiB")
 
 
+@pytest.mark.slow
 @linux
 def test_a_huge_settings_file(tmp_path):
     settings = sparse(tmp_path / "upgrade-cp" / "config.yaml")
     assert_refused(capped(tmp_path, "config"), 2, settings, "4 MiB")
 
 
+@pytest.mark.slow
 @linux
 def test_an_endless_kubeconfig_and_one_with_millions_of_values(tmp_path):
     assert_refused(capped(tmp_path, "check", "--kubeconfig", ENDLESS), 6, ENDLESS, "32 MiB")
@@ -84,6 +88,7 @@ def test_an_endless_kubeconfig_and_one_with_millions_of_values(tmp_path):
     assert_refused(capped(tmp_path, "check", "--kubeconfig", dense), 6, dense, "200000")
 
 
+@pytest.mark.slow
 @linux
 @pytest.mark.parametrize("key", ["tokenFile", "client-certificate", "certificate-authority", "kuberc"])
 def test_an_endless_file_that_belongs_to_a_kubeconfig(key, tmp_path):

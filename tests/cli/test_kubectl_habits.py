@@ -46,6 +46,7 @@ def test_the_plan_may_follow_dash_f(words, plain):
     assert list(without_file_flag(words.split())) == plain.split()
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("command", ["show", "validate"])
 def test_a_dash_is_stdin(command):
     named, _ = _run(command, "-f", str(PLAN))
@@ -100,6 +101,7 @@ def test_a_plan_replaces_the_file_and_follows_a_link(tmp_path, capsys):
     assert f"kubectl upgrade-cp apply {link}" in output
 
 
+@pytest.mark.slow
 def test_a_blocked_plan_is_valid_with_a_warning(tmp_path):
     file = tmp_path / "p.yaml"
     found = "- {check: cgroup-v1, result: blocker, node: cp1, message: the node is on cgroup v1}"
@@ -130,6 +132,7 @@ def test_a_plan_saved_on_windows_has_the_same_digest(encoding):
     assert digest(load_checked(saved, "p")) == digest(load_checked(PLAN.read_bytes(), "p"))
 
 
+@pytest.mark.slow
 def test_a_simulated_run_is_marked_as_one(tmp_path):
     page = tmp_path / "r.html"
     output = " ".join(_run("rehearse", "--pace", "0", str(PLAN), "--report", str(page))[0].split())
@@ -143,11 +146,13 @@ def test_a_simulated_run_is_marked_as_one(tmp_path):
     assert "<td>only simulated</td>" in page.read_text()  # its backups
 
 
+@pytest.mark.slow
 def test_a_failed_simulated_run_is_marked_too():
     _, output = _run("rehearse", "--pace", "0", "--fault", "client-kill,action=kubeadm-apply,times=99", code=5)
     assert f"{REHEARSAL}. It failed: the client was killed" in output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("words", "names"),
     [

@@ -33,6 +33,7 @@ def test_an_unusable_file_is_refused_without_quoting_it(tmp_path, data, cause):
     assert "hunter" not in caught.value.message
 
 
+@pytest.mark.slow
 def test_no_child_process_inherits_the_variable():
     script = "import atexit, os; atexit.register(os.system, 'env'); from kubectl_upgrade.cli.main import main; main()"
     environment = {**os.environ, VARIABLE: "hunter2", "OTHER": "kept"}

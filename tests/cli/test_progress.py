@@ -230,6 +230,7 @@ def test_the_last_event_says_how_the_run_ended(capsys: pytest.CaptureFixture[str
     assert (last["event"], last["exitCode"], last["message"], last["fix"]) == ("ends", 5, "w1 failed", "correct it")
 
 
+@pytest.mark.slow
 def test_a_whole_run_leaves_the_terminal_as_it_was() -> None:
     ours, its = pty.openpty()
     termios.tcsetwinsize(its, (30, 100))

@@ -85,6 +85,7 @@ def test_show_prints_markdown_for_a_pull_request(tmp_path: Path) -> None:
     assert len(out) < 65536
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("was", "now", "expected"),
     [
@@ -108,6 +109,7 @@ def test_diff_names_each_change_and_its_place(was: str, now: str, expected: str,
     assert len(lines) < 8
 
 
+@pytest.mark.slow
 def test_diff_is_empty_only_for_equal_plans() -> None:
     plans = [load_checked(path.read_bytes(), path.name) for path in PLANS]
     for one in plans:
@@ -115,6 +117,7 @@ def test_diff_is_empty_only_for_equal_plans() -> None:
             assert bool(list(changes(one, other))) == (digest(one) != digest(other))
 
 
+@pytest.mark.slow
 def test_diff_has_different_exit_codes_for_errors_and_differences(tmp_path: Path) -> None:
     assert "the plans have no differences" in _run("diff", PLAN, PLAN).stderr
     for words in ((PLAN, tmp_path / "none.yaml"), (PLAN, "--kubeconfig", tmp_path / "none")):
@@ -137,6 +140,7 @@ async def test_diff_with_the_cluster_names_drift_but_no_finished_steps() -> None
     assert changed == ["controlPlanes[cp2].held: was [kubeadm, kubectl, kubelet], is [kubeadm]"]
 
 
+@pytest.mark.slow
 def test_validate_accepts_several_files(tmp_path: Path) -> None:
     """Several files in one call, as pre-commit passes them."""
     (hook,) = yaml.safe_load((ROOT / ".pre-commit-hooks.yaml").read_text())
@@ -191,6 +195,7 @@ def test_an_empty_list_of_runs_is_explained(tmp_path: Path, monkeypatch: pytest.
     assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.slow
 def test_show_prints_only_the_scripts_that_a_node_can_load() -> None:
     def printed(node: str) -> set[str]:
         lines = _run("show", "--text", "--node", node, PLAN).stdout.splitlines()

@@ -28,6 +28,7 @@ def first_screen(text, form):
     return show(text, form).partition("<details>" if form == "markdown" else "\nSteps (")[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", EDITS)
 def test_a_risky_edit_is_on_the_first_screen_in_every_format(name):
     text = EDITS[name].text()

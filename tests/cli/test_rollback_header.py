@@ -1,5 +1,7 @@
 """The header of a rollback plan says how it was generated."""
 
+import pytest
+
 from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.world import simulated_world
@@ -7,6 +9,7 @@ from tests.cli.program import run_program
 from tests.support.rollback import upgraded
 
 
+@pytest.mark.slow
 def test_the_header_names_the_flags_except_those_of_the_connection(monkeypatch):
     operator, _, _ = loop.run(upgraded(1, 1))
     monkeypatch.setattr(Connection, "world", lambda _: simulated_world(operator.model, operator.folder))

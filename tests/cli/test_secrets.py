@@ -30,6 +30,7 @@ def kubeconfig(server: str = NOWHERE, proxy: str = "", **user: Any) -> str:
     )
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     "text",
     [

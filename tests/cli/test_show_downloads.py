@@ -42,6 +42,7 @@ def test_the_list_as_text_and_as_json(name):
     assert [(one["kind"], one["name"], one["version"], one["source"]) for one in data["downloads"]] == rows
 
 
+@pytest.mark.slow
 async def test_one_transfer_to_an_empty_mirror_is_enough():
     operator = Operator(sample(1, 1, "v1.33.4"))
     options = Options(availability_probe=False, via=tuple(map(Version.parse, ("v1.34.4", "v1.35.4", "v1.36.8"))))
@@ -61,6 +62,7 @@ async def test_one_transfer_to_an_empty_mirror_is_enough():
     assert_upgraded(operator.model, "v1.37.3")
 
 
+@pytest.mark.slow
 async def test_a_directory_has_the_downloads_of_all_plans_once(tmp_path):
     first, other = [await Operator(sample(1, 1, seed=seed)).plan() for seed in (1, 2)]
     other = replace(
@@ -83,6 +85,7 @@ async def test_a_plan_for_containerd_needs_no_kubernetes():
     assert {row[1] for row in downloads(await Operator(sample(1, 1)).plan("", options))} == {"containerd"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
 def test_released_plans_are_listed(release):
     files = list(release.glob("plans/*.yaml"))

@@ -18,6 +18,7 @@ def validate(*words, text=None):
     return getattr(done.exception, "exit_code", done.exit_code), done
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", EDITS)
 def test_a_risky_edit_fails_with_named_warnings(name):
     code, done = validate("--strict", "-o", "json", "-", text=EDITS[name].text())
@@ -32,10 +33,12 @@ def test_without_the_flag_a_valid_plan_passes():
     assert "[expired-waiver/cgroup-v1]" in done.stdout
 
 
+@pytest.mark.slow
 def test_generated_plans_pass():
     assert validate("--strict", *(file for file in PLANS.glob("*.yaml") if "waiver" not in file.name))[0] == 0
 
 
+@pytest.mark.slow
 def test_the_suggested_flags_allow_exactly_the_warnings_that_were_found():
     text = EDITS["three waivers until 2099"].text()
     fix = validate("--strict", "-", text=text)[1].exception.fix
@@ -53,6 +56,7 @@ def test_an_allow_that_can_have_no_effect_is_refused(flags):
     assert validate(*flags, PLANS / "rollback.yaml")[0] == 2
 
 
+@pytest.mark.slow
 def test_one_plan_fails_its_directory(tmp_path):
     (tmp_path / "a.yaml").write_text(renamed("three-control-planes", 1))
     assert validate("--strict", tmp_path)[0] == 0

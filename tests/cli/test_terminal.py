@@ -90,6 +90,7 @@ class Terminal:
         return self._process.wait(timeout=LIMIT)
 
 
+@pytest.mark.slow
 def test_a_typed_answer_is_read() -> None:
     with Terminal("question") as terminal:
         terminal.until("to continue: ")
@@ -98,6 +99,7 @@ def test_a_typed_answer_is_read() -> None:
         assert terminal.code() == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
 def test_a_signal_at_the_question_ends_the_program_without_changes(number: int) -> None:
     with Terminal("question") as terminal:
@@ -107,6 +109,7 @@ def test_a_signal_at_the_question_ends_the_program_without_changes(number: int) 
         assert terminal.code() == 130
 
 
+@pytest.mark.slow
 def test_ctrl_c_lets_the_step_finish() -> None:
     with Terminal("steps") as terminal:
         terminal.until("begun")
@@ -126,6 +129,7 @@ def test_a_second_ctrl_c_detaches() -> None:
         assert terminal.code() == 8
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP])
 def test_other_signals_detach_at_once(number: int) -> None:
     with Terminal("forever") as terminal:
@@ -135,6 +139,7 @@ def test_other_signals_detach_at_once(number: int) -> None:
         assert terminal.code() == 8
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("work", "started"), [("forever", "begun"), ("question", "to continue: ")])
 def test_sigterm_exits_143_in_a_campaign(work: str, started: str) -> None:
     with Terminal(work, campaign=True) as terminal:

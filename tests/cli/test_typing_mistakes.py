@@ -31,6 +31,7 @@ def parse(line):
     return command(name).make_context(name, words)
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("line", "advice"),
     [
@@ -81,6 +82,7 @@ def test_an_error_ends_with_what_to_type(line, advice):
     golden.check(done.stderr)
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("name", COMMANDS)
 def test_no_long_flag_is_accepted_with_one_dash(name):
     parser = command(name)
@@ -91,6 +93,7 @@ def test_no_long_flag_is_accepted_with_one_dash(name):
             assert refused.value.fix.endswith(flag)
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("line", "name", "value"),
     [
@@ -137,6 +140,7 @@ def test_completion_ignores_mistakes(capsys):
     assert capsys.readouterr().err == ""
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("typed", [DIGEST, DIGEST.removeprefix("sha256:"), DIGEST.upper(), f" {DIGEST}\r\n"])
 def test_a_whole_digest_is_accepted_in_any_spelling(typed):
     done = run_program("apply", PLAN, "--digest", typed)
@@ -144,6 +148,7 @@ def test_a_whole_digest_is_accepted_in_any_spelling(typed):
     assert "--yes" in done.stderr  # the next thing that apply requires
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("typed", "named"),
     [

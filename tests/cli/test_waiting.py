@@ -90,6 +90,7 @@ def test_the_time_to_start_counts_as_silence(startup) -> None:
     assert patience_seconds(startup, 60) == 2
 
 
+@pytest.mark.slow
 def test_a_server_that_never_answers_is_reported(tmp_path, capsys) -> None:
     with serving() as api:
         api.answers = ["hang"]
@@ -98,6 +99,7 @@ def test_a_server_that_never_answers_is_reported(tmp_path, capsys) -> None:
     assert seconds_until_timeout(line) == pytest.approx(REQUEST_SECONDS, abs=10)
 
 
+@pytest.mark.slow
 def test_a_refusing_server_is_reported_with_the_time_of_the_last_try(tmp_path, capsys) -> None:
     line = first_line(
         tmp_path, lambda w: retry_api(CLOCK, lambda: w.cluster.get("/version"), 2 * REQUEST_SECONDS), capsys
@@ -106,6 +108,7 @@ def test_a_refusing_server_is_reported_with_the_time_of_the_last_try(tmp_path, c
     assert seconds_until_timeout(line) == pytest.approx(2 * REQUEST_SECONDS, abs=10)
 
 
+@pytest.mark.slow
 def test_a_silent_server_is_given_up_after_the_last_try(tmp_path, capsys) -> None:
     with serving() as api:
         api.answers = ["hang"]
@@ -115,6 +118,7 @@ def test_a_silent_server_is_given_up_after_the_last_try(tmp_path, capsys) -> Non
     assert seconds_until_timeout(line) > 2 * REQUEST_SECONDS
 
 
+@pytest.mark.slow
 def test_a_node_that_never_answers_is_reported(tmp_path, capsys, stub) -> None:
     stub("case $* in *-O*) ;; *) exec sleep 60 ;; esac")
     machine = Machine("w1", "192.0.2.1")
@@ -122,6 +126,7 @@ def test_a_node_that_never_answers_is_reported(tmp_path, capsys, stub) -> None:
     golden.check(re.sub(r" (\.\.\.|\(since.*)$", "", line), "looking", "w1 (192.0.2.1)")
 
 
+@pytest.mark.slow
 def test_routine_work_is_progress_at_first_and_gets_its_timeout_when_it_is_slow(tmp_path, capsys) -> None:
     async def ask(_world: World, late: int) -> None:
         with waiting("gathering facts on w1", 60, usual_seconds=-late, routine=True):
@@ -140,6 +145,7 @@ def test_of_several_waits_the_oldest_is_named_and_the_others_are_counted(tmp_pat
     golden.check(first_line(tmp_path, ask, capsys), "w1")
 
 
+@pytest.mark.slow
 def test_further_tries_to_reach_a_node_are_reported(tmp_path, capsys, stub) -> None:
     stub("echo 'Connection refused' >&2; exit 255")
     machine = Machine("w1", "192.0.2.1")
@@ -149,6 +155,7 @@ def test_further_tries_to_reach_a_node_are_reported(tmp_path, capsys, stub) -> N
     golden.check(line, "w1 (192.0.2.1)", "Connection refused")
 
 
+@pytest.mark.slow
 def test_a_long_request_is_not_reported_as_late(tmp_path, capsys, stub) -> None:
     stub("case $* in *-O*) ;; *) exec sleep 60 ;; esac")
     machine = Machine("w1", "192.0.2.1")
@@ -156,6 +163,7 @@ def test_a_long_request_is_not_reported_as_late(tmp_path, capsys, stub) -> None:
     assert line == ""
 
 
+@pytest.mark.slow
 def test_without_a_known_run_a_closed_port_fails_within_seconds(tmp_path) -> None:
     config = kubeconfig(tmp_path, closed_url(), {"token": "t"})
 
@@ -170,6 +178,7 @@ def test_without_a_known_run_a_closed_port_fails_within_seconds(tmp_path) -> Non
             assert seconds_until_timeout(done.stderr) <= STATUS_SECONDS + 1, done
 
 
+@pytest.mark.slow
 def test_ctrl_c_ends_a_waiting_command_at_once(tmp_path) -> None:
     """No open request delays the end of the process."""
     with serving() as api:

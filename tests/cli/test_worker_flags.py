@@ -79,6 +79,7 @@ def test_a_soak_time_or_pause_needs_a_canary(flags: WorkerFlags) -> None:
         flags.pool_options()
 
 
+@pytest.mark.slow
 def test_a_simulated_run_goes_on_when_the_window_opens(tmp_path: Path) -> None:
     """Simulated clusters start at midnight, UTC."""
     program, root = Path(sys.executable).with_name("kubectl-upgrade_cp"), Path(__file__).parents[2]

@@ -61,6 +61,7 @@ def sentences(expected: ast.expr, product: str) -> list[str]:
     return [text for text in strings(expected) if any(run in product for run in runs_of_words(text, SENTENCE))]
 
 
+@pytest.mark.slow
 def test_no_assertion_spells_out_a_sentence_of_the_product():
     found = [
         f"{path.relative_to(ROOT)}:{expected.lineno}: {text!r}"

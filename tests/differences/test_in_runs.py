@@ -63,6 +63,7 @@ async def test_prepare_shows_each_difference_once():
     golden.check("\n".join([*diff_lines(found), *notes(found)]), "cp1, cp2, cp3", "--audit-log-maxage", "OnlyHere")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("preparations", [0, 2])
 async def test_the_report_has_what_prepare_shows(operator, preparations):
     plan = await operator.plan()
@@ -79,6 +80,7 @@ async def test_the_report_has_what_prepare_shows(operator, preparations):
     )
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("action", ["try-kubelet", "try-control-plane"])
 async def test_the_report_has_a_trial_that_passed_without_its_client(operator, action):
     plan = await operator.plan()
@@ -90,6 +92,7 @@ async def test_the_report_has_a_trial_that_passed_without_its_client(operator, a
     assert report(operator).differences == expected
 
 
+@pytest.mark.slow
 async def test_a_later_hop_is_only_in_the_report():
     operator = Operator(sample(1, 1, "v1.33.4", pods_per_worker=1))
     plan = await operator.plan()
@@ -135,11 +138,13 @@ async def test_a_dropped_feature_gate_is_shown():
     assert [one.nodes for one in found.changed if "- --feature-gates=SidecarContainers=true" in one.lines] == [("w1",)]
 
 
+@pytest.mark.slow
 async def test_a_rollback_says_why_it_has_none(operator):
     await operator.apply(await operator.plan())
     golden.check([*notes(await shown_by_prepare(operator, await rollback_plan(operator)))], "rollback")
 
 
+@pytest.mark.slow
 async def test_a_file_that_cannot_be_compared_stops_no_run(operator):
     plan = await operator.plan()
     operator.model.nodes["w1"].kubelet.gates = ["[unclosed"]

@@ -141,6 +141,7 @@ def test_after_uncordon_fails_if_the_node_is_not_back_in_haproxy(machine, ssh, e
     assert machine.run("after-uncordon", NODE="w1") == exit_code
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("curl", path=os.defpath), reason="needs curl")
 @pytest.mark.parametrize(
     ("statuses", "exit_code", "requests"),

@@ -83,6 +83,7 @@ def test_text_pasted_from_a_web_page_is_recognised(pasted, fix):
     golden.check(refused.value.fix, fix)
 
 
+@pytest.mark.slow
 def test_too_many_values_are_refused() -> None:
     with golden.raises(DocumentError):
         read_yaml(b"- a\n" * (MAX_VALUES + 1))

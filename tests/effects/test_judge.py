@@ -82,6 +82,7 @@ def test_listed_and_read_only_commands_pass(recording, commands):
     assert recording.missing == []
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("script", "command"),
     [

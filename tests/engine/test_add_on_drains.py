@@ -18,6 +18,7 @@ from tests.support.workloads import DO_NOT_EVICT, add_pod, add_replica, add_stat
 WORKERS = ("w1", "w2", "w3")
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("status", [{"jobId": "7"}, {"jobRequestId": 7}])
 async def test_only_a_busy_github_runner_is_awaited_even_if_a_read_fails(status):
     operator = small(workers=1)
@@ -31,6 +32,7 @@ async def test_only_a_busy_github_runner_is_awaited_even_if_a_read_fails(status)
     assert (was_evicted(busy), was_evicted(idle)) == (False, True)
 
 
+@pytest.mark.slow
 async def test_without_the_permission_to_list_runners_plan_and_apply_warn():
     operator = small(workers=1)
     add_ons.github_runner(operator.model, "w1", 300)
@@ -41,6 +43,7 @@ async def test_without_the_permission_to_list_runners_plan_and_apply_warn():
     assert "evicting shop/arc-w1-busy" in notes(operator)
 
 
+@pytest.mark.slow
 async def test_the_pod_of_another_operator_is_named_and_awaited_once_it_is_annotated():
     operator = small(workers=1)
     pod = add_pod(operator.model, "build", "w1", owner=("tekton.dev/v1", "TaskRun"), seconds=500, restartPolicy="Never")
@@ -51,6 +54,7 @@ async def test_the_pod_of_another_operator_is_named_and_awaited_once_it_is_annot
     assert not was_evicted(pod)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("preview", ["w1", "w3"])
 async def test_preview_pods_do_not_replace_the_active_pods_of_a_rollout(preview):
     operator = small()
@@ -59,6 +63,7 @@ async def test_preview_pods_do_not_replace_the_active_pods_of_a_rollout(preview)
     assert outages == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("killed", [False, True])
 @pytest.mark.parametrize("install", [add_ons.longhorn, add_ons.rook])
 async def test_storage_nodes_are_cordoned_one_at_a_time_and_others_are_not_delayed(install, killed):
@@ -73,6 +78,7 @@ async def test_storage_nodes_are_cordoned_one_at_a_time_and_others_are_not_delay
     assert (max(len(nodes - {"w4"}) for nodes in cordoned), max(map(len, cordoned))) == (1, 2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("osds", [1, 2])
 async def test_a_run_resumes_under_the_blocking_pdbs_that_its_drain_has_caused(osds):
     operator = small()
@@ -156,6 +162,7 @@ def cluster_autoscaler(model):
     add_pdb(model, "cluster-autoscaler", {"k8s-app": "cluster-autoscaler"}, maxUnavailable=1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "install", [typha, keda, cni_operator, strimzi, cloudnative_pg, prometheus, ingress_nginx, cluster_autoscaler]
 )

@@ -26,6 +26,7 @@ def drain_seconds(operator):
     return max(one.seconds for one in operator.events if isinstance(one, StepEnds) and one.id.step == "drain-node")
 
 
+@pytest.mark.slow
 async def test_an_evicted_pod_gets_its_grace_period():
     operator = small(workers=1)
     add_ons.gitlab_manager(operator.model, "w1", 1200)
@@ -35,6 +36,7 @@ async def test_an_evicted_pod_gets_its_grace_period():
     assert 1200 < drain_seconds(operator) < 1250
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("typed", "cap", "seconds"), [(900, None, 900), (None, None, 900), (None, 1000, 1000)])
 async def test_a_typed_limit_a_released_plan_and_the_cap_are_not_extended(typed, cap, seconds):
     operator = small(workers=1)
@@ -45,6 +47,7 @@ async def test_a_typed_limit_a_released_plan_and_the_cap_are_not_extended(typed,
     assert f"after {seconds} s" in error.message
 
 
+@pytest.mark.slow
 async def test_a_pod_that_declares_nothing_extends_nothing():
     operator = small(workers=1)
     harm.deploy(operator.model, "stuck", "w1")
@@ -53,6 +56,7 @@ async def test_a_pod_that_declares_nothing_extends_nothing():
     assert 900 < drain_seconds(operator) < 1000
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("replicas", "seconds", "tries"), [(3, 500, 3), (2, 1100, 120)])
 async def test_a_drain_counts_from_the_last_eviction_and_allows_for_probes(replicas, seconds, tries):
     operator, probe = small(workers=2), {"startupProbe": {"failureThreshold": tries}}
@@ -65,6 +69,7 @@ async def test_a_drain_counts_from_the_last_eviction_and_allows_for_probes(repli
     assert drain_seconds(operator) > 1000
 
 
+@pytest.mark.slow
 async def test_a_ci_pod_may_run_until_its_deadline():
     operator = small(workers=1)
     pod = add_pod(operator.model, "build", "w1", seconds=1500, restartPolicy="Never", activeDeadlineSeconds=3600)
@@ -79,6 +84,7 @@ def add_report(model, *, started_ago, seconds=1500, retries=0):
     return job
 
 
+@pytest.mark.slow
 async def test_a_job_may_run_until_its_deadline():
     operator = small(workers=1)
     job = add_report(operator.model, started_ago=600)
@@ -87,6 +93,7 @@ async def test_a_job_may_run_until_its_deadline():
     assert drain_seconds(operator) > 900
 
 
+@pytest.mark.slow
 async def test_the_deadline_of_a_job_counts_from_its_start():
     operator = small(workers=1)
     add_report(operator.model, started_ago=1800, seconds=None)
@@ -94,6 +101,7 @@ async def test_the_deadline_of_a_job_counts_from_its_start():
     assert 1200 < drain_seconds(operator) < 2000
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(("started_ago", "retries", "fits"), [(0, 0, False), (3300, 0, True), (0, 6, True)])
 async def test_a_window_allows_for_the_rest_of_a_job_that_the_drain_waits_for(started_ago, retries, fits):
     operator = small(workers=1)
@@ -106,6 +114,7 @@ async def test_a_window_allows_for_the_rest_of_a_job_that_the_drain_waits_for(st
         await operator.apply(plan)
 
 
+@pytest.mark.slow
 async def test_time_behind_another_node_of_the_run_does_not_count():
     operator = small()
     for node in ("w2", "w3"):
@@ -118,6 +127,7 @@ async def test_time_behind_another_node_of_the_run_does_not_count():
     assert drain_seconds(operator) > 800
 
 
+@pytest.mark.slow
 async def test_a_window_allows_for_a_grace_period():
     operator = small(workers=2)
     add_ons.gitlab_manager(operator.model, "w2", 1200)
@@ -133,6 +143,7 @@ async def test_a_window_allows_for_a_grace_period():
     await finish(operator, plan)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("boot_seconds", [330, 630])
 async def test_the_gate_outlasts_the_back_off_of_the_kubelet(boot_seconds):
     operator = small(workers=2)
@@ -142,6 +153,7 @@ async def test_the_gate_outlasts_the_back_off_of_the_kubelet(boot_seconds):
     assert "CrashLoopBackOff" in notes(operator)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("seconds", "released", "finishes"), [(1200, False, True), (1700, False, False), (420, True, False)]
 )
@@ -156,6 +168,7 @@ async def test_a_rebooted_node_gets_the_time_of_its_startup_probes(seconds, rele
         assert "drivers/gpu-driver-w1" in error.fix
 
 
+@pytest.mark.slow
 async def test_a_pod_that_cannot_finish_is_named_but_not_awaited():
     operator = small(workers=1)
     add_ons.airflow_worker(operator.model, "w1")
@@ -173,6 +186,7 @@ async def test_the_label_of_the_old_kernel_is_not_awaited():
     assert pods_of(operator.model, "driver-new")
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(("user", "needed"), [("DaemonSet", True), ("replaced DaemonSet", False), ("Deployment", True)])
 async def test_a_label_is_needed_by_workloads_that_have_left_the_node(user, needed):
     operator, old = small(workers=2), {"disk": "ssd"}

@@ -34,6 +34,7 @@ async def test_a_webhook_that_comes_after_planning_stops_apply_before_anything_i
     assert operator.model.landed == []
 
 
+@pytest.mark.slow
 async def test_a_waiver_lets_kubeadm_ignore_the_job(operator: Operator) -> None:
     operator.model.admission.add(WEBHOOK)
     ((result, _),) = await preflight(operator, "webhooks")
@@ -61,6 +62,7 @@ async def test_two_budgets_for_one_pod_block(operator: Operator) -> None:
     assert "PDBs all and ledger in payments" in message
 
 
+@pytest.mark.slow
 async def test_a_bare_pod_is_deleted_by_a_plan_that_says_so(operator: Operator) -> None:
     pod = objects.pod("bare", "shop", "example.org/bare:1", labels={}, node="w1")
     objects.set_running(pod, running=True)

@@ -33,11 +33,13 @@ async def stopped(options=OPTIONS, *, node="", step="", control_planes=3):
     return operator
 
 
+@pytest.mark.slow
 async def test_half_the_control_planes_are_upgraded():
     operator = await stopped(node="cp1", step="kubeadm-apply")
     golden.check((await operator.abort())[-8:], "cp1", "cp2", "cp3")
 
 
+@pytest.mark.slow
 async def test_control_planes_emulate_the_minor_before():
     operator = await stopped(TWO_STEPS, control_planes=1)
     notes = await operator.abort()
@@ -51,6 +53,7 @@ async def test_a_kubelet_was_installed_and_not_started():
     golden.check_lines(notes, "cp1", "v1.37.3")
 
 
+@pytest.mark.slow
 async def test_a_workers_package_manager_has_not_learnt_of_its_kubelet():
     operator = await stopped(node="w1", step="replace-kubelet", control_planes=1)
     await asyncio.sleep(10)  # until the Node shows the new version
@@ -61,12 +64,14 @@ async def test_a_workers_package_manager_has_not_learnt_of_its_kubelet():
     assert set(operator.model.nodes["w1"].packages.values()) == {Version.parse("v1.37.3")}
 
 
+@pytest.mark.slow
 async def test_an_installed_kubelet_is_newer_than_its_api_server():
     operator = await stopped(node="cp1", step="kubeadm-apply")
     operator.model.nodes["cp2"].packages["kubelet"] = Version.parse("v1.37.3")
     golden.check_lines(await operator.abort(), "cp2", "downgrade")
 
 
+@pytest.mark.slow
 async def test_a_rollback_has_restored_the_config_maps_only():
     operator = Operator(sample(1, 1, version="v1.36.3", pods_per_worker=1))
     await operator.apply(await operator.plan("v1.37.3"))

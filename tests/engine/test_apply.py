@@ -18,6 +18,7 @@ from tests.support.operator import Operator, assert_upgraded, leftovers
 from tests.support.sample_facts import waivers
 
 
+@pytest.mark.slow
 async def test_upgrades_every_node_once_and_leaves_nothing_behind(operator: Operator) -> None:
     await operator.apply(await operator.plan())
     assert await leftovers(operator.model) == []
@@ -29,6 +30,7 @@ async def test_upgrades_every_node_once_and_leaves_nothing_behind(operator: Oper
     assert {node for node, action in runs if action == "replace-kubelet"} == {"w1", "w2", "w3"}
 
 
+@pytest.mark.slow
 async def test_a_node_that_names_its_new_kubelet_is_asked_once(operator: Operator) -> None:
     await operator.apply(await operator.plan())
     waits = [event.seconds for event in operator.events if isinstance(event, StepEnds) and event.id.step == "wait-node"]
@@ -36,6 +38,7 @@ async def test_a_node_that_names_its_new_kubelet_is_asked_once(operator: Operato
     assert min(waits) < 0.5
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("one_restart", [True, False])
 def test_stages_and_targets_come_in_the_plans_order(operator: Operator, *, one_restart: bool) -> None:
     async def scenario() -> list[tuple[str, str]]:
@@ -50,6 +53,7 @@ def test_stages_and_targets_come_in_the_plans_order(operator: Operator, *, one_r
     assert order == [*control_planes, "w1", "w2", "w3"]
 
 
+@pytest.mark.slow
 def test_a_seed_reproduces_a_run(operator: Operator) -> None:
     def once() -> list[object]:
         operator.model, operator.events = sample(), []
@@ -70,6 +74,7 @@ async def test_a_single_control_plane_waits_while_its_api_is_away(operator: Oper
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 async def test_a_patch_upgrade_drains_nothing_and_switches_no_repository(operator: Operator) -> None:
     await _plan_and_apply(operator, "v1.34.9")
     assert_upgraded(operator.model, "v1.34.9")
@@ -77,6 +82,7 @@ async def test_a_patch_upgrade_drains_nothing_and_switches_no_repository(operato
     assert "drain-node" not in {event.id.step for event in operator.events if isinstance(event, StepBegins)}
 
 
+@pytest.mark.slow
 async def test_no_more_workers_at_once_than_the_plan_allows(operator: Operator) -> None:
     operator.model = sample(workers=20)
     await _plan_and_apply(operator, options=Options(max_unavailable="20%"))
@@ -92,6 +98,7 @@ async def test_no_more_workers_at_once_than_the_plan_allows(operator: Operator) 
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("workers", [0, 1])
 async def test_a_second_plan_has_nothing_to_do(operator: Operator, workers: int) -> None:
     operator.model = sample(workers=workers)
@@ -99,6 +106,7 @@ async def test_a_second_plan_has_nothing_to_do(operator: Operator, workers: int)
     assert (await operator.plan()).hops == ()
 
 
+@pytest.mark.slow
 async def test_other_nodes_are_upgraded_without_a_worker_that_is_switched_off(operator: Operator) -> None:
     off = operator.model.nodes["w2"]
     off.up = off.kubelet.active = False
@@ -111,6 +119,7 @@ async def test_other_nodes_are_upgraded_without_a_worker_that_is_switched_off(op
     assert found == dict.fromkeys(found, "v1.35.4") | {"w2": "v1.34.4"}
 
 
+@pytest.mark.slow
 async def test_nodes_with_plain_binaries_are_upgraded_in_their_own_way(operator: Operator) -> None:
     plain = {"cp1", "cp2", "cp3", "w1"}
     for name in plain:
@@ -139,6 +148,7 @@ async def test_nodes_with_plain_binaries_are_upgraded_in_their_own_way(operator:
     assert replaced == dict.fromkeys(("cp1", "cp2", "cp3"), ("v1.35.4", "none", "binary"))
 
 
+@pytest.mark.slow
 async def test_a_plan_is_refused_that_only_planning_could_block(operator: Operator) -> None:
     """`apply` does not ask again whether etcd's data lie where kubeadm-config says."""
     plan = await operator.plan()

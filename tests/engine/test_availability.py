@@ -37,6 +37,7 @@ async def _apply(operator: Operator, measured: Options = MEASURED) -> History:
     return history
 
 
+@pytest.mark.slow
 async def test_three_control_planes_have_no_outage(operator: Operator) -> None:
     history = await _apply(operator)
     found = availability_of(history)
@@ -59,6 +60,7 @@ def _missing(history):
     return {period.reason: period.seconds for period in history.availability.unmeasured}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("one_restart", "least", "most"), [(True, 5, 30), (False, 50, 250)])
 async def test_the_outage_of_a_single_control_plane_is_counted(least: int, most: int, *, one_restart: bool) -> None:
     operator = Operator(sample(1, 1))
@@ -75,6 +77,7 @@ async def test_the_outage_of_a_single_control_plane_is_counted(least: int, most:
     assert lines[-1].startswith("Some requests failed twice in a row")
 
 
+@pytest.mark.slow
 async def test_only_a_plan_with_a_probe_measures_availability(operator: Operator) -> None:
     plan = await operator.plan()
     assert plan.availability is None
@@ -86,6 +89,7 @@ async def test_only_a_plan_with_a_probe_measures_availability(operator: Operator
     golden.check(list(availability_lines(history)), "not measured")
 
 
+@pytest.mark.slow
 async def test_figures_of_several_applies_are_added_up(operator: Operator) -> None:
     operator.model.faults.add(Fault(kind="action-fails", node="cp2", action="kubeadm-node"))
     plan = await operator.plan(options=MEASURED)
@@ -106,6 +110,7 @@ async def test_figures_of_several_applies_are_added_up(operator: Operator) -> No
     assert f"0 of {first['writes']['requests']} writes failed, at most 1." in line
 
 
+@pytest.mark.slow
 async def test_a_killed_clients_lease_is_used_again_and_removed(operator: Operator) -> None:
     operator.model.faults.add(Fault(kind="client-kill", node="cp2", action="kubeadm-node", phase="etcd"))
     plan = await operator.plan(options=MEASURED)
@@ -120,6 +125,7 @@ async def test_a_killed_clients_lease_is_used_again_and_removed(operator: Operat
         await api.get(PROBE_PATH)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("holds", [True, False])
 async def test_the_figures_of_a_restart_survive_a_killed_client(holds):
     operator = Operator(sample(1, 1))
@@ -138,6 +144,7 @@ async def test_the_figures_of_a_restart_survive_a_killed_client(holds):
     golden.check_lines("\n".join(availability_lines(history)), "not measured")
 
 
+@pytest.mark.slow
 async def test_the_share_of_another_client_is_not_measured(operator):
     operator.model.faults.add(Fault(kind="client-kill", node="w1", action="replace-kubelet"))
     plan = await operator.plan(options=MEASURED)
@@ -168,6 +175,7 @@ async def test_a_suspended_client_has_not_measured(operator):
     assert [period["seconds"] for period in probe.figures()["suspended"]] == [3600]
 
 
+@pytest.mark.slow
 async def test_abort_removes_the_lease(operator: Operator) -> None:
     operator.model.faults.add(Fault(kind="action-fails", node="cp1", action="kubeadm-apply"))
     with pytest.raises(StepError):
@@ -177,11 +185,13 @@ async def test_abort_removes_the_lease(operator: Operator) -> None:
     assert await leftovers(operator.model) == []
 
 
+@pytest.mark.slow
 async def test_an_existing_lease_is_used(operator: Operator) -> None:
     await simulated_world(operator.model).cluster.create(LOCK_COLLECTION, LEASE)
     assert availability_of(await _apply(operator))["writes"].failed == 0
 
 
+@pytest.mark.slow
 async def test_a_deleted_lease_is_not_created_again(operator: Operator) -> None:
     when_stage_begins(operator, "other-control-planes", lambda: operator.model.spawn(_delete_lease(operator)))
     history = await _apply(operator)
@@ -195,6 +205,7 @@ async def _delete_lease(operator: Operator) -> None:
     await api.delete(PROBE_PATH, uid=(await api.get(PROBE_PATH))["metadata"]["uid"])
 
 
+@pytest.mark.slow
 async def test_apply_goes_on_without_measuring_when_the_lease_cannot_be_created(operator: Operator) -> None:
     """The first create takes the lock, the second makes the probe's Lease. Apply tries again after ten seconds."""
     refused = Fault(kind="api-unreachable", call="cluster.create", path=LOCK_COLLECTION, nth=2, times=20)
@@ -205,6 +216,7 @@ async def test_apply_goes_on_without_measuring_when_the_lease_cannot_be_created(
     assert any(note.startswith("availability is not measured: ") for note in notes)
 
 
+@pytest.mark.slow
 async def test_single_failures_are_not_two_in_a_row(operator: Operator) -> None:
     for nth in (10, 20, 40):
         operator.model.faults.add(Fault(kind="api-unreachable", call="cluster.patch", path=PROBE_PATH, nth=nth))

@@ -17,6 +17,7 @@ from tests.support.backups import NODES, apply_with_backups, assert_copied
 from tests.support.operator import Operator, changed_nodes
 
 
+@pytest.mark.slow
 async def test_backups_stay_on_every_control_plane_and_are_reported(operator: Operator) -> None:
     plan = await operator.plan()
     history = await operator.apply(plan)
@@ -41,6 +42,7 @@ async def test_backups_are_copied_before_kubeadm_runs(operator: Operator, tmp_pa
     assert sum("contains every Secret of the cluster" in line for line in notes) == len(NODES)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "fault",
     [
@@ -63,6 +65,7 @@ async def test_a_fetch_that_is_cut_short_is_finished_by_the_next(
     assert_copied(operator, tmp_path)
 
 
+@pytest.mark.slow
 async def test_a_copy_with_a_wrong_checksum_is_refused(operator: Operator, tmp_path: Path) -> None:
     plan = await operator.plan()
     operator.limits = Limits(pause_after="backup")
@@ -91,6 +94,7 @@ def test_any_cluster_name_gives_a_valid_folder_name(tmp_path: Path, cluster: str
     assert place.folder == tmp_path / f"{folder}-01234567-v1.35.4" / "cp1"
 
 
+@pytest.mark.slow
 async def test_a_backup_that_fails_stops_the_run_before_anything_is_changed(operator: Operator) -> None:
     plan = await operator.plan()
     operator.model.faults.add(Fault(kind="action-fails", node="cp2", action="backup-etcd", text="no room"))
@@ -100,6 +104,7 @@ async def test_a_backup_that_fails_stops_the_run_before_anything_is_changed(oper
     await operator.apply(plan)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("journal_lost", [False, True])
 async def test_drift_on_a_node_with_only_a_backup_is_refused(operator: Operator, journal_lost: bool) -> None:  # noqa: FBT001 - a parameter
     """The run has taken this node's backup. A change there before its own turn is still drift."""

@@ -21,6 +21,7 @@ from tests.support.output import lines_with
 from tests.support.windows import EVENING, apply_error, set_clock, window_for_workers_only
 
 
+@pytest.mark.slow
 async def test_workers_follow_after_the_canarys_soak_time_and_pause() -> None:
     operator = small()
     plan = await operator.plan(options=options(PoolOptions(canary=1, soak_seconds=600, pause=True)))
@@ -33,6 +34,7 @@ async def test_workers_follow_after_the_canarys_soak_time_and_pause() -> None:
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 async def test_a_pod_that_begins_to_crash_on_the_new_kubelet_stops_the_next_batch() -> None:
     operator = small(workers=4)
     operator.model.workloads.crashing["web"] = Version.parse("v1.35.0")
@@ -51,6 +53,7 @@ async def test_a_pod_that_begins_to_crash_on_the_new_kubelet_stops_the_next_batc
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 async def test_a_pod_that_crashed_before_the_upgrade_stops_no_batch() -> None:
     operator = small()
     operator.model.workloads.crashing["ill"] = Version.parse("v1.34.0")
@@ -65,6 +68,7 @@ async def _whole(operator: Operator) -> None:
     assert await leftovers(operator.model) == []
 
 
+@pytest.mark.slow
 async def test_an_upgraded_worker_that_is_not_ready_stops_the_next_batch() -> None:
     operator = small(workers=4)
 
@@ -87,6 +91,7 @@ async def test_an_upgraded_worker_that_is_not_ready_stops_the_next_batch() -> No
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 async def test_failures_within_the_limit_do_not_stop_the_run_and_are_reported() -> None:
     operator = small()
     operator.model.faults.add(Fault(kind="action-fails", node="w1", action="replace-kubelet", text="no luck"))
@@ -100,6 +105,7 @@ async def test_failures_within_the_limit_do_not_stop_the_run_and_are_reported() 
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 async def test_one_failure_above_the_limit_stops_the_run() -> None:
     operator = small(workers=4)
     for name in ("w1", "w2"):
@@ -111,6 +117,7 @@ async def test_one_failure_above_the_limit_stops_the_run() -> None:
     assert "w3" not in {e.id.target for e in operator.events if isinstance(e, StepBegins) and e.id.step == "drain-node"}
 
 
+@pytest.mark.slow
 async def test_no_worker_starts_outside_the_maintenance_window() -> None:
     operator = small()
     plan = await operator.plan(options=options(PoolOptions(window=EVENING)))
@@ -122,6 +129,7 @@ async def test_no_worker_starts_outside_the_maintenance_window() -> None:
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 async def test_no_worker_starts_that_would_probably_outlast_the_window() -> None:
     operator = small()
     plan = window_for_workers_only(await operator.plan(options=options(PoolOptions(window=EVENING), drain_seconds=900)))
@@ -139,6 +147,7 @@ async def test_no_worker_starts_that_would_probably_outlast_the_window() -> None
     assert upgraded_workers(operator) == {"w1", "w2"}
 
 
+@pytest.mark.slow
 async def test_a_drained_worker_is_finished_outside_the_window() -> None:
     operator = small()
     operator.model.faults.add(Fault(kind="action-fails", node="w1", action="replace-kubelet", moment=""))
@@ -172,6 +181,7 @@ async def test_workers_that_leave_join_or_are_upgraded_by_others_during_the_run(
     assert model.nodes["w5"].kubelet.version < TO
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("moment", ["drain-node", "soaking", "before the apply"])
 async def test_no_other_worker_starts_when_the_canary_has_left_the_cluster(moment: str) -> None:
     """Nobody has seen the new kubelet work, so no other worker starts, in later applies neither."""

@@ -41,6 +41,7 @@ KILLS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kill", KILLS.values(), ids=KILLS)
 async def test_a_killed_run_is_resumed_from_another_machine(kill: Fault) -> None:
     job = await scheduler(workers=1)
@@ -51,6 +52,7 @@ async def test_a_killed_run_is_resumed_from_another_machine(kill: Fault) -> None
     assert await leftovers(job.model) == [RESULTS_NAME]
 
 
+@pytest.mark.slow
 async def test_a_finished_reboot_is_not_repeated_even_after_another_campaign() -> None:
     job = await scheduler(REBOOT, workers=1)
     assert (await job.standing()).state == "pending"
@@ -64,6 +66,7 @@ async def test_a_finished_reboot_is_not_repeated_even_after_another_campaign() -
     assert [(await job.standing(name)).campaign for name in ("jan", "")] == ["jan", "feb"]
 
 
+@pytest.mark.slow
 async def test_a_pause_needs_its_own_approval() -> None:
     job, other = await scheduler(CANARY), await scheduler(CANARY)
     other.machines = count(200)
@@ -81,6 +84,7 @@ async def test_a_pause_needs_its_own_approval() -> None:
     assert_upgraded(job.model)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("stage", "options"), [("first-control-plane", None), ("canary", CANARY)])
 async def test_pause_after_is_approved_with_the_same_command(stage: str, options: Options | None) -> None:
     job = await scheduler(options)
@@ -91,6 +95,7 @@ async def test_pause_after_is_approved_with_the_same_command(stage: str, options
     assert [await job.apply(await job.approval()), await job.apply()] == [KILLED, 0]
 
 
+@pytest.mark.slow
 async def test_the_stop_of_only_says_to_leave_that_flag_out() -> None:
     job = await scheduler()
     job.limits = Limits(only=frozenset({"w1"}))
@@ -100,6 +105,7 @@ async def test_the_stop_of_only_says_to_leave_that_flag_out() -> None:
     assert await job.apply(await job.approval()) == 0
 
 
+@pytest.mark.slow
 async def test_a_kill_just_after_the_pause_does_not_pass_it() -> None:
     job = await scheduler(CANARY)
     job.model.faults.add(Fault(kind="client-kill", call="journal.append", path="pause v1.35.4/canary"))
@@ -107,6 +113,7 @@ async def test_a_kill_just_after_the_pause_does_not_pass_it() -> None:
     assert "w2" not in changed_nodes(job.model)
 
 
+@pytest.mark.slow
 async def test_an_approval_retries_one_failure() -> None:
     job = await scheduler(workers=1)
     job.model.faults.add(fails("w1", times=2))
@@ -120,6 +127,7 @@ async def test_an_approval_retries_one_failure() -> None:
     assert_upgraded(job.model)
 
 
+@pytest.mark.slow
 async def test_approving_a_failed_canary_does_not_pass_its_pause() -> None:
     job = await scheduler(CANARY)
     job.model.faults.add(fails("w1"))
@@ -128,6 +136,7 @@ async def test_approving_a_failed_canary_does_not_pass_its_pause() -> None:
     assert [await job.apply(retry), await job.apply(retry), await job.apply(await job.approval())] == [8, 8, 0]
 
 
+@pytest.mark.slow
 async def test_an_approval_does_not_cover_a_later_failure_of_the_same_apply() -> None:
     job = await scheduler(replace(CANARY, max_unavailable="2", pool_options=PoolOptions(max_failures=2)), workers=3)
     job.model.faults.add(fails("w1"), fails("w3"))
@@ -139,6 +148,7 @@ async def test_an_approval_does_not_cover_a_later_failure_of_the_same_apply() ->
     assert await job.apply(await job.approval()) == 0
 
 
+@pytest.mark.slow
 async def test_a_failure_that_no_client_has_seen_is_reported_and_not_retried() -> None:
     job = await scheduler(workers=1)
     job.model.faults.add(fails("w1"))
@@ -151,6 +161,7 @@ async def test_a_failure_that_no_client_has_seen_is_reported_and_not_retried() -
     assert await job.apply(await job.approval()) == 0
 
 
+@pytest.mark.slow
 async def test_a_forecast_that_has_lost_its_client_is_repeated_without_approval() -> None:
     job = await scheduler(workers=1)
     add_job(job.model, "export", "w1")  # plain pods need no forecast
@@ -172,6 +183,7 @@ async def test_an_aborted_plan_stays_aborted() -> None:
     assert changed_nodes(job.model) == set()
 
 
+@pytest.mark.slow
 async def test_a_refused_abort_leaves_the_run_to_its_campaign() -> None:
     job = await scheduler(workers=1)
     job.model.faults.add(Fault(kind="client-kill", action="kubeadm-apply", phase="etcd"))
@@ -184,6 +196,7 @@ async def test_a_refused_abort_leaves_the_run_to_its_campaign() -> None:
     assert_upgraded(job.model)
 
 
+@pytest.mark.slow
 async def test_an_abort_takes_a_paused_run_from_its_campaign_only_once_it_starts() -> None:
     job = await scheduler(CANARY)
     assert await job.apply() == 8
@@ -222,6 +235,7 @@ async def test_an_operator_who_takes_over_keeps_the_run_and_its_result_counts() 
     assert (await job.apply(), job.started("reboot-node")) == (0, rebooted)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("delay", [0, 0.05, 20, 90])
 async def test_of_two_live_clients_one_ends_with_7(delay: float) -> None:
     job = await scheduler(control_planes=3, workers=0)
@@ -235,6 +249,7 @@ async def test_of_two_live_clients_one_ends_with_7(delay: float) -> None:
     assert job.repeated() == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("options", "code"), [(REBOOT, 0), (CANARY, 8)], ids=["done", "paused"])
 @pytest.mark.parametrize("first_ahead", [0, 30])
 async def test_a_client_that_was_suspended_before_it_took_the_lock(
@@ -253,6 +268,7 @@ async def test_a_client_that_was_suspended_before_it_took_the_lock(
     assert (await job.apply(), len(job.model.trace)) == (code, actions)
 
 
+@pytest.mark.slow
 async def test_hooks_get_the_name_of_the_context() -> None:
     model, hooks = cluster(1, 1), {"before-drain": f"sha256:{'0' * 64}"}
     plan = await Operator(model, hooks=hooks).plan()
@@ -286,6 +302,7 @@ async def test_a_client_in_a_pod_that_the_plan_evicts_is_blocked() -> None:
     assert await job.apply(pod_uid="11111111-2222-3333-4444-555555555555") == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 12))])
 async def test_kills_at_random_repeat_nothing_and_pass_no_pause(seed: int) -> None:
     options = replace(CANARY, maintenance=Maintenance(reboot="always"))

@@ -48,6 +48,7 @@ async def give_more_memory(api):
     await api.patch(path, {"spec": {"template": {"spec": {"containers": containers}}}})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "field"),
     [(add_a_zone, "coredns"), (raise_max_pods, "kubeletConfig"), (give_more_memory, "coredns")],
@@ -60,6 +61,7 @@ async def test_what_was_changed_since_the_review_is_not_overwritten(change, fiel
         await operator.apply(rollback)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("setting", "value"), [("dns_tag", "v1.14.9"), ("repository", "mirror.example.org/k8s"), ("proxy_disabled", True)]
 )
@@ -77,6 +79,7 @@ async def test_a_rollback_goes_on_after_it_has_restored_other_settings(setting, 
     assert await state_of(operator.model) == before
 
 
+@pytest.mark.slow
 async def test_settings_that_were_restored_are_compared_from_then_on():
     operator, _, _ = await upgraded(3, 1)
     rollback = await rollback_plan(operator)
@@ -99,6 +102,7 @@ async def given_up(operator, plan, stage):
     await asyncio.sleep(300)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("target", "options"), [("w1", OPTIONS), ("cp2", BY_KUBEADM)], ids=["worker", "control plane"])
 async def test_a_kubelet_that_an_upgrade_has_only_installed_goes_back(target, options):
     """A run has ended between the installation of a kubelet and its restart."""
@@ -115,6 +119,7 @@ async def test_a_kubelet_that_an_upgrade_has_only_installed_goes_back(target, op
     assert str(node.kubelet.version) == FROM
 
 
+@pytest.mark.slow
 async def test_a_kubelet_that_a_rollback_has_only_installed_goes_forwards():
     operator, _, _ = await upgraded(3, 2)
     after = await state_of(operator.model)
@@ -124,6 +129,7 @@ async def test_a_kubelet_that_a_rollback_has_only_installed_goes_forwards():
     assert await state_of(operator.model) == after
 
 
+@pytest.mark.slow
 async def test_no_control_plane_goes_back_while_a_newer_kubelet_lies_on_a_disk():
     """Neither is etcd told to go back before that is known."""
     operator, _, _ = await upgraded(3, 2)
@@ -140,6 +146,7 @@ async def test_no_control_plane_goes_back_while_a_newer_kubelet_lies_on_a_disk()
     assert not actions & {"allow-etcd-downgrade", "restore-control-plane"}
 
 
+@pytest.mark.slow
 async def test_a_worker_that_is_down_stops_the_plan_until_it_is_left_out():
     operator, _, _ = await upgraded(workers=4)
     worker = operator.model.nodes["w4"]
@@ -153,6 +160,7 @@ async def test_a_worker_that_is_down_stops_the_plan_until_it_is_left_out():
     assert not blockers((await plan_rollback(world, options)).check_results)
 
 
+@pytest.mark.slow
 async def test_a_patch_follows_a_rollback_that_was_given_up_at_its_last_step():
     """The newer kubeadm is left on one control plane."""
     operator, _, _ = await upgraded(3, 1)
@@ -165,6 +173,7 @@ async def test_a_patch_follows_a_rollback_that_was_given_up_at_its_last_step():
     assert_upgraded(operator.model, "v1.36.8")
 
 
+@pytest.mark.slow
 async def test_a_patch_follows_an_upgrade_that_was_given_up_after_its_first_step():
     operator = Operator(sample(3, 1, version=FROM))
     operator.model.faults.add(Fault(kind="action-fails", node="cp1", action="kubeadm-preflight"))
@@ -189,6 +198,7 @@ async def test_coredns_keeps_its_resources():
     assert container["resources"] == own
 
 
+@pytest.mark.slow
 async def test_a_workers_own_kubelet_settings_are_kept():
     """A control plane gets its config.yaml from its backup."""
     operator, _, _ = await upgraded(1, 2)

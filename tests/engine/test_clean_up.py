@@ -29,6 +29,7 @@ def notes(operator):
     return [event.line for event in operator.events if isinstance(event, Note) and "cleaned" in event.line]
 
 
+@pytest.mark.slow
 async def test_each_hop_cleans_up_the_nodes_that_it_has_upgraded():
     operator = Operator(sample(1, 1, "v1.34.4"))
     plan = await operator.plan("v1.36.3", TWO_HOPS)
@@ -50,6 +51,7 @@ async def test_checks_count_on_a_cleanup_only_if_every_hop_has_one():
     assert (context_of_plan(plan, facts).cleans_up, context_of_plan(edited, facts).cleans_up) == (True, False)
 
 
+@pytest.mark.slow
 async def test_a_failed_cleanup_does_not_stop_the_upgrade():
     operator = Operator(sample(1, 1, "v1.34.4"))
     plan = await operator.plan("v1.36.3", TWO_HOPS)
@@ -59,6 +61,7 @@ async def test_a_failed_cleanup_does_not_stop_the_upgrade():
     golden.check(notes(operator), "cp1", "Killed")
 
 
+@pytest.mark.slow
 async def test_a_worker_that_the_cleanup_cannot_reach_does_not_stop_the_upgrade():
     operator = Operator(sample(1, 2))
     plan = await operator.plan()
@@ -77,6 +80,7 @@ async def test_a_worker_that_the_cleanup_cannot_reach_does_not_stop_the_upgrade(
     golden.check(notes(operator), "w1")
 
 
+@pytest.mark.slow
 async def test_a_worker_that_has_left_is_not_contacted():
     operator = Operator(sample(1, 2))
     plan = await operator.plan()
@@ -85,6 +89,7 @@ async def test_a_worker_that_has_left_is_not_contacted():
     assert (sorted(node for node, *_ in cleaned(operator)), notes(operator)) == (["cp1", "w2"], [])
 
 
+@pytest.mark.slow
 async def test_with_only_the_cleanup_waits_for_the_last_worker_and_covers_all():
     operator = Operator(sample(1, 2))
     plan = await operator.plan()

@@ -43,6 +43,7 @@ def without(plan, name):
     return replace(plan, hops=(replace(hop, stages=tuple(stages)),))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("to", "updates"), [("", None), ("v1.37.3", "security")])
 async def test_each_node_reboots_once_into_the_newest_patch_and_can_go_back(to, updates):
     operator = cluster()
@@ -65,12 +66,14 @@ async def test_nodes_that_need_nothing_are_not_rebooted():
     assert {name for name, (_, boots) in states(operator).items() if boots} == {"cp1", "cp3", "w3"}
 
 
+@pytest.mark.slow
 async def test_only_an_unchanged_runtime_is_recorded_as_not_upgraded():
     operator = cluster(w2=CRIO)
     history = await operator.apply(await planned(operator, to="v1.37.3"))
     assert history.neighbours.runtimes == ("cri-o 1.36.0 (1 node)",)
 
 
+@pytest.mark.slow
 async def test_a_failed_installation_stops_the_run_at_that_node():
     operator = cluster()
     plan = await planned(operator)
@@ -82,6 +85,7 @@ async def test_a_failed_installation_stops_the_run_at_that_node():
     assert set(states(operator).values()) == {(NEW, 1)}
 
 
+@pytest.mark.slow
 async def test_a_node_that_boots_into_another_version_stops_the_run():
     operator = cluster()
     with golden.raises(StepError, OLD, "2.3.8"):

@@ -43,6 +43,7 @@ def fail_and_delete(model, name, seconds):
     model.later(seconds, lambda: leave(model, node))
 
 
+@pytest.mark.slow
 async def test_a_worker_that_is_lost_in_its_reboot_stops_the_run_once():
     operator = small()
     lost = lose_at_reboot(operator, "w1", "w2", "w3")
@@ -55,6 +56,7 @@ async def test_a_worker_that_is_lost_in_its_reboot_stops_the_run_once():
     assert "All workloads" not in summary
 
 
+@pytest.mark.slow
 async def test_without_events_the_second_lost_worker_stops_the_run():
     operator = small(workers=4)
     operator.model.denied.add("list events")
@@ -63,6 +65,7 @@ async def test_without_events_the_second_lost_worker_stops_the_run():
     assert lost == ["w1", "w2"]
 
 
+@pytest.mark.slow
 async def test_an_earlier_error_about_a_worker_does_not_excuse_its_loss():
     operator = small()
     add_workload(operator.model, "queue", "w1")
@@ -74,6 +77,7 @@ async def test_an_earlier_error_about_a_worker_does_not_excuse_its_loss():
     assert "Node w1" in (await stop(operator, plan)).message
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("has_journal", [True, False])
 async def test_a_worker_that_is_lost_while_no_client_runs_stops_the_next_one(has_journal):
     operator = small()
@@ -87,6 +91,7 @@ async def test_a_worker_that_is_lost_while_no_client_runs_stops_the_next_one(has
     assert upgraded_workers(operator) == set()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("seconds", "was_broken"), [(45, False), (200, True)])
 async def test_a_finished_worker_counts_as_lost_if_it_was_broken_before_it_was_deleted(seconds, was_broken):
     operator = small()
@@ -104,6 +109,7 @@ async def test_a_finished_worker_counts_as_lost_if_it_was_broken_before_it_was_d
         assert lines_with(await finish(operator, plan), "left:", "Node w1")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("step", ["drain-node", "replace-kubelet", "uncordon-node"])
 async def test_an_autoscaler_may_remove_a_drained_worker_at_any_time(step):
     operator = small()
@@ -112,12 +118,14 @@ async def test_an_autoscaler_may_remove_a_drained_worker_at_any_time(step):
     assert lines_with(summary, "left:", "Node w1", "autoscaler")
 
 
+@pytest.mark.slow
 async def test_anybody_may_delete_a_drained_worker_that_the_run_has_not_changed_yet():
     operator = small()
     when_step_ends(operator, "w1", "drain-node", lambda: leave(operator.model, operator.model.nodes["w1"]))
     assert lines_with(await finish(operator, await operator.plan(options=options())), "left:", "Node w1")
 
 
+@pytest.mark.slow
 async def test_a_worker_that_is_deleted_while_its_pods_have_not_recovered_stops_the_run():
     operator = small()
     model = operator.model
@@ -131,6 +139,7 @@ async def test_a_worker_that_is_deleted_while_its_pods_have_not_recovered_stops_
     assert upgraded_workers(operator) == set()
 
 
+@pytest.mark.slow
 async def test_an_autoscaler_excuses_only_one_worker_that_was_already_down():
     operator = small()
     lost = lose_at_reboot(operator, "w1", "w2", "w3", remove=scale_down)
@@ -138,6 +147,7 @@ async def test_an_autoscaler_excuses_only_one_worker_that_was_already_down():
     assert lost == ["w1", "w2"]
 
 
+@pytest.mark.slow
 async def test_a_worker_that_died_before_the_run_stops_nothing():
     operator = small()
     plan = await operator.plan(options=options())
@@ -146,6 +156,7 @@ async def test_a_worker_that_died_before_the_run_stops_nothing():
     assert lines_with(await finish(operator, plan), "left:", "Node w3")
 
 
+@pytest.mark.slow
 async def test_expired_events_are_no_evidence_that_a_worker_was_healthy():
     operator = small()
     model, plan, operator.limits = (

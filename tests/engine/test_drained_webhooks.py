@@ -27,6 +27,7 @@ def cluster(workers):
     return operator
 
 
+@pytest.mark.slow
 async def test_a_second_replica_resolves_the_blocker_of_a_webhook_for_its_own_pods():
     operator = cluster(2)
     plan = await operator.plan()
@@ -46,6 +47,7 @@ def scaled(model, replicas):
     return deployment
 
 
+@pytest.mark.slow
 async def test_a_run_waits_for_a_webhook_that_restarts_on_another_node():
     operator = cluster(2)
     add_policy_engine(operator.model, "Node Pod Lease Eviction", "w1", spares=["policy"])
@@ -84,6 +86,7 @@ async def assert_recovered(operator, advice):
     assert await leftovers(operator.model) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kinds", ["Node", "Node Pod Lease"])
 async def test_the_advice_of_apply_finishes_the_upgrade(kinds):
     operator, plan, error = await deadlocked(kinds)
@@ -95,6 +98,7 @@ async def test_the_advice_of_apply_finishes_the_upgrade(kinds):
     await assert_recovered(operator, error.fix)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kinds", ["Node", "Node Pod Lease"])
 async def test_the_advice_of_abort_ends_the_run(kinds):
     operator, _, _ = await deadlocked(kinds)

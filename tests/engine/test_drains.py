@@ -33,6 +33,7 @@ async def apply_error(operator: Operator, kind: type[Exception], chosen: Options
     return str(ended.value)
 
 
+@pytest.mark.slow
 async def test_a_worker_that_cannot_be_drained_is_skipped_and_the_next_apply_tries_it_again() -> None:
     operator = small()
     add_workload(operator.model, "solo", "w2")
@@ -55,6 +56,7 @@ async def test_a_worker_that_cannot_be_drained_is_skipped_and_the_next_apply_tri
     assert "w2 is skipped" in printed
 
 
+@pytest.mark.slow
 async def test_no_other_worker_starts_when_the_canary_was_skipped() -> None:
     operator = small()
     add_workload(operator.model, "solo", "w1")
@@ -64,6 +66,7 @@ async def test_no_other_worker_starts_when_the_canary_was_skipped() -> None:
     assert upgraded_workers(operator) == set()
 
 
+@pytest.mark.slow
 async def test_a_refused_eviction_names_the_unhealthy_pods_of_its_budget() -> None:
     operator = small()
     _, unhealthy = add_workload(operator.model, "duo", "w1", "w3")
@@ -97,6 +100,7 @@ async def test_two_budgets_over_one_pod_end_the_drain_at_once() -> None:
     assert drains[-1].seconds < 30
 
 
+@pytest.mark.slow
 async def test_pods_that_the_plan_keeps_stop_the_drain_before_anything_is_evicted() -> None:
     operator = small()
     plan = await operator.plan(options=options(waivers=()))
@@ -107,6 +111,7 @@ async def test_pods_that_the_plan_keeps_stop_the_drain_before_anything_is_evicte
     assert not operator.model.node_object(operator.model.nodes["w1"])["spec"].get("unschedulable")
 
 
+@pytest.mark.slow
 async def test_a_pod_gets_its_own_grace_period() -> None:
     operator = small()
     (slow,) = add_workload(operator.model, "slow", "w1")
@@ -118,6 +123,7 @@ async def test_a_pod_gets_its_own_grace_period() -> None:
     assert 120 <= drains["w1"] < 140
 
 
+@pytest.mark.slow
 async def test_preflight_warns_of_a_grace_period_above_the_drain_limit() -> None:
     operator = small()
     (slow,) = add_workload(operator.model, "slow", "w1")
@@ -127,6 +133,7 @@ async def test_preflight_warns_of_a_grace_period_above_the_drain_limit() -> None
     assert "1 pod left (shop/slow" in message
 
 
+@pytest.mark.slow
 async def test_a_pod_that_hangs_on_a_finalizer_is_named_with_how_long() -> None:
     operator = small()
     (held,) = add_workload(operator.model, "held", "w1")
@@ -160,6 +167,7 @@ def _parallel_drains(operator: Operator) -> int:
     return most
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("most", "at_once"), [(1, 1), (3, 2)])
 async def test_nodes_that_share_a_tight_budget_are_drained_one_after_another(most: int, at_once: int) -> None:
     operator = small(workers=4)
@@ -180,6 +188,7 @@ async def _whole(operator: Operator, chosen: Options) -> None:
     assert await leftovers(operator.model) == []
 
 
+@pytest.mark.slow
 async def test_drains_that_take_too_long_together_stop_before_the_next_node() -> None:
     operator = small()
     plan = await operator.plan(options=options(PoolOptions(drain_limit_seconds=1)))

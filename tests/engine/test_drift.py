@@ -51,6 +51,7 @@ def _units(host: HostFacts) -> bool:
     return not isinstance(host.run, Unknown) and bool(host.run.units)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("shape", SHAPES)
 async def test_an_undisturbed_run_never_drifts(shape: str) -> None:
     control_planes, workers, to = SHAPES[shape]
@@ -193,6 +194,7 @@ MOMENTS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("moment", ["before its turn", pytest.param("after it", marks=pytest.mark.slow)])
 @pytest.mark.parametrize("pin", CHANGES)
 async def test_a_changed_value_is_named(pin: str, moment: str) -> None:
@@ -213,6 +215,7 @@ async def test_a_changed_value_is_named(pin: str, moment: str) -> None:
     assert any(line.startswith(f"{change.field}: was ") for line in lines), lines
 
 
+@pytest.mark.slow
 async def test_a_value_may_be_old_or_new_while_its_node_is_upgraded(operator: Operator) -> None:
     """cp2 is being upgraded: its API server may have either version, and its packages may be unheld. cp3 is not."""
     plan = await operator.plan()
@@ -248,6 +251,7 @@ PUT_BACK: dict[str, Callable[[Operator], None]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pin", PUT_BACK)
 async def test_undoing_a_finished_step_is_drift(pin: str) -> None:
     """The plan's old value is right before the step and drift after it."""

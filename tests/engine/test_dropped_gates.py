@@ -49,6 +49,7 @@ def gates_of(model):
     }
 
 
+@pytest.mark.slow
 async def test_gates_are_dropped_everywhere_and_a_rollback_restores_them():
     operator = with_gates("v1.36.3")
     before = gates_of(operator.model)

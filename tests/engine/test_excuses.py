@@ -39,6 +39,7 @@ def release_a_bug(model, app):
     app.release("-bug")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("when", ["before the run", "during the run"])
 async def test_a_stuck_rollout_does_not_excuse_the_pods_that_still_served(when):
     operator = small(workers=2)
@@ -58,6 +59,7 @@ async def test_a_stuck_rollout_does_not_excuse_the_pods_that_still_served(when):
     assert upgraded_workers(operator) == set()
 
 
+@pytest.mark.slow
 async def test_a_stuck_rollout_excuses_no_more_without_the_permission_to_list_replica_sets():
     operator = small(workers=1)
     operator.model.denied.add("list replicasets")
@@ -66,6 +68,7 @@ async def test_a_stuck_rollout_excuses_no_more_without_the_permission_to_list_re
     assert "shop/cart" in (await stop(operator, await operator.plan(options=options()))).fix
 
 
+@pytest.mark.slow
 async def test_a_stuck_rollout_that_is_scaled_down_stops_neither_a_drain_nor_the_gate():
     operator = small(workers=2)
     app = shop(operator, "w1", "w2")
@@ -74,6 +77,7 @@ async def test_a_stuck_rollout_that_is_scaled_down_stops_neither_a_drain_nor_the
     assert lines_with(await finish(operator, await operator.plan(options=options())), "scaled down:", "shop/cart")
 
 
+@pytest.mark.slow
 async def test_a_pod_that_fails_for_a_while_does_not_cost_a_stuck_rollout_its_excuse():
     operator = small(workers=2)
     model, app = operator.model, shop(operator, "w1", "w1", "w2", "w2")
@@ -87,6 +91,7 @@ async def test_a_pod_that_fails_for_a_while_does_not_cost_a_stuck_rollout_its_ex
     assert lines_with(await finish(operator, await operator.plan(options=options())), "redeployed:", "shop/cart")
 
 
+@pytest.mark.slow
 async def test_a_release_that_worked_between_two_comparisons_is_guarded():
     operator = small(workers=2)
     app = shop(operator, "w1")
@@ -100,6 +105,7 @@ async def test_a_release_that_worked_between_two_comparisons_is_guarded():
     assert not app.is_rolling_out
 
 
+@pytest.mark.slow
 async def test_a_release_that_worked_is_guarded_although_a_later_one_is_stuck():
     operator = small(workers=1)
     model, app = operator.model, shop(operator, "w1")
@@ -113,6 +119,7 @@ async def test_a_release_that_worked_is_guarded_although_a_later_one_is_stuck():
     assert "shop/cart" in (await stop(operator, await operator.plan(options=options()))).fix
 
 
+@pytest.mark.slow
 async def test_a_pod_that_had_only_just_failed_does_not_excuse_its_replacement():
     operator = small(workers=2)
     model, app = operator.model, shop(operator, "w2")
@@ -124,6 +131,7 @@ async def test_a_pod_that_had_only_just_failed_does_not_excuse_its_replacement()
     assert "shop/cart" in (await stop(operator, await operator.plan(options=options()))).fix
 
 
+@pytest.mark.slow
 async def test_restarting_what_the_run_has_broken_does_not_excuse_it():
     operator = small(workers=1)
     app, plan = shop(operator, "w1"), await operator.plan(options=options())
@@ -137,6 +145,7 @@ async def test_restarting_what_the_run_has_broken_does_not_excuse_it():
     assert "All workloads" in await finish(successor, plan)
 
 
+@pytest.mark.slow
 async def test_a_restart_during_the_wait_does_not_excuse_a_failing_probe():
     operator = small(workers=1)
     model, app = operator.model, shop(operator, "w1")
@@ -150,6 +159,7 @@ async def test_a_restart_during_the_wait_does_not_excuse_a_failing_probe():
     assert "shop/cart" in (await stop(operator, await operator.plan(options=options()))).fix
 
 
+@pytest.mark.slow
 async def test_a_daemon_set_has_to_work_on_the_new_nodes_of_a_machine_deployment():
     model = machine_deployments.cluster(machine_deployments.pool(), control_planes=1, workers=1)
     operator, old, run = Operator(model), set(model.nodes), model.workloads.run_pod
@@ -163,6 +173,7 @@ async def test_a_daemon_set_has_to_work_on_the_new_nodes_of_a_machine_deployment
     assert "monitoring/log-agent" in (await stop(operator, await operator.plan(machine_deployments.TO))).fix
 
 
+@pytest.mark.slow
 async def test_what_the_control_plane_breaks_a_little_later_is_not_unrelated():
     operator = small()
     shop(operator, "w3")
@@ -171,6 +182,7 @@ async def test_what_the_control_plane_breaks_a_little_later_is_not_unrelated():
     assert upgraded_workers(operator) == {"w1"}
 
 
+@pytest.mark.slow
 async def test_what_was_unhealthy_at_first_is_guarded_once_it_has_recovered():
     operator = small()
     shop(operator, "w3")
@@ -184,6 +196,7 @@ async def test_what_was_unhealthy_at_first_is_guarded_once_it_has_recovered():
     assert "shop/cart" in (await stop(operator, await operator.plan(options=options()))).fix
 
 
+@pytest.mark.slow
 async def test_an_ignored_taint_is_named_also_after_a_takeover():
     operator = small(workers=2)
     damage = {"w1": harm.taint(operator.model, ()), "w2": lambda name: crash(operator.model, "log-agent", name)}
@@ -195,6 +208,7 @@ async def test_an_ignored_taint_is_named_also_after_a_takeover():
     assert lines_with(await finish(operator.successor(), plan, await operator.run_id()), "ignored:", "disk-pressure")
 
 
+@pytest.mark.slow
 async def test_the_summary_and_every_report_name_each_exception():
     operator = small(workers=2)
     model = operator.model

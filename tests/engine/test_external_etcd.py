@@ -46,6 +46,7 @@ async def test_no_check_misses_a_stacked_member():
     assert [str(result) for result in found.check_results if result.result == "unknown"] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [OPTIONS, BY_KUBEADM], ids=["one restart", "by kubeadm"])
 async def test_an_upgrade_is_rolled_back_without_touching_etcd(options):
     operator = await external()
@@ -60,6 +61,7 @@ async def test_an_upgrade_is_rolled_back_without_touching_etcd(options):
     assert await state_of(operator.model) == before
 
 
+@pytest.mark.slow
 async def test_there_is_no_rollback_to_a_stacked_etcd_that_was_moved_out():
     operator = await external()
     await operator.apply(await operator.plan(TO))
@@ -69,6 +71,7 @@ async def test_there_is_no_rollback_to_a_stacked_etcd_that_was_moved_out():
         await rollback_plan(operator)
 
 
+@pytest.mark.slow
 async def test_a_backup_without_a_snapshot_is_announced_and_copied(tmp_path):
     operator = await external()
     operator.model.external_etcd_authenticates = True
@@ -90,6 +93,7 @@ async def test_a_node_without_binaries_or_image_is_named():
     assert "registry.k8s.io/etcd:3.6.5-0, registry.k8s.io/etcd:3.7.0-0" in entry.message
 
 
+@pytest.mark.slow
 async def test_workers_with_members_are_rebooted_one_at_a_time():
     operator = await external("w1", "w2", "w3", workers=5)
     plan = checked(await operator.plan("", REBOOT))
@@ -106,6 +110,7 @@ async def test_workers_with_members_are_rebooted_one_at_a_time():
         checked(replace(plan, hops=(together,)))
 
 
+@pytest.mark.slow
 async def test_a_worker_does_not_reboot_while_another_member_is_down():
     operator = await external("cp2", "cp3", "w1")
     plan = await operator.plan("", REBOOT)

@@ -38,6 +38,7 @@ def diagnosed(error):
     return [line.split()[2] for line in lines_with(str(error), "diagnostics from")]
 
 
+@pytest.mark.slow
 async def test_a_kubelet_that_panics_after_a_reboot_is_quoted():
     operator = Operator(sample(1, 2))
     options = Options(availability_probe=False, same_version=True, maintenance=Maintenance(reboot="always"))
@@ -49,6 +50,7 @@ async def test_a_kubelet_that_panics_after_a_reboot_is_quoted():
     assert diagnosed(error) == ["w1"]
 
 
+@pytest.mark.slow
 async def test_the_rollout_of_an_add_on_names_the_warning_of_its_pods():
     operator = Operator(sample(1, 2))
     plan = await operator.plan()
@@ -58,6 +60,7 @@ async def test_the_rollout_of_an_add_on_names_the_warning_of_its_pods():
     assert lines_with(str(error), "last warning", "kube-system/coredns", "FailedCreatePodSandBox", CNI)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_pdb", [False, True])
 async def test_a_drain_blames_the_node_of_the_replacement(has_pdb):
     model = sample(1, 2, pods_per_worker=0)
@@ -74,6 +77,7 @@ async def test_a_drain_blames_the_node_of_the_replacement(has_pdb):
     assert diagnosed(error) == ["w1"]
 
 
+@pytest.mark.slow
 async def test_a_pool_without_capacity_names_the_cause_on_the_node_that_is_down():
     operator = Operator(sample(1, 2))
     plan = await operator.plan()
@@ -83,6 +87,7 @@ async def test_a_pool_without_capacity_names_the_cause_on_the_node_that_is_down(
     assert diagnosed(error) == ["w2"]
 
 
+@pytest.mark.slow
 async def test_the_health_gate_names_the_warning_once(operator):
     model = operator.model
 

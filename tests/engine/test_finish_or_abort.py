@@ -35,6 +35,7 @@ async def _stop_at(operator: Operator, plan: Plan, target: str, step: str) -> No
         await operator.apply(plan)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("step", ["mark-node", "drain-node", "replace-kubelet"])
 async def test_a_worker_that_leaves_before_its_kubelet_is_replaced_is_skipped(operator: Operator, step: str) -> None:
     plan = await operator.plan()
@@ -45,6 +46,7 @@ async def test_a_worker_that_leaves_before_its_kubelet_is_replaced_is_skipped(op
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 async def test_a_worker_that_leaves_after_its_upgrade_does_not_block_the_end(operator: Operator) -> None:
     plan = await operator.plan()
     when_step_begins(operator, "w3", "mark-node", lambda: leave(operator.model, operator.model.nodes["w1"]))
@@ -52,6 +54,7 @@ async def test_a_worker_that_leaves_after_its_upgrade_does_not_block_the_end(ope
     assert await leftovers(operator.model) == []
 
 
+@pytest.mark.slow
 async def test_a_worker_replaced_under_its_name_is_skipped(operator: Operator) -> None:
     plan = await operator.plan()
     (pool,) = plan.pools
@@ -62,6 +65,7 @@ async def test_a_worker_replaced_under_its_name_is_skipped(operator: Operator) -
     assert str(operator.model.nodes["w2"].kubelet.version) == "v1.35.4"
 
 
+@pytest.mark.slow
 async def test_abort_cleans_up_and_a_new_plan_completes_the_upgrade(operator: Operator) -> None:
     await _stop_at(operator, await operator.plan(), "cp2", "kubeadm-node")
     notes = await operator.abort()
@@ -73,6 +77,7 @@ async def test_abort_cleans_up_and_a_new_plan_completes_the_upgrade(operator: Op
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 async def test_abort_uncordons_the_worker_that_was_being_upgraded(operator: Operator) -> None:
     await _stop_at(operator, await operator.plan(), "w1", "drain-node")
     assert "w1: cordoned" in await leftovers(operator.model)
@@ -80,6 +85,7 @@ async def test_abort_uncordons_the_worker_that_was_being_upgraded(operator: Oper
     assert await leftovers(operator.model) == []
 
 
+@pytest.mark.slow
 async def test_abort_cleans_up_without_a_lock(operator: Operator) -> None:
     plan = await operator.plan()
     await _stop_at(operator, plan, "w1", "drain-node")
@@ -90,6 +96,7 @@ async def test_abort_cleans_up_without_a_lock(operator: Operator) -> None:
     assert await leftovers(operator.model) == []
 
 
+@pytest.mark.slow
 async def test_abort_can_skip_an_unreachable_node(operator: Operator) -> None:
     await _stop_at(operator, await operator.plan(), "cp2", "kubeadm-node")
     operator.model.nodes["cp3"].up = False
@@ -101,6 +108,7 @@ async def test_abort_can_skip_an_unreachable_node(operator: Operator) -> None:
     assert all(line.startswith("cp3: ") for line in left)
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(("action", "phase"), [("replace-control-plane", "restart"), ("kubeadm-apply", "etcd")])
 async def test_abort_refuses_while_an_action_runs(operator: Operator, action: str, phase: str) -> None:
     plan = await operator.plan()
@@ -112,6 +120,7 @@ async def test_abort_refuses_while_an_action_runs(operator: Operator, action: st
     await operator.apply(plan)
 
 
+@pytest.mark.slow
 async def test_abort_after_a_reboot_while_a_control_plane_was_replaced(operator: Operator) -> None:
     """The node has put everything back by itself. A new plan upgrades it."""
     kill = Fault(kind="client-kill", node="cp2", action="replace-control-plane", phase="restart")
@@ -131,6 +140,7 @@ async def test_abort_where_nothing_runs_says_so(operator: Operator) -> None:
         await operator.abort()
 
 
+@pytest.mark.slow
 async def test_a_failed_check_before_the_first_node_keeps_what_was_prepared(operator: Operator) -> None:
     plan = await operator.plan()
     alarms = operator.model.nodes["cp3"].etcd_alarms
@@ -144,6 +154,7 @@ async def test_a_failed_check_before_the_first_node_keeps_what_was_prepared(oper
         await operator.abort()
 
 
+@pytest.mark.slow
 async def test_the_first_error_is_reported_when_the_clean_up_fails_too(operator: Operator) -> None:
     plan = await operator.plan()
     operator.model.faults.add(Fault(kind="ssh-cut", call="nodes.raise_fence", node="cp3", seconds=600))
@@ -157,6 +168,7 @@ async def test_the_first_error_is_reported_when_the_clean_up_fails_too(operator:
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 async def test_changes_made_during_the_prompt_are_noticed(operator: Operator) -> None:
     late = await operator.plan("v1.34.9")
     world = simulated_world(operator.model, operator.folder)
@@ -168,6 +180,7 @@ async def test_changes_made_during_the_prompt_are_noticed(operator: Operator) ->
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 async def test_an_unexpected_error_in_one_step_stops_the_run(operator: Operator) -> None:
     operator.model = sample(workers=6)
 
@@ -182,6 +195,7 @@ async def test_an_unexpected_error_in_one_step_stops_the_run(operator: Operator)
     assert upgraded_workers(operator) == {"w1"}
 
 
+@pytest.mark.slow
 async def test_upgraded_nodes_that_become_not_ready_stop_the_rollout(operator: Operator) -> None:
     operator.model = sample(workers=6)
     plan = await operator.plan()
@@ -198,6 +212,7 @@ async def test_upgraded_nodes_that_become_not_ready_stop_the_rollout(operator: O
     assert upgraded_workers(operator) == {"w1", "w2"}
 
 
+@pytest.mark.slow
 async def test_an_unhealthy_worker_does_not_block_a_half_done_control_plane(operator: Operator) -> None:
     plan = await operator.plan()
     await _stop_at(operator, plan, "cp2", "kubeadm-node")
@@ -213,6 +228,7 @@ async def test_an_unhealthy_worker_does_not_block_a_half_done_control_plane(oper
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 async def test_a_worker_that_somebody_uncordoned_is_drained_again(operator: Operator) -> None:
     plan = await operator.plan()
     fails = Fault(kind="action-fails", node="w1", action="replace-kubelet")
@@ -226,6 +242,7 @@ async def test_a_worker_that_somebody_uncordoned_is_drained_again(operator: Oper
     assert len(drains) == 2
 
 
+@pytest.mark.slow
 async def test_a_control_plane_that_does_not_answer_is_not_called_drift(operator: Operator) -> None:
     plan = await operator.plan()
     await _stop_at(operator, plan, "cp2", "kubeadm-node")
@@ -234,6 +251,7 @@ async def test_a_control_plane_that_does_not_answer_is_not_called_drift(operator
         await operator.apply(plan)
 
 
+@pytest.mark.slow
 async def test_an_api_that_is_busy_is_asked_again(operator: Operator) -> None:
     busy = Fault(kind="api-unreachable", call="cluster.patch", nth=3, times=2)
     operator.model.faults.add(busy)

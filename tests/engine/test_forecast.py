@@ -64,6 +64,7 @@ async def test_a_deadlock_stops_the_run_before_any_change(operator):
     assert changed_nodes(operator.model) == set()
 
 
+@pytest.mark.slow
 async def test_a_waived_deadlock_is_only_reported_by_prepare(operator):
     waiver = Waiver(check="disruption-budgets", reason="we move it by hand", until="2999-01-01")
     plan = await operator.plan(options=Options(availability_probe=False, waivers=(waiver,)))
@@ -152,11 +153,13 @@ async def test_waiting_for_the_capacity_of_a_job_is_no_permanent_outage(operator
     assert effects_on(forecast, "shop/large") == {"down"}
 
 
+@pytest.mark.slow
 async def test_apply_names_the_work_that_drains_interrupt(operator):
     add_job(operator.model, "export", "w1")
     assert "Job shop/export" in await apply(with_copy(operator.model), await operator.plan())
 
 
+@pytest.mark.slow
 async def test_a_forecast_that_breaks_off_says_so_and_stops_nothing(operator):
     notes = await apply(with_copy(operator.model, breaks_at="/nodes/w1"), await operator.plan())
     assert "1 of 3 drains rehearsed" in notes
@@ -195,6 +198,7 @@ async def test_each_hop_with_a_trial_and_drains_has_a_forecast(operator, to, opt
     assert len(list((await operator.plan(to, Options(**options))).steps_of(ForecastDrains))) == expected
 
 
+@pytest.mark.slow
 async def test_a_rollback_has_no_forecast():
     operator = Operator(sample(1, 1))
     await operator.apply(await operator.plan())

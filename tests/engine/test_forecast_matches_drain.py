@@ -83,6 +83,7 @@ async def effects_of_run(operator, plan):
     return {kind for kind, did in happened.items() if did}
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("released", [False, True], ids=["new", "released"])
 @pytest.mark.parametrize("case", CASES)
 async def test_the_drain_does_what_was_forecast(case, released):

@@ -121,6 +121,7 @@ STOPS: dict[str, tuple[Callable[[ModelCluster], None], str]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", STOPS)
 async def test_no_control_plane_is_touched(name: str) -> None:
     change, message = STOPS[name]
@@ -143,12 +144,14 @@ PASSES: dict[str, tuple[Callable[[ModelCluster], None], dict[str, Any]]] = {
 }
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("name", PASSES)
 async def test_the_control_plane_may_be_touched(name: str) -> None:
     change, how = PASSES[name]
     assert 1 <= await _check(change, **how) < 10, "it checks three times, half a second apart"
 
 
+@pytest.mark.slow
 async def test_nodes_are_checked_only_once_right_after_waiting_for_etcd() -> None:
     assert await _check(lambda _: None, just_verified=True) < await _check(lambda _: None) / 2
 
@@ -161,6 +164,7 @@ async def test_nodes_are_checked_only_once_right_after_waiting_for_etcd() -> Non
         await _check(_stopped("cp3", "etcd"), just_verified=True)
 
 
+@pytest.mark.slow
 async def test_nodes_are_checked_only_once_after_the_previous_node_was_waited_for() -> None:
     operator = Operator(sample(3, 1))
     gates = (await operator.apply(await operator.plan())).gates
@@ -196,6 +200,7 @@ async def test_a_control_plane_waits_for_another_one_that_recovers() -> None:
     assert 20 <= await _check(later) < 30
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("share", "size", "most"),
     [
@@ -247,6 +252,7 @@ async def _pool(workers: int = 4, most: int = 2) -> Pool:
     return Pool(operator.model, run, plan, most, operator.events)
 
 
+@pytest.mark.slow
 async def test_the_next_worker_waits_when_the_limit_is_reached() -> None:
     pool = await _pool()
     assert [await pool.ask("w1"), await pool.ask("w2")] < [1, 1]
@@ -256,6 +262,7 @@ async def test_the_next_worker_waits_when_the_limit_is_reached() -> None:
     assert pool.run.working_on == {"w2", "w3"}
 
 
+@pytest.mark.slow
 async def test_workers_that_are_down_count_towards_the_limit_once() -> None:
     pool = await _pool(5, 2)
     assert await pool.ask("w1") < 1
@@ -281,6 +288,7 @@ async def test_a_worker_starts_when_another_has_recovered() -> None:
     assert note.startswith("not starting more workers of pool workers: 1 of its 3 nodes is not Ready")
 
 
+@pytest.mark.slow
 async def test_a_started_worker_does_not_block_itself() -> None:
     pool = await _pool(3, 1)
     _unready("w1")(pool.model)
@@ -300,6 +308,7 @@ async def test_workers_cordoned_by_others_do_not_count(short_run_id: str) -> Non
     assert await pool.ask("w1") < 1
 
 
+@pytest.mark.slow
 async def test_workers_left_cordoned_by_this_run_count_unless_the_asking_one_is_away_too() -> None:
     pool = await _pool(3, 1)
     _cordon("w2", RUN8)(pool.model)

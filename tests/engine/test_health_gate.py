@@ -47,12 +47,14 @@ async def broken_by_the_first_control_plane(operator):
     return plan, await stop(operator, plan)
 
 
+@pytest.mark.slow
 async def test_the_summary_ends_with_nodes_time_and_health(operator):
     summary = await finish(operator, await operator.plan(options=options()))
     assert summary.startswith("Upgraded 6 nodes in ")
     assert lines_with(summary.splitlines()[-1], "All workloads", "healthy", "5 compared")
 
 
+@pytest.mark.slow
 async def test_what_the_new_api_server_breaks_stops_the_next_control_plane(operator):
     plan, error = await broken_by_the_first_control_plane(operator)
     assert error.exit_code == 5
@@ -65,6 +67,7 @@ async def test_what_the_new_api_server_breaks_stops_the_next_control_plane(opera
     assert "All workloads are as healthy" in await finish(operator, plan)
 
 
+@pytest.mark.slow
 async def test_an_ignored_workload_stays_ignored_and_is_named_at_the_end(operator):
     plan, _ = await broken_by_the_first_control_plane(operator)
     operator.ignored = frozenset({"shop/kafka-operator", "shop/typo"})
@@ -74,6 +77,7 @@ async def test_an_ignored_workload_stays_ignored_and_is_named_at_the_end(operato
     assert lines_with(summary, "ignored:", "shop/kafka-operator")
 
 
+@pytest.mark.slow
 async def test_the_baseline_survives_a_lost_journal_and_a_deleted_lease(operator):
     plan, _ = await broken_by_the_first_control_plane(operator)
     delete(operator.model, LEASES, operator.model.store.find(LEASES, BASELINE_NAME, "kube-system"))
@@ -83,6 +87,7 @@ async def test_the_baseline_survives_a_lost_journal_and_a_deleted_lease(operator
     assert await leftovers(operator.model) == []
 
 
+@pytest.mark.slow
 async def test_what_breaks_before_the_first_change_was_broken_before():
     operator = small()
     operator.model.faults.add(
@@ -96,6 +101,7 @@ async def test_what_breaks_before_the_first_change_was_broken_before():
     assert "(4 compared)" in await finish(operator, plan)
 
 
+@pytest.mark.slow
 async def test_what_the_last_node_breaks_prevents_exit_0():
     operator = small()
     plan = await operator.plan(options=options())
@@ -107,6 +113,7 @@ async def test_what_the_last_node_breaks_prevents_exit_0():
     await finish(operator, plan)
 
 
+@pytest.mark.slow
 async def test_a_pod_without_a_sandbox_is_explained_by_its_event():
     operator = small()
     model = operator.model
@@ -162,6 +169,7 @@ def _pods_are_refused(model):
     return refuse
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("add", "told", "permission"),
     [
@@ -185,6 +193,7 @@ async def test_every_kind_of_loss_stops_the_next_worker_unless_it_may_not_be_rea
         assert notes(operator).count(f"you lack the permission to list {permission}") == 1
 
 
+@pytest.mark.slow
 async def test_a_worker_that_the_control_plane_has_cut_off_is_named_once(operator):
     def cut_off():
         operator.model.nodes["w2"].kubelet.active = False
@@ -209,6 +218,7 @@ async def test_the_role_of_an_earlier_release_runs_with_what_it_may_read():
     await finish(operator, plan)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
 async def test_plans_of_released_versions_have_the_gate(release):
     file = release / "finished/plan.yaml"
@@ -219,6 +229,7 @@ async def test_plans_of_released_versions_have_the_gate(release):
     assert "w2" not in started(operator, "drain-node")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seconds", [20, 180])
 async def test_a_rebooted_node_stays_cordoned_until_its_daemon_sets_are_back(seconds):
     operator = small()
@@ -271,6 +282,7 @@ async def test_a_failing_rollout_during_the_run_is_only_reported():
     assert lines_with(await finish(operator, plan), "redeployed:", "Deployment shop/web")
 
 
+@pytest.mark.slow
 async def test_a_workload_is_guarded_again_after_its_rollout():
     operator = small()
     plan = await operator.plan(options=options())
@@ -284,6 +296,7 @@ async def test_a_workload_is_guarded_again_after_its_rollout():
     assert "shop/web" in (await stop(operator.successor(), plan, await operator.run_id())).message
 
 
+@pytest.mark.slow
 async def test_the_add_ons_that_kubeadm_redeploys_are_still_guarded():
     operator = small()
     plan = await operator.plan(options=options())
@@ -291,6 +304,7 @@ async def test_the_add_ons_that_kubeadm_redeploys_are_still_guarded():
     assert "Deployment kube-system/coredns has 0 of 2" in (await stop(operator, plan)).message
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("replicas", [0, 2])
 async def test_a_scale_down_is_no_regression(replicas):
     operator = small()
@@ -306,6 +320,7 @@ async def test_a_scale_down_is_no_regression(replicas):
     assert lines_with(await finish(operator, plan), "scaled down:", "Deployment shop/web")
 
 
+@pytest.mark.slow
 async def test_pods_that_wait_for_a_failed_node_do_not_stop_the_other_workers():
     operator = small(workers=4)
     model = operator.model
@@ -324,6 +339,7 @@ async def test_pods_that_wait_for_a_failed_node_do_not_stop_the_other_workers():
     assert "1 of 4 targets of workers failed, 3 are done" in (await stop(operator, plan)).message
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("control_planes", "workers"), [(1, 0), (1, 1), (3, 0), (3, 1)])
 async def test_small_clusters_are_not_stopped(control_planes, workers):
     operator = Operator(sample(control_planes, workers))

@@ -38,6 +38,7 @@ def calls(operator: Operator, node: str = "w1") -> list[str]:
     return [call.name for call in operator.model.hook_calls if call.node == node]
 
 
+@pytest.mark.slow
 async def test_hooks_run_once_around_each_drain() -> None:
     operator = with_hooks(control_planes=3)
     plan = await planned(operator)
@@ -76,6 +77,7 @@ async def test_a_plan_is_refused_where_its_hooks_are_not() -> None:
     assert operator.model.trace == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", MOMENTS)
 async def test_a_hook_runs_again_only_if_its_client_was_killed_in_it(name: str) -> None:
     operator = with_hooks()
@@ -88,6 +90,7 @@ async def test_a_hook_runs_again_only_if_its_client_was_killed_in_it(name: str) 
     assert await leftovers(operator.model) == []
 
 
+@pytest.mark.slow
 async def test_whoever_takes_a_run_over_needs_its_hooks() -> None:
     operator = with_hooks()
     plan = await planned(operator)
@@ -103,6 +106,7 @@ async def test_whoever_takes_a_run_over_needs_its_hooks() -> None:
     assert await leftovers(operator.model) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "cordoned"), [*zip(MOMENTS, (False, True, True, False), strict=True)])
 async def test_a_failing_hook_stops_the_run_before_the_next_node(name: str, *, cordoned: bool) -> None:
     operator = with_hooks()
@@ -118,6 +122,7 @@ async def test_a_failing_hook_stops_the_run_before_the_next_node(name: str, *, c
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 async def test_failing_hooks_count_against_max_failures() -> None:
     operator = with_hooks(workers=3)
     plan = await planned(operator, replace(OPTIONS, pool_options=PoolOptions(max_failures=1)))
@@ -126,6 +131,7 @@ async def test_failing_hooks_count_against_max_failures() -> None:
         await operator.apply(plan)
 
 
+@pytest.mark.slow
 async def test_a_stop_request_lets_the_hook_end() -> None:
     operator = with_hooks()
     plan = await planned(operator)
@@ -137,6 +143,7 @@ async def test_a_stop_request_lets_the_hook_end() -> None:
     assert calls(operator) == list(MOMENTS)
 
 
+@pytest.mark.slow
 async def test_a_node_that_cannot_be_drained_is_given_back_by_a_hook() -> None:
     operator = with_hooks()
     add_workload(operator.model, "solo", "w1")
@@ -174,6 +181,7 @@ async def test_no_hook_runs_while_the_window_is_closed() -> None:
     assert calls(operator) == []
 
 
+@pytest.mark.slow
 async def test_an_abort_runs_the_hooks_of_what_it_undoes() -> None:
     operator = with_hooks()
     plan = await planned(operator)
@@ -189,6 +197,7 @@ async def test_an_abort_runs_the_hooks_of_what_it_undoes() -> None:
     assert await leftovers(operator.model) == []
 
 
+@pytest.mark.slow
 async def test_an_abort_brings_no_dead_node_back_to_service() -> None:
     operator = with_hooks()
     operator.model.faults.add(Fault(kind="node-stays-away", node="w1", action="reboot-node", seconds=7200))
@@ -201,6 +210,7 @@ async def test_an_abort_brings_no_dead_node_back_to_service() -> None:
         golden.check_lines(told, name, "w1")
 
 
+@pytest.mark.slow
 async def test_a_rollback_has_its_hooks() -> None:
     operator = with_hooks()
     await operator.apply(await planned(operator))

@@ -34,6 +34,7 @@ def calls(operator):
     return [call.name for call in operator.model.hook_calls]
 
 
+@pytest.mark.slow
 async def test_they_run_around_each_hop_with_its_versions(operator):
     plan = checked(await operator.plan("v1.36.4", options()))
     await operator.apply(plan)
@@ -46,6 +47,7 @@ async def test_they_run_around_each_hop_with_its_versions(operator):
     assert len(seen) == 4
 
 
+@pytest.mark.slow
 async def test_before_hop_follows_backup_and_trial_and_its_failure_changes_no_node(operator):
     plan = await operator.plan(options=options())
     stages = [stage.stage for stage in plan.hops[0].stages]
@@ -58,6 +60,7 @@ async def test_before_hop_follows_backup_and_trial_and_its_failure_changes_no_no
     assert calls(operator) == ["before-hop", "before-hop", "after-hop"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", HOOKS)
 @pytest.mark.parametrize("ending", ["take-over", "abort"])
 async def test_a_client_that_dies_in_the_hook(operator, name, ending):
@@ -70,6 +73,7 @@ async def test_a_client_that_dies_in_the_hook(operator, name, ending):
     assert await leftovers(operator.model) == []
 
 
+@pytest.mark.slow
 async def test_after_hop_waits_for_workers_that_were_left_for_later(operator):
     plan = await operator.plan(options=options())
     operator.limits = Limits(only=frozenset({"w1"}))
@@ -81,6 +85,7 @@ async def test_after_hop_waits_for_workers_that_were_left_for_later(operator):
     assert calls(operator) == list(HOOKS)
 
 
+@pytest.mark.slow
 async def test_after_hop_waits_for_skipped_workers(operator):
     add_workload(operator.model, "db", "w2")
     add_budget(operator.model, "db", 0)
@@ -99,6 +104,7 @@ async def test_other_orders_stay_valid(variant):
     assert checked(await operator.plan(options=options(**variant))).hooks == HOOKS
 
 
+@pytest.mark.slow
 async def test_maintenance_and_rollback_run_neither(operator):
     assert not (await operator.plan(options=options(same_version=True, maintenance=Maintenance()))).hooks
     await operator.apply(await operator.plan(options=options()))

@@ -19,6 +19,7 @@ from tests.support.operator import Operator
 from tests.support.rollback import BY_KUBEADM, FROM, OPTIONS, TO
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [OPTIONS, BY_KUBEADM], ids=["one restart", "by kubeadm"])
 async def test_edits_are_kept_unless_the_target_refuses_them(options):
     operator = Operator(sample(1, 1, version=FROM))
@@ -49,6 +50,7 @@ def encryption_results(plan):
     return [entry.result for entry in plan.preflight if entry.check == "stored-data-readable"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [OPTIONS, BY_KUBEADM], ids=["one restart", "by kubeadm"])
 async def test_encryption_that_only_the_manifest_sets_needs_no_waiver(options):
     operator = encrypted()

@@ -20,6 +20,7 @@ def killed_after_evicting(pod):
     return Fault(kind="client-kill", call="cluster.create", path=path, moment="after")
 
 
+@pytest.mark.slow
 async def test_replicas_on_one_node_are_evicted_one_after_their_successors():
     operator = small()
     add_workload(operator.model, "pair", "w1", "w1")
@@ -28,6 +29,7 @@ async def test_replicas_on_one_node_are_evicted_one_after_their_successors():
     assert "it is the last Ready replica of ReplicaSet shop/pair" in notes(operator)
 
 
+@pytest.mark.slow
 async def test_concurrent_drains_neither_empty_a_workload_nor_wait_for_each_other():
     operator = small(workers=3)
     for budget in operator.model.store.within(BUDGETS):
@@ -46,6 +48,7 @@ async def queue_that_starts_nowhere_else(operator):
     return plan, await stop(operator, plan)
 
 
+@pytest.mark.slow
 async def test_the_last_replica_stays_while_its_successors_do_not_start():
     operator = small()
     plan, error = await queue_that_starts_nowhere_else(operator)
@@ -57,6 +60,7 @@ async def test_the_last_replica_stays_while_its_successors_do_not_start():
     await finish(operator, plan)
 
 
+@pytest.mark.slow
 async def test_the_last_replica_of_an_ignored_workload_is_evicted():
     operator = small()
     plan, _ = await queue_that_starts_nowhere_else(operator)
@@ -65,6 +69,7 @@ async def test_the_last_replica_of_an_ignored_workload_is_evicted():
     assert ready(operator.model, "queue") == 0
 
 
+@pytest.mark.slow
 async def test_a_successor_knows_from_the_baseline_that_a_replica_is_the_last():
     operator = small()
     add_workload(operator.model, "queue", "w1", "w1")
@@ -76,6 +81,7 @@ async def test_a_successor_knows_from_the_baseline_that_a_replica_is_the_last():
     assert ready(operator.model, "queue") == 1
 
 
+@pytest.mark.slow
 async def test_the_only_worker_is_drained_also_after_a_killed_client():
     operator = small(workers=1)
     plan = await operator.plan(options=options())
@@ -85,6 +91,7 @@ async def test_the_only_worker_is_drained_also_after_a_killed_client():
     assert "Deployment shop/web is down until w1 is uncordoned" in notes(operator)
 
 
+@pytest.mark.slow
 async def test_a_successor_that_tolerates_the_cordon_is_named_and_left():
     operator = small()
     add_workload(operator.model, "net-operator", "w1")
@@ -95,6 +102,7 @@ async def test_a_successor_that_tolerates_the_cordon_is_named_and_left():
     assert lines_with(notes(operator), "despite the cordon", "not evicted")
 
 
+@pytest.mark.slow
 async def test_a_drain_waits_for_an_operator_that_moves_its_primary():
     operator = small()
     model = operator.model
@@ -111,6 +119,7 @@ async def test_a_drain_waits_for_an_operator_that_moves_its_primary():
     assert "never" not in notes(operator)
 
 
+@pytest.mark.slow
 async def test_a_count_from_before_a_scale_down_does_not_release_the_last_replica():
     operator = small(workers=30)
     model = operator.model
@@ -126,6 +135,7 @@ async def test_a_count_from_before_a_scale_down_does_not_release_the_last_replic
     assert await fewest_ready(model, ["api"], finish(operator, plan)) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("sign", "seconds"), [("nominated", 45), ("event", 45), ("none", 15)])
 async def test_the_last_replica_waits_for_a_preemption_and_for_an_autoscaler(sign, seconds):
     operator = small()
@@ -168,6 +178,7 @@ def when_replaced(operator, app, original, kind, reason):
     when_step_begins(operator, "w1", "drain-node", lambda: operator.model.later(10, add))
 
 
+@pytest.mark.slow
 async def test_an_autoscaler_that_adds_no_node_delays_the_drain_but_does_not_stop_it():
     operator = small()
     pods = add_workload(operator.model, "ingress", "w1", "w1")

@@ -33,6 +33,7 @@ def _crash_on(node: str, action: str = "apt-install-kubeadm") -> Fault:
     return Fault(kind="client-kill", node=node, action=action, moment="")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("twice", [True, False])
 async def test_a_worker_that_was_done_before_a_take_over_is_cleaned(*, twice: bool) -> None:
     """The first operator's journal says that w1 is done, but its fence is of an earlier epoch."""
@@ -46,6 +47,7 @@ async def test_a_worker_that_was_done_before_a_take_over_is_cleaned(*, twice: bo
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 async def test_leftovers_on_an_unreachable_worker_block_new_runs_until_they_are_removed() -> None:
     operator = Operator(sample(workers=2))
     model = operator.model
@@ -87,6 +89,7 @@ async def test_aborting_an_unfinished_take_over_raises_the_missing_fences() -> N
         await operator.apply(plan)
 
 
+@pytest.mark.slow
 async def test_an_abort_is_refused_when_a_successor_holds_the_fences() -> None:
     """The successor raised the fences without the API and gave up. The lock still names the first operator."""
     operator = Operator(sample(workers=1))
@@ -111,6 +114,7 @@ async def test_an_abort_is_refused_when_a_successor_holds_the_fences() -> None:
     assert_upgraded(model)
 
 
+@pytest.mark.slow
 async def test_an_abort_cleans_a_worker_that_its_journal_does_not_name() -> None:
     """An earlier apply dropped damaged lines, or the state folder is an old copy."""
     operator = Operator(sample(workers=2))
@@ -124,6 +128,7 @@ async def test_an_abort_cleans_a_worker_that_its_journal_does_not_name() -> None
     assert await leftovers(operator.model) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lost", [False, True])
 async def test_an_abort_refuses_another_plan_than_the_runs(*, lost: bool) -> None:
     operator = Operator(sample(workers=3))
@@ -141,6 +146,7 @@ async def test_an_abort_refuses_another_plan_than_the_runs(*, lost: bool) -> Non
     assert await leftovers(operator.model) == []
 
 
+@pytest.mark.slow
 async def test_an_abort_uncordons_and_unlabels_a_worker_without_ssh() -> None:
     operator = Operator(sample(workers=2))
     plan = await operator.plan_and_crash(_crash_on("w1", "replace-kubelet"))
@@ -150,6 +156,7 @@ async def test_an_abort_uncordons_and_unlabels_a_worker_without_ssh() -> None:
     assert await leftovers(operator.model) == ["w1: fence", "w1: units", "w1: bundle"]
 
 
+@pytest.mark.slow
 async def test_an_abort_names_the_workers_that_it_could_not_ask() -> None:
     operator = Operator(sample(workers=2))
     await operator.plan_and_crash(Fault(kind="client-kill", node="cp2", action="replace-control-plane", moment=""))
@@ -159,6 +166,7 @@ async def test_an_abort_names_the_workers_that_it_could_not_ask() -> None:
     assert any("w2 does not answer; this run's files remain" in note and "abort --run" in note for note in notes)
 
 
+@pytest.mark.slow
 async def test_a_successor_finishes_the_control_planes_although_a_worker_is_unreachable() -> None:
     operator = Operator(sample(workers=3))
     successor = operator.successor()
@@ -174,6 +182,7 @@ async def test_a_successor_finishes_the_control_planes_although_a_worker_is_unre
     assert any("w3 is not prepared" in event.line for event in successor.events if isinstance(event, Note))
 
 
+@pytest.mark.slow
 async def test_an_unreachable_worker_does_not_stop_a_take_over() -> None:
     operator = Operator(sample(workers=20))
     model = operator.model
@@ -194,6 +203,7 @@ async def test_an_unreachable_worker_does_not_stop_a_take_over() -> None:
     assert_upgraded(model)
 
 
+@pytest.mark.slow
 async def test_an_aborted_run_is_not_started_again_because_a_workers_fence_is_left(operator: Operator) -> None:
     """The run was aborted while a worker that it had only prepared was away."""
     successor = operator.successor()
@@ -216,6 +226,7 @@ async def test_an_aborted_run_is_not_started_again_because_a_workers_fence_is_le
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 async def test_an_abort_does_not_touch_a_machine_that_has_joined_another_cluster(operator: Operator) -> None:
     """The worker was removed from the cluster during its upgrade. The abort ends the run nevertheless."""
     model = operator.model

@@ -28,6 +28,7 @@ async def test_slow_checks_hold_only_right_after_their_end(at_prompt, holds):
     assert await holds_after(operator, operator.world().clock.sleep(60), at_prompt) == holds
 
 
+@pytest.mark.slow
 async def test_a_whole_run_during_the_checks_is_noticed():
     operator = Operator(sample(3, 1))
     assert not await holds_after(operator, operator.successor().apply(await operator.plan()))
@@ -55,6 +56,7 @@ class SlowChecks:
         return await self.world.nodes.probe(machine, facts)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("at_prompt", "count"), [(0, 1), (11, 2)])
 async def test_apply_repeats_slow_checks_only_after_a_delay(at_prompt, count):
     operator = Operator(sample(1, 1))

@@ -24,6 +24,7 @@ from tests.support.operator import Operator, when_noted
 from tests.support.sample_facts import waivers
 
 
+@pytest.mark.slow
 async def test_machine_deployments_of_a_kubeone_cluster_are_upgraded() -> None:
     model = cluster(pool(), pool("pool2", replicas=1), control_planes=3, workers=1)
     operator = Operator(model)
@@ -55,6 +56,7 @@ async def test_nodes_of_machines_are_never_asked_over_ssh() -> None:
     assert len(facts.machines.owners) == 2
 
 
+@pytest.mark.slow
 async def test_a_machine_that_does_not_get_ready_is_named_and_the_run_can_go_on() -> None:
     model = cluster(pool())
     model.machines.stuck = "quota exceeded: 20 of 20 servers"
@@ -73,6 +75,7 @@ async def test_a_machine_that_does_not_get_ready_is_named_and_the_run_can_go_on(
     assert set(kubelets(model).values()) == {TO}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("nth", [1, 2, 3, 4, 5, 7])
 @pytest.mark.parametrize("moment", ["before", "after"])
 async def test_a_client_killed_at_any_request_can_go_on(nth: int, moment: Any) -> None:
@@ -92,6 +95,7 @@ async def test_a_client_killed_at_any_request_can_go_on(nth: int, moment: Any) -
     assert len(gives) == 2, "one patch sets the version, the other removes our label"
 
 
+@pytest.mark.slow
 async def test_workers_of_machines_move_once_in_two_hops() -> None:
     model = cluster(pool())
     operator = Operator(model)
@@ -117,6 +121,7 @@ async def test_workers_of_machines_move_in_two_hops_when_their_kubelets_would_be
     assert stages == [[], ["machine-deployments"], ["machine-deployments"]]
 
 
+@pytest.mark.slow
 async def test_an_abort_says_that_the_rollout_goes_on() -> None:
     model = cluster(pool())
     model.machines.stuck = "no more addresses"
@@ -144,6 +149,7 @@ async def test_other_clusters_are_left_alone() -> None:
     assert obj["spec"]["template"]["spec"]["version"] == "v1.34.4"
 
 
+@pytest.mark.slow
 async def test_a_topology_is_upgraded_through_its_cluster_object() -> None:
     model = cluster(TOPOLOGY, capi(topology=True), capi("md-1", topology=True, replicas=1))
     operator = Operator(model)
@@ -155,6 +161,7 @@ async def test_a_topology_is_upgraded_through_its_cluster_object() -> None:
     assert patched == {"clusters"}
 
 
+@pytest.mark.slow
 async def test_a_topology_that_does_not_roll_out_says_why() -> None:
     model = cluster(TOPOLOGY, capi(topology=True, replicas=1))
     model.machines.topology_held = "Control plane is upgrading"
@@ -180,6 +187,7 @@ async def test_a_topology_that_somebody_sets_back_is_not_waited_for() -> None:
         await operator.apply(await operator.plan(TO))
 
 
+@pytest.mark.slow
 async def test_paused_ones_block_before_anything_and_are_left_alone_when_waived() -> None:
     model = cluster(pool())
     (obj,) = objects(model)
@@ -211,6 +219,7 @@ async def test_one_deployment_can_be_upgraded_before_the_others() -> None:
     assert set(kubelets(model).values()) == {TO}
 
 
+@pytest.mark.slow
 async def test_pausing_a_deployment_during_its_rollout_stops_the_wait() -> None:
     model = cluster(pool())
     operator = Operator(model)
@@ -220,6 +229,7 @@ async def test_pausing_a_deployment_during_its_rollout_stops_the_wait() -> None:
         await operator.apply(await operator.plan(TO))
 
 
+@pytest.mark.slow
 async def test_a_deployment_with_on_delete_is_not_waited_for() -> None:
     model = cluster(capi(strategy="OnDelete"))
     operator = Operator(model)
@@ -243,6 +253,7 @@ async def test_deployments_that_are_gone_or_changed_since_the_plan_are_skipped()
     assert [obj["spec"]["template"]["spec"]["versions"]["kubelet"] for obj in objects(model)] == ["1.34.9", "1.34.4"]
 
 
+@pytest.mark.slow
 async def test_a_deployment_that_somebody_sets_above_the_target_is_skipped() -> None:
     """The run skips it from then on and removes its label."""
     model = cluster(pool(), pool("pool2", replicas=1))

@@ -50,6 +50,7 @@ async def planned(operator: Operator, options: Options = NIGHT, to: str = "") ->
     return load_checked(write(await operator.plan(to, options)).encode(), "p.yaml")
 
 
+@pytest.mark.slow
 async def test_kubernetes_stays_and_kubelets_may_stay_behind() -> None:
     operator = Operator(sample(3, 3, AT))
     old = operator.model.nodes["w2"]
@@ -68,6 +69,7 @@ async def test_kubernetes_stays_and_kubelets_may_stay_behind() -> None:
     assert set(boots(operator.model).values()) == {1}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("to", ["v1.36.8", "v1.37.3"])
 @pytest.mark.parametrize("one_restart", [True, False])
 async def test_an_upgrade_takes_updates_along_in_one_drain(to: str, *, one_restart: bool) -> None:
@@ -78,6 +80,7 @@ async def test_an_upgrade_takes_updates_along_in_one_drain(to: str, *, one_resta
     assert drains(operator) == dict.fromkeys(operator.model.nodes, 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "fault",
     [
@@ -103,6 +106,7 @@ async def test_whatever_interrupts_it_no_node_is_rebooted_twice(fault: Fault) ->
     assert operator.model.stopped_together == []
 
 
+@pytest.mark.slow
 async def test_status_names_what_no_node_can_tell() -> None:
     killed = Fault(kind="client-kill", node="cp2")
     for fault, said in (
@@ -117,6 +121,7 @@ async def test_status_names_what_no_node_can_tell() -> None:
         assert {node.name: node.doing for node in found.nodes}["cp2"].startswith(said)
 
 
+@pytest.mark.slow
 async def test_a_node_that_stays_away_stops_the_run_in_time() -> None:
     operator = Operator(sample(3, 3, AT))
     plan = await planned(operator, replace(NIGHT, pool_options=PoolOptions(max_failures=1), max_unavailable="2"))
@@ -134,6 +139,7 @@ async def test_a_node_that_stays_away_stops_the_run_in_time() -> None:
     assert await leftovers(operator.model) == []
 
 
+@pytest.mark.slow
 async def test_an_upgrade_goes_on_without_a_worker_that_is_lost() -> None:
     operator = Operator(sample(3, 3, AT))
     plan = await planned(operator, OPTIONS, "v1.37.3")
@@ -164,6 +170,7 @@ async def test_no_further_control_plane_is_begun_when_one_stays_away() -> None:
     assert {line.partition(":")[0] for line in await leftovers(operator.model)} == {"cp1"}
 
 
+@pytest.mark.slow
 async def test_a_machine_whose_clock_is_wrong_after_its_boot_gets_no_pods() -> None:
     operator = Operator(sample(3, 1, AT))
     plan = await planned(operator)
@@ -187,6 +194,7 @@ async def test_nodes_of_machines_are_left_to_their_images() -> None:
     assert {node for node, count in boots(operator.model).items() if count} == {"cp1", "w1"}
 
 
+@pytest.mark.slow
 async def test_reboots_can_be_chosen() -> None:
     for reboot, expected in (("always", 1), ("never", 0)):
         operator = Operator(sample(1, 2, AT))
@@ -199,6 +207,7 @@ async def test_reboots_can_be_chosen() -> None:
         assert all(not node.updates for node in operator.model.nodes.values())
 
 
+@pytest.mark.slow
 async def test_an_upgrade_is_finished_first() -> None:
     operator = Operator(sample(3, 1, "v1.34.4"))
     plan = await operator.plan("v1.35.4")

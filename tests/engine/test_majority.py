@@ -10,6 +10,7 @@ from tests.support.health_gate import finish, pods_of, stop
 from tests.support.workloads import add_stateful_set, as_released, fewest_ready, findings_in, pinned, ready
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("policy", ["OrderedReady", "Parallel"])
 @pytest.mark.parametrize(("nodes", "at_once"), [("w1 w1 w2", "1"), ("w1 w2 w3", "3"), ("w1 w1 w1 w2 w2", "2")])
 async def test_a_majority_stays_ready(nodes, at_once, policy):
@@ -19,6 +20,7 @@ async def test_a_majority_stays_ready(nodes, at_once, policy):
     assert await fewest_ready(operator.model, ["db"], finish(operator, plan)) == len(nodes.split()) // 2 + 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("why", ["released", "pdb"])
 async def test_a_released_plan_and_a_pdb_decide_for_themselves(why):
     operator = small()
@@ -40,6 +42,7 @@ async def test_a_member_that_does_not_come_back_stops_the_run_with_the_majority_
     assert (ready(operator.model, "db"), upgraded_workers(operator)) == (2, set())
 
 
+@pytest.mark.slow
 async def test_members_that_cannot_leave_their_node_do_not_stop_the_run():
     operator = small()
     add_stateful_set(operator.model, "db", "w1", "w1", "w2", pod=pinned("w1"))
@@ -47,6 +50,7 @@ async def test_members_that_cannot_leave_their_node_do_not_stop_the_run():
     assert "StatefulSet shop/db has no majority until w1 is uncordoned" in notes(operator)
 
 
+@pytest.mark.slow
 async def test_a_member_that_was_down_before_is_not_waited_for():
     operator = small()
     add_stateful_set(operator.model, "db", "w1", "w2", "cp1", podManagementPolicy="Parallel")

@@ -74,6 +74,7 @@ def _nodes_with(model: ModelCluster, action: str) -> list[str]:
     return [record.node for record in model.trace if record.action == action and record.exit_code == 0]
 
 
+@pytest.mark.slow
 async def test_every_member_moves_before_kubeadm_of_the_next_minor_comes() -> None:
     model = _model()
     operator = Operator(model)
@@ -107,6 +108,7 @@ async def test_every_member_moves_before_kubeadm_of_the_next_minor_comes() -> No
     assert waited == [f"{TO}/etcd-members/{node}/{step}" for node in ("cp1", "cp2", "cp3") for step in order]
 
 
+@pytest.mark.slow
 async def test_every_member_is_replaced_before_the_next_minor_comes() -> None:
     model = _model()
     operator = Operator(model)
@@ -133,6 +135,7 @@ async def test_every_member_is_replaced_before_the_next_minor_comes() -> None:
     assert waited == [f"{TO}/etcd-members/{node}/{step}" for node in ("cp1", "cp2", "cp3") for step in order]
 
 
+@pytest.mark.slow
 @EITHER_WAY
 async def test_a_single_control_plane_moves_too(way: str) -> None:
     model = _model(1)
@@ -161,6 +164,7 @@ async def test_an_image_that_one_node_cannot_pull_is_not_chosen() -> None:
     golden.check(blocker.fix, "cp2", "etcd:3.5.32-0", "cp3", "etcd:3.5.26-0", "https://registry.k8s.io")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("one_restart", [True, False])
 async def test_a_member_is_replaced_beside_a_manifest_that_was_changed_by_hand(*, one_restart: bool) -> None:
     model = _model()
@@ -200,6 +204,7 @@ async def test_a_plan_without_these_steps_is_blocked() -> None:
         await operator.apply(replace(plan, hops=(replace(hop, stages=bare),)))
 
 
+@pytest.mark.slow
 @EITHER_WAY
 async def test_a_registry_that_does_not_answer_stops_the_run_before_any_change(way: str) -> None:
     model = _model()
@@ -227,6 +232,7 @@ def _moments() -> list[tuple[str, str]]:
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("state", [pytest.param("kept", marks=pytest.mark.slow), "elsewhere"])
 @pytest.mark.parametrize("event", [pytest.param("step-begins", marks=pytest.mark.slow), "step-done"])
 @pytest.mark.parametrize(("way", "moment"), _moments())
@@ -271,6 +277,7 @@ async def test_a_node_that_reboots_while_its_member_is_replaced_first_starts_the
     assert model.nodes["cp2"].unfinished is None
 
 
+@pytest.mark.slow
 @EITHER_WAY
 async def test_a_run_goes_on_without_its_journal_after_the_members_have_moved(way: str) -> None:
     model = _model()
@@ -286,6 +293,7 @@ async def test_a_run_goes_on_without_its_journal_after_the_members_have_moved(wa
     assert all((node.fence, node.units) == (None, {}) for node in model.nodes.values())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("stage", ["pin-etcd", "etcd-members"])
 async def test_an_abort_restores_the_tag_and_leaves_members_as_they_are(stage: str) -> None:
     model = _model()
@@ -304,6 +312,7 @@ async def test_an_abort_restores_the_tag_and_leaves_members_as_they_are(stage: s
     golden.check(printed, "etcd.local.imageTag")
 
 
+@pytest.mark.slow
 @EITHER_WAY
 async def test_a_new_plan_after_an_abort_has_nothing_left_to_move(way: str) -> None:
     model = _model()
@@ -327,6 +336,7 @@ async def _set_tag(model: ModelCluster, tag: str) -> None:
     await simulated_world(model).cluster.patch(PATH, change)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("way", "pause"),
     [
@@ -346,6 +356,7 @@ async def test_a_tag_changed_by_somebody_else_is_drift(way: str, pause: str) -> 
         await operator.apply(plan)
 
 
+@pytest.mark.slow
 async def test_restoring_the_tag_before_all_members_have_moved_is_drift() -> None:
     """With the old tag kubeadm would back up etcd and leave its version as it is, again and again."""
     model = _model()
@@ -490,6 +501,7 @@ def _edit_once(operator: Operator, stage: str, tag: str) -> None:
     when_stage_begins(operator, stage, edit)
 
 
+@pytest.mark.slow
 @EITHER_WAY
 async def test_the_users_own_tag_is_restored(way: str) -> None:
     """It names the next etcd version already, so members follow it."""
@@ -508,6 +520,7 @@ async def test_the_users_own_tag_is_restored(way: str) -> None:
     assert _etcd(model) == ["3.6.5-0"] * 3
 
 
+@pytest.mark.slow
 @EITHER_WAY
 async def test_a_member_that_fails_to_move_is_tried_again_before_another_is_touched(way: str) -> None:
     model = _model()
@@ -524,6 +537,7 @@ async def test_a_member_that_fails_to_move_is_tried_again_before_another_is_touc
     assert _nodes_with(model, way) == ["cp1", "cp2", "cp3"]
 
 
+@pytest.mark.slow
 async def test_each_patch_is_installed_at_the_hop_that_needs_it() -> None:
     operator = Operator(_model())
     plan = load_checked(write(await operator.plan("v1.37.3")).encode(), "p.yaml")

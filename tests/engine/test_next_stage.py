@@ -38,6 +38,7 @@ async def stop_after(operator, target, step, plan=None):
     return plan
 
 
+@pytest.mark.slow
 async def test_nodes_prepare_while_the_run_waits_and_no_member_is_stopped(operator):
     await operator.apply(await operator.plan())
     begins, ends = (lambda name, kind=kind: position(operator, kind, name) for kind in (StepBegins, StepEnds))
@@ -50,6 +51,7 @@ async def test_nodes_prepare_while_the_run_waits_and_no_member_is_stopped(operat
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 async def test_no_worker_prepares_before_it_may_read_kubelet_config(operator):
     plan = await operator.plan()
     stages = (replace(one, steps=one.steps[::-1]) if one.stage == "add-ons" else one for one in plan.hops[0].stages)
@@ -58,6 +60,7 @@ async def test_no_worker_prepares_before_it_may_read_kubelet_config(operator):
     assert access < position(operator, StepBegins, "w1/mark-node")
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("limits", "untouched"),
     [
@@ -92,6 +95,7 @@ async def test_the_failure_of_a_worker_counts_in_its_own_stage(operator):
     assert "w2/unmark-node" in steps(operator)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("target", "step"), [("cp1", "drain-node"), ("w1", "install-kubeadm")], ids=["control plane", "add-ons"]
 )
@@ -103,6 +107,7 @@ async def test_a_takeover_does_not_skip_the_stage_during_which_nodes_prepared(op
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("takes_over", [False, True])
 async def test_the_gate_does_not_excuse_the_member_of_a_prepared_control_plane(operator, takes_over):
     plan = await stop_after(operator, "cp1", "unmark-node")
@@ -113,6 +118,7 @@ async def test_the_gate_does_not_excuse_the_member_of_a_prepared_control_plane(o
     assert "cp2/drain-node" not in steps(operator)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("stage", "node"), [("other-control-planes", "cp2"), ("workers", "w1")])
 async def test_the_health_gate_checks_the_pods_of_a_prepared_node(operator, stage, node):
     when_stage_begins(operator, stage, lambda: crash(operator.model, "kube-proxy", node))
@@ -127,6 +133,7 @@ async def test_a_changed_manifest_of_a_prepared_control_plane_is_drift(operator)
         await operator.apply(plan)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("to", "options", "step"),
     [("v1.34.7", Options(), "replace-control-plane"), ("v1.35.4", Options(two_step=True), "replace-static-pods")],
@@ -139,6 +146,7 @@ async def test_without_the_api_a_prepared_control_plane_is_not_replaced_out_of_t
     assert position(operator, StepEnds, "cp1/kubeadm-apply") < position(operator, StepBegins, f"cp2/{step}")
 
 
+@pytest.mark.slow
 async def test_a_takeover_finishes_a_drained_worker_without_waiting_for_add_ons_again(operator):
     plan, other = await stop_after(operator, "w1", "drain-node"), operator.successor()
     await other.go_on(plan)

@@ -88,6 +88,7 @@ async def test_the_run_stops_with_the_warning_of_the_pod():
     golden.check([error.message, error.fix], CALICO, "w5")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("control_planes", "workers", "to", "options"),
     [(1, 2, "v1.35.4", OPTIONS), (1, 2, "", REBOOT), (1, 0, "v1.35.4", OPTIONS), (3, 0, "", REBOOT)],
@@ -172,6 +173,7 @@ async def test_a_control_plane_without_taints_counts(works):
     assert pods_of_tests(operator) == []
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("workers", [0, 2])
 @pytest.mark.parametrize("obstacle", ["rbac", "admission", "full"])
 async def test_a_test_that_cannot_run_stops_nothing(obstacle, workers):

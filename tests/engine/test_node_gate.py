@@ -22,6 +22,7 @@ from tests.support.workloads import add_job, ready
 WORKERS = ("w1", "w2", "w3")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "name"),
     [
@@ -43,6 +44,7 @@ async def test_a_fault_of_the_whole_pool_damages_only_its_first_worker(kind, nam
     assert upgraded_workers(operator) == {"w1"}
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("served", [RESOURCE_SLICES_BETA[-1], None])
 async def test_dra_drivers_are_found_in_a_beta_api_and_a_cluster_needs_none(served):
     operator = small()
@@ -78,6 +80,7 @@ async def test_pressure_gets_the_time_that_the_kubelet_takes_to_clear_it():
     assert "DiskPressure" in notes(operator)
 
 
+@pytest.mark.slow
 async def test_late_damage_in_a_large_pool_does_not_wait_for_the_next_tenth():
     operator = small(workers=30)
     model = operator.model
@@ -101,6 +104,7 @@ async def test_replicas_that_were_pending_before_are_not_owed():
     assert (len(pods_of(model, "queue")), ready(model, "queue")) == (3, 2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("max_failures", [0, 5])
 async def test_unfinished_workers_keep_their_places_in_max_unavailable(max_failures):
     operator = small(workers=5)
@@ -112,6 +116,7 @@ async def test_unfinished_workers_keep_their_places_in_max_unavailable(max_failu
     assert len(upgraded_workers(operator) - {"w1"}) == 2
 
 
+@pytest.mark.slow
 async def test_pending_replacements_are_not_excused_by_other_workers_in_progress():
     operator = small(workers=6)
     workloads = operator.model.workloads
@@ -123,6 +128,7 @@ async def test_pending_replacements_are_not_excused_by_other_workers_in_progress
     assert upgraded_workers(operator) <= {"w1", "w2", "w3"}
 
 
+@pytest.mark.slow
 async def test_a_record_survives_a_killed_client_and_a_takeover_and_an_abort_removes_it():
     operator = small()
     harm.after_new_kubelet(operator, harm.taint(operator.model, WORKERS))
@@ -136,6 +142,7 @@ async def test_a_record_survives_a_killed_client_and_a_takeover_and_an_abort_rem
     assert await leftovers(operator.model) == []
 
 
+@pytest.mark.slow
 async def test_a_damaged_record_is_skipped():
     operator = small()
     harm.after_new_kubelet(operator, harm.taint(operator.model, WORKERS))
@@ -146,6 +153,7 @@ async def test_a_damaged_record_is_skipped():
     await finish(operator, plan)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("homes", [("w1",), WORKERS])
 async def test_a_template_that_the_drain_rolls_out_is_not_somebody_elses_release(homes):
     operator = small()
@@ -154,6 +162,7 @@ async def test_a_template_that_the_drain_rolls_out_is_not_somebody_elses_release
     assert ready(operator.model, "vault") == len(homes) - 1
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("restart_policy", ["Never", "Always"])
 async def test_a_pod_that_the_new_kubelet_rejects_stops_the_run(restart_policy):
     operator = small()
@@ -163,6 +172,7 @@ async def test_a_pod_that_the_new_kubelet_rejects_stops_the_run(restart_policy):
     assert ready(operator.model, "vm-w2") == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("status", [{}, {"reason": "Evicted", "message": "over its limit"}, {"reason": "OutOfcpu"}])
 async def test_a_job_that_fails_by_itself_or_replaces_its_pod_does_not_stop_the_run(status):
     operator = small()
@@ -177,6 +187,7 @@ async def test_a_job_that_fails_by_itself_or_replaces_its_pod_does_not_stop_the_
     await finish(operator, await operator.plan("v1.34.5", options()))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("pool_options", "limits"),
     [
@@ -204,6 +215,7 @@ async def test_damage_after_a_finished_worker_exits_5_instead_of_8(pool_options,
     assert "monitoring/log-agent" in error.fix
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("seconds", "spec", "container", "ceiling", "finishes"),
     [
@@ -236,6 +248,7 @@ async def test_a_crash_loop_does_not_get_the_time_of_a_slow_start():
     assert 300 < operator.model.now - began[0] < 600
 
 
+@pytest.mark.slow
 async def test_an_error_names_every_workload_and_a_namespace_can_be_ignored():
     operator, names = small(), [f"preview{number}" for number in range(18)]
     for name in names:
@@ -248,6 +261,7 @@ async def test_an_error_names_every_workload_and_a_namespace_can_be_ignored():
     await finish(operator, plan)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("count", "finishes"), [(1, True), (4, False)])
 async def test_a_failure_on_an_untouched_worker_stops_the_run_only_if_it_is_widespread(count, finishes):
     operator, names = small(), [f"app{number}" for number in range(count)]
@@ -266,6 +280,7 @@ async def test_a_failure_on_an_untouched_worker_stops_the_run_only_if_it_is_wide
         assert upgraded_workers(operator) == {"w1"}
 
 
+@pytest.mark.slow
 async def test_a_replacement_that_fails_on_an_untouched_worker_stops_the_run():
     operator = small()
     model = operator.model

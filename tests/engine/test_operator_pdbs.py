@@ -26,6 +26,7 @@ def with_instance_managers(owner=("longhorn.io/v1beta2", "InstanceManager")):
     return operator
 
 
+@pytest.mark.slow
 async def test_a_longhorn_cluster_is_upgraded_without_a_waiver():
     operator = with_instance_managers()
     plan = await operator.plan(options=options(waivers=()))

@@ -17,6 +17,7 @@ from tests.support.output import lines_with
 from tests.support.workloads import add_job, add_pod, add_replica, ready
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("denied", [(), ("get kafka",)])
 async def test_an_operator_that_does_not_recreate_a_pod_stops_the_run_also_after_a_takeover(denied):
     operator = small()
@@ -28,6 +29,7 @@ async def test_an_operator_that_does_not_recreate_a_pod_stops_the_run_also_after
     assert ready(operator.model, "kafka") == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("seconds", "denied"), [(200, ()), (50, ("get kafka",))])
 async def test_the_next_worker_waits_for_a_slow_operator(seconds, denied):
     operator, seen = small(), []
@@ -44,6 +46,7 @@ async def test_the_next_worker_waits_for_a_slow_operator(seconds, denied):
     assert seen == [1]
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("change", ["deleted", "edited", "had a surge pod", "forbidden"])
 async def test_an_operator_that_may_want_fewer_pods_does_not_stop_the_run(change):
     operator = small()
@@ -84,6 +87,7 @@ def without_new_pods(model, job):
     model.workloads.start = lambda owner, *rest, **how: None if owner is job else start(owner, *rest, **how)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("replacement", ["is not created", "does not start"])
 async def test_a_job_that_does_not_get_its_pod_back_stops_the_run(replacement):
     operator = small()
@@ -96,6 +100,7 @@ async def test_a_job_that_does_not_get_its_pod_back_stops_the_run(replacement):
     assert upgraded_workers(operator) == {"w1"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("change", ["suspended", "failed", "queued", "half done", "forbidden"])
 async def test_a_job_that_waits_or_has_ended_does_not_stop_the_run(change):
     operator = small()

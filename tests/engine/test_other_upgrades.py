@@ -69,6 +69,7 @@ def _with_max_failures(plan: Plan, failures: int) -> Plan:
     return replace(plan, hops=(replace(hop, stages=stages),))
 
 
+@pytest.mark.slow
 async def test_failed_workers_that_stay_cordoned_count_as_unavailable() -> None:
     """Ten per cent of six nodes is one. While the first is away no second one is drained, however many may fail."""
     operator = Operator(sample(workers=6))
@@ -79,6 +80,7 @@ async def test_failed_workers_that_stay_cordoned_count_as_unavailable() -> None:
     assert _cordoned(operator.model) == ["w1"]
 
 
+@pytest.mark.slow
 async def test_only_one_worker_is_away_although_the_chosen_one_is_another() -> None:
     operator = Operator(sample(workers=10))
     operator.model.faults.add(Fault(kind="action-fails", node="w1", action="replace-kubelet", moment=""))
@@ -93,6 +95,7 @@ async def test_only_one_worker_is_away_although_the_chosen_one_is_another() -> N
     assert _cordoned(operator.model) == []
 
 
+@pytest.mark.slow
 async def test_a_worker_that_is_down_during_its_own_upgrade_can_be_finished() -> None:
     """The kubelet died, and the step that starts it again is still to come."""
     operator = Operator(sample(workers=2))
@@ -113,6 +116,7 @@ def _cut_api(operator: Operator, seconds: float) -> None:
     operator.model.api_cut_until = operator.model.now + seconds
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("one_restart", "action"), [(True, "replace-control-plane"), (False, "kubeadm-node")])
 async def test_without_an_api_a_control_plane_that_quorum_needs_is_not_touched(
     action: str, *, one_restart: bool
@@ -145,6 +149,7 @@ async def test_without_an_api_a_stop_takes_effect_before_the_next_action() -> No
     assert "kubeadm-apply" not in {record.action for record in operator.model.trace}
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("change", ["ignored errors", "failures"])
 async def test_a_changed_plan_is_refused_while_the_api_is_away(change: str) -> None:
     operator = Operator(sample(workers=1))
@@ -186,6 +191,7 @@ def _ignoring(plan: Plan) -> Plan:
     return replace(plan, hops=(replace(hop, stages=stages),))
 
 
+@pytest.mark.slow
 async def test_a_failed_wait_collects_logs() -> None:
     operator = Operator(sample(workers=1))
 
@@ -233,6 +239,7 @@ async def _assert_clean(operator: Operator) -> None:
     assert upgraded_workers(operator) == {"w2", "w3"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("at_once", ["1", "2"])
 async def test_a_worker_that_others_upgrade_past_the_target_is_skipped_between_two_applies(at_once: str) -> None:
     operator = small()

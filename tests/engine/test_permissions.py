@@ -47,6 +47,7 @@ def allows(namespace: str, rule: Any, right: Permission) -> bool:
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("denied", ["create leases", "delete leases", "patch nodes", "create pods/eviction"])
 async def test_a_missing_right_is_named_before_anything_changes(operator: Operator, denied: str) -> None:
     model = operator.model

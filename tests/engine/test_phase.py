@@ -98,6 +98,7 @@ CASES = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("fault", "name", "client"), CASES)
 async def test_a_fault_leaves_the_same_nodes_drained_with_and_without_prepare_ahead(fault, name, client):
     assert await outcome(fault, name, client, prepare_ahead=True) == await outcome(
@@ -126,6 +127,7 @@ async def test_a_prepared_worker_that_is_not_ready_counts_towards_max_unavailabl
     assert "w1" not in drained(operator)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_journal", [True, False])
 async def test_abort_runs_the_hook_of_a_worker_that_an_earlier_release_drained_without_a_record(has_journal):
     operator = Operator(sample(1, 2, version="v1.36.3"))

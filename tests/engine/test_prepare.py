@@ -67,6 +67,7 @@ async def test_what_fails_in_prepare_has_changed_nothing(
     assert after == before
 
 
+@pytest.mark.slow
 async def test_a_flag_that_is_known_to_be_removed_stops_before_anything_is_done(operator: Operator) -> None:
     plan = await operator.plan()
     _add_removed_flag(operator.model)
@@ -78,6 +79,7 @@ async def test_a_flag_that_is_known_to_be_removed_stops_before_anything_is_done(
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 async def test_the_same_run_goes_on_after_a_repair(operator: Operator) -> None:
     plan = await operator.plan()
     operator.model.faults.add(Fault(kind="action-fails", node="w1", action="apt-fetch-packages", moment=""))
@@ -90,6 +92,7 @@ async def test_the_same_run_goes_on_after_a_repair(operator: Operator) -> None:
     assert sorted(fetched) == ["cp1", "cp2", "cp3", "w1", "w1", "w2", "w3"]
 
 
+@pytest.mark.slow
 async def test_installations_need_no_repository_after_preparation(operator: Operator) -> None:
     def on_event(event: Event) -> None:
         if isinstance(event, StepBegins) and event.id.stage != "prepare":
@@ -101,6 +104,7 @@ async def test_installations_need_no_repository_after_preparation(operator: Oper
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("at_once", "most"), [(4, 4), (7, 7), (None, PARALLEL)])
 async def test_a_limited_number_of_workers_prepares_at_a_time(
     operator: Operator, at_once: int | None, most: int
@@ -126,6 +130,7 @@ async def test_a_limited_number_of_workers_prepares_at_a_time(
     assert max(map(len, seen)) == most
 
 
+@pytest.mark.slow
 async def test_health_is_checked_before_the_first_change_and_not_before_preparation(operator: Operator) -> None:
     """An etcd alarm blocks the first control plane, but no preparation."""
     plan = await operator.plan()
@@ -143,6 +148,7 @@ async def test_health_is_checked_before_the_first_change_and_not_before_preparat
         await operator.apply(changed)
 
 
+@pytest.mark.slow
 async def test_every_blocker_stops_a_run_that_has_only_prepared(operator: Operator) -> None:
     plan = await operator.plan()
     _stop_registry(operator.model)
@@ -159,6 +165,7 @@ async def test_every_blocker_stops_a_run_that_has_only_prepared(operator: Operat
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("end", ["apply", "abort"])
 async def test_a_successor_cleans_workers_that_were_only_prepared(operator: Operator, end: str) -> None:
     plan = await operator.plan_and_crash(Fault(kind="client-kill", action="kubeadm-apply", phase="etcd", moment=""))
@@ -176,6 +183,7 @@ async def test_a_successor_cleans_workers_that_were_only_prepared(operator: Oper
     assert len(fetched) == len(set(fetched)), "packages were downloaded twice"
 
 
+@pytest.mark.slow
 async def test_a_kubelet_that_does_not_stay_up_is_rolled_back_and_tried_again(operator: Operator) -> None:
     """The new kubelet refuses w1's cgroups. Once that is repaired, the next apply installs it again and goes on."""
     plan = await operator.plan()
@@ -193,6 +201,7 @@ async def test_a_kubelet_that_does_not_stay_up_is_rolled_back_and_tried_again(op
     assert runs[-5:-1] == ["replace-kubelet", "replace-kubelet", "apt-install-kubelet", "try-pod"]
 
 
+@pytest.mark.slow
 async def test_control_planes_prepare_one_after_another(operator: Operator) -> None:
     """Images are unpacked to the disks that etcd writes to. Workers prepare meanwhile."""
     running: set[str] = set()

@@ -31,6 +31,7 @@ def _most_between(operator, first, last):
     return max(accumulate(counts.get((type(event), event.id.step), 0) for event in steps))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("most", [1, 2])
 async def test_as_many_workers_prepare_as_are_upgraded(most):
     operator = small(workers=6)
@@ -41,6 +42,7 @@ async def test_as_many_workers_prepare_as_are_upgraded(most):
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 async def test_a_plan_without_the_field_keeps_its_order_and_takes_longer():
     ahead = small(workers=4)
     await ahead.apply(await ahead.plan(options=options()))
@@ -53,6 +55,7 @@ async def test_a_plan_without_the_field_keeps_its_order_and_takes_longer():
     assert took < plain.model.now - took
 
 
+@pytest.mark.slow
 async def test_a_worker_that_cannot_prepare_leaves_no_other_one_drained():
     operator = small()
     operator.model.faults.add(Fault(kind="action-fails", node="w2", action="apt-install-kubeadm", text="no luck"))
@@ -74,6 +77,7 @@ async def test_after_a_failure_a_prepared_worker_stays_in_service_and_abort_free
     assert upgraded_workers(operator) == {"w1"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("to", ["v1.35.4", "v1.34.9"], ids=["with drains", "a patch"])
 async def test_a_prepared_worker_waits_for_the_next_window(to):
     operator = small()

@@ -36,6 +36,7 @@ def _fail_before(operator: Operator, step: str, name: str) -> None:
     when_step_begins(operator, "cp1", step, fail)
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("step", PLANS)
 async def test_the_run_stops_with_the_api_up_and_finishes_after_the_repair(step: str) -> None:
     operator = Operator(sample(3, 1, "v1.36.8"))

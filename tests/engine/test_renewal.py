@@ -25,6 +25,7 @@ def stages(plan: Plan) -> list[str]:
     return [stage.stage for hop in plan.hops for stage in hop.stages]
 
 
+@pytest.mark.slow
 async def test_changed_settings_reach_all_nodes_once() -> None:
     operator = Operator(with_new_settings())
     plan = await planned(operator, RECONFIGURE)
@@ -45,6 +46,7 @@ async def test_changed_settings_reach_all_nodes_once() -> None:
     assert again.hops == ()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("phase", ["write", "exchange", "restart"])
 async def test_a_node_that_reboots_meanwhile_gets_them_too(phase: str) -> None:
     operator = Operator(with_new_settings())
@@ -87,6 +89,7 @@ async def test_both_take_one_restart() -> None:
     assert [args[-1] for args in ours] == ["certificates"]
 
 
+@pytest.mark.slow
 async def test_updates_of_the_operating_system_go_along() -> None:
     operator = Operator(with_new_settings())
     plan = await planned(operator, replace(RECONFIGURE, maintenance=Maintenance(updates="security")))

@@ -36,6 +36,7 @@ def operator_at(version):
     return Operator(model)
 
 
+@pytest.mark.slow
 async def test_flags_are_replaced_and_a_rollback_restores_them():
     operator = operator_at("v1.36.3")
     plan = await operator.plan("v1.37.3")

@@ -66,6 +66,7 @@ async def _fault_points() -> int:
     return operator.model.faults.points - before
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("share", [pytest.param(i / 24, marks=[pytest.mark.slow] if i % 4 else []) for i in range(24)])
 async def test_killed_anywhere_it_ends_where_an_undisturbed_run_ends(share: float) -> None:
     operator = Operator(sample(workers=1))
@@ -76,6 +77,7 @@ async def test_killed_anywhere_it_ends_where_an_undisturbed_run_ends(share: floa
     assert again == {}, "a finished or running action must never start twice"
 
 
+@pytest.mark.slow
 async def test_killed_in_kubeadm_the_next_apply_attaches(operator: Operator) -> None:
     kill = Fault(kind="client-kill", action="kubeadm-apply", phase="etcd", moment="")
     killed = await _apply_twice(operator, _with_fault(operator, kill), ClientKilled)
@@ -83,6 +85,7 @@ async def test_killed_in_kubeadm_the_next_apply_attaches(operator: Operator) -> 
     assert _action_counts(operator)["cp1", "kubeadm-apply"] == 1
 
 
+@pytest.mark.slow
 async def test_a_reboot_in_kubeadm_is_noticed_and_kubeadm_runs_again(operator: Operator) -> None:
     operator.model.faults.add(Fault(kind="node-reboot", node="cp2", action="kubeadm-node", phase="kube-apiserver"))
     await operator.apply(await operator.plan())
@@ -91,6 +94,7 @@ async def test_a_reboot_in_kubeadm_is_noticed_and_kubeadm_runs_again(operator: O
     assert _action_counts(operator)["cp2", "kubeadm-node"] == 2
 
 
+@pytest.mark.slow
 async def test_apply_waits_for_a_lost_connection(operator: Operator) -> None:
     operator.model.faults.add(
         Fault(kind="ssh-cut", node="cp2", action="kubeadm-node", phase="kube-apiserver", seconds=60)
@@ -101,6 +105,7 @@ async def test_apply_waits_for_a_lost_connection(operator: Operator) -> None:
     assert set(_action_counts(operator).values()) == {1}
 
 
+@pytest.mark.slow
 async def test_a_failed_action_is_reported_and_repeated_by_the_next_apply(operator: Operator) -> None:
     text = "[ERROR SystemVerification]: no cgroups"
     fails = Fault(kind="action-fails", node="w1", action="replace-kubelet", moment="", exit_code=1, text=text)
@@ -122,6 +127,7 @@ async def test_after_a_failure_nothing_new_starts(operator: Operator) -> None:
     assert "w1" not in changed_nodes(operator.model)
 
 
+@pytest.mark.slow
 async def test_ctrl_c_finishes_the_running_step(operator: Operator) -> None:
     when_step_begins(operator, "cp1", "kubeadm-apply", lambda: operator.stop.ask("stopped on request"))
     stopped = await _apply_twice(operator, lambda _: None, StoppedError)
@@ -129,6 +135,7 @@ async def test_ctrl_c_finishes_the_running_step(operator: Operator) -> None:
     assert set(_action_counts(operator).values()) == {1}
 
 
+@pytest.mark.slow
 async def test_a_pause_ends_with_the_next_apply(operator: Operator) -> None:
     def pause(plan: Plan) -> Plan:
         (hop,) = plan.hops
@@ -142,6 +149,7 @@ async def test_a_pause_ends_with_the_next_apply(operator: Operator) -> None:
     assert "pauses after v1.35.4/other-control-planes" in str(stopped)
 
 
+@pytest.mark.slow
 async def test_a_node_is_uncordoned_when_a_budget_blocks_its_drain(operator: Operator) -> None:
     world = simulated_world(operator.model)
     budgets = "/apis/policy/v1/namespaces/shop/poddisruptionbudgets"
@@ -231,6 +239,7 @@ def _waiver(until: str) -> Waiver:
     return Waiver(check="cgroup-v1", kubeadm_errors=("SystemVerification",), reason="r", until=until)
 
 
+@pytest.mark.slow
 async def test_a_second_operator_is_locked_out(operator: Operator) -> None:
     plan = await operator.plan()
     operator.model.faults.add(Fault(kind="client-kill", action="kubeadm-apply", phase="etcd", moment=""))
@@ -265,6 +274,7 @@ async def test_a_run_cannot_be_resumed_with_another_plan(operator: Operator) -> 
         await operator.apply(replace(plan, pools=(replace(pool, name="others"),)))
 
 
+@pytest.mark.slow
 async def test_an_external_etcd_only_has_to_be_healthy() -> None:
     model = from_plan(with_external_etcd(await Operator(sample(workers=1)).plan()))
     operator = Operator(model)
@@ -281,6 +291,7 @@ async def test_an_external_etcd_only_has_to_be_healthy() -> None:
     assert_upgraded(model)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("control_planes", [3, 1])
 @pytest.mark.parametrize("phase", ["write", "exchange", "restart"])
 async def test_a_reboot_while_a_control_plane_is_replaced_puts_all_back_and_it_is_replaced_again(
@@ -307,6 +318,7 @@ async def test_a_reboot_while_a_control_plane_is_replaced_puts_all_back_and_it_i
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("moment", ["before", "after"])
 @pytest.mark.parametrize(
     ("node", "action", "phase"),

@@ -40,6 +40,7 @@ async def _uncordon(model: ModelCluster, name: str) -> None:
     await simulated_world(model).cluster.patch(f"/api/v1/nodes/{name}", {"spec": {"unschedulable": None}})
 
 
+@pytest.mark.slow
 async def test_a_successor_still_counts_crashes_that_the_upgrade_caused() -> None:
     operator = small(workers=4)
     operator.model.workloads.crashing["web"] = Version.parse("v1.35.0")
@@ -51,6 +52,7 @@ async def test_a_successor_still_counts_crashes_that_the_upgrade_caused() -> Non
         await operator.successor().apply(plan, run)
 
 
+@pytest.mark.slow
 async def test_a_skipped_worker_has_to_wait_for_its_turn_again() -> None:
     """w1 was skipped and is schedulable again; w2 failed and stays cordoned. Only one may be unavailable."""
     operator = small(workers=4)
@@ -71,6 +73,7 @@ async def test_a_skipped_worker_has_to_wait_for_its_turn_again() -> None:
     assert order[-4:] == ["w2", "w1", "w3", "w4"], "the cordoned worker comes first"
 
 
+@pytest.mark.slow
 async def test_drains_that_waited_do_not_start_after_the_window() -> None:
     operator = small(workers=4)
     for budget in list(operator.model.store.within(BUDGETS)):

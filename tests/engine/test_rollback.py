@@ -34,6 +34,7 @@ ROOT = Path(__file__).parents[2]
 NODES = ("cp1", "cp2", "cp3")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [OPTIONS, BY_KUBEADM], ids=["one restart", "by kubeadm"])
 async def test_a_rollback_restores_the_old_state(options):
     operator, plan, before = await upgraded()
@@ -63,6 +64,7 @@ async def test_the_upgrade_that_is_undone_is_named():
     golden.check(found.undoes(), TO, day, history.journal.run[:8])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [OPTIONS, BY_KUBEADM], ids=["one restart", "by kubeadm"])
 async def test_no_kubelet_is_ever_newer_than_an_api_server_that_it_uses(options):
     operator, _, _ = await upgraded()
@@ -83,6 +85,7 @@ async def test_no_kubelet_is_ever_newer_than_an_api_server_that_it_uses(options)
     assert len(seen) > 50
 
 
+@pytest.mark.slow
 async def test_an_upgrade_that_failed_on_the_second_control_plane_can_be_rolled_back():
     operator = Operator(sample(3, 1, version=FROM))
     before = await state_of(operator.model)
@@ -107,6 +110,7 @@ async def test_an_upgrade_that_changed_nothing_does_not_undo_the_one_before():
     assert str((await rollback_plan(operator, first.journal.run[:8])).cluster.to) == FROM
 
 
+@pytest.mark.slow
 async def test_a_patch_that_failed_in_its_backups_does_not_undo_the_minor_upgrade():
     operator, _, _ = await upgraded()
     operator.model.faults.add(Fault(kind="action-fails", node="cp2", action="backup-etcd"))
@@ -117,6 +121,7 @@ async def test_a_patch_that_failed_in_its_backups_does_not_undo_the_minor_upgrad
         await rollback_plan(operator)
 
 
+@pytest.mark.slow
 async def test_a_rollback_is_not_followed_by_another_one():
     operator = Operator(sample(3, 1, version="v1.35.4"))
     await operator.apply(await operator.plan(FROM))
@@ -126,6 +131,7 @@ async def test_a_rollback_is_not_followed_by_another_one():
         await rollback_plan(operator)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("options", "action"), [(OPTIONS, "restore-control-plane"), (BY_KUBEADM, "restore-manifests")])
 async def test_a_rollback_that_was_given_up_can_be_planned_again(options, action):
     operator, _, before = await upgraded()
@@ -138,6 +144,7 @@ async def test_a_rollback_that_was_given_up_can_be_planned_again(options, action
     assert await state_of(operator.model) == before
 
 
+@pytest.mark.slow
 async def test_etcd_3_7_meets_only_members_that_may_run_beside_it():
     operator, _, _ = await upgraded()
     seen = []
@@ -153,6 +160,7 @@ async def test_etcd_3_7_meets_only_members_that_may_run_beside_it():
     assert seen == [{new}, {new, between}, {between}, {between, old}, {old}]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("control_planes", "waivers"),
     [(1, ()), (3, (Waiver(check="etcd-minimum", reason="the registry lacks it", until="2999-12-31"),))],
@@ -166,6 +174,7 @@ async def test_etcd_goes_back_directly_when_alone_or_waived(control_planes, waiv
     assert await state_of(operator.model) == before
 
 
+@pytest.mark.slow
 async def test_an_abort_cancels_the_downgrade_of_etcd():
     operator, _, _ = await upgraded()
     operator.limits = Limits(pause_after="etcd-downgrade")
@@ -175,6 +184,7 @@ async def test_an_abort_cancels_the_downgrade_of_etcd():
     assert operator.model.trace[-1].action == "cancel-etcd-downgrade"
 
 
+@pytest.mark.slow
 async def test_preparing_a_rollback_leaves_etcd_alone():
     operator, _, _ = await upgraded()
     before = len(operator.model.trace)
@@ -183,6 +193,7 @@ async def test_preparing_a_rollback_leaves_etcd_alone():
     assert actions == {"apt-fetch-packages", "pull-images", "take-pod-baseline", "try-control-plane"}
 
 
+@pytest.mark.slow
 async def test_control_planes_wait_for_workers_that_were_left_for_later():
     operator, _, before = await upgraded()
     rollback = await rollback_plan(operator)
@@ -214,6 +225,7 @@ async def test_control_planes_wait_for_a_newer_worker_that_has_joined():
     assert {str(node.kubelet.version) for node in operator.model.nodes.values()} == {FROM}
 
 
+@pytest.mark.slow
 async def test_a_worker_that_is_down_can_be_left_out():
     operator, _, _ = await upgraded(workers=4)
     worker = operator.model.nodes["w4"]
@@ -239,6 +251,7 @@ async def test_a_backup_of_an_older_upgrade_is_not_restored():
         await rollback_plan(operator)
 
 
+@pytest.mark.slow
 async def test_settings_that_people_made_since_the_upgrade_block_until_they_are_waived():
     operator, _, before = await upgraded(workers=1)
     operator.model.configuration.extra_args["kube-apiserver"] = {"audit-log-path": "/var/log/audit.log"}
@@ -254,6 +267,7 @@ async def test_settings_that_people_made_since_the_upgrade_block_until_they_are_
     assert await state_of(operator.model) == before
 
 
+@pytest.mark.slow
 async def test_add_ons_that_were_removed_since_the_upgrade_stay_removed():
     operator, _, _ = await upgraded(workers=1)
     store = operator.model.store
@@ -279,6 +293,7 @@ async def test_the_plan_of_a_rollback_can_be_rehearsed():
     } == {str(plan.cluster.to)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lacking", [("cp1",), ("cp2", "cp3"), NODES])
 async def test_one_saved_copy_of_kubeadms_objects_is_enough(lacking):
     operator = Operator(sample(3, 1, version=FROM))

@@ -41,6 +41,7 @@ async def stuck_run(entry):
     return operator, plan
 
 
+@pytest.mark.repeated
 @BOTH
 async def test_a_pinned_image_stops_the_run_at_the_first_machine_and_blocks_the_next_plan(entry):
     model = cluster(entry)
@@ -62,6 +63,7 @@ async def test_a_pinned_image_stops_the_run_at_the_first_machine_and_blocks_the_
     assert set(kubelets(model).values()) == {TO}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("topology", [False, True])
 async def test_the_plan_after_an_abort_waits_for_a_stuck_rollout(topology):
     model = cluster(*([TOPOLOGY] if topology else []), capi(topology=topology))
@@ -111,6 +113,7 @@ async def test_machine_deployments_may_share_a_selector():
     assert set(kubelets(model).values()) == {TO}
 
 
+@pytest.mark.slow
 @BOTH
 async def test_a_blocked_drain_names_pod_pdb_and_deadline(entry):
     model = cluster(entry)
@@ -128,6 +131,7 @@ async def test_a_blocked_drain_names_pod_pdb_and_deadline(entry):
     assert set(kubelets(model).values()) == {TO}
 
 
+@pytest.mark.slow
 @BOTH
 async def test_a_healthy_rollout_prints_no_warning(entry):
     operator = Operator(cluster(entry))
@@ -145,6 +149,7 @@ async def test_a_pod_that_does_not_terminate_is_named():
         await operator.apply(await operator.plan(TO))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["machinedeployments", "machinesets", "machines"])
 async def test_a_warning_event_is_printed_once_without_waiting_for_a_stall(kind):
     model = cluster(pool())
@@ -157,6 +162,7 @@ async def test_a_warning_event_is_printed_once_without_waiting_for_a_stall(kind)
     golden.check_lines(notes(operator), "no profile")
 
 
+@pytest.mark.slow
 async def test_a_new_node_that_is_not_ready_is_named():
     model = cluster(pool())
     operator = Operator(model)
@@ -181,6 +187,7 @@ async def test_a_refusal_during_the_run_comes_with_advice():
         await operator.apply(await operator.plan(TO))
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("others", [(), (capi(topology=True),)], ids=["alone", "with a MachineDeployment"])
 async def test_a_machine_pool_is_announced_and_awaited(others):
     model = cluster(TOPOLOGY, *others)
@@ -202,6 +209,7 @@ async def test_a_role_that_may_not_list_machine_pools_only_gets_a_warning():
     await operator.apply(plan)
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("how", ["take-over", "abort"])
 async def test_a_run_sets_no_annotation_but_recognizes_that_of_an_earlier_release(how):
     operator, plan = await stuck_run(pool())

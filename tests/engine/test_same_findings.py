@@ -111,6 +111,7 @@ async def plan_and_compare(model, to, options):
     await assert_judged_alike(model, plan_upgrade(checked), checked)
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("make", CLUSTERS)
 async def test_apply_finds_nothing_that_plan_did_not(make, kind):
@@ -141,6 +142,7 @@ async def test_plans_that_need_a_particular_cluster(start, to, options):
     await plan_and_compare(sample(3, 2, start), to, options)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [Options(), Options(one_restart=False)], ids=["one restart", "by kubeadm"])
 @pytest.mark.parametrize("make", [ordinary, one_node, endpoint_on_a_control_plane, external_etcd])
 async def test_a_rollback(make, options):

@@ -26,6 +26,7 @@ async def test_wait_etcd_does_not_repeat_what_was_observed():
     assert seconds[f"{STAGE}/wait-control-plane"] >= 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("component", ["etcd", "kube-apiserver"])
 async def test_a_failure_on_another_node_is_left_to_wait_etcd(component):
     operator = Operator(sample(3, 1))
@@ -57,6 +58,7 @@ class EtcdChecks:
         return await self.nodes.probe(machine, facts)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("hooks", "checks"), [({}, 1), ({"after-uncordon": f"sha256:{'a' * 64}"}, 3)])
 async def test_the_next_gate_checks_once_unless_a_hook_has_run_since_the_waits(hooks, checks):
     operator = Operator(sample(3, 1), hooks=hooks)
@@ -66,6 +68,7 @@ async def test_the_next_gate_checks_once_unless_a_hook_has_run_since_the_waits(h
     assert world.nodes.after.count("cp2/unmark-node") == checks
 
 
+@pytest.mark.slow
 async def test_etcd_is_checked_only_once_the_node_is_ready_and_its_api_server_once_in_each_poll():
     operator = Operator(sample(3, 1))
     plan, world = await operator.plan(), operator.world()

@@ -34,6 +34,7 @@ def reasons(plan: Plan) -> list[str]:
     return [entry.message for entry in plan.preflight if entry.check == "node-capacity"]
 
 
+@pytest.mark.slow
 async def test_a_reconfiguration_drains_and_says_why() -> None:
     operator = Operator(with_kubelet_setting(f"{RESERVED}\nmaxPods: 50", AT))
     plan = await planned(operator, RECONFIGURE)
@@ -45,6 +46,7 @@ async def test_a_reconfiguration_drains_and_says_why() -> None:
     assert await leftovers(operator.model) == []
 
 
+@pytest.mark.slow
 async def test_a_patch_upgrade_drains_and_says_why() -> None:
     operator = Operator(with_kubelet_setting(RESERVED, AT))
     plan = await operator.plan(PATCH)

@@ -81,6 +81,7 @@ def test_a_member_without_a_node_counts(learner):
     assert levels_of(facts, "etcd-minimum", TO) == [("blocker", "cp1")]
 
 
+@pytest.mark.slow
 async def test_the_control_plane_restarts_once():
     operator = Operator(sample(1, 1, FROM))
     operator.model.nodes["cp1"].lacks.add(PATCH)
@@ -101,6 +102,7 @@ async def test_each_hop_has_its_own_minimum(start, to, tags):
     assert warnings(plan) == []
 
 
+@pytest.mark.slow
 async def test_a_member_that_joins_during_the_run_stops_it():
     operator = Operator(sample(1, 0, FROM))
     plan = await operator.plan(TO)
@@ -112,6 +114,7 @@ async def test_a_member_that_joins_during_the_run_stops_it():
     assert etcd_tag(operator) == "3.6.8-0"
 
 
+@pytest.mark.slow
 async def test_an_earlier_plan_still_installs_the_patch():
     operator = Operator(sample(1, 1, FROM))
     plan = read_again(with_etcd_patch(await operator.plan(TO)))

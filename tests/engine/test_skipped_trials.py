@@ -25,6 +25,7 @@ def short_of_memory(operator):
     return operator
 
 
+@pytest.mark.slow
 async def test_the_summary_and_the_report_name_them_after_a_resume(short_of_memory):
     operator = short_of_memory
     plan = await operator.plan()
@@ -49,6 +50,7 @@ async def test_the_summary_and_the_report_name_them_after_a_resume(short_of_memo
     assert node_rows(report) == []
 
 
+@pytest.mark.slow
 async def test_a_rehearsal_does_not_warn_about_its_missing_forecast(operator):
     plan = await operator.plan()
     (line,) = result_lines(plan, await operator.apply(plan), rehearsal=True)

@@ -11,6 +11,7 @@ from tests.support.machine_deployments import TO, capi, cluster, kubelets, objec
 from tests.support.operator import Operator, when_noted
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("how", ["take-over", "abort"])
 async def test_a_stuck_rollout_is_known_without_its_journal(how: str) -> None:
     """The run's label marks it. A successor goes on waiting; an abort removes the label and says so."""
@@ -34,6 +35,7 @@ async def test_a_stuck_rollout_is_known_without_its_journal(how: str) -> None:
     assert ROLLOUT_LABEL not in obj["metadata"]["labels"]
 
 
+@pytest.mark.slow
 async def test_a_rollout_whose_only_machine_is_gone_is_waited_for() -> None:
     """Until the new Machine boots no Machine of the Cluster is a node. That does not mean that they have left."""
     model = cluster(capi(replicas=1))

@@ -44,6 +44,7 @@ async def test_a_forbidden_request_is_reported(operator: Operator) -> None:
         await status_of(replace(world, cluster=Refusing(Client(operator.model))))
 
 
+@pytest.mark.slow
 async def test_a_run_without_a_client_seen_by_its_operator_and_by_another(operator: Operator) -> None:
     await operator.plan_and_crash(REPLACING)
     other = simulated_world(operator.model, Folder(3, "other"))
@@ -59,6 +60,7 @@ async def test_a_run_without_a_client_seen_by_its_operator_and_by_another(operat
     assert (own.ours, others.ours) == (True, False)
 
 
+@pytest.mark.slow
 async def test_a_run_that_was_taken_over_belongs_to_the_successor(operator: Operator) -> None:
     plan = await operator.plan_and_crash(REPLACING)
     folder = Folder(3, "successor")
@@ -73,6 +75,7 @@ async def test_a_run_that_was_taken_over_belongs_to_the_successor(operator: Oper
     assert (await status_of(simulated_world(operator.model, folder))).ours
 
 
+@pytest.mark.slow
 async def test_a_failed_step_is_shown_with_its_output(operator: Operator) -> None:
     fails = Fault(kind="action-fails", node="w1", action="replace-kubelet", exit_code=3, text="no such image")
 

@@ -62,6 +62,7 @@ def operator():
     return made
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("surge", [True, False])
 async def test_a_single_replica_has_a_gap_only_without_surge(operator, surge):
     plan = await operator.plan(options=replace(SURGE, surge=surge))
@@ -70,6 +71,7 @@ async def test_a_single_replica_has_a_gap_only_without_surge(operator, surge):
     assert len(live(operator.model)) == 1
 
 
+@pytest.mark.slow
 async def test_repeated_moves_use_only_two_replica_sets(operator):
     await finish(operator, await operator.plan(options=SURGE))
     assert len(patched(operator.model)) == 2
@@ -77,6 +79,7 @@ async def test_repeated_moves_use_only_two_replica_sets(operator):
     assert [one["spec"]["replicas"] for one in own] == [1, 0]
 
 
+@pytest.mark.slow
 async def test_concurrent_drains_leave_no_gap():
     operator = small(workers=4)
     for name, node in {"cart": "w2", "till": "w3"}.items():
@@ -85,6 +88,7 @@ async def test_concurrent_drains_leave_no_gap():
     assert not await has_gap(operator.model, finish(operator, plan))
 
 
+@pytest.mark.slow
 async def test_the_review_names_the_deployments_and_only_those_are_touched(operator):
     add_deployment(operator.model, "till")
     plan = load_checked(write(await operator.plan(options=REBOOT_W1)).encode(), "p.yaml")
@@ -102,6 +106,7 @@ async def test_a_plan_can_only_name_deployments(operator, name):
         load_checked(write(plan).encode(), "p.yaml")
 
 
+@pytest.mark.slow
 async def test_min_available_one_no_longer_blocks(operator):
     add(operator.model, BUDGETS, "cart", {"minAvailable": 1, "selector": {"matchLabels": {"k8s-app": "cart"}}})
     without = await operator.plan(options=replace(SURGE, surge=False))
@@ -110,6 +115,7 @@ async def test_min_available_one_no_longer_blocks(operator):
     assert "never allows" not in notes(operator)
 
 
+@pytest.mark.slow
 async def test_a_deployment_that_has_changed_since_the_plan_is_judged_again(operator):
     plan = await operator.plan(options=REBOOT_W1)
     operator.model.store.find(DEPLOYMENTS, "cart", "shop")["spec"]["strategy"] = {"type": "Recreate"}
@@ -118,6 +124,7 @@ async def test_a_deployment_that_has_changed_since_the_plan_is_judged_again(oper
     assert not patched(operator.model)
 
 
+@pytest.mark.slow
 async def test_a_replacement_that_never_starts_is_removed_and_the_pod_stays(operator):
     never_start(operator.model)
     (pod,) = live(operator.model)
@@ -131,6 +138,7 @@ async def test_a_replacement_that_never_starts_is_removed_and_the_pod_stays(oper
     assert not await has_gap(operator.model, finish(operator, plan))
 
 
+@pytest.mark.slow
 async def test_an_ignored_deployment_is_evicted(operator):
     never_start(operator.model)
     plan = strict(await operator.plan(options=REBOOT_W1))
@@ -140,6 +148,7 @@ async def test_an_ignored_deployment_is_evicted(operator):
     assert await has_gap(operator.model, finish(operator, plan))
 
 
+@pytest.mark.slow
 async def test_a_skipped_node_keeps_its_pod(operator):
     never_start(operator.model)
     plan = strict(await operator.plan(options=replace(SURGE, pool_options=PoolOptions(on_drain_timeout="skip-node"))))
@@ -153,6 +162,7 @@ def meanwhile(operator, change):
     when_noted(operator, "starting its replacement", lambda: operator.model.spawn(patch(PATH, {"spec": change})))
 
 
+@pytest.mark.slow
 async def test_a_reverted_restart_stops_the_run_without_a_gap(operator):
     plan = strict(await operator.plan(options=REBOOT_W1))
     meanwhile(operator, {"template": {"metadata": {"annotations": {SURGE_ANNOTATION: None}}}})
@@ -165,6 +175,7 @@ def deny_changes(model):
     model.admission.add(Webhook(name="policy", kinds=frozenset({"Deployment"}), spares=frozenset({"kube-system"})))
 
 
+@pytest.mark.slow
 async def test_a_refused_restart_stops_the_run_at_once(operator):
     plan = strict(await operator.plan(options=replace(REBOOT_W1, drain_seconds=900)))
     deny_changes(operator.model)
@@ -174,6 +185,7 @@ async def test_a_refused_restart_stops_the_run_at_once(operator):
     assert [pod["spec"]["nodeName"] for pod in live(operator.model)] == ["w1"]
 
 
+@pytest.mark.slow
 async def test_the_node_of_a_stuck_replacement_does_not_repeat_a_cancelled_restart(operator):
     never_start(operator.model)
     for name in ("a", "b", "c"):
@@ -210,6 +222,7 @@ async def test_replicas_that_somebody_sets_meanwhile_stay(operator):
     assert len(live(operator.model)) == 3
 
 
+@pytest.mark.slow
 async def test_the_health_gate_does_not_take_a_restart_for_a_new_release(operator):
     plan = await operator.plan(options=SURGE)
     when_step_ends(operator, "w1", "drain-node", lambda: crash(operator.model, "cart"))
@@ -217,6 +230,7 @@ async def test_the_health_gate_does_not_take_a_restart_for_a_new_release(operato
     assert upgraded_workers(operator) == {"w1"}
 
 
+@pytest.mark.slow
 async def test_a_rollback_surges_too(operator):
     await finish(operator, await operator.plan(options=options()))
     plan = (await plan_rollback(simulated_world(operator.model), SURGE)).plan
@@ -262,6 +276,7 @@ async def kill_in_drain(operator, fault, ending, *, starts):
 ENDINGS = [("resume", True), ("take-over", True), ("abort", True), ("abort", False), ("none", True)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("ending", "starts"), ENDINGS)
 @pytest.mark.parametrize("moment", ["before", "after"])
 async def test_a_kill_at_the_restart_leaves_one_pod_and_no_gap(operator, moment, ending, starts):

@@ -53,6 +53,7 @@ def waits_for_lease(pod):
     pod["status"] = {**pod["status"], "conditions": [{"type": "Ready", "status": "False"}]}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("status", [waits_for_lease, objects.set_crash_looping])
 async def test_a_pod_that_needs_the_old_one_to_stop_delays_only_one_drain(operator, status):
     second_pod_gets(operator.model, status)
@@ -62,6 +63,7 @@ async def test_a_pod_that_needs_the_old_one_to_stop_delays_only_one_drain(operat
     assert SURGE_ANNOTATION not in deployment(operator)["spec"]["template"]["metadata"].get("annotations", {})
 
 
+@pytest.mark.slow
 async def test_a_pod_whose_replacement_cannot_start_its_container_is_kept(operator):
     (old,) = pods_of(operator.model, "cart")
     second_pod_gets(operator.model, lambda pod: objects.set_running(pod, running=False))
@@ -69,6 +71,7 @@ async def test_a_pod_whose_replacement_cannot_start_its_container_is_kept(operat
     assert not was_evicted(old)
 
 
+@pytest.mark.slow
 async def test_a_second_pod_without_a_node_is_not_waited_for(operator):
     second_pod_gets(operator.model, lambda pod: (operator.model.store.bind(pod, ""), objects.set_unschedulable(pod)))
     await finish(operator, await operator.plan(options=replace(REBOOT_W1, drain_seconds=900)))
@@ -102,6 +105,7 @@ async def test_a_restart_that_a_gitops_tool_reverts_is_not_repeated(operator):
     assert deployment(operator)["metadata"]["generation"] == 3
 
 
+@pytest.mark.slow
 async def test_a_restart_that_admission_refuses_ends_in_an_eviction(operator):
     plan = await operator.plan(options=REBOOT_W1)
     webhook = Webhook(name="policy", kinds=frozenset({"Deployment"}), spares=frozenset({"kube-system"}))
@@ -110,6 +114,7 @@ async def test_a_restart_that_admission_refuses_ends_in_an_eviction(operator):
     assert EVICTED in notes(operator)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("when", ["before the plan", "after the plan", "without a deadline"])
 async def test_an_old_failed_rollout_stops_nothing(operator, when):
     model, made = operator.model, deployment(operator)

@@ -62,6 +62,7 @@ def _assert_no_action_ran_twice(operator: Operator) -> None:
     assert {key: count for key, count in runs.items() if count > 1} == {}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kill", KILLS.values(), ids=KILLS)
 async def test_a_successor_finishes_the_run(kill: Fault) -> None:
     operator = Operator(sample(workers=1))
@@ -77,6 +78,7 @@ async def test_a_successor_finishes_the_run(kill: Fault) -> None:
     _assert_no_action_ran_twice(operator)
 
 
+@pytest.mark.slow
 async def test_a_successor_does_not_drain_an_upgraded_worker_again() -> None:
     operator = Operator(sample(workers=2))
     plan = await operator.plan_and_crash(Fault(kind="client-kill", node="w2", action="replace-kubelet", moment=""))
@@ -88,6 +90,7 @@ async def test_a_successor_does_not_drain_an_upgraded_worker_again() -> None:
     _assert_no_action_ran_twice(operator)
 
 
+@pytest.mark.slow
 async def test_a_finished_canary_does_not_wait_for_the_worker_that_is_drained() -> None:
     operator = Operator(sample(control_planes=1, workers=2))
     plan = await operator.plan(options=Options(availability_probe=False, pool_options=PoolOptions(canary=1)))
@@ -98,6 +101,7 @@ async def test_a_finished_canary_does_not_wait_for_the_worker_that_is_drained() 
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 async def test_a_take_over_waits_for_an_api_server_that_is_stopping(operator: Operator) -> None:
     """The API server that the killed client was about to replace stops, and still gets requests."""
     plan = await operator.plan_and_crash(KILLS["in kubeadm"])
@@ -108,6 +112,7 @@ async def test_a_take_over_waits_for_an_api_server_that_is_stopping(operator: Op
     _assert_no_action_ran_twice(operator)
 
 
+@pytest.mark.slow
 async def test_the_old_client_is_locked_out(operator: Operator) -> None:
     plan = await operator.plan_and_crash(KILLS["in kubeadm"])
     successor = operator.successor()
@@ -122,6 +127,7 @@ async def test_the_old_client_is_locked_out(operator: Operator) -> None:
     assert operator.model.nodes["cp1"].fence is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("one_restart", "running", "following"),
     [(True, "apt-install-kubeadm", "kubeadm-preflight"), (False, "kubeadm-apply", "kubelet-via-own-apiserver")],
@@ -150,6 +156,7 @@ async def test_the_old_client_is_locked_out_without_an_api_server(
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 async def test_an_interrupted_take_over_is_finished_by_apply(operator: Operator) -> None:
     plan = await operator.plan_and_crash(KILLS["after a drain"])
     successor = operator.successor()
@@ -163,6 +170,7 @@ async def test_an_interrupted_take_over_is_finished_by_apply(operator: Operator)
     _assert_no_action_ran_twice(operator)
 
 
+@pytest.mark.slow
 async def test_a_run_without_a_lock_has_not_ended_while_it_holds_fences(operator: Operator) -> None:
     plan = await operator.plan_and_crash(KILLS["in kubeadm"])
     run = await operator.run_id()
@@ -197,6 +205,7 @@ async def test_there_is_no_run_to_take_over(operator: Operator) -> None:
     assert operator.model.trace == []
 
 
+@pytest.mark.slow
 async def test_somebody_elses_run_is_ended_with_its_plan(operator: Operator) -> None:
     plan = await operator.plan_and_crash(KILLS["after a drain"])
     await asyncio.sleep(60)  # the next worker's action ends
@@ -210,6 +219,7 @@ async def test_somebody_elses_run_is_ended_with_its_plan(operator: Operator) -> 
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 async def test_an_interrupted_abort_is_finished_by_the_next_command(operator: Operator) -> None:
     plan = await operator.plan_and_crash(KILLS["after a drain"])
     await asyncio.sleep(60)  # the next worker's action ends
@@ -224,6 +234,7 @@ async def test_an_interrupted_abort_is_finished_by_the_next_command(operator: Op
     assert_upgraded(operator.model)
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(("one_restart", "action"), [(True, "replace-control-plane"), (False, "restart-kubelet")])
 async def test_without_the_api_the_run_that_holds_the_fences_finishes_its_action(
     action: str, *, one_restart: bool
@@ -243,6 +254,7 @@ async def test_without_the_api_the_run_that_holds_the_fences_finishes_its_action
     assert any("continues over ssh" in str(event) for event in operator.events)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("last", "waited_for", "following"),
     [
@@ -274,6 +286,7 @@ async def test_a_new_run_never_starts_without_the_api(operator: Operator) -> Non
     assert operator.model.trace == []
 
 
+@pytest.mark.slow
 async def test_a_record_that_contradicts_its_node_stops_the_run(operator: Operator) -> None:
     """The node's record says that the installation succeeded, but somebody has reinstalled the old package."""
     plan = await operator.plan()
@@ -287,6 +300,7 @@ async def test_a_record_that_contradicts_its_node_stops_the_run(operator: Operat
         await operator.apply(plan)
 
 
+@pytest.mark.slow
 async def test_only_chosen_workers_are_upgraded(operator: Operator) -> None:
     operator.limits = Limits(only=frozenset({"w2"}))
     plan = await operator.plan()
@@ -299,6 +313,7 @@ async def test_only_chosen_workers_are_upgraded(operator: Operator) -> None:
     _assert_no_action_ran_twice(operator)
 
 
+@pytest.mark.slow
 async def test_a_successor_does_not_repeat_earlier_pauses(operator: Operator) -> None:
     plan = _pausing(await operator.plan(), "first-control-plane", "other-control-planes", "add-ons")
     for stage in ("first-control-plane", "other-control-planes"):
@@ -318,6 +333,7 @@ def _pausing(plan: Plan, *names: str) -> Plan:
     return replace(plan, hops=(replace(hop, stages=stages),))
 
 
+@pytest.mark.slow
 async def test_a_client_does_not_delete_the_lock_of_its_successor(operator: Operator) -> None:
     """The old client has read the lock as its own and freezes before it deletes it."""
     plan = await operator.plan()

@@ -28,6 +28,7 @@ async def test_only_a_plan_with_trial_has_trial_steps(trial):
     assert steps == (["try-kubelet", "try-control-plane"] if trial else [])
 
 
+@pytest.mark.slow
 async def test_every_control_plane_tries_before_the_first_is_touched():
     operator = Operator(sample(3, 1))
     await operator.apply(await operator.plan(options=OPTIONS))
@@ -53,12 +54,14 @@ def proofs(model):
     return [any(word.startswith("read-elsewhere=") for word in record.args) for record in trials]
 
 
+@pytest.mark.slow
 async def test_later_trials_get_the_proof_of_the_first():
     operator = Operator(sample(3, 1))
     await operator.apply(await operator.plan(options=OPTIONS))
     assert proofs(operator.model) == [False, True, True]
 
 
+@pytest.mark.slow
 async def test_a_skipped_trial_proves_nothing():
     operator = Operator(sample(3, 1))
     plan = await operator.plan(options=OPTIONS)

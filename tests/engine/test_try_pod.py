@@ -71,6 +71,7 @@ def repair(operator: Operator) -> None:
         node.pod_network_faults.clear()
 
 
+@pytest.mark.slow
 async def test_every_worker_has_a_baseline_and_is_tested(operator: Operator) -> None:
     await operator.apply(await operator.plan())
     assert sorted(ran(operator, "take-pod-baseline")) == WORKERS
@@ -78,6 +79,7 @@ async def test_every_worker_has_a_baseline_and_is_tested(operator: Operator) -> 
     assert notes(operator) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("part", ["pod", "service", "dns"])
 async def test_a_regression_stops_at_the_first_worker_until_it_is_repaired(operator: Operator, part: str) -> None:
     plan = await operator.plan()
@@ -92,6 +94,7 @@ async def test_a_regression_stops_at_the_first_worker_until_it_is_repaired(opera
     assert await leftovers(operator.model) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("to", ["v1.34.9", "v1.35.4"])
 async def test_a_package_that_breaks_the_cni_is_found_on_the_first_worker(operator, to):
     faults = operator.model.nodes["w1"].pod_network_faults
@@ -102,6 +105,7 @@ async def test_a_package_that_breaks_the_cni_is_found_on_the_first_worker(operat
     assert cordoned(operator) == (["w1"] if to == "v1.35.4" else [])
 
 
+@pytest.mark.slow
 async def test_max_failures_does_not_let_further_workers_start() -> None:
     """Without the stop, w2 would pass and the other workers would follow it."""
     operator = Operator(sample(1, 5))
@@ -112,6 +116,7 @@ async def test_max_failures_does_not_let_further_workers_start() -> None:
     assert "w5" not in ran(operator, "replace-kubelet")
 
 
+@pytest.mark.slow
 async def test_a_worker_that_failed_has_to_pass_although_another_one_has(operator: Operator) -> None:
     plan = as_released(await operator.plan(options=replace(OPTIONS, max_unavailable="2")))
     faults = operator.model.nodes["w2"].pod_network_faults
@@ -124,6 +129,7 @@ async def test_a_worker_that_failed_has_to_pass_although_another_one_has(operato
     assert "w2" in cordoned(operator)
 
 
+@pytest.mark.slow
 async def test_the_baseline_survives_a_take_over_without_the_journal(operator: Operator) -> None:
     when_step_begins(operator, "w1", "replace-kubelet", lambda: break_workers(operator))
     plan = await operator.plan_and_crash(Fault(kind="client-kill", action="replace-kubelet", node="w1"))
@@ -132,6 +138,7 @@ async def test_the_baseline_survives_a_take_over_without_the_journal(operator: O
     assert ran(operator, "take-pod-baseline").count("w1") == 1
 
 
+@pytest.mark.slow
 async def test_a_worker_that_skipped_the_test_is_not_drained_again_when_the_run_resumes(operator: Operator) -> None:
     plan = as_released(await operator.plan())
     await operator.plan_and_crash(Fault(kind="client-kill", action="apt-install-kubelet", node="w2"), plan)
@@ -140,6 +147,7 @@ async def test_a_worker_that_skipped_the_test_is_not_drained_again_when_the_run_
     assert [one.step for one in begun if one.target == "w2"].count("drain-node") == 1
 
 
+@pytest.mark.slow
 async def test_what_did_not_work_before_is_left_out_and_named(operator: Operator) -> None:
     break_workers(operator, "service", "timed out")
     history = await operator.apply(await operator.plan())
@@ -150,12 +158,14 @@ async def test_what_did_not_work_before_is_left_out_and_named(operator: Operator
     ]
 
 
+@pytest.mark.slow
 async def test_the_next_worker_is_tested_if_the_first_had_no_pod_in_its_baseline(operator: Operator) -> None:
     operator.model.nodes["w1"].max_pods = len(operator.model.store.pods_on("w1"))
     await operator.apply(as_released(await operator.plan()))
     assert ran(operator) == ["w1", "w2"]
 
 
+@pytest.mark.slow
 async def test_a_cluster_that_refuses_the_pod_is_upgraded_without_the_test(operator: Operator) -> None:
     plan = await operator.plan()
     operator.model.denied.add("create pods")
@@ -164,6 +174,7 @@ async def test_a_cluster_that_refuses_the_pod_is_upgraded_without_the_test(opera
     assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 async def test_a_network_that_needs_a_minute_stops_nothing(operator: Operator) -> None:
     def break_for_a_minute() -> None:
         break_workers(operator, "service")
@@ -174,6 +185,7 @@ async def test_a_network_that_needs_a_minute_stops_nothing(operator: Operator) -
     assert ran(operator) == WORKERS
 
 
+@pytest.mark.slow
 async def test_the_second_worker_is_tested_if_the_first_has_left(operator: Operator) -> None:
     plan = await operator.plan()
     when_stage_begins(operator, "workers", lambda: leave(operator.model, operator.model.nodes["w1"]))
@@ -197,6 +209,7 @@ async def test_reboots_are_tested(operator: Operator) -> None:
     assert await leftovers(operator.model) == []
 
 
+@pytest.mark.slow
 async def test_apply_replaces_the_baseline_of_prepare(operator: Operator) -> None:
     plan = await operator.plan()
     preparation = Preparation(world=simulated_world(operator.model), plan=plan, watch=lambda _: None, stop=Stop())
@@ -231,6 +244,7 @@ async def pods_left(operator):
     return await simulated_world(operator.model).cluster.list("/api/v1/pods", labels=TEST_POD_LABEL)
 
 
+@pytest.mark.slow
 async def test_a_new_taint_stops_the_run_with_the_schedulers_message(operator):
     plan, agent = await operator.plan(), "node.cilium.io/agent-not-ready"
     taint(operator, "w1", "dedicated")
@@ -254,6 +268,7 @@ async def test_a_node_without_allocatable_pods_stops_the_run(operator):
     assert "Too many pods" in str(caught.value)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("key", "effect", "seconds"),
     [
@@ -272,6 +287,7 @@ async def test_a_temporary_or_harmless_taint_stops_nothing(operator, key, effect
     assert passed(operator) == WORKERS
 
 
+@pytest.mark.slow
 async def test_no_pod_is_created_on_a_node_that_is_nearly_full(operator):
     model = operator.model
     assert any("ReplicaSet" in str(pod["metadata"].get("ownerReferences")) for pod in model.store.pods_on("w1"))
@@ -282,6 +298,7 @@ async def test_no_pod_is_created_on_a_node_that_is_nearly_full(operator):
     assert "maximum number of pods" in notes(operator)[0]
 
 
+@pytest.mark.slow
 async def test_the_role_of_a_released_version_gets_one_warning_for_the_baseline(operator):
     operator.model.denied.update({"create pods", f"get {TEST_POD_NAMESPACE}"})
     await operator.apply(await operator.plan())
@@ -290,6 +307,7 @@ async def test_the_role_of_a_released_version_gets_one_warning_for_the_baseline(
     assert all("permission to create pods" in line for line in notes(operator))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("does", ["deny", "fail"])
 async def test_a_webhook_that_starts_to_refuse_the_pod_is_named_and_stops_nothing(operator, does):
     webhook = Webhook(name="policy.test", kinds=frozenset({"Pod"}), does=does)
@@ -298,6 +316,7 @@ async def test_a_webhook_that_starts_to_refuse_the_pod_is_named_and_stops_nothin
     assert ["policy.test" in line for line in notes(operator)] == [True] * 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("namespace", ["kube-system", TEST_POD_NAMESPACE])
 async def test_pods_run_in_their_own_namespace_if_it_exists(operator, namespace):
     if namespace == TEST_POD_NAMESPACE:
@@ -306,6 +325,7 @@ async def test_pods_run_in_their_own_namespace_if_it_exists(operator, namespace)
     assert [f"/namespaces/{namespace}/" in line for line in created_pods(operator)] == [True] * 10
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("action", ["take-pod-baseline", "try-pod"])
 @pytest.mark.parametrize("then", ["apply", "abort"])
 async def test_the_pod_of_a_killed_client_is_deleted(operator, action, then):
@@ -320,6 +340,7 @@ async def test_the_pod_of_a_killed_client_is_deleted(operator, action, then):
     assert await leftovers(operator.model) == []
 
 
+@pytest.mark.slow
 async def test_the_baseline_of_a_released_version_has_no_taints_so_all_are_tolerated(operator):
     def forget():
         operator.model.nodes["w1"].pod_placement = ()
@@ -330,6 +351,7 @@ async def test_the_baseline_of_a_released_version_has_no_taints_so_all_are_toler
     assert passed(operator) == WORKERS
 
 
+@pytest.mark.slow
 async def test_a_leftover_pod_stops_neither_a_drain_nor_the_health_gate(operator):
     def leave_pods():
         for name in ("w2", "removed"):  # the second one stays Pending
@@ -343,6 +365,7 @@ async def test_a_leftover_pod_stops_neither_a_drain_nor_the_health_gate(operator
     assert await leftovers(operator.model) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("max_failures", "last"), [(0, "w2"), (1, "w5")])
 async def test_a_later_worker_with_a_broken_cni_stays_cordoned_and_counts_as_a_failure(operator, max_failures, last):
     options = replace(
@@ -356,6 +379,7 @@ async def test_a_later_worker_with_a_broken_cni_stays_cordoned_and_counts_as_a_f
     assert max(ran(operator)) == last
 
 
+@pytest.mark.slow
 async def test_a_pod_that_fails_by_chance_is_followed_by_a_second_one(operator):
     operator.model.faults.add(Fault(kind="action-fails", action="try-pod", node="w2"))
     await operator.apply(await operator.plan())
@@ -363,6 +387,7 @@ async def test_a_pod_that_fails_by_chance_is_followed_by_a_second_one(operator):
     assert passed(operator) == WORKERS
 
 
+@pytest.mark.slow
 async def test_a_taint_from_between_the_baseline_and_the_workers_turn_is_tolerated(operator):
     when_step_begins(operator, "w1", "drain-node", lambda: taint(operator, "w3", "dedicated"))
     await operator.apply(await operator.plan())

@@ -64,6 +64,7 @@ def _actions(model: ModelCluster, node: str) -> list[str]:
     return [" ".join((record.action, *record.args)) for record in model.trace if record.node == node]
 
 
+@pytest.mark.slow
 async def test_control_planes_stop_and_workers_do_not() -> None:
     model = _small()
     operator = Operator(model)
@@ -92,6 +93,7 @@ async def test_control_planes_stop_and_workers_do_not() -> None:
     assert model.stopped_together == []
 
 
+@pytest.mark.slow
 async def test_a_worker_that_cannot_be_prepared_stops_the_run_before_the_next_hop() -> None:
     """Between two hops the cluster is consistent and may stay there until the flag is removed."""
     model = _small()
@@ -111,6 +113,7 @@ async def test_a_worker_that_cannot_be_prepared_stops_the_run_before_the_next_ho
     _all_at(model)
 
 
+@pytest.mark.slow
 async def test_a_worker_that_skips_a_hop_needs_its_kubelet_flags_cleaned() -> None:
     """Validation refuses a plan without the step. The node would refuse it too."""
     model = _small()
@@ -128,6 +131,7 @@ async def test_a_worker_that_skips_a_hop_needs_its_kubelet_flags_cleaned() -> No
     assert _kubelets(model)["w1"] == "v1.34.4"
 
 
+@pytest.mark.slow
 async def test_pauses_after_a_stage_that_both_hops_have() -> None:
     operator = Operator(_small())
     plan = await _planned(operator)
@@ -146,6 +150,7 @@ async def test_pauses_after_a_stage_that_both_hops_have() -> None:
     ]
 
 
+@pytest.mark.slow
 async def test_a_run_stopped_between_hops_goes_on() -> None:
     model = _small()
     operator = Operator(model)
@@ -161,6 +166,7 @@ async def test_a_run_stopped_between_hops_goes_on() -> None:
     _all_at(model)
 
 
+@pytest.mark.slow
 async def test_every_blocker_stops_the_run_between_hops() -> None:
     """Between hops nothing is half-done, so every blocker stops the run. Within a hop it is only reported."""
     model = _small()
@@ -181,6 +187,7 @@ async def test_every_blocker_stops_the_run_between_hops() -> None:
     _all_at(model)
 
 
+@pytest.mark.slow
 async def test_no_blocker_stops_a_run_that_only_has_to_clean_up() -> None:
     model = _small()
     operator = Operator(model)
@@ -199,6 +206,7 @@ async def test_no_blocker_stops_a_run_that_only_has_to_clean_up() -> None:
     assert all(node.fence is None for node in model.nodes.values())
 
 
+@pytest.mark.slow
 async def test_chosen_workers_are_upgraded_before_the_others() -> None:
     """`--only` leaves the last hop's other workers for later. Hops in which no worker moves are completed."""
     model = _small()
@@ -212,6 +220,7 @@ async def test_chosen_workers_are_upgraded_before_the_others() -> None:
     _all_at(model)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("hop", "stage", "hops"),
     [
@@ -244,6 +253,7 @@ async def test_an_aborted_run_is_planned_again(hop: str, stage: str, hops: list[
     assert all(node.kubelet.kubeadm_flags == [] for node in model.nodes.values())
 
 
+@pytest.mark.slow
 async def test_workers_with_too_old_kubelets_stop_in_between() -> None:
     model = _small()
     old = Version.parse("v1.32.9")
@@ -260,6 +270,7 @@ async def test_workers_with_too_old_kubelets_stop_in_between() -> None:
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("one_restart", "action"), [(True, "replace-control-plane"), (False, "restart-kubelet")])
 async def test_a_kubelet_rollback_in_the_last_hop_does_not_reopen_the_earlier_one(
     action: str, *, one_restart: bool
@@ -276,6 +287,7 @@ async def test_a_kubelet_rollback_in_the_last_hop_does_not_reopen_the_earlier_on
     _all_at(model)
 
 
+@pytest.mark.slow
 async def test_a_plan_for_the_remaining_workers_can_be_simulated() -> None:
     """With every control plane at the target, the plan's `from` is the oldest kubelet."""
     model = _small()
@@ -310,6 +322,7 @@ async def test_a_kubelet_that_would_become_too_old_stops_the_run_before_the_hop(
     assert _kubelets(model)["cp1"] == TO
 
 
+@pytest.mark.slow
 async def test_a_worker_that_joins_late_does_not_reopen_a_finished_hop() -> None:
     """The second hop's steps are not repeated in the third hop, whatever kubelets have joined by then."""
     model = sample(3, 2, "v1.33.4", pods_per_worker=1)

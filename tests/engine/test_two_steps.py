@@ -79,6 +79,7 @@ async def proxy(model):
     return found["spec"]["template"]["spec"]["containers"][0]["image"].rpartition(":")[2]
 
 
+@pytest.mark.slow
 @EITHER_WAY
 @pytest.mark.parametrize("control_planes", [1, 3])
 async def test_the_first_step_upgrades_programs_and_the_second_their_behaviour(control_planes, options):
@@ -94,6 +95,7 @@ async def test_the_first_step_upgrades_programs_and_the_second_their_behaviour(c
     assert await state_of(model) == await state_of(one_step.model)
 
 
+@pytest.mark.slow
 @EITHER_WAY
 async def test_no_kubelet_is_newer_than_the_version_that_its_api_servers_emulate(options):
     """In one restart each, control planes become final one by one: their kubelets use no API server but their own."""
@@ -151,6 +153,7 @@ REWRITTEN = [
 MOMENTS = [*((TWO_STEPS, moment) for moment in REPLACED), *((BY_KUBEADM, moment) for moment in REWRITTEN)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("state", [pytest.param("kept", marks=pytest.mark.slow), "elsewhere"])
 @pytest.mark.parametrize("event", [pytest.param("step-begins", marks=pytest.mark.slow), "step-done"])
 @pytest.mark.parametrize(
@@ -184,6 +187,7 @@ async def test_a_client_killed_at_any_of_these_steps_can_go_on(options, moment, 
     assert done(model, "rewrite-manifests") == ([] if options is TWO_STEPS else once)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("step", ["first", "second"])
 async def test_a_node_that_reboots_while_it_is_replaced_starts_what_it_ran_before_and_is_replaced_again(step):
     reboot = Fault(kind="node-reboot", node="cp2", action="replace-control-plane", phase="restart")
@@ -207,6 +211,7 @@ async def test_a_node_that_reboots_while_it_is_replaced_starts_what_it_ran_befor
     assert await leftovers(model) == []
 
 
+@pytest.mark.slow
 @EITHER_WAY
 async def test_after_an_abort_a_new_plan_makes_the_upgrade_final(options):
     operator, _ = await paused(options=options)
@@ -228,6 +233,7 @@ async def test_after_an_abort_a_new_plan_makes_the_upgrade_final(options):
     assert (kubelets(model), await proxy(model)) == ({TO}, TO)
 
 
+@pytest.mark.slow
 @EITHER_WAY
 async def test_the_first_step_can_be_rolled_back(options):
     operator = Operator(sample(3, 1, version=FROM), Folder(0))
@@ -242,6 +248,7 @@ async def test_the_first_step_can_be_rolled_back(options):
     assert as_which(operator.model) == {(FROM, "")}
 
 
+@pytest.mark.slow
 async def test_the_users_own_arguments_stay():
     model = sample(3, 1, version=FROM)
     own = {"kube-apiserver": {"audit-log-path": "/var/log/audit"}}
@@ -259,6 +266,7 @@ async def test_the_users_own_arguments_stay():
     assert model.configuration.extra_args == own
 
 
+@pytest.mark.slow
 async def test_no_control_plane_starts_without_the_argument():
     """Somebody removes the argument during the first step."""
     operator = Operator(sample(3, 1, version=FROM))
@@ -273,6 +281,7 @@ async def test_no_control_plane_starts_without_the_argument():
     assert {node.static_pods["kube-apiserver"].emulated for node in operator.model.control_planes} == {"v1.36", ""}
 
 
+@pytest.mark.slow
 async def test_another_emulated_version_stops_the_second_step():
     operator, plan = await paused()
     await set_configuration(operator.model, lambda text: with_emulation(without_emulation(text, "v1.36"), "v1.35"))
@@ -327,6 +336,7 @@ async def test_an_upgrade_started_in_one_step_cannot_change_to_two():
         await operator.plan(TO, TWO_STEPS)
 
 
+@pytest.mark.slow
 async def test_each_hop_has_two_steps():
     operator = Operator(sample(1, 1, version="v1.35.4"))
     plan = await planned(operator)

@@ -53,6 +53,7 @@ async def test_a_ci_pod_blocks_only_a_released_plan():
     assert "Pod shop/runner" in findings_in(again, "unfinished-work")[0]
 
 
+@pytest.mark.slow
 async def test_the_waiver_counts_for_pods_that_start_after_the_plan():
     operator, pods = small(), []
     plan = await operator.plan(options=options(waivers=waivers("unmanaged-pods")))
@@ -66,6 +67,7 @@ async def test_the_waiver_counts_for_pods_that_start_after_the_plan():
     assert "evicting shop/runner after waiting for 1 min" in notes(operator)
 
 
+@pytest.mark.slow
 async def test_a_worker_whose_job_does_not_finish_keeps_all_its_pods_and_the_others_are_upgraded():
     operator = small()
     job = add_job(operator.model, "month-end", "w1", backoffLimit=0)
@@ -88,6 +90,7 @@ async def test_a_control_plane_whose_job_does_not_finish_stops_the_run():
     assert (upgraded_workers(operator), has_failed(job)) == (set(), False)
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("how", ["ignored", "wait-then-evict", "released"])
 async def test_a_job_is_evicted_on_request_and_named(how):
     operator = small()
@@ -136,6 +139,7 @@ async def test_a_pod_is_evicted_as_soon_as_it_drops_its_annotation():
     assert "evicting" not in notes(operator)
 
 
+@pytest.mark.slow
 async def test_the_wait_continues_after_a_killed_client():
     operator = small()
     job = add_job(operator.model, "month-end", "w1", backoffLimit=0)

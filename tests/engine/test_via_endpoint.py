@@ -44,6 +44,7 @@ async def _watched(operator: Operator, plan: Plan) -> tuple[set[str], list[float
     return await watch, [record.duration for record in kubeadm]
 
 
+@pytest.mark.slow
 async def test_kubeadm_takes_half_the_time_and_no_control_plane_turns_not_ready(operator: Operator) -> None:
     found = await _watched(operator, await operator.plan(options=BY_KUBEADM))
     assert await leftovers(operator.model) == []
@@ -54,6 +55,7 @@ async def test_kubeadm_takes_half_the_time_and_no_control_plane_turns_not_ready(
     assert all(25 < each < 55 for each in seconds)
 
 
+@pytest.mark.slow
 async def test_without_this_option_control_planes_become_not_ready(operator: Operator) -> None:
     plan = await operator.plan(options=WITHOUT)
     assert TO_ENDPOINT not in str(plan)
@@ -62,6 +64,7 @@ async def test_without_this_option_control_planes_become_not_ready(operator: Ope
     assert all(each > 95 for each in seconds)
 
 
+@pytest.mark.slow
 async def test_one_restart_needs_no_endpoint(operator: Operator) -> None:
     plan = await operator.plan()
     assert TO_ENDPOINT not in str(plan)
@@ -70,6 +73,7 @@ async def test_one_restart_needs_no_endpoint(operator: Operator) -> None:
     assert unready == set()
 
 
+@pytest.mark.slow
 async def test_kubeadm_that_fails_runs_again_through_the_endpoint(operator: Operator) -> None:
     operator.model.faults.add(KUBEADM_FAILS)
     plan = await operator.plan(options=BY_KUBEADM)
@@ -84,6 +88,7 @@ async def test_kubeadm_that_fails_runs_again_through_the_endpoint(operator: Oper
     assert runs.count(("cp2", TO_ENDPOINT)) == 1
 
 
+@pytest.mark.slow
 async def test_an_abort_returns_the_kubelet_to_its_own_api_server(operator: Operator) -> None:
     operator.model.faults.add(KUBEADM_FAILS)
     with pytest.raises(StepError):
@@ -108,6 +113,7 @@ async def test_an_abort_where_the_kubelet_stays_down_can_be_run_again(operator: 
     assert await leftovers(operator.model) == []
 
 
+@pytest.mark.slow
 async def test_an_interrupted_abort_restarts_no_kubelet_twice(operator: Operator) -> None:
     operator.model.faults.add(KUBEADM_FAILS)
     with pytest.raises(StepError):
@@ -133,6 +139,7 @@ async def test_an_abort_without_the_node_says_what_stays_there(operator: Operato
     assert operator.model.nodes["cp2"].kubelet.via_endpoint
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "kill",
     [
@@ -159,6 +166,7 @@ async def test_a_run_killed_in_between_can_be_finished_or_aborted(operator: Oper
         assert_upgraded(operator.model)
 
 
+@pytest.mark.slow
 async def test_a_reboot_during_kubeadm_leaves_nothing_behind(operator: Operator) -> None:
     operator.model.faults.add(Fault(kind="node-reboot", node="cp2", action="kubeadm-node", phase="kube-apiserver"))
     await operator.apply(await operator.plan(options=BY_KUBEADM))

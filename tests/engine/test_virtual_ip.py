@@ -54,6 +54,7 @@ async def test_the_only_node_with_admin_conf_stays_the_first() -> None:
     assert (await operator.plan(TO)).control_planes[0].name == "cp1"
 
 
+@pytest.mark.slow
 async def test_an_address_that_has_moved_is_no_drift_and_a_rollback_ends_with_its_holder() -> None:
     operator = Operator(sample(3, 0, FROM))
     _give(operator, "cp3")
@@ -67,6 +68,7 @@ async def test_an_address_that_has_moved_is_no_drift_and_a_rollback_ends_with_it
     assert_upgraded(operator.model, FROM)
 
 
+@pytest.mark.slow
 async def test_a_warning_of_an_action_is_a_note() -> None:
     operator = Operator(sample(3, 0, FROM))
     text = "Attention: the virtual IP was not moved"

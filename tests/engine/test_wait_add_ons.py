@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+import pytest
+
 from kubectl_upgrade.model.errors import NotFoundError, StepError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.api import SimulatedApi
@@ -87,6 +89,7 @@ async def test_a_rollout_that_only_lacks_an_unreachable_node_is_enough(operator:
     assert len(rollout.reads) == 3
 
 
+@pytest.mark.slow
 async def test_a_rollout_that_stops_although_every_node_is_ready_fails(operator: Operator) -> None:
     with golden.raises(StepError, "kube-proxy"):
         await _wait(operator, Rollout(seconds=12, stops_at=3))
@@ -98,6 +101,7 @@ async def test_a_rollout_that_only_lacks_a_virtual_node_is_enough(operator: Oper
     assert 36 + 15 <= await _wait(operator, Rollout(seconds=12, stops_at=3)) < 36 + 15 + 5
 
 
+@pytest.mark.slow
 async def test_add_ons_that_kubeadm_leaves_alone_are_not_waited_for(operator: Operator) -> None:
     """Somebody else manages them."""
     operator.model.configuration.dns_disabled = operator.model.configuration.proxy_disabled = True

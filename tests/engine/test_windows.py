@@ -23,6 +23,7 @@ NOON, OPENS, NEXT_NOON, OPENS_AGAIN = (f"2026-01-0{day}T{hour}:00:00" for day in
 CONTROL_PLANES = {"cp1", "cp2", "cp3"}
 
 
+@pytest.mark.slow
 async def test_control_planes_start_only_if_all_fit_and_then_finish() -> None:
     operator = Operator(sample(workers=1))
     plan = await operator.plan(options=OPTIONS)
@@ -59,6 +60,7 @@ KILLS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("kill", "changed"), KILLS.values(), ids=KILLS)
 async def test_without_a_journal_the_nodes_show_whether_control_planes_have_started(kill: Fault, changed: set) -> None:
     job = await scheduler(OPTIONS, control_planes=3, workers=1)
@@ -76,6 +78,7 @@ WORKER_KILLS = {
 }
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("kill", WORKER_KILLS.values(), ids=WORKER_KILLS)
 async def test_without_a_journal_a_drained_worker_is_finished_and_a_prepared_one_waits(kill: Fault) -> None:
     job = await scheduler(OPTIONS)
@@ -87,6 +90,7 @@ async def test_without_a_journal_a_drained_worker_is_finished_and_a_prepared_one
     assert _workers(job) == {"w1": ("v1.35.4", False), "w2": ("v1.34.4", False)}
 
 
+@pytest.mark.slow
 async def test_without_a_journal_the_records_on_a_worker_show_that_its_turn_began() -> None:
     job = await scheduler(OPTIONS)
     hop = job.plan.hops[0]
@@ -115,6 +119,7 @@ def _workers(job: Scheduler) -> dict[str, tuple[str, bool]]:
     }
 
 
+@pytest.mark.slow
 async def test_a_campaign_starts_and_continues_only_inside_the_window() -> None:
     model = sample(control_planes=1, workers=0)
     job = Scheduler(model, await Operator(model).plan("v1.36.3", replace(OPTIONS, via=(Version.parse("v1.35.4"),))))
@@ -134,6 +139,7 @@ async def test_a_campaign_starts_and_continues_only_inside_the_window() -> None:
     assert_upgraded(job.model, "v1.36.3")
 
 
+@pytest.mark.slow
 async def test_the_second_step_of_an_upgrade_waits_for_a_window_too() -> None:
     operator = Operator(sample(control_planes=1, workers=0))
     plan = await operator.plan(options=replace(OPTIONS, two_step=True))

@@ -21,6 +21,7 @@ from tests.support.operator import Operator, when_stage_begins
 OTHER_CLUSTER = "sha256:" + "e" * 64
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("joined", "reason"),
     [
@@ -61,6 +62,7 @@ async def test_a_control_plane_that_becomes_another_machine_is_not_touched(opera
     assert not any(landed.what.endswith(" cp3") for landed in model.landed)
 
 
+@pytest.mark.slow
 async def test_a_machine_that_replaced_an_upgraded_worker_is_not_cleaned(operator: Operator) -> None:
     """Cleaning a node means copying a program to it."""
     model = operator.model
@@ -120,6 +122,7 @@ async def test_a_replaced_control_plane_makes_the_plan_stale_and_a_worker_is_ski
         golden.check(ready.examined.notes, "w2")
 
 
+@pytest.mark.slow
 async def test_a_successor_goes_on_although_an_unfinished_worker_is_another_machine(operator: Operator) -> None:
     """The worker died during its upgrade, and somebody has used the machine for something else."""
     model = operator.model

@@ -71,6 +71,7 @@ def test_a_silent_node_does_not_fail_the_others() -> None:
     assert w1.etcd == Unknown("not asked", needed=False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("how", "workers", "asked"),
     [("auto", 200, 200), ("auto", 201, 11), ("sample", 20, 11), ("sample", 3, 3), ("all", 201, 201), ("none", 5, 0)],

@@ -56,6 +56,7 @@ def test_every_fact_has_a_good_and_a_bad_case() -> None:
         assert unknown == {True, False}, name
 
 
+@pytest.mark.slow
 @given(name=st.sampled_from(sorted(FACTS)), code=st.integers(0, 255), text=st.text())
 def test_random_output_never_raises(name: str, code: int, text: str) -> None:
     FACTS[name].parse(FactOutput(code, text))

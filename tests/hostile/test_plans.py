@@ -72,6 +72,7 @@ def test_there_are_enough_payloads_and_fields() -> None:
     }
 
 
+@pytest.mark.slow
 def test_fields_accept_only_safe_words_or_free_text() -> None:
     for at, hint in FIELDS.items():
         taken = [text for text in PAYLOADS if _takes(hint, text)]
@@ -81,6 +82,7 @@ def test_fields_accept_only_safe_words_or_free_text() -> None:
             assert [text for text in taken if not SAFE_WORD.fullmatch(text)] == [], at
 
 
+@pytest.mark.slow
 def test_free_text_does_not_change_any_action() -> None:
     plan = load_checked(PLANS[-1].read_bytes(), NAME)
     assert plan.waivers
@@ -104,6 +106,7 @@ def test_the_corpus_is_refused(case: str) -> None:
     assert show_plan((CORPUS / case).read_bytes()) == ""
 
 
+@pytest.mark.slow
 @settings(max_examples=150)
 @given(mutated_plans())
 def test_hostile_edits_of_real_plans_are_read_or_refused(data: bytes) -> None:

@@ -27,6 +27,7 @@ def _server(*outcomes: Outcome) -> Callable[[], tuple[int, str]]:
     return ask
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("method", "lost", "code"),
     [

@@ -72,6 +72,7 @@ def test_each_patch_has_a_name_that_kubeadm_reads() -> None:
     assert {kind for _, kind in parts} == kinds
 
 
+@pytest.mark.slow
 def test_the_authority_signs_for_client_and_server(tmp_path: Path) -> None:
     place = Place(tmp_path)
     place.keys.mkdir(parents=True)

@@ -55,6 +55,7 @@ def outcomes():
     return {name: set(runs) for name, runs in read_results().items()}
 
 
+@pytest.mark.slow
 def test_only_a_pass_replaces_the_last_pass(monkeypatch):
     head = commit(a="assert False", b="pass", c="pytest.skip()", unnamed="pass")
     record("test_a.py", "passed", OLD)
@@ -75,6 +76,7 @@ def test_a_scenario_waits_from_its_latest_run():
     assert scenarios.longest_waiting_first([*results, "new"], results) == ["new", "healthy", "broken"]
 
 
+@pytest.mark.slow
 def test_a_scenario_that_no_longer_fits_is_left_out():
     commit(long="assert False", new="pass")
     record("test_long.py", "passed", OLD | {"seconds": 3599})
@@ -83,12 +85,14 @@ def test_a_scenario_that_no_longer_fits_is_left_out():
     assert run("--minutes", "1", "long") == 1
 
 
+@pytest.mark.slow
 def test_a_scenario_that_uses_up_the_whole_budget_times_out():
     commit(a="time.sleep(60)", b="pass")
     assert run("--minutes", "0.001") == 1
     assert outcomes() == {"test_a.py": {"timed-out"}}
 
 
+@pytest.mark.slow
 def test_sigterm_tears_the_scenario_down_and_records_nothing():
     commit(a="os.kill(os.getppid(), signal.SIGTERM); time.sleep(60)")
     assert run("a") == 130
@@ -96,12 +100,14 @@ def test_sigterm_tears_the_scenario_down_and_records_nothing():
     assert outcomes() == {}
 
 
+@pytest.mark.slow
 def test_a_result_is_recorded_only_for_a_commit_that_was_tested():
     commit(commits="os.system('git commit --allow-empty -m Next')", edits="pathlib.Path('new.py').touch()")
     assert run("commits", "edits") == 0
     assert outcomes() == {}
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("words", [(), ("a", "typo"), ("test_a.py::test_it",)])
 def test_wrong_arguments_run_nothing(words):
     commit(a="pass")

@@ -193,6 +193,7 @@ def test_the_endpoint_is_judged_from_the_nodes_that_can_be_asked():
     assert lost(before, after) == ["control plane endpoint is not Ready on w2: connection refused"]
 
 
+@pytest.mark.slow
 def test_the_baseline_of_5000_nodes_fits_into_a_lease():
     nodes = frozenset(f"ip-10-{number * 7919 % 65_536}.eu-central-1.compute.internal" for number in range(5000))
     served = {Workload("Node", name): BaselineEntry(nodes=frozenset({name})) for name in nodes}

@@ -15,6 +15,7 @@ NODE = Path(node.__file__).parent
 SCRIPTS = sorted(NODE.rglob("*.sh"))
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("script", SCRIPTS, ids=lambda path: str(path.relative_to(NODE)))
 def test_dash_can_parse_the_script(script: Path) -> None:
     subprocess.run(["dash", "-n", script], check=True, timeout=10)

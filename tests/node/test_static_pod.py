@@ -147,18 +147,21 @@ def run(tmp_path):
     return with_manifest
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("text", STYLES.values(), ids=STYLES)
 def test_every_style_reads_the_same(run, text):
     assert next(yaml.load_all(text, yaml.CSafeLoader)) == POD
     assert run(text, "static_pod etcd.yaml etcd").splitlines() == PARTS
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("text", STYLES.values(), ids=STYLES)
 def test_a_new_tag_changes_nothing_else(run, text):
     written = run(text, "set_manifest_tag etcd 3.6.11-0 etcd.yaml && cat etcd.yaml")
     assert written.rstrip("\n") == text.replace("etcd:3.6.5-0", "etcd:3.6.11-0").rstrip("\n")
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("image", "tag"),
     [("r:5000/etcd:3.6.5-0@sha256:abc", "3.6.5-0\n"), ("r:5000/etcd@sha256:abc", ""), ("r:5000/etcd", "")],

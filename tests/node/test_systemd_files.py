@@ -77,6 +77,7 @@ def test_usual_spellings_give_the_same_flags(tmp_path, text):
     assert _arguments([text], tmp_path) == [[IP, PAUSE]]
 
 
+@pytest.mark.slow
 def test_arguments_are_those_that_systemd_passes(tmp_path, systemd):
     texts = list(_files(250))
     blanks = str.maketrans("\t\r\n", "   ")
@@ -84,6 +85,7 @@ def test_arguments_are_those_that_systemd_passes(tmp_path, systemd):
         assert ours == [word.translate(blanks) for word in systemd(tmp_path / str(index))[1]], repr(texts[index])
 
 
+@pytest.mark.slow
 def test_an_edit_keeps_all_other_arguments_and_variables(tmp_path, systemd):
     texts = list(_files(120))
     for index, edited in enumerate(_run(texts, tmp_path, "with_flags $file ARGS node-ip --new=1")):

@@ -20,6 +20,7 @@ def run(script, shell="dash"):
     return subprocess.run([shell], input=script, check=True, capture_output=True, text=True, timeout=120).stdout
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("shell", ["dash", "bash"])
 @pytest.mark.parametrize(("ended", "slowness"), [("99.98", 1), ("100.01", 1), ("100.09", 3), ("160.00", 10)])
 def test_the_slowness_follows_from_the_duration_of_the_loop(shell, ended, slowness):
@@ -27,6 +28,7 @@ def test_the_slowness_follows_from_the_duration_of_the_loop(shell, ended, slowne
     assert run(f"{LIBRARY}{uptime}; measure_slowness; printenv SLOWNESS", shell) == f"{slowness}\n"
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("wait", "slowness", "seconds"),
     [
@@ -56,6 +58,7 @@ def test_a_fact_gets_the_slowness_and_a_longer_limit(comment, seconds):
     assert output.startswith(f"3\ntimeout -k 15 {seconds} ")
 
 
+@pytest.mark.slow
 def test_a_fact_that_hangs_is_stopped_and_named():
     _, output = probed("# Time limit: 1 s.\nexec sleep 100", slow_clock("1"))
     assert re.fullmatch(r".* example .* 1 s\n\n124", output)

@@ -75,6 +75,7 @@ def _kubectl(directory, count, *arguments):
         return list(pool.map(run, range(count)))
 
 
+@pytest.mark.slow
 def test_every_spelling_of_a_kubelets_configuration_gives_the_same_patch(tmp_path):
     texts = [spelled(KUBELET, random) for random in seeded(60)]
     found = _read_by_node(texts, tmp_path, "yaml_json $file ''")
@@ -169,6 +170,7 @@ def test_a_kubeconfig_is_read_as_kubectl_reads_it(tmp_path):
         assert ours.splitlines() == [cluster["server"], *pems, "0" if "token" in user else "1"], text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("edit", ["with_server $file https://[fd00::1]:443", "with_client_certificate $file /new.pem"])
 def test_an_edit_of_a_kubeconfig_changes_only_the_current_context(tmp_path, edit):
     kubeconfigs = [_kubeconfig(random) for random in seeded(30)]

@@ -8,6 +8,7 @@ from kubectl_upgrade import node
 from kubectl_upgrade.package_families import FAMILIES
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("name", FAMILIES)
 def test_the_actions_of_every_family_are_in_the_bundle(name: str) -> None:
     family = FAMILIES[name]

@@ -20,6 +20,7 @@ from kubectl_upgrade.planfile.write import write
 EXAMPLES = sorted((Path(__file__).parents[2] / "plans").glob("*.yaml"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda example: example.stem)
 def test_an_example_is_valid_and_formatted(example: Path) -> None:
     text = example.read_text()
@@ -40,6 +41,7 @@ def test_the_digest_ignores_formatting(single: str) -> None:
     assert digest(load_checked(edited.encode(), "p")) != digest(load_checked(single.encode(), "p"))
 
 
+@pytest.mark.slow
 def test_a_plan_for_five_thousand_workers_is_written_and_read_quickly(three: str) -> None:
     plan = load_checked(three.encode(), "p")
     nodes = tuple(

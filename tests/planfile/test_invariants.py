@@ -124,6 +124,7 @@ def test_harmless_steps_may_run_on_all_nodes_at_once(three: str) -> None:
     assert load_checked(three.replace(first, prepare + first).encode(), "p.yaml").hops[0].stages[0].stage == "prepare"
 
 
+@pytest.mark.slow
 def test_a_plan_with_excessive_work_is_refused_quickly(three: str) -> None:
     steps = ", ".join(f"{{do: mark-node, as: m{number}}}" for number in range(99))
     huge = three + "".join(f"  - {{stage: s{number}, targets: all, steps: [{steps}]}}\n" for number in range(190))

@@ -22,6 +22,7 @@ NAME = "p.yaml"
 CHEAP = 300
 
 
+@pytest.mark.slow
 @given(data=st.data())
 def test_a_written_plan_reads_back_equal(data: st.DataObject, random_plans: st.SearchStrategy[Plan]) -> None:
     plan = data.draw(random_plans)
@@ -30,6 +31,7 @@ def test_a_written_plan_reads_back_equal(data: st.DataObject, random_plans: st.S
     assert write(load_unchecked(text.encode(), NAME)) == text
 
 
+@pytest.mark.slow
 @given(data=st.data())
 def test_a_yaml_1_1_parser_reads_the_same_values(data: st.DataObject, random_plans: st.SearchStrategy[Plan]) -> None:
     plan = data.draw(random_plans)
@@ -37,6 +39,7 @@ def test_a_yaml_1_1_parser_reads_the_same_values(data: st.DataObject, random_pla
     assert yaml.safe_load(write(plan)) == encode(plan, for_review=True) | findings
 
 
+@pytest.mark.slow
 @given(data=st.data())
 def test_digest_ignores_order_and_written_defaults(data: st.DataObject, random_plans: st.SearchStrategy[Plan]) -> None:
     plan = data.draw(random_plans)
@@ -44,6 +47,7 @@ def test_digest_ignores_order_and_written_defaults(data: st.DataObject, random_p
     assert digest(load_unchecked(rewritten.encode(), NAME)) == digest(plan)
 
 
+@pytest.mark.slow
 @given(data=st.data())
 def test_every_other_change_gives_another_digest(data: st.DataObject, random_plans: st.SearchStrategy[Plan]) -> None:
     plan, other = data.draw(random_plans), data.draw(random_plans)
@@ -58,6 +62,7 @@ def test_bytes_are_refused_without_a_traceback(data: bytes) -> None:
         load_checked(data, NAME)
 
 
+@pytest.mark.slow
 @settings(max_examples=CHEAP)
 @given(st.lists(st.sampled_from([*"[]{}:,-?|>&*!%@`'\"#\n \t~", "a", "0", "<<", "---", "...", "\\u0000"]), max_size=60))
 def test_broken_yaml_is_refused_without_a_traceback(parts: list[str]) -> None:
@@ -65,6 +70,7 @@ def test_broken_yaml_is_refused_without_a_traceback(parts: list[str]) -> None:
         load_checked("".join(parts).encode(), NAME)
 
 
+@pytest.mark.slow
 @settings(max_examples=CHEAP)
 @given(data=st.data())
 def test_a_damaged_plan_is_read_or_refused_with_its_line(data: st.DataObject, three: str) -> None:
@@ -77,6 +83,7 @@ def test_a_damaged_plan_is_read_or_refused_with_its_line(data: st.DataObject, th
     assert refusal is None or (refusal.message.startswith(f"{NAME}:") and refusal.fix)
 
 
+@pytest.mark.slow
 @given(data=st.data())
 def test_random_plans_are_checked_without_a_traceback(
     data: st.DataObject, random_plans: st.SearchStrategy[Plan]

@@ -84,6 +84,7 @@ def test_a_plan_by_another_version_of_the_tool_is_accepted(three: str, made_by: 
     assert plan.made_by == made_by
 
 
+@pytest.mark.slow
 def test_an_unknown_field_names_the_newer_version_that_wrote_it(three: str) -> None:
     text = three.replace("do: mark-node", "do: mark-all")
     assert _refusal(text.replace('madeBy: "0.1"', 'madeBy: "0.0"')).fix == _refusal(text).fix

@@ -67,6 +67,7 @@ def test_fields_are_described() -> None:
     golden.check(control_plane["properties"]["address"]["description"], "InternalIP")
 
 
+@pytest.mark.slow
 def test_the_schema_names_an_error_in_a_step(validator: Draft202012Validator, three: str) -> None:
     document = yaml.safe_load(three)
     del document["hops"][0]["stages"][0]["steps"][6]["with"]["members"]
@@ -75,6 +76,7 @@ def test_the_schema_names_an_error_in_a_step(validator: Draft202012Validator, th
     golden.check(error.message)
 
 
+@pytest.mark.slow
 @settings(max_examples=100)
 @given(data=st.data())
 def test_schema_and_reading_agree(data: st.DataObject, validator: Draft202012Validator, sound: Any) -> None:
@@ -87,6 +89,7 @@ def test_schema_and_reading_agree(data: st.DataObject, validator: Draft202012Val
     assert bool(problems) == bool(errors), (problems, errors)
 
 
+@pytest.mark.slow
 @given(data=st.data())
 def test_schema_accepts_every_plan(
     data: st.DataObject, validator: Draft202012Validator, random_plans: st.SearchStrategy[Plan]

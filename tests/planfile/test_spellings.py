@@ -18,6 +18,7 @@ RENAMED = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("new", "old", "separator"), RENAMED)
 def test_either_name_gives_the_same_digest_and_both_are_refused(new, old, separator):
     assert new in TEXT

@@ -22,6 +22,7 @@ def holds(plan):
     return {step.hold_connections for step in plan.steps_of(OneRestart)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [Options(), Options(two_step=True)], ids=["upgrade", "two-step"])
 async def test_requests_to_a_single_control_plane_are_delayed_instead_of_failing(options):
     operator = Operator(sample(1, 1))
@@ -36,6 +37,7 @@ async def test_requests_to_a_single_control_plane_are_delayed_instead_of_failing
     golden.check(list(availability_lines(history))[-1], "delayed")
 
 
+@pytest.mark.slow
 async def test_a_reviewer_can_switch_the_hold_off():
     operator = Operator(sample(1, 1))
     text = write(await operator.plan(options=Options())).replace("holdConnections: true", "holdConnections: false")
@@ -62,6 +64,7 @@ async def test_with_ipvs_the_plan_does_not_say_that_pods_on_the_control_plane_wa
     golden.check_lines(write(plan), "IPVS mode")
 
 
+@pytest.mark.slow
 async def test_a_plan_that_was_made_without_the_hold_gets_none_when_the_node_can_hold():
     """Earlier releases made such plans wherever the kernel lacked xt_time."""
     operator = Operator(sample(1, 1))

@@ -68,6 +68,7 @@ async def _planned(model: ModelCluster, to: str, options: Options) -> str:
     return write(plan_upgrade(checked))
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("file", "model", "to", "options"),
     [
@@ -100,6 +101,7 @@ async def test_examples_are_what_the_planner_writes(file: str, model: ModelClust
     assert "result: blocker" not in text
 
 
+@pytest.mark.slow
 async def test_the_example_of_a_rollback_is_what_rollback_writes():
     operator = Operator(sample(3, 3, NOW))
     await operator.apply(await operator.plan(NEXT))

@@ -48,6 +48,7 @@ async def test_the_repository_is_queried_for_os_updates_without_an_upgrade() -> 
     assert [type(host.offers) for host in checked.facts.hosts.values()] == [Offers, Offers]
 
 
+@pytest.mark.slow
 async def test_a_plan_with_the_refresh_can_be_applied() -> None:
     operator = Operator(sample(workers=1))
     plan = await operator.plan("v1.35.4")
@@ -57,6 +58,7 @@ async def test_a_plan_with_the_refresh_can_be_applied() -> None:
     assert {node.packages["kubelet"] for node in operator.model.nodes.values()} == {TARGET}
 
 
+@pytest.mark.slow
 async def test_a_rollback_with_the_refresh_can_be_applied() -> None:
     operator, *_ = await upgraded(1, 1)
     plan = await rollback_plan(operator)

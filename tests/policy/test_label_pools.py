@@ -62,6 +62,7 @@ def timed(operator):
     return times
 
 
+@pytest.mark.slow
 async def test_three_pools_are_upgraded_in_their_order_with_their_own_limits():
     model = labelled(*["storage"] * 3, *["gpu"] * 6, *["web"] * 7, "")
     operator, plan = Operator(model), await planned(model, THREE)
@@ -89,6 +90,7 @@ async def test_three_pools_are_upgraded_in_their_order_with_their_own_limits():
     assert storage[1][0] - storage[0][1] < 300
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("node", "seconds", "before"), [("w3", 120, ""), ("w2", 1200, "w3"), ("w1", 420, "w2 w3")])
 async def test_a_blocked_drain_ends_at_the_timeout_of_its_pool(node, seconds, before):
     model = labelled("storage", "gpu", "web")
@@ -104,6 +106,7 @@ async def test_a_blocked_drain_ends_at_the_timeout_of_its_pool(node, seconds, be
     assert upgraded_workers(operator) == set(before.split())
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("pools", "expected"),
     [
@@ -150,6 +153,7 @@ async def test_workers_with_etcd_members_still_go_one_at_a_time():
     assert pool_limits(plan) == {"db-1": ("100%", 900), "db-2": ("1", 900)}
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("kind", ["to: v1.36.3", "reboot: always", "reboot: always\nreconfigure: true"])
 async def test_every_kind_of_plan_has_the_limits_of_the_pools(kind):
     model = labelled("storage", "gpu", "web", "")

@@ -26,6 +26,7 @@ def model(monkeypatch):
     return made
 
 
+@pytest.mark.slow
 def test_the_example_makes_a_plan_that_passes_a_strict_validation():
     done = run_program("plan", "-f", PLANS / "policy/upgrade.yaml", "-o", "p.yaml")
     assert done.returncode == 0, done.stderr
@@ -35,6 +36,7 @@ def test_the_example_makes_a_plan_that_passes_a_strict_validation():
     assert run_program("validate", "--strict", "p.yaml").returncode == 0
 
 
+@pytest.mark.slow
 def test_a_file_without_pools_makes_the_same_plan_as_its_flags():
     piped = run_program("plan", "-f", "-", stdin=HEADER + "to: 1.37\ncanary: 1\n")
     assert piped.returncode == 0, piped.stderr
@@ -47,6 +49,7 @@ def origin(plan):
     return next(line for line in plan.splitlines() if line.startswith("# Generated "))
 
 
+@pytest.mark.slow
 def test_the_header_names_the_policy_and_the_flags_but_nothing_of_this_machine():
     write_policy("to: 1.37\nsurge: true")
     flags = ["--surge=false", "--soak=10m", "--canary=1", "--restart-once=false"]
@@ -58,12 +61,14 @@ def test_the_header_names_the_policy_and_the_flags_but_nothing_of_this_machine()
     assert run_program(*origin(text).partition("upgrade-cp ")[2].split()).stdout == text
 
 
+@pytest.mark.slow
 def test_a_file_name_cannot_leave_the_header():
     Path("a\nsurge: [x]").write_text(HEADER)
     done = run_program("plan", "-f", "a\nsurge: [x]")
     assert load_checked(done.stdout.encode(), "p").surge == ()
 
 
+@pytest.mark.slow
 def test_check_takes_the_target_the_waivers_and_the_exclusions(model):
     def blockers(text):
         write_policy(f"to: v1.37.1\n{text}")
@@ -78,6 +83,7 @@ def test_check_takes_the_target_the_waivers_and_the_exclusions(model):
     assert blockers(f"exclude: [w1]\n{waiver}") == set()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["check", "plan"])
 @pytest.mark.parametrize(
     ("text", "name"),

@@ -68,6 +68,7 @@ def limits(choices):
     return {name: (one.max_unavailable, more.canary, more.soak_seconds, one.drain_seconds) for name, one, more in own}
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("text", SAME)
 def test_a_field_means_the_same_as_its_flag(text):
     assert policy_choices(text) == choices_of(*shlex.split(SAME[text])) != choices_of()
@@ -88,6 +89,7 @@ def test_a_policy_without_choices_changes_nothing():
     assert policy_choices("pools:\n# - name: web\nwaivers:\nexclude:\n") == choices_of()
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("text", "typed", "meant"),
     [
@@ -111,6 +113,7 @@ def test_a_flag_overrides_the_file(text, typed, meant):
     assert policy_choices(text, *typed.split()) == choices_of(*meant.split())
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("typed", "meant"),
     [
@@ -194,6 +197,7 @@ def test_a_mistake_names_its_line(text, line, name):
     golden.check([str(refused.value), refused.value.fix], f"upgrade.yaml:{line}:", name)
 
 
+@pytest.mark.slow
 def test_no_pool_can_have_the_name_of_another_stage():
     plans = (load_unchecked(file.read_bytes(), "p") for file in (ROOT / "plans").glob("*.yaml"))
     for name in {stage.stage for plan in plans for hop in plan.hops for stage in hop.stages} - {"workers"}:
@@ -227,6 +231,7 @@ def test_the_published_schema_is_current():
     assert schema.PUBLISHED.read_text() == schema.schema_text(), "run make schema"
 
 
+@pytest.mark.slow
 def test_the_schema_accepts_what_plan_accepts():
     """An editor keeps a date as a string."""
     validator = Draft202012Validator(schema.schema())

@@ -115,6 +115,7 @@ def release(tmp_path):
     return make
 
 
+@pytest.mark.slow
 def test_removed_features_are_drafted_with_their_source(release):
     old = release(
         "v1.40.2",

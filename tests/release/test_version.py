@@ -75,6 +75,7 @@ def test_the_version_is_one_word_that_version_parsers_accept():
     assert Version(printed).base_version == __version__
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("written_file", "suffix"),
     [("p.yaml", ""), (f"{PACKAGE}/__pycache__/x.pyc", ""), (f"{PACKAGE}/new.py", ".dirty"), ("README.md", ".dirty")],
@@ -110,6 +111,7 @@ def test_a_source_archive_names_its_commit(ours, theirs):
     assert find_commit(theirs / "source" / PACKAGE) == git(ours, "rev-parse", "HEAD")
 
 
+@pytest.mark.slow
 def test_a_wheel_that_is_built_from_the_sdist_in_another_repository_names_our_commit(ours, theirs):
     def build(source, target):
         words = [sys.executable, "-m", "hatchling", "build", "--target", target, "--directory", theirs / target]
@@ -130,6 +132,7 @@ def test_a_wheel_that_is_built_from_the_sdist_in_another_repository_names_our_co
     assert git(ours, "status", "--porcelain") == ""
 
 
+@pytest.mark.slow
 async def test_a_report_names_the_commit_of_the_run_and_a_plan_names_none():
     model = sample(1, 0)
     plan = await Operator(model).plan()

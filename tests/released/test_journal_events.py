@@ -20,6 +20,7 @@ def test_stored_events_keep_their_names(release):
     assert events - set(JournalEvent) <= {"crash-loops"}  # which nothing writes or reads any more
 
 
+@pytest.mark.repeated
 def test_an_unknown_event_changes_neither_the_state_nor_the_report(release):
     [file] = release.glob("broken-off/state/*/*/journal.jsonl")
     entries = list(read_entries(file))

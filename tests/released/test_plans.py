@@ -24,11 +24,13 @@ PLANS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("file", "expected"), PLANS.values(), ids=PLANS)
 def test_a_released_plan_is_valid_and_keeps_its_digest(file, expected):
     assert digest(validate(file.read_bytes(), str(file))) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "file",
     [
@@ -47,6 +49,7 @@ def test_a_released_plan_can_be_applied(file):
 BEFORE_STRICT = {"5705a85", "56b25c7", "947b15c", "45908930"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", [one.name for one in RELEASES if one.name not in BEFORE_STRICT])
 def test_an_unedited_released_plan_gets_no_new_warning(release):
     """`validate --strict` fails for any warning. Waivers are the only ones that these plans had at their release."""

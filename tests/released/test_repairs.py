@@ -24,6 +24,7 @@ def load(file):
     return load_any(file.read_bytes(), str(file))
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("scenario", SCENARIOS)
 async def test_a_plan_for_real_damage_is_applied(release, scenario):
     site = Site(SCENARIOS[scenario][0]())

@@ -88,6 +88,7 @@ def folder(release, plan, tmp_path):
     return found
 
 
+@pytest.mark.slow
 async def test_an_unfinished_run_can_be_finished(model, folder, plan):
     await Operator(model, folder).apply(plan)
     assert await leftovers(model) == []
@@ -96,6 +97,7 @@ async def test_an_unfinished_run_can_be_finished(model, folder, plan):
     assert set(runs.values()) == {1}, "a finished action of the released client was repeated"
 
 
+@pytest.mark.slow
 async def test_an_unfinished_run_can_be_taken_over_without_its_state_folder(model, plan):
     operator = Operator(model, Folder(3, "heir"))
     with golden.raises(LockedError):
@@ -106,6 +108,7 @@ async def test_an_unfinished_run_can_be_taken_over_without_its_state_folder(mode
     assert_upgraded(model, str(plan.cluster.to))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", [one for one in RELEASES if one.name == "45908930"], ids=lambda one: one.name)
 @pytest.mark.parametrize("has_journal", [True, False])
 async def test_an_unfinished_run_resumes_with_its_stored_baseline(model, folder, plan, has_journal):
@@ -130,6 +133,7 @@ async def _replayed(sample, only=""):
     return model, plan
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", CAMPAIGNS, ids=lambda release: release.name)
 async def test_a_paused_campaign_continues_with_its_approval(release):
     model, plan = await _replayed(release / "campaign-paused")
@@ -155,11 +159,13 @@ def test_labels_and_annotations_keep_their_names(release):
     assert {name: getattr(names, renamed.get(name, name)) for name in released} == released
 
 
+@pytest.mark.slow
 async def test_an_unfinished_run_can_be_aborted(model, folder):
     await abort(simulated_world(model, folder), ApplyOptions(who="ops@example", watch=lambda _: None, stop=Stop()))
     assert await leftovers(model) == []
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(("sample", "state"), [("finished", "done"), ("broken-off", "unfinished")])
 def test_a_released_state_folder_is_read(release, sample, state, tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))

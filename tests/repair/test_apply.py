@@ -41,6 +41,7 @@ def assert_left_alone(site):
     assert not site.holder
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("every", [71, pytest.param(11, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("scenario", SCENARIOS)
 def test_an_interrupted_repair_finishes(scenario, every):

@@ -88,6 +88,7 @@ def test_wrong_flags(words):
         run("plan", *words.split())
 
 
+@pytest.mark.slow
 def test_every_step_and_check_is_described():
     assert all(STEPS[step].title in run("explain", step) for step in STEPS if step != "backup-etcd")
     page = (ROOT / "docs/recovery.md").read_text()

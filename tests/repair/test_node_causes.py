@@ -29,6 +29,7 @@ async def test_a_fault_blocks_if_nothing_else_is_wrong(node, fault, check):
     assert blockers(await Site(Cluster().change(node, **fault)).plan()) == [(node, check)]
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("scenario", ["certificates", "member", "quorum"])
 async def test_the_same_faults_never_block_a_repair(scenario):
     for node, fault, _ in SECONDARY:

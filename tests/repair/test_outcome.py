@@ -42,6 +42,7 @@ async def planned(scenario):
     return site, await site.plan(**choices)
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("scenario", SCENARIOS)
 async def test_repaired_follows_a_write_through_each_api_server(scenario):
     site, plan = await planned(scenario)
@@ -51,6 +52,7 @@ async def test_repaired_follows_a_write_through_each_api_server(scenario):
     assert site.folder.nodes[CA].control_planes == machines
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("scenario", "nodes", "change", "named"),
     [

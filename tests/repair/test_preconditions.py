@@ -13,6 +13,7 @@ def broken(scenario, node, **changes):
     return Site(SCENARIOS[scenario][0]().change(node, **changes))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("scenario", "origin", "address"),
     [

@@ -54,6 +54,7 @@ def test_a_plan_with_default_options_has_no_departure(name):
     assert departures(example(name)) == ()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["three-control-planes", "two-steps", "new-settings", *OTHER_PURPOSES])
 def test_every_valid_edit_of_a_stage_changes_the_first_screen(name):
     plan = example(name)
@@ -87,6 +88,7 @@ def test_checksums_survive_another_encoding():
     assert edited_parts(example("three-control-planes"), text.encode("utf-16")) == []
 
 
+@pytest.mark.slow
 def test_every_released_plan_can_be_reviewed():
     files = [file for release in RELEASES for file in release.glob("plans/*.yaml")]
     assert files

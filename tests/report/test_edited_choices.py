@@ -71,6 +71,7 @@ def assert_edits_warn(kind, plan_with, but=()):
             assert warns(*plans) != (harmless or SAFEST.get(key) == now), (key, was, now)
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("name", [name for name, kind in STEPS.items() if fields_of(kind)])
 def test_every_field_of_a_step(name):
     step = values_of(STEPS[name])[0]
@@ -139,6 +140,7 @@ def test_a_released_plan_is_judged_without_recorded_values():
     assert names(text.replace("soakSeconds: 600", "soakSeconds: 1")) == {"edited/canary"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("directory", [PLANS, RELEASES[0].parent / "e9e9f789" / "plans"], ids=["new", "released"])
 def test_recorded_values_survive_a_search_and_replace(directory):
     text = (directory / "canary-and-window.yaml").read_text()

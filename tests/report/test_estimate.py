@@ -91,6 +91,7 @@ async def test_workers_are_counted_in_batches_after_the_first():
     assert [await drains(workers) for workers in (1, 2, 5, 6)] == [1, 2, 2, 3]
 
 
+@pytest.mark.slow
 async def test_the_next_run_learns_from_the_last_one():
     operator = Operator(sample(1, 2))
     first, history = await _apply(operator, await operator.plan())
@@ -103,6 +104,7 @@ async def test_the_next_run_learns_from_the_last_one():
     assert second.seconds == pytest.approx(history.total_seconds, rel=0.3)
 
 
+@pytest.mark.slow
 async def test_a_resumed_run_estimates_what_is_left():
     operator = Operator(sample(1, 2))
     plan = await operator.plan_and_crash(Fault(kind="client-kill", node="w2", action="replace-kubelet"))

@@ -22,6 +22,7 @@ from tests.support.html import Seen
 from tests.support.simulated_runs import SimulatedRun
 
 
+@pytest.mark.slow
 def test_a_page_shows_foreign_text_as_text(interrupted_run: SimulatedRun) -> None:
     seen = Seen(html_of(interrupted_run.report()))
     text = "".join(seen.texts)

@@ -51,6 +51,7 @@ def removals(stages):
             yield f"{stage.stage}/{stage.targets[0]}", (*before, replace(stage, targets=stage.targets[1:]), *after)
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     "plan",
     [
@@ -109,6 +110,7 @@ async def test_a_flag_that_removes_a_safeguard_is_a_warning():
     assert "removed/try-control-plane" in names(plan)
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("name", ["etcd's patch upgrade removed", "expired waiver", "backup removed", "trial removed"])
 async def test_apply_refuses_exactly_the_edits_that_are_marked_as_refused(name):
     file = EDITS[name].text().encode()

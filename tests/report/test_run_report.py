@@ -64,12 +64,14 @@ def test_a_report_counts_etcd_members_over_time(interrupted_run: SimulatedRun) -
     assert counts.count(2) == 3
 
 
+@pytest.mark.slow
 def test_held_requests_are_no_outage() -> None:
     report = simulate_run(1, 1, one_restart=True).report()
     (measured,) = report.measured
     assert (report.outages, measured.failed, measured.delayed) == ([], 0, 2)
 
 
+@pytest.mark.slow
 def test_outages_have_their_time() -> None:
     """The only control plane is unavailable while kubeadm replaces its static pods."""
     report = simulate_run(1, 1, one_restart=False).report()
@@ -97,6 +99,7 @@ def test_a_killed_client_of_a_released_version_has_left_no_figures(interrupted_r
     assert report.unmeasured[0].since == min(stage.began for stage in report.stages)
 
 
+@pytest.mark.slow
 def test_only_a_complete_measurement_says_always_available() -> None:
     run = simulate_run(3, 1)
     assert api_availability(run.report()) == "always available"

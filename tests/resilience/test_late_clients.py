@@ -15,6 +15,7 @@ from tests.resilience.world import cluster
 from tests.support.operator import Operator, assert_upgraded, leftovers
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("call", "node"), [("nodes.install", "cp1"), ("nodes.raise_fence", "cp1"), ("nodes.raise_fence", "w1")]
 )

@@ -7,6 +7,7 @@ import pytest
 from tests.resilience.life import Life, defect_of
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "life",
     [

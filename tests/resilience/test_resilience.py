@@ -31,6 +31,7 @@ COMMANDS: dict[str, Command] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "words"),
     [
@@ -72,6 +73,7 @@ def test_every_kind_of_crash_is_in_the_matrix() -> None:
     assert len({str(case) for case in cases}) == len(cases) > 300
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("phase", ["exchange", "restart"])
 def test_a_reboot_puts_a_half_replaced_control_plane_back_which_is_then_replaced(phase: str) -> None:
     model = cluster()
@@ -91,6 +93,7 @@ def test_a_reboot_puts_a_half_replaced_control_plane_back_which_is_then_replaced
     assert "installed kubelet 1.35.4" in tries[1].after["packages"].text
 
 
+@pytest.mark.slow
 def test_the_crash_matrix_finds_errors() -> None:
     """A reboot without recovery, like a defect of the engine."""
     case = next(case for case in crash_matrix.cases(3) if case.how == "client-kill" and case.state == "deleted")
@@ -100,6 +103,7 @@ def test_the_crash_matrix_finds_errors() -> None:
     assert difference(changed, expected).startswith(".kube-proxy: ")
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not CAN_BRANCH, reason="cases only share a run with Python 3.11")
 def test_a_forked_case_reports_its_own_result() -> None:
     *_, good = (case for case in crash_matrix.cases(1) if case.how == "ssh-cut")

@@ -74,6 +74,7 @@ async def test_a_node_shows_its_new_boot_id_when_its_kubelet_has_reported_it():
     assert await shown() == node.boot_id
 
 
+@pytest.mark.slow
 async def test_the_test_pod_does_not_start_without_a_kubelet():
     operator = Operator(sample(1, 2))
     kubelet = operator.model.nodes["w1"].kubelet

@@ -7,6 +7,8 @@ import os
 import subprocess
 import sys
 
+import pytest
+
 from kubectl_upgrade.model.errors import AccessError
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.loop import run
@@ -74,6 +76,7 @@ def test_another_seed_is_another_run(operate: Operate) -> None:
     assert _once(operate, 1) != _once(operate, 2)
 
 
+@pytest.mark.slow
 def test_hash_randomisation_does_not_matter() -> None:
     printed = {
         subprocess.run(

@@ -22,6 +22,7 @@ def _last_attempt(operator: Operator, node: str) -> str:
     return [record.output for record in operator.model.trace if (record.node, record.action) == (node, ACTION)][-1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("phase", "kept"), [("exchange", False), ("restart", True)])
 async def test_a_killed_attempt_is_kept_if_its_new_components_are_ready(phase: str, *, kept: bool) -> None:
     operator = Operator(sample(3, 0))

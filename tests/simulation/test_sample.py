@@ -116,6 +116,7 @@ def test_an_unknown_minor_is_refused() -> None:
         sample(version="v1.99.0")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("start", "target"), [("v1.28.15", "v1.29.15"), ("v1.29.4", "v1.33.4")])
 async def test_a_plan_for_old_minors_can_be_rehearsed(start: str, target: str) -> None:
     plan = await Operator(sample(1, 1, start)).plan(target)
@@ -130,6 +131,7 @@ async def test_a_plan_for_a_minor_that_is_not_simulated_gets_a_clear_error() -> 
         from_plan(replace(plan, cluster=replace(plan.cluster, to=Version.parse("v1.99.0"))))
 
 
+@pytest.mark.slow
 async def test_five_thousand_workers_take_little_time() -> None:
     begun = process_time()
     model = sample(3, 5_000, pods_per_worker=8)
@@ -145,6 +147,7 @@ async def test_five_thousand_workers_take_little_time() -> None:
     assert process_time() - begun < 20
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("tag", ["3.6.6-0", "v3.6.6", "3.6.6", "v3.6.6-arm64"])
 async def test_a_plan_with_a_pinned_etcd_can_be_rehearsed(tag: str) -> None:
     model = sample(1, 0, "v1.35.4")

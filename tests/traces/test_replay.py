@@ -27,6 +27,7 @@ _FACTOR, _SHORT = 3.0, 5.0
 _BUSY = 2.0
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("trace", RECORDINGS, ids=lambda trace: f"{trace.node}-{trace.action}")
 async def test_the_simulation_matches_the_recording(trace: Trace) -> None:
     replayed = await replay(trace)
@@ -68,6 +69,7 @@ def test_every_modelled_action_has_a_recording() -> None:
     assert unrecorded(RECORDINGS) == []
 
 
+@pytest.mark.slow
 async def test_the_actions_of_a_rollback_can_be_replayed() -> None:
     """A replay has to recreate what earlier actions left on the node, such as a backup."""
     operator = Operator(sample(1, 1, "v1.36.3"))

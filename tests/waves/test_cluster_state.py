@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Any
 
+import pytest
+
 from kubectl_upgrade.engine.campaigns.cluster_state import cluster_state
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.names import RESULTS_PATH
@@ -49,6 +51,7 @@ async def test_without_the_api_server_an_interrupted_run_is_found_on_the_nodes()
     assert (found.state, found.changed) == ("running", True)
 
 
+@pytest.mark.slow
 async def test_a_retry_that_was_killed_still_counts_as_a_failure():
     job = await scheduler(workers=1)
     job.model.faults.add(fails("w1"))

@@ -27,6 +27,7 @@ def test_a_campaign_survives_random_kills(fleet):
     assert campaign.interrupted
 
 
+@pytest.mark.slow
 def test_prepare_apply_and_status_name_each_context(fleet):
     fleet.add("eu-1"), fleet.add("eu-2", "canary")
     prepared = fleet.run("prepare", fleet.plans, "--parallel=2")
@@ -50,6 +51,7 @@ def test_prepare_apply_and_status_name_each_context(fleet):
     assert [one["nodesAtTarget"] for one in status["clusters"]] == [1, 2]
 
 
+@pytest.mark.slow
 def test_a_wrong_or_unknown_context_stops_the_whole_wave(fleet):
     for context in ("a", "b", "c", "d"):
         fleet.add(context)
@@ -61,6 +63,7 @@ def test_a_wrong_or_unknown_context_stops_the_whole_wave(fleet):
     assert "typo.upgrade.yaml: reading kubeconfig" in done.stderr
 
 
+@pytest.mark.slow
 def test_the_real_client_asks_each_context_in_a_forked_child(plans, tmp_path):
     with serving() as api:
         api.answers = [(200, {"metadata": {"uid": "of-another-cluster"}})]
@@ -77,6 +80,7 @@ def test_the_real_client_asks_each_context_in_a_forked_child(plans, tmp_path):
     assert asked == [("GET", "Bearer eu-1"), ("GET", "Bearer eu-2")]
 
 
+@pytest.mark.slow
 def test_changed_unreachable_and_unprepared_clusters_hold_up_no_other(fleet):
     changed, dark, no_packages, healthy = (fleet.add(context) for context in ("a1", "b", "c", "d"))
     fleet.add("a0")
@@ -93,6 +97,7 @@ def test_changed_unreachable_and_unprepared_clusters_hold_up_no_other(fleet):
     assert_upgraded(healthy.model)
 
 
+@pytest.mark.slow
 def test_without_a_campaign_a_failure_halts_the_wave_and_a_repeat_continues_it(fleet):
     sites = [fleet.add("a"), fleet.add("b"), fleet.add("c")]
     sites[1].model.faults.add(Fault(kind="action-fails", action="apt-install-kubeadm"))
@@ -102,6 +107,7 @@ def test_without_a_campaign_a_failure_halts_the_wave_and_a_repeat_continues_it(f
     assert (fleet.run("apply", fleet.plans, "--yes").returncode, fleet.started) == (0, ["a", "b", "b", "c"])
 
 
+@pytest.mark.slow
 def test_forgetting_the_campaign_reboots_nothing_again_and_is_no_success(fleet):
     _, late = fleet.add("a", "reboot"), fleet.add("b", "reboot")
     assert fleet.run("apply", fleet.plans, "--campaign=c", "--yes", "--parallel=2").returncode == 0
@@ -113,6 +119,7 @@ def test_forgetting_the_campaign_reboots_nothing_again_and_is_no_success(fleet):
     assert "b  error: this plan belongs to campaign c" in done.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("number", "code", "message"),
     [(signal.SIGINT, 8, "a  stopping after the running step"), (signal.SIGTERM, 143, "a  detached")],
@@ -129,6 +136,7 @@ def test_a_signal_reaches_the_running_clusters_and_starts_no_more(fleet, number,
     assert "2 clusters: 1 stopped, 1 pending" in done.stderr
 
 
+@pytest.mark.slow
 def test_a_killed_child_counts_as_a_failure_and_silence_is_explained(fleet):
     first, _ = fleet.add("a"), fleet.add("b")
     callers = []
@@ -142,6 +150,7 @@ def test_a_killed_child_counts_as_a_failure_and_silence_is_explained(fleet):
     assert "its process was killed by signal 9" in done.stderr
 
 
+@pytest.mark.slow
 def test_a_new_parent_waits_for_the_children_of_a_killed_one(fleet):
     first, second = fleet.add("a"), fleet.add("b")
     words = ("apply", fleet.plans, "--campaign=c", "--yes")
@@ -156,6 +165,7 @@ def test_a_new_parent_waits_for_the_children_of_a_killed_one(fleet):
     assert_upgraded(second.model)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("answer", "code"), [("y", 8), ("yes", 0)])
 def test_one_confirmation_covers_the_wave(fleet, answer, code):
     fleet.add("a"), fleet.add("b")

@@ -29,6 +29,7 @@ def test_an_empty_directory_is_refused(command, tmp_path):
     assert "ignoring" in done.stderr
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("command", COMMANDS)
 def test_two_plans_for_one_cluster_are_refused(command, plans):
     (plans / "copy.yaml").write_bytes((plans / "eu-1.upgrade.yaml").read_bytes())
@@ -44,6 +45,7 @@ def test_two_files_for_one_context_are_refused(plans):
         read_wave(plans)
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     "name",
     [
@@ -117,6 +119,7 @@ def test_a_wrong_digest_is_refused_with_a_last_event(plans):
     assert (done.returncode, event["event"], event["exitCode"]) == (3, "wave-ends", 3)
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     ("flags", "message"),
     [
@@ -134,6 +137,7 @@ def test_flags_that_do_not_fit_a_directory_are_refused(flags, message, plans):
     assert message in done.stderr
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     "command", [["apply", "--max-failures=1"], ["apply", "--parallel=2"], ["prepare", "--parallel=2"]]
 )

@@ -19,6 +19,7 @@ from kubectl_upgrade.simulation.world import simulated_world
 from tests.support.operator import Operator
 
 
+@pytest.mark.slow
 def test_each_cluster_gets_a_row_whatever_is_wrong_with_it(fleet):
     fleet.add_cluster("eu-10", sample(1, 1)).model.epoch = datetime(2026, 11, 1, tzinfo=UTC)
     blocked, dark, no_ssh = (fleet.add_cluster(name, sample(1, 1)).model for name in ("eu-2", "eu-3", "eu-4"))
@@ -53,6 +54,7 @@ def test_each_cluster_gets_a_row_whatever_is_wrong_with_it(fleet):
     assert all(site.model.trace == [] for site in fleet.sites.values())
 
 
+@pytest.mark.slow
 def test_a_cluster_that_is_too_old_is_not_reported_as_up_to_date(fleet):
     model = fleet.add_cluster("old", sample(1, 0, "v1.28.15")).model
     model.configuration.version = Version.parse("v1.27.16")
@@ -63,6 +65,7 @@ def test_a_cluster_that_is_too_old_is_not_reported_as_up_to_date(fleet):
     assert "too old" in row["message"]
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     "flags",
     [["--contexts=a,typo"], ["--contexts="], ["--contexts=a", "--all-contexts"], ["--all-contexts", "--token=secret"]],
@@ -118,6 +121,7 @@ async def test_the_earliest_expiry_skips_a_certificate_that_is_rotated(name, day
     assert (found.at.timestamp() == early.ends, found.expired) == (counts, days < 0)
 
 
+@pytest.mark.slow
 async def test_an_upgrade_leaves_the_newest_backup():
     operator = Operator(sample(1, 0))
     clock = simulated_world(operator.model).clock

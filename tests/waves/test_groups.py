@@ -55,11 +55,13 @@ def _edits(value, path=""):
         yield path, value + (1 if isinstance(value, int) else "1")
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("example", EXAMPLES)
 def test_the_same_plan_for_another_cluster_is_in_the_same_group(example):
     assert _shape(renamed(example, 1)) == _shape(renamed(example, 2))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "example",
     [name if name == "with-a-waiver" else pytest.param(name, marks=pytest.mark.slow) for name in EXAMPLES],
@@ -128,6 +130,7 @@ def test_a_plan_without_its_checksums_is_reviewed_separately():
     assert _shape(text) != _shape(text.partition("# Checksums")[0])
 
 
+@pytest.mark.slow
 def test_every_format_shows_the_odd_plan_and_the_same_digest(plans):
     odd = renamed("three-control-planes", 3).replace("unmanagedPods: stop", "unmanagedPods: delete")
     (plans / "a-shop.yaml").write_text(odd)

@@ -40,6 +40,7 @@ def twelve(tmp_path_factory):
     return directory
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("form", ["text", "markdown"])
 def test_the_first_screen_has_each_warning_once_with_its_clusters(twelve, form):
     screen = show(twelve, "-o", form).rpartition("Group 1: ")[0]
@@ -54,6 +55,7 @@ def test_json_has_the_contexts_of_each_warning(twelve):
     assert (warning["name"], warning["contexts"]) == ("no-backup", ["eu-3", "eu-10"])
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("limit", [100, 900, 3000, 12_000])
 def test_a_shortened_review_keeps_its_beginning_and_closes_every_block(twelve, limit):
     text = show(twelve, "-o", "markdown", "--max-bytes", limit)
@@ -105,6 +107,7 @@ class Repository:
         return subprocess.run(["bash", "-e", "-c", lines], cwd=self.files, env=environment, check=False).returncode
 
 
+@pytest.mark.slow
 def test_the_workflow_reviews_changed_plans_and_fails_for_a_warning(tmp_path):
     repository, plan = Repository(tmp_path), renamed("three-control-planes", 1)
     repository.commit({"prod/a.upgrade.yaml": plan})

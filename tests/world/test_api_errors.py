@@ -75,12 +75,14 @@ def test_an_untrusted_server_certificate_is_reported(tmp_path) -> None:
     assert answer.startswith(f"cannot reach {api.url}: its certificate is not accepted: Hostname mismatch")
 
 
+@pytest.mark.slow
 def test_a_broken_connection_is_reported(tmp_path) -> None:
     with serving() as api:
         api.answers = ["drop"]
         golden.check(failure(tmp_path, api.url), api.url)
 
 
+@pytest.mark.slow
 def test_a_server_that_never_answers_is_asked_once(tmp_path) -> None:
     with serving() as api:
         api.answers = ["hang"]

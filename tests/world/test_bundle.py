@@ -46,6 +46,7 @@ def test_our_bundle_holds_the_helper_and_every_action() -> None:
     assert not [path for path in files if path.startswith("facts/")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("shell", [["dash"], ["bash", "--posix"]], ids=["dash", "bash"])
 def test_a_truncated_probe_runs_nothing(shell: list[str]) -> None:
     program = for_pipe(probe(["host"]))

@@ -45,6 +45,7 @@ def test_a_plugin_gets_the_cluster_and_runs_once(api: Api, tmp_path: Path) -> No
     assert cluster_info["certificate-authority-data"]
 
 
+@pytest.mark.slow
 def test_a_token_is_renewed_when_it_expires_or_is_refused(api: Api, tmp_path: Path) -> None:
     """The plugin counts its calls. Its second token expires at once, and the server refuses the third."""
     api.answers = [(200, {}), (200, {}), (401, {}), (200, {}), (401, {})]
@@ -135,6 +136,7 @@ def test_a_plugin_in_the_working_directory_is_not_run(
     assert not (tmp_path / "ran").exists()
 
 
+@pytest.mark.slow
 def test_a_plugin_prompts_on_the_terminal_while_stdout_is_a_file(api: Api, tmp_path: Path) -> None:
     """As with `plan > p.yaml`: the prompt is shown, the answer is read, and neither gets into the file."""
     api.answers = [(200, {"kind": "Node"})]

@@ -134,6 +134,7 @@ async def test_kubectl_in_a_hook_meets_the_same_cluster(tmp_path: Path) -> None:
     assert "clusters:[{name:upgrade-cp,cluster:{server:https://192.0.2.9" in said
 
 
+@pytest.mark.slow
 async def test_a_hook_that_hangs_is_ended_with_all_that_it_started(tmp_path: Path) -> None:
     text = f"trap 'echo told to end; exit 0' TERM; sleep 300 & echo $! >{tmp_path}/child; echo begun; wait"
     assert await run(tmp_path, text, limit=1) == (None, "begun\ntold to end\n")
@@ -147,6 +148,7 @@ async def test_a_command_with_its_own_process_group_does_not_outlive_its_hook(tm
     wait_until_gone(child.read_text())
 
 
+@pytest.mark.slow
 async def test_a_hook_that_will_not_end_is_killed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("kubectl_upgrade.world.hook_process._SECONDS_TO_END", 0.5)
     text = f"trap '' TERM; echo $$ >{tmp_path}/pid; while :; do sleep 0.1; done"
@@ -169,6 +171,7 @@ async def test_output_is_bounded_and_keeps_its_end(tmp_path: Path) -> None:
     assert said.endswith("the end\n")
 
 
+@pytest.mark.slow
 async def test_no_secret_of_a_hook_is_told(tmp_path: Path) -> None:
     secret = "c2VjcmV0" * 8
     (tmp_path / "key").write_text(KEY.format(f"{secret}\n{secret}"))
@@ -188,6 +191,7 @@ async def test_no_secret_of_a_hook_is_told(tmp_path: Path) -> None:
     assert said.endswith("over\n")
 
 
+@pytest.mark.slow
 def test_a_hook_ends_with_its_client(tmp_path: Path) -> None:
     child = f"echo $$ >{tmp_path}/child; echo $0 >{tmp_path}/pid; exec sleep 300"
     file = hook(tmp_path, f"timeout 300 sh -c '{child}' $$ & wait")
@@ -206,6 +210,7 @@ asyncio.run(HooksDirectory(Path({str(tmp_path)!r})).run(call, print))
         wait_until_gone((tmp_path / name).read_text())
 
 
+@pytest.mark.slow
 async def test_a_detached_client_ends_its_hook(tmp_path: Path) -> None:
     running = asyncio.create_task(run(tmp_path, f"echo $$ >{tmp_path}/pid; exec sleep 300"))
     await asyncio.to_thread(wait_for_text, tmp_path / "pid")

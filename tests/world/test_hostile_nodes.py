@@ -40,6 +40,7 @@ def encoded(data: bytes) -> str:
     return b64encode(data).decode()
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     "line",
     [
@@ -57,6 +58,7 @@ async def test_a_malformed_fact_is_an_error_without_a_traceback(stub: Stub, line
         await ask(lambda nodes: nodes.probe(MACHINE, ["host"]))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "answer",
     [
@@ -88,6 +90,7 @@ async def test_a_valid_answer_is_understood(stub: Stub) -> None:
         await ask(lambda nodes: nodes.raise_fence(MACHINE, FENCE))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("state", ["exited", "exited \u0663", f"exited {'9' * 5000}", "running 1", "dead", "exited -1"])
 async def test_an_unknown_state_is_refused(stub: Stub, state: str) -> None:
     stub(says(f"upgrade-cp: {state}"))
@@ -95,6 +98,7 @@ async def test_an_unknown_state_is_refused(stub: Stub, state: str) -> None:
         await ask(lambda nodes: nodes.wait(MACHINE, UNIT, 0))
 
 
+@pytest.mark.slow
 async def test_endless_output_is_cut_off(stub: Stub) -> None:
     """Every answer has the maximal size, so the client asks for more."""
     stub(answering("echo 'upgrade-cp: exited 0'; head -c 65536 /dev/zero | tr '\\0' x"))
@@ -108,6 +112,7 @@ async def test_an_endless_answer_is_cut_off(stub: Stub) -> None:
         await ask(lambda nodes: nodes.probe(MACHINE, ["host"]))
 
 
+@pytest.mark.slow
 async def test_secrets_in_a_nodes_output_are_removed(stub: Stub) -> None:
     stub(says("upgrade-cp: exited 100\nE: https://user:canary@mirror/v1.35 403\n--token=canary\nBearer canary12345"))
     assert "canary" not in (await ask(lambda nodes: nodes.wait(MACHINE, UNIT, 0))).output

@@ -38,6 +38,7 @@ def test_a_kubeconfig_can_impersonate_a_user(api: Api, tmp_path: Path) -> None:
     assert api.requests[0].header("Impersonate-Group") == ["dev"]
 
 
+@pytest.mark.slow
 def test_flags_override_the_kubeconfig(api: Api, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     api.answers = [(200, {})]
     one = kubeconfig(tmp_path, "http://127.0.0.1:1", {"token": "of-one"}, "one")

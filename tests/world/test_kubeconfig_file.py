@@ -41,6 +41,7 @@ def answers(api, options) -> None:
     assert api.requests[-1].header("Authorization") == ["Bearer canary"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 @pytest.mark.parametrize("newline", ["\n", "\r\n"])
 def test_encodings_with_a_byte_order_mark_are_accepted(api, tmp_path, encoding, newline) -> None:
@@ -71,6 +72,7 @@ def test_wrapped_base64_is_accepted(api, tmp_path) -> None:
     answers(api, options)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("encoding", ["utf-8", "latin-1", "utf-16"])
 def test_a_certificate_authority_with_a_comment_is_accepted(api, tmp_path, encoding) -> None:
     (tmp_path / "ca").write_bytes(f"# für Köln\n{certificate().read_text()}".encode(encoding))
@@ -112,6 +114,7 @@ def test_an_unknown_context_is_reported_with_the_known_ones(tmp_path) -> None:
     assert caught.value.fix == "choose one of these with --context: 2026-01-01"
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize("content", [None, "", " \n"])
 def test_the_token_is_used_when_the_token_file_is_empty(api, tmp_path, content) -> None:
     if content is not None:

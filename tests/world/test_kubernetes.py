@@ -87,6 +87,7 @@ def test_a_reduced_list_keeps_the_results_of_each_page(api: Api, options: Kubern
     ]
 
 
+@pytest.mark.slow
 def test_an_expired_reduced_list_starts_again_by_pages(api: Api, options: KubernetesOptions) -> None:
     first = (200, {"metadata": {"continue": "t"}, "items": [{"n": 1}]})
     gone = (410, {"reason": "Expired", "message": "too old"})
@@ -100,6 +101,7 @@ def test_an_expired_reduced_list_starts_again_by_pages(api: Api, options: Kubern
     assert error.value.status == 410
 
 
+@pytest.mark.slow
 def test_the_next_page_is_requested_while_one_is_read(api: Api, options: KubernetesOptions) -> None:
     api.answers = [(200, {"metadata": {"continue": "t"}, "items": [{"n": 1}]}), (200, {"items": [{"n": 2}]})]
 
@@ -111,6 +113,7 @@ def test_the_next_page_is_requested_while_one_is_read(api: Api, options: Kuberne
         assert ask(lambda cluster: cluster.list_mapped("/api/v1/pods", keep)) == (1, 2)
 
 
+@pytest.mark.slow
 def test_results_of_an_expired_list_are_dropped(api: Api, options: KubernetesOptions) -> None:
     first = (200, {"metadata": {"continue": "t"}, "items": [{"n": 1}]})
     api.answers = [first, (410, {"reason": "Expired"}), first, (200, {"items": [{"n": 2}]})]
@@ -143,6 +146,7 @@ def test_a_compressed_list_is_read(api: Api, options: KubernetesOptions) -> None
     assert [request.header("Accept-Encoding") for request in api.requests] == [["gzip"], ["identity"]]
 
 
+@pytest.mark.slow
 def test_a_broken_connection_during_a_list_is_an_error(api: Api, options: KubernetesOptions) -> None:
     api.answers = [(200, Body(b'{"metadata":{},"items":[{"n":1},', missing=10))]
     with asking(options) as ask, pytest.raises(ApiError, match="no response from") as error:
@@ -205,6 +209,7 @@ def test_changes_are_sent_as_the_api_wants_them(api: Api, options: KubernetesOpt
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("status", "kind", "reason"),
     [
@@ -252,6 +257,7 @@ def test_a_request_is_repeated_when_the_server_has_become_ready(api: Api, option
         assert ask(lambda cluster: cluster.get(NODE)) == {"kind": "Node"}
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(
     "ready", [(403, {"reason": "Forbidden", "message": "readyz"}), (500, b"[-]poststarthook"), "drop"]
 )
@@ -289,6 +295,7 @@ def test_a_patch_of_another_uid_is_a_conflict(api: Api, options: KubernetesOptio
     assert type(caught.value) is ApiError
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("status", "page"), [(502, b"<html>Bad\n gateway</html>"), (599, b""), (503, b'{"a": 1}')])
 def test_an_html_page_of_a_proxy_is_an_error(api: Api, options: KubernetesOptions, status: int, page: bytes) -> None:
     api.answers = [(status, page)]
@@ -309,6 +316,7 @@ def test_credentials_are_not_sent_to_a_redirect(api: Api, options: KubernetesOpt
     assert caught.value.status == 302
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "read", [lambda cluster: cluster.get(NODE), lambda cluster: cluster.dry_run_patch(NODE, {})], ids=["get", "dry run"]
 )
@@ -320,6 +328,7 @@ def test_a_read_is_repeated_wherever_its_connection_breaks(api, options, read) -
     assert (api.closed_handshakes, len(api.requests)) == (0, 3)
 
 
+@pytest.mark.slow
 def test_a_load_balancer_without_servers_is_tried_four_times(api, options) -> None:
     api.closed_handshakes = 10
     with asking(options) as ask, pytest.raises(ApiError, match="closed the connection") as caught:
@@ -350,6 +359,7 @@ def test_a_change_is_never_sent_twice(api: Api, options: KubernetesOptions) -> N
         assert len(api.requests) == 1
 
 
+@pytest.mark.slow
 def test_a_request_ends_with_the_timeout(api: Api, options: KubernetesOptions) -> None:
     api.answers = ["hang"]
     short = KubernetesOptions(kubeconfig=options.kubeconfig, request_timeout_seconds=0.5)
@@ -368,6 +378,7 @@ def test_an_api_server_that_does_not_run_is_reported(tmp_path: Path) -> None:
     assert "canary" not in caught.value.message
 
 
+@pytest.mark.slow
 async def test_requests_run_in_parallel(api: Api, options: KubernetesOptions) -> None:
     """No request is answered until all of them have arrived."""
     api.answers, api.together = ["wait"], threading.Barrier(16)
@@ -387,6 +398,7 @@ def test_a_path_cannot_contain_parent_folders(api: Api, options: KubernetesOptio
 BUSY = (429, {"reason": "TooManyRequests", "message": "please try again later"})
 
 
+@pytest.mark.slow
 def test_a_busy_server_is_asked_again_after_its_retry_time(api: Api, options: KubernetesOptions) -> None:
     api.retry_after = 1
     api.answers = [BUSY, (200, {"n": 1})]

@@ -28,6 +28,7 @@ async def limit_of_call(nodes, machine):
     return round(wait.ends - wait.began)
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(("reported", "factor"), [("1", 1), ("4", 4), ("1000", 1), ("0", 1)])
 async def test_only_the_slow_node_gets_longer_limits(stub, reported, factor):
     stub(answering(f"echo upgrade-cp-slowness {reported}; echo 'upgrade-cp: running'"))

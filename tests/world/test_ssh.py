@@ -39,6 +39,7 @@ async def test_a_program_runs_as_root(sshd: Sshd) -> None:
     assert (answer.stdout, answer.stderr) == (b"0\n", "no\n")
 
 
+@pytest.mark.slow
 async def test_doas_makes_a_user_root(stub: Stub, tmp_path: Path) -> None:
     """Runs the real doas as `nobody`. A namespace hides this machine's /etc behind a rule that permits it."""
     if shutil.which("doas", path="/usr/bin") is None:
@@ -109,12 +110,14 @@ async def test_invalid_addresses_are_refused(address: str) -> None:
         await call(SshOptions(), Machine("cp1", address))
 
 
+@pytest.mark.slow
 async def test_connecting_by_node_name(stub: Stub) -> None:
     stub(answering('for word; do shift; [ "$word" != -- ] || break; done; echo "$1"'))
     assert (await call(SshOptions(destination="name"))).stdout == b"cp1\n"
     assert (await call(SshOptions())).stdout == b"127.0.0.1\n"
 
 
+@pytest.mark.slow
 async def test_a_call_that_takes_too_long_is_ended(stub: Stub) -> None:
     stub("case $* in *-O*) ;; *) sleep 60 & wait ;; esac")
     began = time.monotonic()
@@ -139,6 +142,7 @@ async def test_sudo_makes_a_user_root(stub: Stub) -> None:
     assert (await call(SshOptions())).stdout == b"by sudo\nyes\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "refusal",
     [

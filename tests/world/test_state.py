@@ -183,6 +183,7 @@ def test_a_journal_truncated_at_any_byte_keeps_its_whole_lines(tmp_path: Path) -
         assert read(path) == [*ENTRIES[:complete], {"after": length}]
 
 
+@pytest.mark.slow
 def test_no_flipped_bit_is_read_as_something_else(tmp_path: Path) -> None:
     path = tmp_path / "journal.jsonl"
     whole = written(path)
