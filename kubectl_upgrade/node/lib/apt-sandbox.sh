@@ -40,8 +40,14 @@ copy_system_lists() {
     mkdir -p "$run_sandbox/lists/partial" "$run_sandbox/archives/partial" || fail_to_write "$run_sandbox"
     find "$run_sandbox/lists" -type f -delete
     for list in /var/lib/apt/lists/*; do
-        [ ! -f "$list" ] || [ "${list##*/}" = lock ] || cp -al "$list" "$run_sandbox/lists/" 2>/dev/null ||
-            cp -a "$list" "$run_sandbox/lists/" || fail "cannot copy $list" "$fix_disk_space"
+        [ -f "$list" ] || continue
+        case ${list##*/} in
+            lock) continue ;;
+            # apt-get update can write to these, which would reach the system's own file through a link
+            *Release | *Release.gpg) ;;
+            *) cp -al "$list" "$run_sandbox/lists/" 2>/dev/null && continue ;;
+        esac
+        cp -a "$list" "$run_sandbox/lists/" || fail "cannot copy $list" "$fix_disk_space"
     done
 }
 
