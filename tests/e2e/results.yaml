@@ -55,6 +55,7 @@ test_power_cut.py:
 test_prepare.py:
   passed: {commit: d27d58551ee7, finished: '2026-12-29T08:42:07Z', seconds: 263}
 test_rare_actions.py:
+  failed: {commit: 17044dfedc64, finished: '2026-12-30T22:14:29Z', seconds: 1054}
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T12:07:11Z', seconds: 753}
 test_released_plans.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T15:01:44Z', seconds: 2975}
@@ -92,6 +93,8 @@ test_trial_external_etcd.py:
   passed: {commit: 1c267b7326a2, finished: '2026-12-29T11:13:29Z', seconds: 271}
 test_trial_size.py:
   passed: {commit: b8ff6c10e4a0, finished: '2026-12-30T01:15:33Z', seconds: 418}
+test_trial_third_node.py:
+  passed: {commit: 17044dfedc64, finished: '2026-12-30T22:20:48Z', seconds: 379}
 test_try_pod.py:
   passed: {commit: f33bc9ea8eaf, finished: '2026-12-29T11:16:09Z', seconds: 660}
 test_two_step.py:
