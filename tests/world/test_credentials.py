@@ -7,6 +7,7 @@ import os
 import pty
 import subprocess
 import sys
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from tempfile import gettempdir
@@ -164,6 +165,16 @@ def test_a_plugin_prompts_on_the_terminal_while_stdout_is_a_file(api: Api, tmp_p
     assert (tmp_path / "out").read_text() == "{'kind': 'Node'}\n"
 
 
+def _temporary_files_with(text):
+    """Other tests create and delete such files at the same time, so only the content counts."""
+    found = []
+    for path in Path(gettempdir()).glob("upgrade-cp-*"):
+        with suppress(OSError):
+            if path.is_file() and text.strip().encode() in path.read_bytes():
+                found.append(path)
+    return found
+
+
 def test_a_plugins_certificate_is_used_and_left_in_no_file(tmp_path: Path) -> None:
     certificate_file = certificate("jane")
     pair = {
@@ -171,14 +182,12 @@ def test_a_plugins_certificate_is_used_and_left_in_no_file(tmp_path: Path) -> No
         "clientKeyData": certificate_file.with_suffix(".key").read_text(),
     }
     (tmp_path / "answer").write_text(credential(**pair))
-    folder = Path(gettempdir())
-    before = {*folder.glob("upgrade-cp-*")}
     with serving(asks_for_certificates=certificate_file) as api:
         api.answers = [(200, {})]
         path = kubeconfig(tmp_path, api.url, plugin(f"cat {tmp_path}/answer"))
         with asking(KubernetesOptions(kubeconfig=path)) as ask:
             ask(lambda cluster: cluster.get(NODE))
-            assert {*folder.glob("upgrade-cp-*")} <= before
+            assert not _temporary_files_with(pair["clientKeyData"])
     assert len(api.requests) == 1
 
 
