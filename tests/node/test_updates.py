@@ -14,8 +14,11 @@ from kubectl_upgrade.model.system import Reboot
 from kubectl_upgrade.model.tagged_lines import Tag
 from tests.support.node.apt_fetch import SYSTEM
 from tests.support.node.machine import KEEP, Deb, Machine, action_line
+from tests.support.node.publisher import KEYRING, SOURCE, URL, Publisher, publisher
 from tests.support.node.updates import fetch, lines_of
 from tests.support.node.waiting import wait_for
+
+__all__ = ["publisher"]
 
 # suite → what it offers
 SUITES = {
@@ -94,6 +97,21 @@ def test_security_updates_are_fetched_and_then_installed_without_a_repository(no
     assert "kernel-6.2" in node.must("apt-mark showauto")
     assert node.held() == {"kubeadm", "kubelet"}
     assert node.act("install-updates", "security").text == "all 3 updates are installed\n"
+
+
+def test_fetching_does_not_touch_the_systems_lists(node: Machine, publisher: Publisher) -> None:
+    """apt resets the owner and mode of each file that it verifies, so an unusual mode shows which files it reached."""
+    node.must("mkdir -p /signed /etc/apt/keyrings && cp -r /repo/core: /signed")
+    node.write(f"{SOURCE}.list", f"deb [signed-by={KEYRING}] {URL.replace('file:', 'copy:')} /\n", 0o644)
+    node.file(KEYRING).write_bytes(publisher.copies["extended"])
+    publisher.publish(node, "extended")
+    node.must("apt-get -qq update && chmod 444 /var/lib/apt/lists/*_*")
+    lists = "stat -c '%n %a %U %i %Y' /var/lib/apt/lists/*_*"
+    before = node.must(lists)
+    assert "_InRelease 444" in before
+    done = fetch(node)
+    assert done.code == 0, done.text
+    assert node.must(lists) == before
 
 
 def test_updates_are_found_whatever_apt_shows_a_person(node: Machine) -> None:
