@@ -39,7 +39,8 @@ _READ_ONLY = {
     "dpkg-deb": "",
     "dpkg-query": "",
     "etcd": _VERSION,
-    "etcdctl": rf"{_VERSION}|(.* )?(version|endpoint|get|(member|alarm) list|lease time|snapshot|downgrade valid)",
+    "etcdctl": rf"{_VERSION}|(.* )?(version|endpoint|get|snapshot)"
+    r"|(.* )?((member|alarm) list|auth status|lease time|downgrade valid)",
     "etcdutl": "",
     "hostname": r"(-[a-z]+)?$",
     "ip": r"(-\S+ )*(address show|route get|link show)",
