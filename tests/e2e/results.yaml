@@ -19,7 +19,7 @@ test_forecast.py:
 test_hardened.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T12:24:59Z', seconds: 1069}
 test_health_gate.py:
-  passed: {commit: c91a66ae9a6e, finished: '2026-12-28T12:58:54Z', seconds: 1327}
+  passed: {commit: 676e4decc382, finished: '2026-12-31T01:00:16Z', seconds: 1108}
 test_hops_compiled.py:
   passed: {commit: dec4b3f04a52, finished: '2026-12-30T00:14:29Z', seconds: 954}
 test_hops_downloaded.py:
@@ -31,13 +31,13 @@ test_hops_oldest.py:
 test_interrupted.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T13:02:09Z', seconds: 2758}
 test_job.py:
-  passed: {commit: 8350ea8f26c8, finished: '2026-12-29T18:10:14Z', seconds: 481}
+  passed: {commit: 676e4decc382, finished: '2026-12-31T00:03:09Z', seconds: 309}
 test_kept_settings.py:
-  passed: {commit: db8e528e1ce5, finished: '2026-12-29T09:46:01Z', seconds: 1288}
+  passed: {commit: 676e4decc382, finished: '2026-12-31T00:24:10Z', seconds: 441}
 test_lab.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T14:59:33Z', seconds: 589}
 test_layouts.py:
-  passed: {commit: 1acd9978aa52, finished: '2026-12-29T15:28:38Z', seconds: 1614}
+  passed: {commit: 676e4decc382, finished: '2026-12-31T01:58:03Z', seconds: 1086}
 test_lost_quorum.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T12:16:11Z', seconds: 1906}
 test_moved_socket.py:
@@ -55,8 +55,7 @@ test_power_cut.py:
 test_prepare.py:
   passed: {commit: d27d58551ee7, finished: '2026-12-29T08:42:07Z', seconds: 263}
 test_rare_actions.py:
-  failed: {commit: 17044dfedc64, finished: '2026-12-30T22:14:29Z', seconds: 1054}
-  passed: {commit: 1acd9978aa52, finished: '2026-12-29T12:07:11Z', seconds: 753}
+  passed: {commit: 94ffebacbaa9, finished: '2026-12-30T23:29:48Z', seconds: 595}
 test_released_plans.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T15:01:44Z', seconds: 2975}
 test_renewal.py:
@@ -66,11 +65,11 @@ test_repair.py:
 test_repair_large.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T14:49:44Z', seconds: 581}
 test_repair_single.py:
-  passed: {commit: 34cbbb40a760, finished: '2026-12-29T11:08:57Z', seconds: 797}
+  passed: {commit: 676e4decc382, finished: '2026-12-31T01:08:23Z', seconds: 471}
 test_reviewed_upgrade.py:
-  passed: {commit: 06d184747392, finished: '2026-12-30T12:38:01Z', seconds: 561}
+  passed: {commit: 676e4decc382, finished: '2026-12-31T01:20:26Z', seconds: 502}
 test_rhel.py:
-  passed: {commit: 58b5d79b4dea, finished: '2026-12-30T10:56:12Z', seconds: 544}
+  passed: {commit: 676e4decc382, finished: '2026-12-31T00:16:37Z', seconds: 318}
 test_rollback.py:
   passed: {commit: 763c3cd0fa3d, finished: '2026-12-30T00:16:24Z', seconds: 1902}
 test_rollback_partial.py:
@@ -80,17 +79,17 @@ test_rollback_single.py:
 test_rpm.py:
   passed: {commit: 934edf8b39c5, finished: '2026-12-29T17:30:15Z', seconds: 632}
 test_single_control_plane.py:
-  passed: {commit: 8350ea8f26c8, finished: '2026-12-29T18:32:45Z', seconds: 1246}
+  passed: {commit: 676e4decc382, finished: '2026-12-31T00:41:36Z', seconds: 1035}
 test_slow_nodes.py:
   passed: {commit: 8350ea8f26c8, finished: '2026-12-29T18:27:07Z', seconds: 1205}
 test_stops.py:
-  passed: {commit: 1f26b66c5a2d, finished: '2026-12-30T07:20:12Z', seconds: 1419}
+  passed: {commit: 676e4decc382, finished: '2026-12-31T01:39:39Z', seconds: 1141}
 test_three_minors.py:
-  passed: {commit: 934edf8b39c5, finished: '2026-12-29T17:19:43Z', seconds: 725}
+  passed: {commit: 676e4decc382, finished: '2026-12-31T00:11:10Z', seconds: 472}
 test_trial.py:
-  passed: {commit: 3be90fb8f616, finished: '2026-12-30T00:57:28Z', seconds: 738}
+  passed: {commit: ca4d9f9a295d, finished: '2026-12-30T23:57:51Z', seconds: 679}
 test_trial_external_etcd.py:
-  passed: {commit: 1c267b7326a2, finished: '2026-12-29T11:13:29Z', seconds: 271}
+  passed: {commit: 676e4decc382, finished: '2026-12-31T01:11:44Z', seconds: 190}
 test_trial_size.py:
   passed: {commit: b8ff6c10e4a0, finished: '2026-12-30T01:15:33Z', seconds: 418}
 test_trial_third_node.py:
