@@ -8,8 +8,9 @@ import hashlib
 import json
 import os
 import stat
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from difflib import get_close_matches
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -67,6 +68,18 @@ class HooksDirectory(Hooks):
         if not os.access(path, os.X_OK):
             raise _refused(path, "is not executable", f"chmod +x {path}, or rename it if it should not run")
         return HookFile(path, found.st_size, sha256)
+
+    def misnamed(self, names: Sequence[str]) -> Iterator[tuple[Path, str]]:
+        """Each file that looks meant for a hook that does not exist, with the name of that hook."""
+        try:
+            files = sorted(path.name for path in self.path.iterdir())
+        except OSError:
+            return  # there is no directory, or `find` reports why it cannot be read
+        for file in files:
+            typed = file.lower().partition(".")[0].replace("pre", "before").replace("post", "after")
+            for name in get_close_matches(typed, names, n=1, cutoff=0.8):
+                if name not in files:
+                    yield self.path / file, name
 
     def required(self, name: str, file: str) -> HookFile:
         """The hook, if it is exactly the file that the plan pins. Raises PlanError otherwise."""

@@ -12,7 +12,7 @@ from kubectl_upgrade.cli.commands.check import checked_upgrade, print_choices
 from kubectl_upgrade.cli.connecting.connection import Connection, connected
 from kubectl_upgrade.cli.flag_groups import grouped
 from kubectl_upgrade.cli.flags.choices import PlanFlags, PolicyFile
-from kubectl_upgrade.cli.flags.hooks import print_hooks
+from kubectl_upgrade.cli.flags.hooks import print_hooks, warn_about_misnamed_hooks
 from kubectl_upgrade.cli.flags.repair import RepairFlags
 from kubectl_upgrade.cli.plan_file import output_file, print_next_commands, write_text
 from kubectl_upgrade.cli.plan_origin import origin_of
@@ -97,6 +97,8 @@ def plan(
     expected = estimate(made, pace_of(checked.facts, timed=False), asyncio.run(world.state.last_run(made.cluster.uid)))
     stops = write_plan(made, output, origin=origin, blockers=len(blockers(checked.check_results)), expected=expected)
     print_hooks(made, checked.options.hooks)
+    if chosen.options.hooks is None:  # without --no-hooks
+        warn_about_misnamed_hooks(connection.hooks)
     if stops:
         raise PreflightError(
             f"{several(stops, 'blocker')} (see above); the plan was written, but `apply` will refuse it",

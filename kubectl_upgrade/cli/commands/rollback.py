@@ -16,7 +16,7 @@ from kubectl_upgrade.cli.completion import kept_runs
 from kubectl_upgrade.cli.connecting.connection import Connection, connected
 from kubectl_upgrade.cli.flag_groups import grouped
 from kubectl_upgrade.cli.flags.choices import Surge
-from kubectl_upgrade.cli.flags.hooks import NoHooks, print_hooks
+from kubectl_upgrade.cli.flags.hooks import NoHooks, print_hooks, warn_about_misnamed_hooks
 from kubectl_upgrade.cli.flags.planning import Force, Waive, WaiveUntil, waivers_of
 from kubectl_upgrade.cli.flags.workers import RollbackWorkerFlags
 from kubectl_upgrade.cli.plan_file import STDIN, load_plan, require_directory
@@ -110,6 +110,8 @@ def rollback(
     origin = origin_of(invocation, RollbackWorkerFlags, _CHOICES)
     stops = write_plan(found.plan, output, "rollback", origin=origin, blockers=len(blockers(found.check_results)))
     print_hooks(found.plan, {})
+    if not no_hooks:
+        warn_about_misnamed_hooks(connection.hooks)
     if stops:
         blocked = {result.check for result in blockers(found.check_results)}
         flags = earlier_waivers(found.backup.name[:8], blocked, world.clock.now().date())

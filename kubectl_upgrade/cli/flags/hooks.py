@@ -4,13 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
+from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
 
 from kubectl_upgrade.cli import topics
+from kubectl_upgrade.cli.config import Settings, config_path
+from kubectl_upgrade.cli.connecting.connection import hooks_directory
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.model.errors import PlanError
+from kubectl_upgrade.model.names import AFTER_APPLY
 from kubectl_upgrade.model.text import escape_for_terminal
 
 if TYPE_CHECKING:
@@ -20,6 +24,15 @@ if TYPE_CHECKING:
 NoHooks: TypeAlias = Annotated[
     bool, typer.Option("--no-hooks", help="Do not run your hooks.", rich_help_panel=topics.DRAINS)
 ]
+
+
+def warn_about_misnamed_hooks(flag: Path | None) -> None:
+    """Name the files that the operator probably expects to run, such as `before-drain.sh`. `flag`: --hooks."""
+    from kubectl_upgrade.steps.hooks import MOMENTS
+
+    names = (*(moment.NAME for moment in MOMENTS), AFTER_APPLY)
+    for path, name in hooks_directory(Settings(config_path()), flag).misnamed(names):
+        notify(f"warning: {path} is not run as a hook; if it should be, rename it to {name} and create the plan again")
 
 
 def print_hooks(plan: Plan, hooks: Mapping[str, str] | None) -> None:
