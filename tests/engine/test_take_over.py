@@ -220,6 +220,23 @@ async def test_somebody_elses_run_is_ended_with_its_plan(operator: Operator) -> 
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("kill", KILLS)
+async def test_a_run_whose_plan_is_lost_is_ended_with_a_substitute(operator: Operator, kill: str) -> None:
+    """The procedure in docs/troubleshooting.md."""
+    await operator.plan_and_crash(KILLS[kill])
+    await asyncio.sleep(600)  # running actions end
+    successor, run = operator.successor(), await operator.run_id()
+    substitute, api = await successor.plan(), successor.world().cluster
+    await api.delete(LOCK_PATH, uid=(await api.get(LOCK_PATH))["metadata"]["uid"])
+    with suppress(UsageError):  # no node has a fence
+        await successor.abort(run=run, plan=substitute)
+        assert await leftovers(operator.model) == []
+    await successor.apply(await successor.plan())
+    assert await leftovers(operator.model) == []
+    assert_upgraded(operator.model)
+
+
+@pytest.mark.slow
 async def test_an_interrupted_abort_is_finished_by_the_next_command(operator: Operator) -> None:
     plan = await operator.plan_and_crash(KILLS["after a drain"])
     await asyncio.sleep(60)  # the next worker's action ends

@@ -110,7 +110,10 @@ async def _end_foreign_run(
     world: World, apply_options: ApplyOptions, without: frozenset[str], wanted: str, plan: Plan | None
 ) -> None:
     if plan is None:
-        raise UsageError("aborting a run from another machine requires its plan", fix=f"abort --run {wanted} PLAN")
+        raise UsageError(
+            "aborting a run from another machine requires its plan",
+            fix=f"abort --run {wanted} PLAN; if the plan file is lost, see docs/troubleshooting.md",
+        )
     found = await find_run(world, plan, wanted, without)
     if found.offline:
         raise AccessError(
