@@ -31,6 +31,8 @@ KUBEONE_LABELS = ("kubeone.io/upgrade-in-process", "kubeone.io/upgrade-in-progre
 # The default would be the User-Agent. Flux reverts the fields of all managers whose names start with `kubectl`.
 FIELD_MANAGER = "upgrade-cp"
 
+# a run ID as users type it: its first eight digits, or all of them
+TYPED_RUN_ID = "[0-9a-f]{8}|[0-9a-f]{32}"
 # run id under which nodes are prepared before an upgrade. Its fence blocks no other run (node/helper.sh)
 PREPARE_RUN_ID = "0" * 32
 # the ID of a repair ends with this. Its fence suspends that of any other kind of run (node/helper.sh)

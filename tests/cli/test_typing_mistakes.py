@@ -63,6 +63,7 @@ def parse(line):
         ("plan --no-trial=maybe", "plan --help"),
         ("apply", "PLAN"),
         ("apply p.yaml q.yaml", "PLAN"),
+        ("abort f93dad6d", "--run f93dad6d"),
         ("runs delete", "ACTION"),
         ("resume", "apply PLAN"),
         ("upgrade apply v1.35.4", "plan -o"),

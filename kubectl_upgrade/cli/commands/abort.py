@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import Annotated
 
@@ -14,6 +15,8 @@ from kubectl_upgrade.cli.repair.unfinished import upgrade_or_repair
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.engine.run_state.api_reachable import require_api_soon
+from kubectl_upgrade.model.errors import UsageError
+from kubectl_upgrade.model.names import TYPED_RUN_ID
 
 
 @connected
@@ -46,6 +49,11 @@ def abort(
     Nodes keep their current versions. The output lists them, and the commands to continue or roll back.
     """
     del yes
+    if file is not None and re.fullmatch(TYPED_RUN_ID, str(file)) and not file.exists():
+        raise UsageError(
+            f"{file} looks like the ID of a run, but the argument of abort is a plan file",
+            fix=f"on the machine that started the run, use `abort` alone; on any other, use `abort --run {file} PLAN`",
+        )
     plan, repair = upgrade_or_repair(file, connection)
     world = connection.world()
     if repair is not None:

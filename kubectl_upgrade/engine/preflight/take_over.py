@@ -14,13 +14,12 @@ from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retr
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import ApiError, LockedError, UsageError
 from kubectl_upgrade.model.facts import HostFacts
+from kubectl_upgrade.model.names import TYPED_RUN_ID
 from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.targets import node_targets
 from kubectl_upgrade.steps.targets import Worker, machine
 from kubectl_upgrade.world import World
-
-_RUN = re.compile(r"[0-9a-f]{8}|[0-9a-f]{32}")
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +44,7 @@ async def find_run(world: World, plan: Plan, wanted: str, without: frozenset[str
     UsageError if there is no such run, LockedError if there is another one, PlanError if it started with another plan.
     AccessError if a control plane that is not in `without` is unreachable, because it could not be fenced.
     """
-    if not _RUN.fullmatch(wanted):
+    if not re.fullmatch(TYPED_RUN_ID, wanted):
         raise UsageError(f"{wanted!r} is not a run id", fix="pass the 8 or 32 hex digits that `status` prints")
     offline = False
     held: lock.Holder | None = None
