@@ -16,6 +16,7 @@ pytestmark = pytest.mark.full
 REPOSITORIES = {"dnf": "/etc/yum.repos.d/kubernetes.repo", "zypper": "/etc/zypp/repos.d/kubernetes.repo"}
 HOLDS = {"dnf": "dnf -q versionlock list", "zypper": "zypper locks"}
 PACKAGES = "rpm -q --qf '%{NAME} %{VERSION}\\n' kubeadm kubelet kubectl"
+TEMPORARY_FILES = "ls -A /var/tmp --ignore 'systemd-private-*'"
 
 
 @pytest.fixture(scope="module", params=HOLDS)
@@ -31,6 +32,7 @@ def test_every_node_is_upgraded_and_package_holds_are_kept(cluster: Lab, tmp_pat
             cluster.run(node.name, "dnf -q versionlock add kubelet")
     holds = {node.name: cluster.run(node.name, HOLDS[family]).out for node in cluster.nodes}
     sources = {node.name: cluster.run(node.name, f"cat {REPOSITORIES[family]}").out for node in cluster.nodes}
+    temporary = {node.name: cluster.run(node.name, TEMPORARY_FILES).out for node in cluster.nodes}
     operator = Operator(cluster, tmp_path / "state")
     plan = operator.plan(tmp_path / "p.yaml", *WAIVER)
     assert plan.read_text().count(f"packages: {family}") == len(cluster.nodes), "one control plane and one pool"
@@ -45,3 +47,4 @@ def test_every_node_is_upgraded_and_package_holds_are_kept(cluster: Lab, tmp_pat
         source = sources[node.name].replace(cluster.spec.version.minor_name, Version.parse(TO).minor_name)
         assert cluster.run(node.name, f"cat {REPOSITORIES[family]}").out == source
         assert cluster.run(node.name, "ls -A /var/lib/upgrade-cp", check=False).out == ""
+        assert cluster.run(node.name, TEMPORARY_FILES).out == temporary[node.name]

@@ -22,10 +22,13 @@ from tests.effects.patterns import covers_command, covers_path, covers_request
 from tests.effects.programs import PACKAGE_MANAGERS, WRAPPERS, is_confined, is_read_only, program_of
 
 ENGINE = "the engine"
+_CACHES_AND_LOCKS = "{/var/{cache,log}/,/var/lib/{dnf,zypp}/,*/rpm/{*-shm,*-wal,*.lock},*/lock*}"
 # what these programs write whatever they are asked, even for a query
 _BOOKKEEPING = {
     "sudo": "/var/{lib/sudo,log}/",
-    **dict.fromkeys(PACKAGE_MANAGERS, "{/var/{cache,log}/,/var/lib/{dnf,zypp}/,*/rpm/{*-shm,*-wal,*.lock},*/lock*}"),
+    **dict.fromkeys(PACKAGE_MANAGERS, _CACHES_AND_LOCKS),
+    # also libzypp's temporary files and its cookie jar
+    "zypper": "{" + _CACHES_AND_LOCKS + ",/var/tmp/{zypp.,AP_0x,TmpFile.}*,/var/lib/YaST2/{cookies,*.tmp}}",
 }
 # Lists have kubeadm's default paths. The layout kubespray has another certificatesDir.
 _DEFAULT_PATH = {"/etc/kubernetes/ssl/": "/etc/kubernetes/pki/"}
