@@ -216,7 +216,8 @@ def _judge_request(verdict: Verdict, event: dict, listed: Listed | None, running
         origin = " or ".join(sorted({sender.origin for sender in senders}))
         entries = [entry for sender in senders for entry in sender.entries]
     resource = "/".join(filter(None, (target["resource"], target.get("subresource"))))
-    name = "/".join(filter(None, (target.get("namespace"), target.get("name", "*"))))
+    generated = event.get("responseObject", {}).get("metadata", {}).get("name", "*")
+    name = "/".join(filter(None, (target.get("namespace"), target.get("name") or generated)))
     request = f"{event['verb']} {resource} {name}"
     verdict.counts["api"] += 1
     if not verdict.require("api", entries, lambda entry: covers_request(entry, request)):

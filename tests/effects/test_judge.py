@@ -44,7 +44,7 @@ class Recording:
             parent = self.now
         return parent
 
-    def request(self, agent, verb, resource, name, query=""):
+    def request(self, agent, verb, resource, name, query="", **fields):
         self.now += 1
         namespace, _, name = name.rpartition("/")
         self.add(
@@ -55,6 +55,7 @@ class Recording:
             objectRef={"resource": resource, "namespace": namespace, "name": name},
             responseStatus={"code": 200},
             requestReceivedTimestamp=datetime.fromtimestamp(self.now, UTC).isoformat(),
+            **fields,
         )
 
     @property
@@ -144,6 +145,11 @@ def test_only_the_plugins_requests_are_judged(recording):
         "the client: api delete nodes w1",
         "the client: api update configmaps kube-system/kubeadm-config",
     ]
+
+
+def test_a_generated_name_is_taken_from_the_response(recording):
+    recording.request(CLIENT, "create", "jobs", "default/", responseObject={"metadata": {"name": "check-x7k2p"}})
+    assert recording.missing == ["the client: api create jobs default/check-x7k2p"]
 
 
 def test_an_action_is_judged_by_the_plan_under_which_it_began(recording):

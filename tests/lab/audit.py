@@ -17,6 +17,8 @@ POLICY = json.dumps(
         "omitStages": ["RequestReceived"],
         "rules": [
             {"level": "None", "users": _COMPONENTS},
+            # kubeadm v1.30 and v1.31 create their Job with generateName, so only the response has its name
+            {"level": "RequestResponse", "verbs": ["create"], "resources": [{"group": "batch", "resources": ["jobs"]}]},
             {"level": "Metadata", "verbs": ["create", "update", "patch", "delete", "deletecollection"]},
         ],
     }
