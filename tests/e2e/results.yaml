@@ -5,7 +5,7 @@ test_breakages.py:
 test_cilium.py:
   passed: {commit: 3be90fb8f616, finished: '2026-12-30T01:08:35Z', seconds: 833}
 test_connection_hold.py:
-  passed: {commit: 0aaa04cad08d, finished: '2026-12-29T01:52:47Z', seconds: 979}
+  passed: {commit: 7603be3f4a94, finished: '2026-12-31T03:05:15Z', seconds: 676}
 test_containerd.py:
   passed: {commit: 8350ea8f26c8, finished: '2026-12-29T19:10:01Z', seconds: 2236}
 test_containerd_recovery.py:
@@ -13,7 +13,7 @@ test_containerd_recovery.py:
 test_containerd_tarball.py:
   passed: {commit: 1c267b7326a2, finished: '2026-12-29T11:25:57Z', seconds: 588}
 test_five_minors.py:
-  passed: {commit: c26d710547a2, finished: '2026-12-29T17:07:38Z', seconds: 1430}
+  passed: {commit: c5a33f769efe, finished: '2026-12-31T04:42:35Z', seconds: 885}
 test_forecast.py:
   passed: {commit: 763c3cd0fa3d, finished: '2026-12-29T23:58:34Z', seconds: 832}
 test_hardened.py:
@@ -38,6 +38,8 @@ test_lab.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T14:59:33Z', seconds: 589}
 test_layouts.py:
   passed: {commit: 676e4decc382, finished: '2026-12-31T01:58:03Z', seconds: 1086}
+test_lost_plan.py:
+  passed: {commit: 7603be3f4a94, finished: '2026-12-31T02:39:33Z', seconds: 283}
 test_lost_quorum.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T12:16:11Z', seconds: 1906}
 test_moved_socket.py:
@@ -49,11 +51,11 @@ test_one_node_script.py:
 test_one_restart.py:
   passed: {commit: 1c267b7326a2, finished: '2026-12-29T11:37:17Z', seconds: 1428}
 test_plain_binaries.py:
-  passed: {commit: db8e528e1ce5, finished: '2026-12-29T09:39:53Z', seconds: 921}
+  passed: {commit: 7603be3f4a94, finished: '2026-12-31T02:53:57Z', seconds: 200}
 test_power_cut.py:
   passed: {commit: d27d58551ee7, finished: '2026-12-29T08:25:25Z', seconds: 816}
 test_prepare.py:
-  passed: {commit: d27d58551ee7, finished: '2026-12-29T08:42:07Z', seconds: 263}
+  passed: {commit: 7603be3f4a94, finished: '2026-12-31T02:44:00Z', seconds: 266}
 test_rare_actions.py:
   passed: {commit: 94ffebacbaa9, finished: '2026-12-30T23:29:48Z', seconds: 595}
 test_released_plans.py:
@@ -77,7 +79,7 @@ test_rollback_partial.py:
 test_rollback_single.py:
   passed: {commit: 34cbbb40a760, finished: '2026-12-29T11:32:06Z', seconds: 2185}
 test_rpm.py:
-  passed: {commit: 934edf8b39c5, finished: '2026-12-29T17:30:15Z', seconds: 632}
+  passed: {commit: a693c4a2dcc5, finished: '2026-12-31T03:35:01Z', seconds: 369}
 test_single_control_plane.py:
   passed: {commit: 676e4decc382, finished: '2026-12-31T00:41:36Z', seconds: 1035}
 test_slow_nodes.py:
@@ -95,7 +97,7 @@ test_trial_size.py:
 test_trial_third_node.py:
   passed: {commit: 17044dfedc64, finished: '2026-12-30T22:20:48Z', seconds: 379}
 test_try_pod.py:
-  passed: {commit: f33bc9ea8eaf, finished: '2026-12-29T11:16:09Z', seconds: 660}
+  passed: {commit: 7603be3f4a94, finished: '2026-12-31T02:50:35Z', seconds: 394}
 test_two_step.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T13:11:57Z', seconds: 2818}
 test_typical.py:
