@@ -27,7 +27,7 @@ test_hops_downloaded.py:
 test_hops_newest.py:
   passed: {commit: c26d710547a2, finished: '2026-12-29T17:20:08Z', seconds: 2180}
 test_hops_oldest.py:
-  passed: {commit: c26d710547a2, finished: '2026-12-29T17:09:13Z', seconds: 1525}
+  passed: {commit: c5a33f769efe, finished: '2026-12-31T04:57:02Z', seconds: 858}
 test_interrupted.py:
   passed: {commit: 1acd9978aa52, finished: '2026-12-29T13:02:09Z', seconds: 2758}
 test_job.py:
