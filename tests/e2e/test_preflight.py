@@ -153,14 +153,6 @@ RUN = "0123456789abcdef0123456789abcdef"
 MINOR = Version.parse(TO).minor_name
 TAGS = "docker/registry/v2/repositories/kube-scheduler/_manifests/tags"
 FAULTS: dict[str, tuple[Fault, Found]] = {
-    "a removed flag": (
-        NodeFault(
-            "w1",
-            f"sed -i 's#^KUBELET_EXTRA_ARGS=#&{FLAG} #' /etc/default/kubelet",
-            f"sed -i 's#{FLAG} ##' /etc/default/kubelet",
-        ),
-        {("removed-flags", "blocker", "w1")},
-    ),
     "a removed feature gate": (
         EditedConfigMap("kubelet-config", "kubelet", *_line("featureGates:\n  SidecarContainers: false\n")),
         {("removed-feature-gates", "blocker", "")},
@@ -211,6 +203,15 @@ FAULTS: dict[str, tuple[Fault, Found]] = {
     "a kubelet that is stopped": (
         NodeFault("w1", "systemctl stop kubelet", "systemctl start kubelet"),
         {("kubelet-steady", "blocker", "w1")},
+    ),
+    # reverted before the kubelet is started again, which would exit with this flag
+    "a removed flag": (
+        NodeFault(
+            "w1",
+            f"sed -i 's#^KUBELET_EXTRA_ARGS=#&{FLAG} #' /etc/default/kubelet",
+            f"sed -i 's#{FLAG} ##' /etc/default/kubelet",
+        ),
+        {("removed-flags", "blocker", "w1")},
     ),
     "a budget that allows nothing": (
         AddedObject(
@@ -285,9 +286,19 @@ FAULTS: dict[str, tuple[Fault, Found]] = {
 }
 
 
-def test_a_healthy_cluster_has_no_problems(lab: Lab, tmp_path: Path) -> None:
+@pytest.fixture(scope="module")
+def directory(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return tmp_path_factory.mktemp("preflight")
+
+
+@pytest.fixture(scope="module")
+def without_faults(lab: Lab, directory: Path) -> tuple[Found, dict[str, str]]:
     until("kubelets have run for a minute", 90, lambda: young_kubelets(lab))
-    found, texts = findings(lab, tmp_path, code=0)
+    return findings(lab, directory, code=0)
+
+
+def test_a_healthy_cluster_has_no_problems(without_faults) -> None:
+    found, texts = without_faults
     assert {result for _, result, _ in found} <= {"info"}, texts
     assert {check for check, _, _ in found} == TRUE_OF_THE_LAB | {"empty-dir"}, texts  # of Flux and metrics-server
 
@@ -300,14 +311,23 @@ def _silent(lab: Lab, name: str, since: str) -> str:
     return "" if reported else f"Ready is {ready['status']}, of {ready['lastHeartbeatTime']}"
 
 
-def test_each_fault_is_found_while_it_exists(lab: Lab, tmp_path: Path) -> None:
+def _remaining(lab: Lab, directory: Path, healthy: Found) -> str:
+    """The findings, unless they are those of the healthy cluster. A kubelet's restart can cause some for a minute."""
+    try:
+        found, texts = findings(lab, directory, code=0)
+    except AssertionError as blockers:
+        return str(blockers)
+    return "" if found == healthy else f"{found ^ healthy}: {texts}"
+
+
+def test_each_fault_is_found_while_it_exists(lab: Lab, directory: Path, without_faults) -> None:
     """All faults exist at the same time. Each has exactly its own findings, which end with it."""
-    healthy, _ = findings(lab, tmp_path, code=0)
+    healthy, _ = without_faults
     with ExitStack() as faults:  # every fault is reverted, even if another one fails
         for fault, _ in FAULTS.values():
             faults.callback(fault.revert, lab)
             fault.cause_fault(lab)
-        found, texts = findings(lab, tmp_path, code=4)
+        found, texts = findings(lab, directory, code=4)
         mended = f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}"
     until("w1's kubelet to be heard of again", 180, lambda: _silent(lab, "w1", mended))
     lab.wait_settled()
@@ -319,6 +339,4 @@ def test_each_fault_is_found_while_it_exists(lab: Lab, tmp_path: Path) -> None:
     assert "faulty.example.org" in texts["webhooks"]
     assert "kube-system/faulty" in texts["disruption-budgets"]
     assert f"registry.k8s.io/kube-scheduler:{TO}: " in texts["images-offered"]
-    until("kubelets have run for a minute", 90, lambda: young_kubelets(lab))
-    again, texts = findings(lab, tmp_path, code=0)
-    assert again == healthy, texts
+    until("the findings to end with their faults", 120, lambda: _remaining(lab, directory, healthy))

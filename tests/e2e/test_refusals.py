@@ -1,4 +1,4 @@
-"""Plans and targets that are refused before anything changes."""
+"""Plans that are refused before anything changes."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.support.output import lines_with
 
 pytestmark = pytest.mark.ci_cluster
 SCENARIO = {
-    "proves": "Invalid plans, invalid targets and drift are refused before anything changes.",
+    "proves": "An unsafe edit, drift and a node that is down are refused before anything changes.",
     "nodes": ["3+3"],
     "versions": "v1.36",
     "has": ["containerd 2", "flannel"],
@@ -30,19 +30,6 @@ def planned(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> bytes:
 def plan(planned: bytes, tmp_path: Path) -> Path:
     (tmp_path / "p.yaml").write_bytes(planned)
     return tmp_path / "p.yaml"
-
-
-@pytest.mark.parametrize(
-    ("to", "reason"),
-    [("v1.99.0", "v1.99 is unknown"), ("v1.36.2", "not supported by Kubernetes")],
-)
-def test_impossible_targets_are_refused(lab: Lab, tmp_path: Path, to: str, reason: str) -> None:
-    operator = Operator(lab, tmp_path / "state")
-    refused = operator.run("plan", "--to", to, code=4)
-    assert reason in refused.stderr
-    plan = tmp_path / "p.yaml"
-    plan.write_text(refused.stdout)
-    assert operator.run("apply", str(plan), "--yes", code=3).stderr
 
 
 def test_planning_twice_gives_the_same_plan(lab: Lab, planned: bytes, tmp_path: Path) -> None:

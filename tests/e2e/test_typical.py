@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from tests.e2e.support import applications
@@ -9,7 +11,8 @@ from tests.e2e.support.clusters import new_cluster
 from tests.e2e.support.disturbed_upgrade import assert_clean, assert_upgraded
 from tests.e2e.support.figures import figure
 from tests.e2e.support.nodes import kubelet_versions
-from tests.e2e.support.operator import FROM, WAIVER, Operator
+from tests.e2e.support.operator import FROM, TO, WAIVER, Operator
+from tests.lab import kubeadm_suite
 from tests.lab.add_ons import flux_source
 from tests.lab.until import until
 
@@ -69,6 +72,13 @@ def test_the_upgrade_disturbs_no_application(lab, tmp_path):
     assert applications.job_succeeded(lab)
     assert min(members) >= 2
     assert_add_ons_work(lab)
+
+
+def test_the_upgraded_cluster_passes_the_suite_of_kubeadm(lab):
+    assert set(kubelet_versions(lab).values()) == {TO}
+    done = kubeadm_suite.run_against(lab.cache, lab.place)
+    assert done.code == 0, done.out[-5000:]
+    assert re.search(r"SUCCESS! -- [1-9]\d Passed \| 0 Failed", done.out)
 
 
 def test_the_rollback_disturbs_no_application(lab, tmp_path):

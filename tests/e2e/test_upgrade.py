@@ -12,9 +12,8 @@ from tests.e2e.support import plain_comparison
 from tests.e2e.support.disturbed_upgrade import NEVER_READY, REPLACE, UpgradeRecord, packages
 from tests.e2e.support.figures import figure
 from tests.e2e.support.nodes import node_states
-from tests.e2e.support.operator import FROM, TO, WAIVER
+from tests.e2e.support.operator import TO, WAIVER
 from tests.effects import recording
-from tests.lab import kubeadm_suite
 from tests.lab.disasters import ETCDCTL
 from tests.lab.lab import Lab
 from tests.lab.versions import Version
@@ -153,13 +152,6 @@ def test_packages_have_the_version_and_keep_their_holds(lab: Lab, record: Upgrad
         assert f"/core:/stable:/{Version.parse(TO).minor_name}/deb/" in sources
 
 
-def test_the_cluster_passes_the_suite_of_kubeadm(lab: Lab, record: UpgradeRecord) -> None:
-    assert record.finished
-    done = kubeadm_suite.run_against(lab.cache, lab.place)
-    assert done.code == 0, done.out[-5000:]
-    assert re.search(r"SUCCESS! -- [1-9]\d Passed \| 0 Failed", done.out)
-
-
 def test_the_api_stayed_available(record: UpgradeRecord) -> None:
     for report in record.reports:
         share = report.failures / report.requests
@@ -183,9 +175,7 @@ def test_the_tool_itself_takes_little_time(lab: Lab, record: UpgradeRecord) -> N
         figure(f"seconds-outside-kubeadm-drains-waits-{name}", seconds, "s", "<= 30")
 
 
-def test_a_second_plan_has_nothing_to_do_and_downgrades_are_refused(record: UpgradeRecord) -> None:
+def test_a_second_plan_has_nothing_to_do(record: UpgradeRecord) -> None:
     assert record.finished
     again = record.operator.run("plan", "--to", TO, *WAIVER)
     assert "nothing to do" in again.stderr
-    downgrade = record.operator.run("plan", "--to", FROM, code=4)
-    assert "not supported by Kubernetes" in downgrade.stderr

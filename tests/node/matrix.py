@@ -26,7 +26,7 @@ QUICK = {"bash-gawk": tuple(f"tests/node/test_{name}.py" for name in _QUICK_FILE
 def main() -> int:
     """Run all parts, even after one has failed, and list their results."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--quick", action="store_true", help="only the part that CI runs")
+    parser.add_argument("--quick", action="store_true", help="only a few files, with bash and gawk")
     parser.add_argument("systems", nargs="*", metavar="SYSTEM", help=f"default: all of {', '.join(FULL)}")
     arguments = parser.parse_args()
     parts = QUICK if arguments.quick else FULL

@@ -27,7 +27,7 @@ HELD = "apt-mark showhold"
 INSTALLED = "dpkg-query -W -f '${Package} ${Version}\\n'"
 # of TO
 ETCD, PACKAGE = "3.7.0-0", f"{TO[1:]}-1.1"
-CUT_SECONDS = 60
+CUT_SECONDS = 30
 REPLACE = "replace-control-plane"
 REPLACING = f"pgrep -af '^/bin/sh /var/lib/upgrade-cp/[^ ]*/actions/{REPLACE}.sh'"
 # only for a run that hangs: a slow machine needs five minutes to reach the first restart
