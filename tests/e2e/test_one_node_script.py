@@ -72,8 +72,8 @@ def test_the_script_passes_and_then_refuses_the_cluster_that_it_has_created():
         sys.stdout.write(f"ops@cp1:~$ {COMMAND}\n{done.out}[exit {done.code}]\n")
         assert done.code == 0
         assert lines_with(done.out.splitlines()[-1], "PASSED", str(OLD), str(NEW))
-        assert lines_with(done.out, "Upgraded 1 node", "healthy")
-        assert lines_with(done.out, "Rolled back 1 node", "healthy")
+        assert lines_with(done.out, "Upgraded 1 node", "All workloads", "healthy")
+        assert lines_with(done.out, "Rolled back 1 node", "All workloads", "healthy")
         assert str(OLD) in lab.run("cp1", "/proc/$(pgrep -xo kube-apiserver)/exe --version").out
 
         again = lab.run("cp1", COMMAND, user="ops", check=False)

@@ -101,7 +101,7 @@ def test_problems_are_found_before_any_change(cluster: Lab, tmp_path: Path, name
         code, ended = (4, 2) if name == "a full disk" else (5, 0)
         assert apply.returncode == code, output
         assert where in output
-        assert "/first-control-plane/" not in output
+        assert "/first-control-plane" not in output
         operator.run("abort", code=ended)
         assert _state(cluster) == before
 
