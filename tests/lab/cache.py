@@ -7,12 +7,14 @@ import os
 import shutil
 import tempfile
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
+from tests.lab.namespaces import machine_network
 from tests.lab.timings import Timings
 
 UNFINISHED = "unfinished-"
+LOCKS = "locks"
 KEY_LENGTH = 16
 
 
@@ -22,7 +24,7 @@ def key(inputs: Mapping[str, str]) -> str:
 
 
 class Cache:
-    """The directory with all build results."""
+    """The directory with all build results. Two labs can use it at the same time."""
 
     def __init__(self, root: Path, timings: Timings) -> None:
         self._root = root
@@ -34,12 +36,13 @@ class Cache:
         kept = self._root / f"{name}-{key(inputs)}"
         if kept.is_dir():
             return kept
-        self._root.mkdir(parents=True, exist_ok=True)
-        unfinished = Path(tempfile.mkdtemp(prefix=UNFINISHED, dir=self._root))
-        with self._timings.part(f"build {name}"), _locked(unfinished):
-            make(unfinished)
-            unfinished.chmod(0o755)
-            unfinished.rename(kept)
+        with self._turn(kept.name):
+            if kept.is_dir():  # the other lab has built it meanwhile
+                return kept
+            with self._timings.part(f"build {name}"), self._unfinished() as unfinished, machine_network():
+                make(unfinished)
+                unfinished.chmod(0o755)
+                unfinished.rename(kept)
         self.made.append(name)
         return kept
 
@@ -49,9 +52,27 @@ class Cache:
 
     def sweep(self) -> None:
         """Remove the leftovers of killed builds. Builds that are still running are kept."""
-        for left in self._root.glob(UNFINISHED + "*"):
-            with suppress(BlockingIOError, FileNotFoundError), _locked(left):
-                shutil.rmtree(left)
+        with self._turn("sweep"):
+            for left in self._root.glob(UNFINISHED + "*"):
+                with suppress(BlockingIOError, FileNotFoundError), _locked(left):
+                    shutil.rmtree(left)
+
+    @contextmanager
+    def _unfinished(self) -> Iterator[Path]:
+        """A new directory, which is locked before `sweep` can see it."""
+        with ExitStack() as stack:
+            with self._turn("sweep"):
+                unfinished = Path(tempfile.mkdtemp(prefix=UNFINISHED, dir=self._root))
+                stack.enter_context(_locked(unfinished))
+            yield unfinished
+
+    @contextmanager
+    def _turn(self, name: str) -> Iterator[None]:
+        """Wait for the lock with this name, and hold it."""
+        (self._root / LOCKS).mkdir(parents=True, exist_ok=True)
+        with (self._root / LOCKS / name).open("w") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            yield
 
 
 @contextmanager

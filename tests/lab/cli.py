@@ -4,17 +4,19 @@ import argparse
 import contextlib
 import json
 import os
+import signal
 import subprocess
 import sys
 import threading
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from tests.lab import host_packages, kubeadm_suite, minors, rootfs
+from tests.lab import host_packages, kubeadm_suite, minors, rootfs, second
 from tests.lab.errors import LabError
 from tests.lab.lab import Lab
 from tests.lab.layouts import LAYOUTS
 from tests.lab.packages import FAMILIES
+from tests.lab.place import Place
 from tests.lab.spec import DEFAULT_VERSION, LAYOUT_PACKAGES, UBUNTU_LAYOUTS, Spec
 from tests.lab.versions import Version
 
@@ -95,6 +97,20 @@ def _hold(args: argparse.Namespace) -> int:
         return subprocess.run(args.words, check=False).returncode
 
 
+def _second(args: argparse.Namespace) -> int:
+    second.enter()
+    signal.signal(signal.SIGPIPE, signal.SIG_DFL)  # Python ignores it, which the command would inherit
+    try:
+        os.execvp(args.words[0], args.words)  # noqa: S606 - no shell; signals and the exit code are the command's own
+    except OSError as error:
+        raise LabError(f"cannot run {args.words[0]} in the second lab: {error.strerror}") from error
+
+
+def _space(args: argparse.Namespace) -> int:
+    second.check_space(Place.default(), args.nodes)
+    return 0
+
+
 def _publish(args: argparse.Namespace) -> int:
     Lab.current().publish(args.version)
     return 0
@@ -155,6 +171,10 @@ def _parser() -> argparse.ArgumentParser:
     held = add("hold", _hold, "run a command while nobody else can change the lab")
     held.add_argument("who", help="your name, which others see")
     held.add_argument("words", nargs="+", metavar="-- command")
+    beside = add("second", _second, "run a command in a second lab, beside the first")
+    beside.add_argument("words", nargs="+", metavar="-- command")
+    space = add("space", _space, "check that the disk has enough free space")
+    space.add_argument("nodes", type=int, help="the number of nodes in both labs together")
     add("publish", _publish, "make another version available to the nodes").add_argument("version", type=Version.parse)
     add("logs", _logs, "collect logs that explain a failure").add_argument("folder", type=Path)
     probe = add("probe", _probe, "measure the availability of the API, and print the results as JSON")

@@ -6,6 +6,7 @@ from pathlib import Path
 
 from tests.lab.errors import LabError
 from tests.lab.host import run
+from tests.lab.namespaces import machine_network
 
 LIMIT = 600
 PROGRAMS = {
@@ -41,6 +42,7 @@ LIBRARIES = {
 }
 
 
+@machine_network()
 def install() -> None:
     """Install missing packages, and print their names."""
     if not shutil.which("go"):

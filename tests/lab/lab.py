@@ -26,6 +26,7 @@ from tests.lab import (
     node_files,
     readiness,
     registry,
+    second,
     services,
     snapshots,
     virtual_machine,
@@ -136,6 +137,8 @@ class Lab:
 
     def down(self, *, all_of_it: bool = False) -> None:
         """Remove the cluster, and with `all_of_it` the cache too."""
+        if all_of_it:
+            second.refuse_if_in_use(self.place)
         with self._alone(), self.timings.part("down"):
             leftovers.clear(self.place)
         if all_of_it:

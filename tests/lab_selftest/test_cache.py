@@ -1,10 +1,11 @@
 """The lab's cache builds each thing once for its inputs, and never returns an incomplete one."""
 
+import threading
 from pathlib import Path
 
 import pytest
 
-from tests.lab.cache import Cache, key
+from tests.lab.cache import LOCKS, Cache, key
 from tests.lab.timings import Timings
 
 
@@ -39,9 +40,23 @@ def test_a_failed_build_is_not_cached(cache: Cache, tmp_path: Path) -> None:
 
     with pytest.raises(OSError, match="disk full"):
         cache.folder("thing", {}, fail)
-    assert [path.name.split("-")[0] for path in (tmp_path / "cache").iterdir()] == ["unfinished"]
+    assert sorted(path.name.split("-")[0] for path in (tmp_path / "cache").iterdir()) == [LOCKS, "unfinished"]
     cache.sweep()
-    assert list((tmp_path / "cache").iterdir()) == []
+    assert [path.name for path in (tmp_path / "cache").iterdir()] == [LOCKS]
+
+
+def test_two_labs_that_need_the_same_thing_build_it_once(cache: Cache, tmp_path: Path) -> None:
+    other, found = Cache(tmp_path / "cache", Timings(tmp_path / "other.jsonl")), []
+    other_lab = threading.Thread(target=lambda: found.append(other.folder("thing", {}, write)))
+
+    def make(folder: Path) -> None:
+        other_lab.start()
+        other_lab.join(0.03)
+        write(folder)
+
+    built = cache.folder("thing", {}, make)
+    other_lab.join()
+    assert (found, other.made) == ([built], [])
 
 
 def test_a_running_build_is_not_deleted(cache: Cache) -> None:
