@@ -1,6 +1,7 @@
 """`make proof` with real git and pytest, in a repository of tiny scenarios and suites."""
 
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -10,8 +11,9 @@ import yaml
 
 from tools.proof import checkout, page
 from tools.proof.items import SUITES, Item, read_items
+from tools.proof.labs import can_pair
 from tools.proof.results import RESULTS, CarryOver, Results, Run, read_results, write_results
-from tools.proof.runner import pending
+from tools.proof.runner import LOGS, busy_first, pending
 from tools.proof.scenarios import DIRECTORY, DeclarationError, read_scenarios
 
 ROOT = Path(__file__).parents[2]
@@ -21,14 +23,31 @@ import os, pathlib, signal, time, pytest
 
 SCENARIO = {{
     "proves": "The claim of {name}.",
-    "nodes": ["1+1"],
+    "nodes": ["{nodes}"],
     "versions": "v1.36",
     "has": {has},
 }}
 
+def meet(other):
+    # Returns once the other scenario has started too.
+    pathlib.Path(".git/started-{name}").touch()
+    while not pathlib.Path(".git/started-" + other).exists():
+        time.sleep(0.01)
+
 def test_it(request):
-    request.addfinalizer(pathlib.Path(".git/torn-down").touch)
+    request.addfinalizer(pathlib.Path(".git/torn-down-{name}").touch)
+    print("output of {name} in lab", os.environ.get("LAB", "1"))
     {body}
+"""
+# Stands in for tests/lab/cli.py. A command fails if .git has a file with its name.
+LAB = """\
+import os, sys
+
+if sys.argv[1] == "second":
+    os.execve(sys.argv[3], sys.argv[3:], os.environ | {"LAB": "2"})
+with open(".git/lab-commands", "a") as log:
+    print(os.environ.get("LAB", "1"), *sys.argv[1:], file=log)
+sys.exit(os.path.exists(".git/" + sys.argv[1]))
 """
 
 
@@ -40,8 +59,9 @@ def repository(tmp_path, monkeypatch):
         monkeypatch.delenv(name)
     monkeypatch.setenv("GIT_CONFIG_GLOBAL", os.devnull)
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
-    for file in (RESULTS, SUITES, PRODUCT, *page.PUBLISHED):
+    for file in (RESULTS, SUITES, PRODUCT, *page.PUBLISHED, "tests/__init__.py", "tests/lab/__init__.py"):
         write(file, "")
+    write("tests/lab/__main__.py", LAB)
     write(page.PAGE, "<!-- generated: scenarios -->\n<!-- end -->\n")
     write("pyproject.toml", "[project]\ndependencies = []\n")
     write(".gitignore", "__pycache__\n")
@@ -65,8 +85,8 @@ def commit():
     return checkout.product_code("HEAD")
 
 
-def scenario(name, body="pass", has=()):
-    write(DIRECTORY / f"test_{name}.py", SCENARIO.format(name=name, body=body, has=list(has)))
+def scenario(name, body="pass", has=(), nodes="1+1"):
+    write(DIRECTORY / f"test_{name}.py", SCENARIO.format(name=name, body=body, has=list(has), nodes=nodes))
 
 
 def suites(**scripts):
@@ -96,6 +116,14 @@ def outcomes():
     return {name: [run.outcome for run in runs] for name, runs in read_results().runs.items()}
 
 
+def besides():
+    return {name: [run.beside for run in runs] for name, runs in read_results().runs.items()}
+
+
+def started(output):
+    return re.findall(r"^== (\S+) at ", "\n".join(output), re.MULTILINE)
+
+
 def old_run(outcome="passed", code="old", year=2001, seconds=1, **fields):
     return Run(outcome, code, "0123456789ab", f"{year}-01-01T00:00:00Z", seconds, **fields)
 
@@ -109,7 +137,7 @@ def test_scenarios_are_recorded_and_those_of_ci_are_not_repeated(monkeypatch):
     code = commit()
     monkeypatch.setenv("PYTEST_ADDOPTS", "-k nothing")
     assert proof(code=1)[-1].startswith(f"FAILED for code {code}")
-    assert outcomes() == {"bad": ["failed"], "good": ["passed"], "impossible": ["skipped"]}
+    assert outcomes() == {"bad": ["failed", "failed"], "good": ["passed"], "impossible": ["skipped"]}
     assert git("rev-parse", "HEAD").startswith(read_results().runs["good"][0].commit)
     claimed = [name for name in ("bad", "good", "impossible", "daily") if f"claim of {name}" in page.PAGE.read_text()]
     assert claimed == ["good", "daily"]
@@ -130,12 +158,79 @@ def test_an_interrupted_proof_continues_in_another_clone(monkeypatch):
 
 
 @pytest.mark.slow
-def test_sigterm_tears_the_scenario_down_and_records_nothing():
-    scenario("a", "os.kill(os.getppid(), signal.SIGTERM); time.sleep(60)")
+def test_sigterm_tears_both_scenarios_down_and_records_nothing():
+    scenario("a", "meet('b'); os.kill(os.getppid(), signal.SIGTERM); time.sleep(60)")
+    scenario("b", "meet('a'); time.sleep(60)")
     commit()
-    proof("tests/e2e/test_a.py", code=130)
-    assert Path(".git/torn-down").exists()
+    proof("tests/e2e/test_a.py", "b", code=130)
+    assert Path(".git/torn-down-a").exists()
+    assert Path(".git/torn-down-b").exists()
+    assert Path(".git/lab-commands").read_text().endswith("2 down\n")
     assert outcomes() == {}
+
+
+@pytest.mark.slow
+def test_a_failure_in_one_of_two_labs_is_repeated_alone_at_the_end():
+    scenario("a", "meet('b')", nodes="3+1")
+    scenario("b", "meet('a'); assert 'LAB' not in os.environ")
+    suites(suite="true")
+    output = proof("a", "suite", "b", code=1)
+    assert started(output) == ["a", "b", "suite", "b"]
+    assert besides() == {"a": ["b"], "b": ["a", ""], "suite": [""]}
+    assert outcomes()["b"] == ["failed", "passed"]
+    assert "1 unexplained" in output[-1]
+    assert "1 space 6" in Path(".git/lab-commands").read_text()
+    logs = sorted(LOGS.absolute().glob("[ab]-*.log"))
+    assert [re.findall(r"output of (.) in lab (\d)", log.read_text()) for log in logs] == [
+        [("a", "1")],
+        [("b", "2")],
+        [("b", "1")],
+    ]
+    assert all(str(log) in "".join(output) for log in logs)
+
+
+@pytest.mark.slow
+def test_sigusr1_lets_the_running_items_finish():
+    scenario("a", "meet('b'); os.kill(os.getppid(), signal.SIGUSR1); pathlib.Path('.git/started-stop').touch()")
+    scenario("b", "meet('stop')")
+    scenario("c")
+    commit()
+    assert proof(code=1)[-1].startswith("INCOMPLETE")
+    assert outcomes() == {"a": ["passed"], "b": ["passed"]}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("obstacle", ["space", "leftovers", "release.archive"])
+def test_the_second_lab_is_left_alone_if_it_cannot_run_the_item(obstacle):
+    scenario("a")
+    scenario("b", f"pass  # {obstacle}")
+    commit()
+    write(f".git/{obstacle}", "")
+    write(".git/lab-commands", "")
+    proof()
+    assert besides() == {"a": [""], "b": [""]}
+    assert "down" not in Path(".git/lab-commands").read_text()
+
+
+def test_the_declarations_decide_which_items_are_paired():
+    scenario("a_waiting")
+    scenario("busy", nodes="3+1")
+    scenario("large", nodes="3+3")
+    scenario("virtual", has=["cgroup v2 on a worker"])
+    counting = (DIRECTORY / "test_a_waiting.py").read_text().replace('"has"', '"alone": True, "has"')
+    write(DIRECTORY / "test_counting.py", counting)
+    write(SUITES, "suite: {proves: it, command: 'true'}")
+    items = list(read_items().values())
+    pairs = {(one.name, other.name) for one in items for other in items if can_pair(one, other)}
+    assert pairs == {("a_waiting", "a_waiting"), ("a_waiting", "busy"), ("busy", "a_waiting")}
+    assert busy_first(items)[0].name == "busy"
+
+
+def test_a_later_proof_repeats_only_a_failure_beside_another_item():
+    beside = old_run("failed", beside="other")
+    results = Results({"paired": [beside], "repeated": [beside, old_run("failed")]})
+    items = [Item(name, "", "") for name in (*results.runs, "new")]
+    assert [item.name for item in pending(items, results, "old")] == ["new", "paired"]
 
 
 @pytest.mark.slow
@@ -261,6 +356,6 @@ def test_a_pass_does_not_vouch_for_a_trait_that_is_declared_later():
 
 @pytest.mark.parametrize(("old", "new"), [("SCENARIO", "OTHER"), ("[]", "['BSD']"), ("1+1", "two"), ('"has"', '"is"')])
 def test_an_invalid_declaration_is_named(old, new):
-    write(DIRECTORY / "test_a.py", SCENARIO.format(name="a", body="pass", has=[]).replace(old, new))
+    write(DIRECTORY / "test_a.py", SCENARIO.format(name="a", body="pass", has=[], nodes="1+1").replace(old, new))
     with pytest.raises(DeclarationError, match=r"test_a\.py"):
         read_scenarios()

@@ -12,7 +12,7 @@ from pathlib import Path
 from tools.proof import checkout, page
 from tools.proof.items import Item, read_items
 from tools.proof.results import RESULTS, CarryOver, read_results, write_results
-from tools.proof.runner import pending, run_items
+from tools.proof.runner import busy_first, pending, run_items
 from tools.proof.scenarios import DeclarationError
 from tools.proof.verdict import report, verdict
 
@@ -102,7 +102,9 @@ def _prove(arguments: argparse.Namespace) -> bool:
         _print_report(items)
         return all(outcomes.get(item.name) == "passed" for item in named)
 
-    outcomes = run_items(pending(items.values(), read_results(), checkout.product_code("HEAD")), budget)
+    queue = pending(items.values(), read_results(), checkout.product_code("HEAD"))
+    # With a budget not all items run, so those that have waited longest keep their turn.
+    outcomes = run_items(queue if budget < math.inf else busy_first(queue), budget)
     result = _print_report(items)
     if result == "INCOMPLETE" and budget < math.inf:
         return "passed" in outcomes.values()

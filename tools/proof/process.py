@@ -3,11 +3,12 @@
 
 from __future__ import annotations
 
+import math
 import os
 import shlex
 import signal
 import subprocess
-import tempfile
+import time
 from contextlib import suppress
 from pathlib import Path
 from xml.etree import ElementTree as ET
@@ -17,36 +18,51 @@ from tools.proof.results import Outcome
 TEARDOWN_SECONDS = 300
 
 
-def run_command(words: list[str], seconds: float) -> Outcome:
-    """Run a command, and interrupt it after `seconds`. It counts as skipped if pytest has skipped all of its tests."""
-    with tempfile.TemporaryDirectory() as directory:
-        report = Path(directory, "report.xml")
+class Process:
+    """A command that writes its output to a log file, and is interrupted after `seconds`."""
+
+    def __init__(self, words: list[str], log: Path, seconds: float) -> None:
+        self.log = log
+        self.killed = False
+        self._report = log.with_suffix(".xml").absolute()
+        self._interrupt_at = time.monotonic() + seconds
+        self._kill_at = math.inf
         # Inherited settings could select only some of the tests, or other builds of Kubernetes.
-        environment = os.environ | {"PYTEST_ADDOPTS": shlex.quote(f"--junit-xml={report}")}
+        environment = os.environ | {"PYTEST_ADDOPTS": shlex.quote(f"--junit-xml={self._report}")}
         environment.pop("LAB_SOURCE", None)
-        process = subprocess.Popen(words, env=environment, stdin=subprocess.DEVNULL, start_new_session=True)
-        try:
-            if process.wait(seconds) != 0:
-                return "failed"
-        except subprocess.TimeoutExpired:
+        with log.open("x") as output:
+            self._process = subprocess.Popen(
+                words, env=environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True
+            )
+
+    def poll(self) -> Outcome | None:
+        """None while it runs. It counts as skipped if pytest has skipped all of its tests."""
+        if self._process.poll() is None:
+            if time.monotonic() >= self._kill_at:
+                self.kill()
+            elif time.monotonic() >= self._interrupt_at:
+                self.interrupt()
+            return None
+        if self._kill_at < math.inf:
+            self.kill()
             return "timed-out"
-        finally:
-            _stop(process)
-        if not report.exists():
+        if self._process.returncode != 0:
+            return "failed"
+        if not self._report.exists():
             return "passed"
-        tests = ET.parse(report).iter("testcase")  # noqa: S314 - written by pytest
+        tests = ET.parse(self._report).iter("testcase")  # noqa: S314 - written by pytest
         return "passed" if any(test.find("skipped") is None for test in tests) else "skipped"
 
+    def interrupt(self) -> None:
+        """Send SIGINT, but only once, because a second one would interrupt the teardown."""
+        if self._kill_at == math.inf and self._process.poll() is None:
+            self._kill_at = time.monotonic() + TEARDOWN_SECONDS
+            os.killpg(self._process.pid, signal.SIGINT)
+            print(f"== interrupting the test of {self.log}, which has {TEARDOWN_SECONDS} s to clean up", flush=True)
 
-def _stop(process: subprocess.Popen[bytes]) -> None:
-    if process.poll() is not None:
-        return
-    print(f"\n== interrupting the test, which has {TEARDOWN_SECONDS} s to clean up", flush=True)
-    os.killpg(process.pid, signal.SIGINT)
-    try:
-        with suppress(subprocess.TimeoutExpired):
-            process.wait(TEARDOWN_SECONDS)
-    finally:
+    def kill(self) -> None:
+        """Kill the command and its process group."""
+        self.killed |= self._process.poll() is None
         with suppress(ProcessLookupError):
-            os.killpg(process.pid, signal.SIGKILL)
-        process.wait()
+            os.killpg(self._process.pid, signal.SIGKILL)
+        self._process.wait()

@@ -31,6 +31,7 @@ class Run:
     seconds: int
     cluster: str = ""
     explanation: str = ""
+    beside: str = ""  # the items that ran in the other lab meanwhile
 
     @property
     def failed(self) -> bool:
@@ -90,6 +91,11 @@ class Results:
         runs = [run for run in self.runs_of(item) if run.code in codes]
         completed = [run for run in runs if run.outcome != "skipped"]
         return next(reversed(completed or runs), None)
+
+    def failed_beside_another(self, item: Item, code: str) -> bool:
+        """Whether the item has yet to be repeated alone."""
+        run = self.latest(item, code)
+        return run is not None and run.failed and bool(run.beside)
 
     def unexplained(self, item: Item) -> list[Run]:
         """The failures on any code, because an unrelated change must not make a flaky failure disappear."""

@@ -51,6 +51,7 @@ class Scenario:
 
     file: Path
     in_ci: bool
+    builds_archive: bool  # `make dist` downloads, and writes to dist/, so only the first lab runs it
     proves: str
     nodes: Sequence[str]  # "3+2" is a cluster of three control plane nodes and two workers
     versions: str
@@ -95,7 +96,8 @@ def _read(file: Path) -> Scenario:
         raise DeclarationError(f"{file} does not declare SCENARIO; {advice}")
     # A file with both marks has tests that CI leaves out.
     in_ci = "mark.ci_cluster" in source and "mark.before_release" not in source
+    builds_archive = "release.archive" in source
     try:
-        return Scenario(file, in_ci, **ast.literal_eval(found[1]))
+        return Scenario(file, in_ci, builds_archive, **ast.literal_eval(found[1]))
     except (SyntaxError, TypeError, ValueError) as error:
         raise DeclarationError(f"SCENARIO in {file} is invalid: {error}; {advice}") from error

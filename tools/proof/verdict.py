@@ -29,8 +29,10 @@ def report(items: Collection[Item], results: Results, code: str) -> Iterator[str
         if run := results.latest(item, code):
             seconds += run.seconds
             line += f"{timedelta(seconds=run.seconds)!s:9}{run.commit:14}"
+            notes = [f"beside {run.beside}"] if run.beside else []
             if run.code != code:
-                line += f"carried over from code {run.code}"
+                notes.append(f"carried over from code {run.code}")
+            line += "; ".join(notes)
         elif earlier := results.last_pass(item):
             line += f"{'':23}last passed on code {earlier.code}"
         yield line.rstrip()
@@ -40,7 +42,8 @@ def report(items: Collection[Item], results: Results, code: str) -> Iterator[str
         for run in results.runs.get(item.name, []):
             if run.failed:
                 advice = f"""unexplained; run: make proof ARGS="--explain {item.name} --because '...'\""""
-                yield f"{item.name} {run.outcome} at {run.commit}: {run.explanation.strip() or advice}"
+                beside = f" beside {run.beside}" if run.beside else ""
+                yield f"{item.name} {run.outcome} at {run.commit}{beside}: {run.explanation.strip() or advice}"
     for carry in results.carry_overs(code):
         yield f"Carried over from code {carry.old} to {carry.new} at {carry.commit}: {carry.because}"
     if in_ci := [scenario.name for scenario in read_scenarios() if scenario.in_ci]:
