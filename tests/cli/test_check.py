@@ -196,6 +196,22 @@ def test_apply_is_suggested_only_for_a_plan_without_blockers(unhealthy, tmp_path
     assert "upgrade-cp apply" in capsys.readouterr().err
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("to", "reason"), [("v1.99.0", "v1.99 is unknown"), ("v1.34.0", "not supported by Kubernetes")]
+)
+def test_an_impossible_target_is_refused_and_so_is_its_plan(model, tmp_path, capsys, to, reason):
+    file = tmp_path / "p.yaml"
+    with pytest.raises(PreflightError) as blocked:
+        run_command(plan, model, to=to, output=file)
+    assert blocked.value.exit_code == 4
+    assert reason in " ".join(capsys.readouterr().err.split())
+    assert to in file.read_text()
+    with pytest.raises(PlanError) as refused:
+        run_command(apply, model, file=file, yes=True)
+    assert refused.value.exit_code == 3
+
+
 def test_applying_again_is_suggested_only_where_it_helps() -> None:
     assert StepError("a drain hangs", fix="make room").resumable
     assert not StepError("the Node was replaced", fix="make a new plan", resumable=False).resumable
