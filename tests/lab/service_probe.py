@@ -29,7 +29,7 @@ class Requests:
 
 @contextmanager
 def probing(namespace: str, addresses: Mapping[str, str]) -> Iterator[dict[str, Requests]]:
-    """Probe port 80 of these cluster IPs, by Service. The results are filled in when the context ends."""
+    """Probe these addresses, by Service, at port 80 or as IP:PORT. The results are filled in when the context ends."""
     results = {name: Requests() for name in addresses}
     argv = ["nsenter", f"--net={namespace}", sys.executable, "-I", __file__, json.dumps(dict(addresses))]
     with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as client:
@@ -43,8 +43,9 @@ def probing(namespace: str, addresses: Mapping[str, str]) -> Iterator[dict[str, 
 
 def _request(name: str, address: str) -> tuple[str, str]:
     begun = time.strftime("%H:%M:%S")
+    host, _, port = address.partition(":")
     try:
-        with socket.create_connection((address, 80), TIMEOUT) as connection:
+        with socket.create_connection((host, int(port or 80)), TIMEOUT) as connection:
             connection.sendall(b"GET / HTTP/1.0\r\n\r\n")
             status = connection.makefile("rb").readline()
     except OSError as error:
