@@ -7,7 +7,7 @@ runs:
   cilium:
   - {outcome: passed, code: ce3f7a515ee2, commit: 3be90fb8f616, finished: '2026-12-30T01:08:35Z', seconds: 833, cluster: 1d30bab1}
   connection_hold:
-  - {outcome: passed, code: 0ed5580dd65a, commit: 7603be3f4a94, finished: '2026-12-31T03:05:15Z', seconds: 676, cluster: b82c4e5a}
+  - {outcome: passed, code: f1b21c63ea81, commit: a3eac9b51faa, finished: '2026-12-31T12:39:08Z', seconds: 1144, cluster: b82c4e5a}
   containerd:
   - {outcome: passed, code: e53314232b53, commit: 8350ea8f26c8, finished: '2026-12-29T19:10:01Z', seconds: 2236, cluster: 48f84ac9}
   containerd_recovery:
