@@ -225,6 +225,10 @@ class BaselineEntry:
     def was_healthy(self) -> bool:
         return bool(self.replicas or self.nodes)
 
+    def is_replacement(self, pod: Replica) -> bool:
+        """Whether the pod may replace one that the run has evicted."""
+        return self.moved_after is not None and pod.created > self.moved_after
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Baseline:
@@ -286,12 +290,12 @@ class Baseline:
         added = sum(one.of_rollout and one.revision in working for one in tally.live)
         replicas = max(
             served.replicas,
-            tally.ready - self._unproven(workload, tally),
+            tally.ready - self.unproven(workload, tally),
             min(served.replicas + added, len(tally.live)),
         )
         return entry if replicas == served.replicas else replace(entry, replicas=replicas)
 
-    def _unproven(self, workload: Workload, tally: Tally) -> int:
+    def unproven(self, workload: Workload, tally: Tally) -> int:
         """The replacement of a crash-looping pod starts without restarts, so it looks healthy until it has crashed."""
         if workload not in self.crash_looping:
             return 0

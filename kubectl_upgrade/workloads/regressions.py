@@ -8,7 +8,13 @@ from dataclasses import dataclass, replace
 
 from kubectl_upgrade.model.excuse import Excuse
 from kubectl_upgrade.workloads.excuses.rollouts import redeployed_excuse, replicas_outside, untried_revisions
-from kubectl_upgrade.workloads.excuses.scope import Scope, ignored_excuse, unrelated_excuse, unrelated_replicas
+from kubectl_upgrade.workloads.excuses.scope import (
+    Scope,
+    ignored_excuse,
+    provisional_replicas,
+    unrelated_excuse,
+    unrelated_replicas,
+)
 from kubectl_upgrade.workloads.health import (
     API_SERVICE,
     CONDITION,
@@ -46,6 +52,8 @@ class Regression:
     workload: Workload
     node: str = ""
     """set for a workload that is checked on each node"""
+    wanted: int = 1
+    """how many replicas have to be Ready"""
     missing: int = 1
     """how many replicas it lacks"""
     redeployed: int = 0
@@ -65,8 +73,8 @@ class Regression:
     """uids of the pods that are not Ready and that the run answers for"""
     unrelated_pods: frozenset[str] = frozenset()
     """uids of the others"""
-    transient: int = 0
-    """how many of those may only be failing for a moment"""
+    provisional: int = 0
+    """how many of those must not pass their excuse on, for example because they may only be failing for a moment"""
     lacks_pods: bool = False
     """its controller has yet to create some pods"""
     seconds: int = 0
@@ -190,7 +198,7 @@ def lost_replicas(
         one
         for one in failed
         if scope.covers(workload, one.node, one)
-        or (moved_after is not None and one.created > moved_after and one.node not in scope.awaiting_rollback)
+        or (served.is_replacement(one) and not scope.fails_before_rollback(one))
     ]
     not_created = max(desired - len(tally.live), 0) if moved_after is not None or scope.covers(workload, "") else 0
     suspect_uids = frozenset(one.uid for one in suspects)
@@ -202,6 +210,7 @@ def lost_replicas(
     unrelated_pods = others if ours else failed
     return Regression(
         workload=workload,
+        wanted=wanted,
         missing=missing,
         redeployed=missing - unexplained,
         untried_revisions=untried,
@@ -212,7 +221,7 @@ def lost_replicas(
         pod=pod,
         suspects=suspect_uids,
         unrelated_pods=frozenset(one.uid for one in unrelated_pods),
-        transient=sum(map(scope.may_be_transient, others)),
+        provisional=provisional_replicas(served, tally.live, others, scope),
         lacks_pods=not_created > 0,
         terminates_at=max((one.terminates_at for one in health.instances.get(workload, ())), default=0)
         if not_created
@@ -222,8 +231,10 @@ def lost_replicas(
 
 def with_unrelated(served: BaselineEntry, lost: Regression | None) -> BaselineEntry:
     """Remember the unrelated part of a loss, because the run may move those pods later."""
-    if lost and lost.unrelated > lost.transient:
-        return replace(served, unrelated=lost.unrelated - lost.transient, unrelated_pods=lost.unrelated_pods)
+    if lost and (lasting := lost.unrelated - lost.provisional) > 0:
+        # if all its replicas have failed by themselves, so will those that it gets when it is scaled up again
+        replicas = lost.wanted if lasting == lost.wanted else served.replicas
+        return replace(served, replicas=replicas, unrelated=lasting, unrelated_pods=lost.unrelated_pods)
     return replace(served, unrelated=0, unrelated_pods=frozenset()) if served.unrelated else served
 
 

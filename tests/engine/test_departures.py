@@ -227,13 +227,15 @@ async def test_the_kubelets_event_shows_that_a_worker_was_retired_during_a_pause
         assert lines_with(await finish(operator, plan), "left:", "Node w1", "cordoned")
 
 
-async def test_a_machine_that_is_terminated_during_the_cleanup_stops_nothing():
+@pytest.mark.parametrize("seconds", [10, pytest.param(400, marks=pytest.mark.slow)])
+async def test_a_machine_that_is_terminated_during_the_cleanup_stops_nothing(seconds):
     operator = small()
     model = operator.model
 
     def terminate():
         model.nodes["w1"].up = False
-        model.later(10, lambda: leave(model, model.nodes["w1"]))
+        model.settle(model.nodes["w1"])
+        model.later(seconds, lambda: leave(model, model.nodes["w1"]))
 
     when_noted(operator, "all steps are done", terminate)
     assert lines_with(await finish(operator, await operator.plan(options=options())), "not compared:", "Node w1")

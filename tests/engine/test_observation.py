@@ -13,7 +13,7 @@ from kubectl_upgrade.simulation.controllers import update_revision
 from tests.support import harm
 from tests.support.apps import App, fail, live, restart_forever, timestamp
 from tests.support.drains import notes, options, small
-from tests.support.health_gate import crash, finish, pods_of, stop
+from tests.support.health_gate import crash, finish, place, pods_of, stop
 from tests.support.operator import when_step_begins, when_step_ends
 from tests.support.output import lines_with
 from tests.support.rollback import rollback_plan
@@ -167,6 +167,99 @@ async def test_a_rollback_is_not_stopped_by_the_fault_that_it_repairs():
 
     when_step_ends(operator, "cp1", "restore-objects", break_until_rolled_back)
     assert "All workloads" in await finish(operator, plan)
+
+
+@pytest.mark.parametrize("how", ["it crashes", "it never starts"])
+@pytest.mark.parametrize("where", ["on the new version", "everywhere"])
+async def test_a_moved_pod_has_to_work_on_a_worker_that_was_rolled_back(how, where):
+    operator = small(workers=2)
+    model, plan = operator.model, await planned_rollback(operator)
+    App(model, "cart", "w1", space="shop")
+    run_pod = model.workloads.run_pod
+
+    def run_or_fail(pod):
+        is_affected = where == "everywhere" or pod["spec"]["nodeName"] == "w2"
+        if pod["metadata"]["labels"].get("k8s-app") != "cart" or not is_affected:
+            run_pod(pod)
+        elif how == "it crashes":
+            run_pod(pod)
+            fail(model, pod)
+
+    model.workloads.run_pod = run_or_fail
+    if where == "everywhere":
+        assert "shop/cart" in (await stop(operator, plan)).fix
+    else:
+        assert "All workloads" in await finish(operator, plan)
+
+
+async def test_a_rollback_waits_for_the_pods_that_it_has_moved():
+    operator = small(workers=2)
+    model, plan = operator.model, await planned_rollback(operator)
+    app, ready = App(model, "cart", "w1", space="shop"), []
+    harm.start_slowly(model, {"cart": 90})
+    when_step_begins(operator, "w2", "drain-node", lambda: ready.append(app.ready))
+    await finish(operator, plan)
+    assert ready == [1]
+    assert not lines_with(notes(operator), "unrelated")
+
+
+async def test_a_failure_is_traced_although_its_pod_is_replaced_while_the_run_waits_for_a_worker():
+    operator = small()
+    model = operator.model
+    harm.deploy(model, "search", "w1")
+    harm.start_slowly(model, {"search": 400})
+    app = App(model, "cart", "w3", space="shop")
+    place(model, app.replica_sets[0]["metadata"]["name"], lambda: "w3")
+
+    def break_and_replace():
+        crash(model, "cart")
+        fail(model, *app.pods)
+        model.later(300, lambda: model.workloads.end(*app.pods))
+
+    when_step_begins(operator, "w1", "drain-node", break_and_replace)
+    assert "shop/cart" in (await stop(operator, await operator.plan(options=options()))).fix
+
+
+async def test_an_unrelated_failure_keeps_its_excuse_if_its_pod_moves_to_the_canary_during_the_soak():
+    operator = small()
+    model, app = operator.model, App(operator.model, "cart", "w3", space="shop")
+    place(model, app.replica_sets[0]["metadata"]["name"], lambda: "w1")
+
+    def fail_and_move():
+        crash(model, "cart")
+        fail(model, *app.pods)
+        model.later(150, lambda: model.workloads.end(*app.pods))
+
+    when_step_ends(operator, "w1", "unmark-node", lambda: model.later(300, fail_and_move))
+    plan = await operator.plan(options=options(PoolOptions(canary=1, soak_seconds=600)))
+    assert lines_with(await finish(operator, plan), "shop/cart", "unrelated:")
+
+
+async def test_an_app_that_has_failed_by_itself_may_be_scaled_up_again():
+    operator = small()
+    model, app = operator.model, App(operator.model, "cart", "w3", "w3", "w3", space="shop")
+
+    def shrink_fail_and_grow():
+        app.scale(1)
+        crash(model, "cart")
+        fail(model, *app.pods)
+        place(model, app.replica_sets[0]["metadata"]["name"], lambda: "w1")
+        model.later(150, lambda: app.scale(3))
+
+    when_step_ends(operator, "w1", "unmark-node", lambda: model.later(300, shrink_fail_and_grow))
+    plan = await operator.plan(options=options(PoolOptions(canary=1, soak_seconds=600)))
+    assert lines_with(await finish(operator, plan), "shop/cart", "unrelated:")
+
+
+async def test_a_pod_that_was_crash_looping_before_the_run_may_be_moved_twice():
+    operator = small(workers=2)
+    model, app = operator.model, App(operator.model, "cart", "w1", space="shop")
+    crash(model, "cart", "w1")
+    ready = []
+    when_step_begins(operator, "w2", "drain-node", lambda: (ready.append(app.ready), crash(model, "cart")))
+    summary = await finish(operator, await operator.plan(options=options()))
+    assert ready == [1]
+    assert "still unhealthy: Deployment shop/cart" in summary
 
 
 async def test_a_pod_may_use_its_grace_period_before_it_is_replaced():

@@ -32,6 +32,9 @@ from kubectl_upgrade.steps.targets import NodeTarget, Target, Worker, machine
 from kubectl_upgrade.workloads.excuses.uncounted import deleted_too_late
 
 _LEFT = "{} has left the cluster; if it comes back: rm -r /var/lib/upgrade-cp there"
+# as long as the health gate waits for a Node that is NotReady
+_SHUTDOWN_SECONDS = 300
+_POLL_SECONDS = 5.0
 
 
 async def announce_ending(run: Run, how: str) -> None:
@@ -66,6 +69,8 @@ async def clean_up(run: Run, without: frozenset[str] = frozenset()) -> None:
             if await may_end_without(run, target):
                 run.note(f"{target.name} does not answer{stays}")
                 return
+            if await _leaves_soon(run, target):
+                return
             raise AccessError(
                 f"{target.name} cannot be cleaned up: {error.message}",
                 fix=f"run apply again when it answers, or `kubectl upgrade-cp abort --without {target.name}`",
@@ -94,6 +99,21 @@ async def _has_just_left(run: Run, target: NodeTarget) -> bool:
         excuses = [*health.excuses, deleted_too_late(target.name).as_stored()]
         await run.history.record(replace(health, excuses=excuses))
     return True
+
+
+async def _leaves_soon(run: Run, target: NodeTarget) -> bool:
+    """The same for a machine that is shutting down. A cloud controller only deletes its Node when that has ended."""
+    if not isinstance(target, Worker) or run.history.health is None:
+        return False
+    clock, read = run.world.clock, partial(read_node, run.world.cluster, target.name)
+    deadline = clock.monotonic() + _SHUTDOWN_SECONDS
+    while (node := await run.api(read)) and not node.ready and clock.monotonic() < deadline and not run.stop.reason:
+        run.notify_once(
+            f"{target.name} is NotReady and does not answer; waiting up to {_SHUTDOWN_SECONDS} s, in case it is "
+            "leaving the cluster"
+        )
+        await clock.sleep(_POLL_SECONDS)
+    return await _has_just_left(run, target)
 
 
 async def _remove_lease(run: Run, name: str) -> None:

@@ -18,10 +18,12 @@ from kubectl_upgrade.workloads.regressions import Regression
 
 def scope_of(run: Run, **changes: Any) -> Scope:
     """What the run answers for at this moment, with these other fields of `Scope`."""
+    now = run.world.clock.now().timestamp()
     scope = Scope(
         touched=run.state(NodeRecords).touched,
         baseline=run.replicas.baseline or Baseline(served={}),
-        now=run.world.clock.now().timestamp(),
+        now=now,
+        read_at=now,
         surged=run.plan.surge,
         awaiting_rollback=_awaiting_rollback(run),
     )

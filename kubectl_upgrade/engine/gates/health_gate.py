@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 
 from kubectl_upgrade.engine.gates import baseline_store
 from kubectl_upgrade.engine.gates.departures import require_no_lost_workers
-from kubectl_upgrade.engine.gates.excused import report_excuse, scope_of
+from kubectl_upgrade.engine.gates.excused import note_failures, report_excuse, scope_of
 from kubectl_upgrade.engine.gates.heartbeats import wait_for_heartbeats
 from kubectl_upgrade.engine.gates.leaving import watch_health
 from kubectl_upgrade.engine.gates.node_gate import is_changing_workers, require_nodes_recovered
@@ -47,6 +47,8 @@ class HealthGate:
     """the comparison before a stop has passed, and no target has started since"""
     rested_at: float = 0
     """from when the cluster may be listed again for an additional comparison, by the monotonic clock"""
+    observe_at: float = 0
+    """the same for an observation, which never takes the place of a comparison"""
 
 
 def note_target_starts(run: Run) -> None:
@@ -111,6 +113,22 @@ async def require_healthy_nodes(run: Run) -> None:
         await comparison.wait("not starting the next node")
 
 
+async def observe_health(run: Run) -> None:
+    """During a long wait, learn which failures the run answers for. This stops nothing.
+
+    Only a failed pod shows when and where its failure began, and somebody may replace it before the next comparison.
+    """
+    gate, now = run.state(HealthGate), run.world.clock.monotonic()
+    if now < max(gate.rested_at, gate.observe_at):
+        return
+    gate.observe_at = now + _SHORTEST_PAUSE
+    began = run.world.clock.now().timestamp()
+    comparison = _Comparison(run, between_nodes=True, workers_may_be_down=True, began=began)
+    found = await run.api(comparison.regressions)
+    gate.observe_at = _rested_at(run, now)
+    await note_failures(run, (one for one in found if one.pod and one.pod.crash_looping))
+
+
 async def require_health_at_stop(run: Run, *, again: bool = False) -> None:
     """The same before a pause or another planned stop, and after a soak. With `again`, even if it has just passed."""
     gate = run.state(HealthGate)
@@ -136,6 +154,11 @@ async def require_health_at_end(run: Run) -> None:
     excuses = {*baseline.excuses, *comparison.excuses, *evicted_pods(baseline, comparison.health)}
     excuses.update(scaled_down(baseline, comparison.health))
     await record_comparison(run, baseline, excuses, deadline, silent)
+
+
+def _rested_at(run: Run, began: float) -> float:
+    """When all pods may be listed again, after a comparison that began at this time of the monotonic clock."""
+    return began + max(_SHORTEST_PAUSE, _PAUSE_FACTOR * (run.world.clock.monotonic() - began))
 
 
 def _count(baseline: Baseline) -> int:
@@ -210,10 +233,15 @@ class _Comparison:
         )
 
     async def _compare(self, _: Collection[Key] | None) -> list[Regression]:
-        run, clock = self.run, self.run.world.clock
-        began = clock.monotonic()
+        began = self.run.world.clock.monotonic()
+        found = await self.regressions()
+        self.run.state(HealthGate).rested_at = _rested_at(self.run, began)
+        return found
+
+    async def regressions(self) -> list[Regression]:
+        """Read the cluster once, update the baseline, and return the regressions that have no excuse."""
+        run = self.run
         health = self.health = await run.health.cluster(await ensure_baseline(run))
-        run.state(HealthGate).rested_at = began + max(_SHORTEST_PAUSE, _PAUSE_FACTOR * (clock.monotonic() - began))
         run.replicas.observe(health)
         watch_health(run, health)
         before = await ensure_baseline(run)
@@ -250,9 +278,7 @@ def _without_coincidences(run: Run, found: list[Regression], health: Health, sco
 def _had_failed_before_its_move(lost: Regression, baseline: Baseline) -> bool:
     """The replacement of a broken pod always fails soon after the drain, which says nothing about that drain."""
     served = baseline.served[lost.workload]
-    return bool(
-        served.unrelated and lost.pod and served.moved_after is not None and lost.pod.created > served.moved_after
-    )
+    return bool(served.unrelated and lost.pod and served.is_replacement(lost.pod))
 
 
 def _disruptions(run: Run) -> Iterator[tuple[float, float]]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import chain
 
@@ -175,14 +175,16 @@ def _running(state: NodeState) -> set[str]:
     return {pod["metadata"]["uid"] for pod in state.pods if not has_finished(pod)}
 
 
-async def require_node_recovered(run: Run, stage_target: StageTarget) -> None:
+async def require_node_recovered(run: Run, stage_target: StageTarget, meanwhile: Callable[[], Awaitable[None]]) -> None:
     """Wait for the target's node, if it was recorded for this stage."""
     record = run.state(NodeRecords).unfinished.get(stage_target.target.name)
     if record and record.subject == str(stage_target):
-        await require_nodes_recovered(run, [stage_target.target.name])
+        await require_nodes_recovered(run, [stage_target.target.name], meanwhile)
 
 
-async def require_nodes_recovered(run: Run, names: Iterable[str]) -> None:
+async def require_nodes_recovered(
+    run: Run, names: Iterable[str], meanwhile: Callable[[], Awaitable[None]] | None = None
+) -> None:
     """Wait until what these nodes ran and offered is back. After a StepError, they stay unfinished."""
     records = run.state(NodeRecords)
     nodes = [_NodeComparison(run, name, records.unfinished[name]) for name in names]
@@ -198,7 +200,8 @@ async def require_nodes_recovered(run: Run, names: Iterable[str]) -> None:
         return any(one.pod and one.pod.unschedulable for one in left) and is_changing_workers(run)
 
     for _ in range(_WAITS):
-        recovery = Recovery(run, compare, f"cannot finish {some_of([node.name for node in nodes])}", is_delayed)
+        consequence = f"cannot finish {some_of([node.name for node in nodes])}"
+        recovery = Recovery(run, compare, consequence, is_delayed, meanwhile=meanwhile)
         await recovery.wait()
         if not any(one.node for one in recovery.found):
             break

@@ -147,8 +147,10 @@ def _owed(run: Run, workload: Workload, health: Health) -> BaselineEntry:
     earlier = (baseline.served.get(workload), max(filter(None, others), key=lambda one: one.replicas, default=None))
     losses = (lost_replicas(workload, entry, health, scope_of(run)) for entry in earlier if entry)
     moving = max((lost.owed for lost in losses if lost), default=0)
+    guarded = baseline.served.get(workload, BaselineEntry()).replicas
+    serving = min(tally.ready, max(guarded, tally.ready - baseline.unproven(workload, tally)))
     return BaselineEntry(
-        replicas=tally.ready + moving,
+        replicas=serving + moving,
         revisions=health.guarded_revisions(workload).union(*(entry.revisions for entry in earlier if entry)),
         moved_after=tally.newest,
     )

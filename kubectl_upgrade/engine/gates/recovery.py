@@ -55,6 +55,8 @@ class Recovery:
     """whether the run's work on other nodes may be what they are waiting for"""
     node: str = ""
     """the node that stays cordoned during this wait. It only waits for nodes that were cordoned before it"""
+    meanwhile: Callable[[], Awaitable[None]] | None = None
+    """called after each round of the wait"""
     found: Sequence[Regression] = ()
     """the regressions of the last comparison"""
     _awaited: frozenset[Key] | None = None
@@ -94,6 +96,8 @@ class Recovery:
             pods, earlier, left = self._pods(), pods, self._left()
             if self._answered:
                 watch_nodes(run, await run.api(run.node_list.fresh))
+                if self.meanwhile:
+                    await self.meanwhile()
             await note_failures(run, filter(self._is_broken, left))
             cordoned -= run.state(NodeRecords).recovering  # two of these waits must never extend each other
             limit.count(
@@ -129,8 +133,7 @@ class Recovery:
         pod, baseline = lost.pod, self.run.replicas.baseline
         if not (pod and pod.pod and baseline and (served := baseline.served.get(lost.workload))):
             return False
-        is_replacement = served.moved_after is not None and pod.created > served.moved_after
-        return not is_replacement or pod.crash_looping or "BackOff" in pod.reason
+        return not served.is_replacement(pod) or pod.crash_looping or "BackOff" in pod.reason
 
     def _left(self) -> list[Regression]:
         return [one for one in self.found if one.key in (self._awaited or ())]

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from functools import partial
 
+from kubectl_upgrade.engine.gates.health_gate import observe_health
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.text import several, some_of
@@ -36,6 +37,7 @@ async def soak(run: Run, hop: Hop, stage: Stage, seconds: int) -> journal_event.
             pods |= await _application_pods(run, nodes)
             count_at = clock.monotonic() + _COUNT_EVERY_SECONDS
         await clock.sleep(min(left, _SLICE_SECONDS))
+        await observe_health(run)
     if not nodes:
         return None
     pods |= await _application_pods(run, nodes)

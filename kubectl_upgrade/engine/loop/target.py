@@ -7,11 +7,13 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from functools import partial
 
 from kubectl_upgrade.engine.cleanup.clean_up import remove_marks_of_skipped
 from kubectl_upgrade.engine.cleanup.unfinished_nodes import LEFT, REPLACED, reason_to_leave_out, skip_node
 from kubectl_upgrade.engine.gates.departures import require_harmless_departure
 from kubectl_upgrade.engine.gates.gate import pass_gate
+from kubectl_upgrade.engine.gates.health_gate import observe_health
 from kubectl_upgrade.engine.gates.node_gate import require_node_recovered
 from kubectl_upgrade.engine.gates.record_node import record_node
 from kubectl_upgrade.engine.loop.next_stage import NextStage, do_step_while_next_stage_prepares
@@ -50,7 +52,7 @@ async def work_on(run: Run, stage_target: StageTarget, turn: Turn | None = None)
                 await record_node(run, stage_target, visit.phase)
             await visit.run_steps(stage_target.stage.steps_in_turn, do_step_while_next_stage_prepares)
             await visit.record_done()
-        await require_node_recovered(run, stage_target)
+        await require_node_recovered(run, stage_target, meanwhile=partial(observe_health, run))
     finally:
         run.working_on.discard(stage_target.target.name)
 

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable
+from collections.abc import Container, Iterable, Sequence
 from dataclasses import dataclass, field
+from math import inf
 
 from kubectl_upgrade.model.excuse import Excuse, Kind
 from kubectl_upgrade.workloads.health import (
@@ -31,6 +32,8 @@ class Scope:
     """that of the whole run, also if a node is compared with its own record"""
     now: float = 0
     """when the comparison began, in seconds since 1970"""
+    read_at: float = inf
+    """when the cluster was read, which is later if the comparison has had to wait"""
     surged: Container[str] = frozenset()
     """Deployments whose template the run changes itself"""
     in_progress: frozenset[str] = frozenset()
@@ -61,12 +64,24 @@ class Scope:
         is_new = began > self.baseline.taken_at or bool(failed and failed.crash_looping)
         return workload in self.baseline.failing or (is_new and began < self.baseline.settled_at)
 
+    def fails_before_rollback(self, replacement: Replica) -> bool:
+        """Whether a moved pod has had time to start, and fails on a worker that still awaits its rollback."""
+        has_failed = replacement.crash_looping or replacement.created < self.read_at - SETTLE_SECONDS
+        return has_failed and replacement.node in self.awaiting_rollback
+
     def may_be_transient(self, failed: Replica) -> bool:
         """Whether a pod has failed too recently to excuse the failure of its replacement."""
         return not failed.crash_looping and failed.failed_at > self.now - SETTLE_SECONDS
 
     def ignores(self, workload: Workload) -> bool:
         return is_ignored(workload.name, self.baseline.ignored)
+
+
+def remembered_replicas(served: BaselineEntry, live: Iterable[Replica]) -> int:
+    """How many replicas an earlier comparison has found unrelated, without those that have recovered since."""
+    if not served.unrelated:
+        return 0
+    return served.unrelated - sum(one.ready and one.uid in served.unrelated_pods for one in live)
 
 
 def unrelated_replicas(
@@ -76,12 +91,23 @@ def unrelated_replicas(
 
     They also explain the loss if the workload is scaled up, and its new pods fail on nodes that the run has changed.
     """
-    remembered = served.unrelated and served.unrelated - sum(
-        one.ready and one.uid in served.unrelated_pods for one in live
-    )
+    remembered = remembered_replicas(served, live)
     # a node's record does not count the replicas that had failed before it was taken
     is_whole_run = served is scope.baseline.served.get(workload)
     return max(remembered, sum(one.failed_at > scope.baseline.taken_at for one in others) if is_whole_run else 0)
+
+
+def provisional_replicas(
+    served: BaselineEntry, live: Iterable[Replica], others: Sequence[Replica], scope: Scope
+) -> int:
+    """How many of the unrelated replicas must not pass their excuse on to the pods that replace them.
+
+    A moved pod is only among the `others` while its worker awaits a rollback. If the version is why it fails, its
+    replacement has to work on a worker that was rolled back.
+    """
+    moved = sum(map(served.is_replacement, others))
+    recent = sum(scope.may_be_transient(one) for one in others if not served.is_replacement(one))
+    return recent + max(moved - remembered_replicas(served, live), 0)
 
 
 def unrelated_excuse(workload: Workload) -> Excuse:

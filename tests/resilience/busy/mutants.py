@@ -134,7 +134,7 @@ MUTANTS = (
     Mutant(
         "moved-pods-are-unrelated",
         regressions.lost_replicas,
-        "one.created > moved_after",
+        "served.is_replacement(one)",
         "False",
         hidden_harms.moved_pod_fails_on_untouched_worker,
     ),
