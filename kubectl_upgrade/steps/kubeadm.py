@@ -86,6 +86,8 @@ class KubeadmApply(KubeadmUpgrade):
         if self.preflight:
             yield kubeadm.HEALTH_CHECK
         yield from kubeadm.CLUSTER_CONFIGURATION
+        if self.version.line == "v1.29":
+            yield kubeadm.ADMIN_BACKUPS
         yield from self.kubeadm_effects(site)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:

@@ -27,7 +27,7 @@ fi
 {
     mkdir -p "${drop_in%/*}" &&
         printf '%s\n' "# Written by kubectl upgrade-cp: the limit that containers had with containerd $daemon_version." \
-            '[Service]' "LimitNOFILE=$limit" >"$drop_in.new" &&
-        commit_file "$drop_in.new" "$drop_in" && flush /etc/systemd/system && systemctl daemon-reload
+            '[Service]' "LimitNOFILE=$limit" >"$drop_in.upgrade-cp" &&
+        commit_file "$drop_in.upgrade-cp" "$drop_in" && flush /etc/systemd/system && systemctl daemon-reload
 } || fail_to_write "$drop_in"
 info "wrote LimitNOFILE=$limit to $drop_in"

@@ -8,6 +8,8 @@ from kubectl_upgrade.steps.effects import NODE, Effects, api, command, file, onl
 ON_A_COPY = "on a copy of the files"
 MANIFESTS = file("/etc/kubernetes/manifests/{etcd,kube-*}.yaml")
 CERTIFICATES = (file("/etc/kubernetes/pki/", "renews certificates, but no CA"), file("/etc/kubernetes/*.conf"))
+# only kubeadm v1.29 does this, in createSuperAdminKubeConfig of cmd/kubeadm/app/phases/upgrade/postupgrade.go
+ADMIN_BACKUPS = file("/etc/kubernetes/{admin,super-admin}.conf.backup", "temporary, while kubeadm splits admin.conf")
 RENEWAL = (command("kubeadm certs renew all", ON_A_COPY), *CERTIFICATES)
 KUBELET_SETTINGS = file("/var/lib/kubelet/{config.yaml,instance-config.yaml,kubeadm-flags.env}")
 KUBEADM_BACKUPS = file("/etc/kubernetes/tmp/", "kubeadm's backups")
