@@ -270,7 +270,12 @@ async def test_a_failure_on_an_untouched_worker_stops_the_run_only_if_it_is_wide
     plan = await operator.plan(options=options())
     harm.deploy(operator.model, "search", "w1")  # so the control plane has settled when w1 is done
     harm.start_slowly(operator.model, {"search": 200})
-    when_step_ends(operator, "w1", "unmark-node", lambda: [crash(operator.model, name) for name in names])
+
+    def crash_all():
+        for name in names:
+            crash(operator.model, name)
+
+    when_step_ends(operator, "w1", "unmark-node", lambda: operator.model.later(150, crash_all))
     if finishes:
         await operator.plan_and_crash(Fault(kind="client-kill", node="w3", action="replace-kubelet"), plan)
         assert "app0/app0" in notes(operator)
