@@ -52,8 +52,8 @@ class Regression:
     workload: Workload
     node: str = ""
     """set for a workload that is checked on each node"""
-    wanted: int = 1
-    """how many replicas have to be Ready"""
+    desired: int | None = None
+    """how many replicas its owner wants, if that was read"""
     missing: int = 1
     """how many replicas it lacks"""
     redeployed: int = 0
@@ -210,7 +210,7 @@ def lost_replicas(
     unrelated_pods = others if ours else failed
     return Regression(
         workload=workload,
-        wanted=wanted,
+        desired=desired if workload in health.owners else None,
         missing=missing,
         redeployed=missing - unexplained,
         untried_revisions=untried,
@@ -233,7 +233,7 @@ def with_unrelated(served: BaselineEntry, lost: Regression | None) -> BaselineEn
     """Remember the unrelated part of a loss, because the run may move those pods later."""
     if lost and (lasting := lost.unrelated - lost.provisional) > 0:
         # if all its replicas have failed by themselves, so will those that it gets when it is scaled up again
-        replicas = lost.wanted if lasting == lost.wanted else served.replicas
+        replicas = min(lasting, served.replicas) if lasting == lost.desired else served.replicas
         return replace(served, replicas=replicas, unrelated=lasting, unrelated_pods=lost.unrelated_pods)
     return replace(served, unrelated=0, unrelated_pods=frozenset()) if served.unrelated else served
 

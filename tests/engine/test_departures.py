@@ -239,3 +239,20 @@ async def test_a_machine_that_is_terminated_during_the_cleanup_stops_nothing(sec
 
     when_noted(operator, "all steps are done", terminate)
     assert lines_with(await finish(operator, await operator.plan(options=options())), "not compared:", "Node w1")
+
+
+@pytest.mark.slow
+async def test_a_worker_that_reboots_slowly_during_the_cleanup_is_cleaned_up():
+    operator = small()
+    model, node = operator.model, operator.model.nodes["w1"]
+
+    def switch(*, on):
+        node.up = node.kubelet.active = on
+        model.settle(node)
+
+    def reboot():
+        switch(on=False)
+        model.later(300, lambda: switch(on=True))
+
+    when_noted(operator, "all steps are done", reboot)
+    assert "All workloads" in await finish(operator, await operator.plan(options=options()))

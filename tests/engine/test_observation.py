@@ -10,6 +10,7 @@ from kubectl_upgrade.planner.options import PoolOptions
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import NAMESPACES, PODS, REPLICA_SETS
 from kubectl_upgrade.simulation.controllers import update_revision
+from kubectl_upgrade.simulation.faults import Fault
 from tests.support import harm
 from tests.support.apps import App, fail, live, restart_forever, timestamp
 from tests.support.drains import notes, options, small
@@ -233,6 +234,30 @@ async def test_an_unrelated_failure_keeps_its_excuse_if_its_pod_moves_to_the_can
     when_step_ends(operator, "w1", "unmark-node", lambda: model.later(300, fail_and_move))
     plan = await operator.plan(options=options(PoolOptions(canary=1, soak_seconds=600)))
     assert lines_with(await finish(operator, plan), "shop/cart", "unrelated:")
+
+
+async def test_a_soak_does_not_guard_a_new_app_that_is_only_ready_until_its_first_crash():
+    operator = small()
+    model = operator.model
+
+    def deploy_broken_app():
+        App(model, "cart", "w1", space="shop")
+        model.later(90, lambda: crash(model, "cart"))
+
+    when_step_ends(operator, "w1", "unmark-node", lambda: model.later(200, deploy_broken_app))
+    plan = await operator.plan(options=options(PoolOptions(canary=1, soak_seconds=600)))
+    assert "Worse than before: Deployment shop/cart" in await finish(operator, plan)
+
+
+async def test_the_control_plane_settles_from_when_a_worker_is_really_started():
+    operator = small()
+    model, app = operator.model, App(operator.model, "cart", "w3", space="shop")
+    plan = await operator.plan(options=options())
+    # the first two patches are those of the label and of the record that follows the gate
+    await operator.plan_and_crash(Fault(kind="client-kill", call="cluster.patch", path="/api/v1/nodes/w1", nth=2), plan)
+    await asyncio.sleep(600)
+    when_step_begins(operator, "w1", "drain-node", lambda: (crash(model, "cart"), fail(model, *app.pods)))
+    assert "shop/cart" in (await stop(operator, plan)).fix
 
 
 async def test_an_app_that_has_failed_by_itself_may_be_scaled_up_again():

@@ -57,7 +57,7 @@ async def clean_up(run: Run, without: frozenset[str] = frozenset()) -> None:
     end = f"kubectl upgrade-cp abort --run {run.short_id} PLAN"
     stays = f"; this run's files remain in /var/lib/upgrade-cp there. If it comes back: {end}"
 
-    async def release(target: NodeTarget) -> None:
+    async def release(target: NodeTarget, *, may_wait: bool = True) -> None:
         host = machine(target)
         try:
             if not is_fenced(run, target):  # fenced by an earlier apply: its address may be another machine's now
@@ -69,7 +69,9 @@ async def clean_up(run: Run, without: frozenset[str] = frozenset()) -> None:
             if await may_end_without(run, target):
                 run.note(f"{target.name} does not answer{stays}")
                 return
-            if await _leaves_soon(run, target):
+            if may_wait and await _wait_while_not_ready(run, target):
+                if not await _has_just_left(run, target):
+                    await release(target, may_wait=False)
                 return
             raise AccessError(
                 f"{target.name} cannot be cleaned up: {error.message}",
@@ -101,19 +103,25 @@ async def _has_just_left(run: Run, target: NodeTarget) -> bool:
     return True
 
 
-async def _leaves_soon(run: Run, target: NodeTarget) -> bool:
-    """The same for a machine that is shutting down. A cloud controller only deletes its Node when that has ended."""
+async def _wait_while_not_ready(run: Run, target: NodeTarget) -> bool:
+    """Wait for a worker that may be rebooting or shutting down. Returns whether it has come back or left meanwhile.
+
+    A cloud controller only deletes a Node when its machine has shut down, which can take minutes.
+    """
     if not isinstance(target, Worker) or run.history.health is None:
         return False
     clock, read = run.world.clock, partial(read_node, run.world.cluster, target.name)
+    node = await run.api(read)
+    if node is None or node.ready:
+        return node is None
+    run.note(f"{target.name} is NotReady; waiting up to {_SHUTDOWN_SECONDS} s for it to come back or leave the cluster")
     deadline = clock.monotonic() + _SHUTDOWN_SECONDS
-    while (node := await run.api(read)) and not node.ready and clock.monotonic() < deadline and not run.stop.reason:
-        run.notify_once(
-            f"{target.name} is NotReady and does not answer; waiting up to {_SHUTDOWN_SECONDS} s, in case it is "
-            "leaving the cluster"
-        )
+    while clock.monotonic() < deadline and not run.stop.reason:
         await clock.sleep(_POLL_SECONDS)
-    return await _has_just_left(run, target)
+        node = await run.api(read)
+        if node is None or node.ready:
+            return True
+    return False
 
 
 async def _remove_lease(run: Run, name: str) -> None:

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from math import inf
 
 from kubectl_upgrade.engine.gates import baseline_store
 from kubectl_upgrade.engine.gates.departures import require_no_lost_workers
@@ -17,6 +19,7 @@ from kubectl_upgrade.engine.gates.recovery import Key, Recovery
 from kubectl_upgrade.engine.gates.result import record_comparison, snapshot_before
 from kubectl_upgrade.engine.resume.evidence import prepared_among
 from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.model.errors import AccessError
 from kubectl_upgrade.model.excuse import Excuse, Kind
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.planfile.ids import StepId
@@ -100,7 +103,9 @@ async def require_health_before(run: Run, target: Target) -> None:
     if not run.state(HealthGate).baseline_is_fresh:
         comparison = _Comparison(run, between_nodes=True, workers_may_be_down=isinstance(target, Worker))
         await comparison.wait("not starting the next node")
-        if isinstance(target, Worker) and (stage := _unsettled_stage(run)):
+        # an earlier apply may have got this far, and then ended before it changed a worker
+        stage = _unsettled_stage(run) if run.state(NodeRecords).unfinished else _last_wide_change(run)
+        if isinstance(target, Worker) and stage:
             settled_at = comparison.began + SETTLE_SECONDS
             run.replicas.baseline = replace(await ensure_baseline(run), settled_after=stage, settled_at=settled_at)
             await baseline_store.save(run, run.replicas.baseline)
@@ -121,12 +126,15 @@ async def observe_health(run: Run) -> None:
     gate, now = run.state(HealthGate), run.world.clock.monotonic()
     if now < max(gate.rested_at, gate.observe_at):
         return
-    gate.observe_at = now + _SHORTEST_PAUSE
+    gate.observe_at = inf  # other workers are waiting, too
     began = run.world.clock.now().timestamp()
-    comparison = _Comparison(run, between_nodes=True, workers_may_be_down=True, began=began)
-    found = await run.api(comparison.regressions)
-    gate.observe_at = _rested_at(run, now)
-    await note_failures(run, (one for one in found if one.pod and one.pod.crash_looping))
+    comparison = _Comparison(run, between_nodes=True, workers_may_be_down=True, only_observes=True, began=began)
+    try:
+        with suppress(AccessError):
+            found = await comparison.regressions()
+            await note_failures(run, (one for one in found if one.pod and one.pod.crash_looping))
+    finally:
+        gate.observe_at = _rested_at(run, now)
 
 
 async def require_health_at_stop(run: Run, *, again: bool = False) -> None:
@@ -166,6 +174,14 @@ def _count(baseline: Baseline) -> int:
     return sum("/" in one.name and (one.kind == DAEMON_SET or not one.is_per_node) for one in baseline.healthy)
 
 
+def _with_additions(run: Run, baseline: Baseline, health: Health) -> Baseline:
+    """Also guard what has begun to serve since the last comparison."""
+    improved = baseline.with_improvements(health)
+    if _has_replaced_machines(run):
+        return improved.with_new_nodes(health)
+    return improved
+
+
 def _has_replaced_machines(run: Run) -> bool:
     """Whether new Nodes may be the run's own work."""
     names = {Managed.of(entry).name for entry in run.plan.managed}
@@ -173,7 +189,15 @@ def _has_replaced_machines(run: Run) -> bool:
 
 
 def _unsettled_stage(run: Run) -> str | None:
-    """The run's last change, as `hop/stage`, if it could affect any workload and no worker has followed it.
+    """Like `_last_wide_change`, but None as soon as the first worker has passed its gate."""
+    name = _last_wide_change(run)
+    if name and run.replicas.baseline and run.replicas.baseline.settled_after == name:
+        return None
+    return name
+
+
+def _last_wide_change(run: Run) -> str | None:
+    """The run's last change, as `hop/stage`, if it could affect any workload and no worker has finished since.
 
     Empty before the first change. None once the run has moved on to workers, each of which only affects its own pods.
     """
@@ -182,8 +206,7 @@ def _unsettled_stage(run: Run) -> str | None:
     if not done:
         return ""
     name, stage = done[-1]
-    is_settled = run.replicas.baseline and run.replicas.baseline.settled_after == name
-    return None if stage.works_on_pool or is_settled else name
+    return None if stage.works_on_pool else name
 
 
 @dataclass(slots=True)
@@ -194,6 +217,8 @@ class _Comparison:
     between_nodes: bool = False
     workers_may_be_down: bool = False
     only_nodes: bool = False
+    only_observes: bool = False
+    """add nothing to the baseline: frequent samples would catch broken pods that are Ready until their first crash"""
     began: float = 0
     """in seconds since 1970"""
     health: Health = field(default_factory=lambda: Health(instances={}))
@@ -245,8 +270,8 @@ class _Comparison:
         run.replicas.observe(health)
         watch_health(run, health)
         before = await ensure_baseline(run)
-        baseline = before.with_improvements(health)
-        baseline = run.replicas.baseline = baseline.with_new_nodes(health) if _has_replaced_machines(run) else baseline
+        baseline = before if self.only_observes else _with_additions(run, before, health)
+        run.replicas.baseline = baseline
         scope = self._scope(health)
         found = _without_coincidences(run, list(regressions(baseline, health, scope)), health, scope)
         unrelated = _unrelated(found, scope)
