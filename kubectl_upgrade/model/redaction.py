@@ -38,8 +38,10 @@ _PUBLIC_FIELDS = frozenset({"key", "authorization"})
 # backslashes are part of a value, unless they escape the quote that ends it
 _BACKSLASHES = r"\\++(?![\"'])"
 _VALUE = rf"(?!(?:true|false)\b|=|\*\*\*)(?:[^\s\"'\\]|{_BACKSLASHES})+"
+# the base64 of an ssh fingerprint may begin with two slashes
 _URL = re.compile(
-    rf"://(?P<location>(?:(?!://)[^\s\"<>?\\]|{_BACKSLASHES})*)(?P<query>\?(?:[^\s\"<>\\]|{_BACKSLASHES})*)?"
+    rf"://(?<!SHA256://)(?P<location>(?:(?!://)[^\s\"<>?\\]|{_BACKSLASHES})*)"
+    rf"(?P<query>\?(?:[^\s\"<>\\]|{_BACKSLASHES})*)?"
 )
 # A host has no colon except before its port, so this is a password with a slash, or one that was cut off.
 _USER_AND_PASSWORD = re.compile(r"[^\[/?:]*+:(?![0-9]*+(?:[/?]|\W*+$|,)|[A-Z_]++\b|[${<])")

@@ -50,6 +50,7 @@ def test_secrets_are_recognized_by_their_form(text, left):
         "docker://etcd:latest@sha256:0123 containerd://2.1.4 unix:///run/containerd/containerd.sock",
         'failed to fetch anonymous token: 401; basic authentication failed; secret="shop/database" not found',
         "--kubelet-client-key=/etc/kubernetes/pki/client.key --feature-gates=ServiceAccountToken=true",
+        "host-key SHA256://oonvZTqRKQLA/4hX9qPz0LmW7cY2eRt5uB8nKd1s",
         "use --token or --client-certificate with https://HOST:PORT",
         "- https://***(old)@host/***(old)/?sig=***(old) --password=***(new)",
     ],
