@@ -256,3 +256,34 @@ async def test_a_worker_that_reboots_slowly_during_the_cleanup_is_cleaned_up():
 
     when_noted(operator, "all steps are done", reboot)
     assert "All workloads" in await finish(operator, await operator.plan(options=options()))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("seconds", "finishes"), [(200, True), (900, False)])
+async def test_the_cloud_may_terminate_a_finished_worker_between_two_applies(seconds, finishes):
+    operator = small()
+    model, plan = operator.model, await operator.plan(options=options())
+    await operator.plan_and_crash(Fault(kind="client-kill", node="w2", action="replace-kubelet"), plan)
+    model.later(seconds - 1, lambda: record_node_event(model, "w1", "DeletingNode"))
+    fail_and_delete(model, "w1", seconds)
+    await asyncio.sleep(seconds + 60)
+    if finishes:
+        assert lines_with(await finish(operator, plan), "left:", "Node w1", "terminated")
+    else:
+        assert "the Node w1 was deleted" in (await stop(operator, plan)).message
+
+
+@pytest.mark.slow
+async def test_a_worker_that_is_being_retired_when_its_turn_comes_may_take_minutes_to_leave():
+    operator = small(workers=2)
+    model, node = operator.model, operator.model.nodes["w2"]
+
+    def retire():
+        model.node_object(node)["spec"]["unschedulable"] = True
+        record_node_event(model, "w2", "NodeNotSchedulable")
+        node.up = node.kubelet.active = False
+        model.settle(node)
+        model.later(500, lambda: leave(model, node))
+
+    when_step_ends(operator, "w1", "unmark-node", retire)
+    assert lines_with(await finish(operator, await operator.plan(options=options())), "left:", "Node w2")

@@ -193,6 +193,20 @@ async def test_a_moved_pod_has_to_work_on_a_worker_that_was_rolled_back(how, whe
         assert "All workloads" in await finish(operator, plan)
 
 
+async def test_a_restart_does_not_excuse_a_moved_pod_that_was_ready_and_then_fails_its_probe():
+    operator = small(workers=2)
+    model, plan = operator.model, await planned_rollback(operator)
+    app = App(model, "cart", "w1", space="shop")
+
+    def break_and_restart():
+        fail(model, *app.pods, crashes=False)
+        harm.start_slowly(model, {"cart": 10**6})
+        model.later(200, lambda: app.release("-restarted", recreate=True))
+
+    when_step_ends(operator, "cp1", "restore-control-plane", lambda: model.later(40, break_and_restart))
+    assert "shop/cart" in (await stop(operator, plan)).fix
+
+
 async def test_a_rollback_waits_for_the_pods_that_it_has_moved():
     operator = small(workers=2)
     model, plan = operator.model, await planned_rollback(operator)

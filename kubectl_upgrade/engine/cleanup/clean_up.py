@@ -7,6 +7,7 @@ from dataclasses import replace
 from functools import partial
 
 from kubectl_upgrade.engine.campaigns.campaign_records import record_result
+from kubectl_upgrade.engine.gates.leaving import wait_while_not_ready
 from kubectl_upgrade.engine.gates.node_records import remove_records
 from kubectl_upgrade.engine.handlers.hooks import has_hooks_to_undo, run_before_undo
 from kubectl_upgrade.engine.remote.fences import is_fenced, require_identity, worked_on
@@ -34,7 +35,6 @@ from kubectl_upgrade.workloads.excuses.uncounted import deleted_too_late
 _LEFT = "{} has left the cluster; if it comes back: rm -r /var/lib/upgrade-cp there"
 # as long as the health gate waits for a Node that is NotReady
 _SHUTDOWN_SECONDS = 300
-_POLL_SECONDS = 5.0
 
 
 async def announce_ending(run: Run, how: str) -> None:
@@ -69,7 +69,7 @@ async def clean_up(run: Run, without: frozenset[str] = frozenset()) -> None:
             if await may_end_without(run, target):
                 run.note(f"{target.name} does not answer{stays}")
                 return
-            if may_wait and await _wait_while_not_ready(run, target):
+            if may_wait and await _returns_or_leaves(run, target):
                 if not await _has_just_left(run, target):
                     await release(target, may_wait=False)
                 return
@@ -103,25 +103,14 @@ async def _has_just_left(run: Run, target: NodeTarget) -> bool:
     return True
 
 
-async def _wait_while_not_ready(run: Run, target: NodeTarget) -> bool:
-    """Wait for a worker that may be rebooting or shutting down. Returns whether it has come back or left meanwhile.
+async def _returns_or_leaves(run: Run, target: NodeTarget) -> bool:
+    """Whether a worker that may be rebooting or shutting down has come back or left after a wait. An abort never waits.
 
     A cloud controller only deletes a Node when its machine has shut down, which can take minutes.
     """
     if not isinstance(target, Worker) or run.history.health is None:
         return False
-    clock, read = run.world.clock, partial(read_node, run.world.cluster, target.name)
-    node = await run.api(read)
-    if node is None or node.ready:
-        return node is None
-    run.note(f"{target.name} is NotReady; waiting up to {_SHUTDOWN_SECONDS} s for it to come back or leave the cluster")
-    deadline = clock.monotonic() + _SHUTDOWN_SECONDS
-    while clock.monotonic() < deadline and not run.stop.reason:
-        await clock.sleep(_POLL_SECONDS)
-        node = await run.api(read)
-        if node is None or node.ready:
-            return True
-    return False
+    return await wait_while_not_ready(run, target.name, _SHUTDOWN_SECONDS)
 
 
 async def _remove_lease(run: Run, name: str) -> None:

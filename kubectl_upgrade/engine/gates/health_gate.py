@@ -106,7 +106,7 @@ async def require_health_before(run: Run, target: Target) -> None:
         # an earlier apply may have got this far, and then ended before it changed a worker
         stage = _unsettled_stage(run) if run.state(NodeRecords).unfinished else _last_wide_change(run)
         if isinstance(target, Worker) and stage:
-            settled_at = comparison.began + SETTLE_SECONDS
+            settled_at = run.world.clock.now().timestamp() + SETTLE_SECONDS
             run.replicas.baseline = replace(await ensure_baseline(run), settled_after=stage, settled_at=settled_at)
             await baseline_store.save(run, run.replicas.baseline)
 

@@ -4,13 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Collection, Iterable
 from dataclasses import dataclass, field
+from functools import partial
 
+from kubectl_upgrade.engine.resume.evidence import disrupted_since
 from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.facts.nodes import read_node
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.workloads.health import NODE, Health
+
+_POLL_SECONDS = 5.0
 
 
 @dataclass(slots=True)
@@ -62,3 +67,25 @@ async def wait_while_leaving(
             raise
         run.note(f"waiting for {some_of(sorted(down()))} to leave the cluster: cordoned by somebody else, and down")
         await wait(run.plan.recovery_limit_seconds)
+
+
+async def wait_if_leaving(run: Run, name: str) -> None:
+    """Give a worker that has failed in its turn the time to leave, unless the run may be why it is down."""
+    if name in run.state(WatchedNodes).leaving and not disrupted_since(run, name, also_if_done=True):
+        await wait_while_not_ready(run, name, run.plan.recovery_limit_seconds)
+
+
+async def wait_while_not_ready(run: Run, name: str, seconds: int) -> bool:
+    """Wait for a Node that is NotReady. Returns whether it has been deleted, or has become Ready during the wait."""
+    clock, read = run.world.clock, partial(read_node, run.world.cluster, name)
+    node = await run.api(read)
+    if node is None or node.ready:
+        return node is None
+    run.note(f"{name} is NotReady; waiting up to {seconds} s for it to come back or leave the cluster")
+    deadline = clock.monotonic() + seconds
+    while clock.monotonic() < deadline and not run.stop.reason:
+        await clock.sleep(_POLL_SECONDS)
+        node = await run.api(read)
+        if node is None or node.ready:
+            return True
+    return False

@@ -31,6 +31,8 @@ _QUIET_SECONDS = 2.0
 _PAUSE_FACTOR = 3
 # the pause between two comparisons grows to this share of the wait, up to the longest pause
 _PAUSE_SHARE, _LONGEST_PAUSE = 0.1, 15.0
+# the Ready condition of a pod that is still starting dates from when it was scheduled
+_SCHEDULING_SECONDS = 60
 _EXPLAINED = 10
 
 Key = tuple[Workload, str]
@@ -133,7 +135,8 @@ class Recovery:
         pod, baseline = lost.pod, self.run.replicas.baseline
         if not (pod and pod.pod and baseline and (served := baseline.served.get(lost.workload))):
             return False
-        return not served.is_replacement(pod) or pod.crash_looping or "BackOff" in pod.reason
+        has_been_ready = pod.failed_at > pod.created + _SCHEDULING_SECONDS
+        return not served.is_replacement(pod) or has_been_ready or pod.crash_looping or "BackOff" in pod.reason
 
     def _left(self) -> list[Regression]:
         return [one for one in self.found if one.key in (self._awaited or ())]

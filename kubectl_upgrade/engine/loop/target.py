@@ -14,6 +14,7 @@ from kubectl_upgrade.engine.cleanup.unfinished_nodes import LEFT, REPLACED, reas
 from kubectl_upgrade.engine.gates.departures import require_harmless_departure
 from kubectl_upgrade.engine.gates.gate import pass_gate
 from kubectl_upgrade.engine.gates.health_gate import observe_health
+from kubectl_upgrade.engine.gates.leaving import wait_if_leaving
 from kubectl_upgrade.engine.gates.node_gate import require_node_recovered
 from kubectl_upgrade.engine.gates.record_node import record_node
 from kubectl_upgrade.engine.loop.next_stage import NextStage, do_step_while_next_stage_prepares
@@ -23,6 +24,7 @@ from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import LockedError, NodeSkippedError, StoppedError, UpgradeError
 from kubectl_upgrade.planfile.targets import StageTarget
+from kubectl_upgrade.steps.targets import Worker
 
 
 async def work_on(run: Run, stage_target: StageTarget, turn: Turn | None = None) -> None:
@@ -81,6 +83,8 @@ async def _skipping_if_necessary(run: Run, visit: Visit) -> AsyncIterator[None]:
             await run.history.record(journal_event.TargetDone(str(stage_target), between=0))
             run.note(f"{stage_target.target.name}: not cleaned up, which does not affect the upgrade: {error.message}")
             return
+        if isinstance(stage_target.target, Worker):
+            await wait_if_leaving(run, stage_target.target.name)
         gone = await reason_to_leave_out(run, stage_target.target)
         # a gate that has stopped the whole run did not fail because of this worker
         if not gone or run.stop.reason:

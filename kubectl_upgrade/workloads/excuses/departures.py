@@ -15,6 +15,8 @@ _ANNOUNCEMENTS = ("ScaleDown", "DisruptionTerminating", "SpotInterrupted")
 # A cloud controller deletes the Node of a terminated machine within seconds of its becoming NotReady. Whatever replaces
 # a machine for being broken waits for minutes.
 _BROKEN_SECONDS = 60
+# an apply that had been running would have stopped for a worker that is NotReady for longer
+_SHUTDOWN_SECONDS = 300
 # Each of these excuses one worker of a run. An autoscaler may remove a drained node, but a second one is a pattern.
 _UNREADABLE = "it was deleted during its upgrade, and you may not list the Events that would say why"
 _ANNOUNCED_LATE = "an autoscaler removed it while it was NotReady"
@@ -76,10 +78,12 @@ def judge_departure(gone: Departure, scope: Scope) -> Excuse | str:
         return gone.excuse("somebody else cordoned it before it went down")
     if not (suspicion := _suspicion(gone, scope, failed, removed)):
         return _without_suspicion(gone, failed, removed)
-    return _excuse_once(gone, scope, suspicion, is_announced=announced < inf)
+    return _excuse_once(gone, scope, suspicion, is_announced=announced < inf, down_seconds=removed - failed)
 
 
-def _excuse_once(gone: Departure, scope: Scope, suspicion: str, *, is_announced: bool) -> Excuse | str:
+def _excuse_once(
+    gone: Departure, scope: Scope, suspicion: str, *, is_announced: bool, down_seconds: float
+) -> Excuse | str:
     """Weaker evidence, which counts for one worker of a run. Without it, the suspicion stands."""
     if earlier := [one for one in scope.baseline.excuses if one.evidence in _ONCE]:
         return f"{suspicion}; {min(earlier).subject} was lost earlier in this run"
@@ -88,7 +92,8 @@ def _excuse_once(gone: Departure, scope: Scope, suspicion: str, *, is_announced:
     if is_announced:
         return gone.excuse(_ANNOUNCED_LATE)
     # a machine may take minutes to shut down. The cloud controller records this Event when it no longer exists
-    if "DeletingNode" in gone.events and gone.was_watched and gone.disrupted_at == inf:
+    may_be_shutdown = gone.was_watched or 0 <= down_seconds <= _SHUTDOWN_SECONDS
+    if "DeletingNode" in gone.events and may_be_shutdown and gone.disrupted_at == inf:
         return gone.excuse(_TERMINATED)
     return suspicion
 
