@@ -286,7 +286,7 @@ def _next_command(run: str, nodes: tuple[NodeStatus, ...], campaign: CampaignSta
     if not run:
         return "no run is in progress; to start one: kubectl upgrade-cp plan"
     busy = [node.name for node in nodes if node.state == "running"]
-    going = f"an action is running on {', '.join(busy)} and needs no client; " if busy else ""
+    going = f"an action is running on {', '.join(busy)}, with or without a client; " if busy else ""
     if campaign is not None and campaign.state != "manual":
         stopped = f"{campaign.state} at {campaign.at} ({campaign.message}); " if campaign.at else ""
         approve = f" --approve {campaign.approval}" if campaign.needs_approval else ""
@@ -295,9 +295,12 @@ def _next_command(run: str, nodes: tuple[NodeStatus, ...], campaign: CampaignSta
             f"to end it: kubectl upgrade-cp abort --run {run[:8]} PLAN"
         )
     if ours:
-        return f"{going}to continue: kubectl upgrade-cp apply PLAN; to end it: kubectl upgrade-cp abort"
+        return (
+            f"{going}if apply is no longer running, to continue: kubectl upgrade-cp apply PLAN; "
+            "to end it: kubectl upgrade-cp abort"
+        )
     return (
-        f"{going}its operator can continue with: kubectl upgrade-cp apply PLAN; "
+        f"{going}if apply is no longer running, its operator can continue with: kubectl upgrade-cp apply PLAN; "
         f"if they cannot: kubectl upgrade-cp apply PLAN --take-over {run[:8]}, "
         f"or to end it: kubectl upgrade-cp abort --run {run[:8]} PLAN"
     )

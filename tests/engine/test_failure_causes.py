@@ -11,15 +11,16 @@ from kubectl_upgrade.model.awaited import Awaited, AwaitedPod
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.planner.options import Maintenance, Options
+from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import DAEMON_SETS
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.world import Machine
 from tests.support import golden
-from tests.support.drains import add_budget
+from tests.support.drains import add_budget, notes
 from tests.support.harm import deploy
 from tests.support.health_gate import pods_of, stop
-from tests.support.operator import Operator, assert_upgraded, leftovers, when_step_begins, when_step_ends
+from tests.support.operator import Operator, assert_upgraded, leftovers, when_noted, when_step_begins, when_step_ends
 from tests.support.output import lines_with
 
 CNI = 'failed to find plugin "flannel" in path [/opt/cni/bin]'
@@ -77,6 +78,25 @@ async def test_a_drain_blames_the_node_of_the_replacement(has_pdb):
     assert ("PDB shop/checkout" in error.message) == has_pdb
     assert lines_with(str(error), "last warning", "shop/checkout", "on w1", CNI)
     assert diagnosed(error) == ["w1"]
+
+
+@pytest.mark.slow
+async def test_a_long_wait_says_once_why_a_moved_pod_does_not_start():
+    model = sample(1, 2, pods_per_worker=0)
+    operator = Operator(model)
+    plan = await operator.plan(options=Options(availability_probe=False))
+
+    def repair():
+        for pod in pods_of(model, "ledger"):
+            objects.set_running(pod, running=True)
+
+    def break_until_reported():
+        break_cni(model, "w1")
+        when_noted(operator, "last warning of payments/ledger", lambda: model.later(60, repair))
+
+    when_step_ends(operator, "w2", "drain-node", break_until_reported)
+    await operator.apply(plan)
+    assert len(lines_with(notes(operator), "last warning of payments/ledger", CNI)) == 1
 
 
 @pytest.mark.slow

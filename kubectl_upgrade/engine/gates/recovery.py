@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Collection, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 from itertools import takewhile
 
+from kubectl_upgrade.causes.last_warning import last_warnings
 from kubectl_upgrade.engine.gates.excused import note_failures
 from kubectl_upgrade.engine.gates.leaving import WatchedNodes, watch_nodes
 from kubectl_upgrade.engine.gates.node_records import NodeRecords
 from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, until
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.awaited import Awaited
-from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.errors import AccessError, StepError
+from kubectl_upgrade.model.text import some_of, visible
 from kubectl_upgrade.model.wait_limit import WaitLimit
 from kubectl_upgrade.workloads.health import STATIC_POD, Workload
 from kubectl_upgrade.workloads.regressions import Regression
@@ -33,6 +35,8 @@ _PAUSE_FACTOR = 3
 _PAUSE_SHARE, _LONGEST_PAUSE = 0.1, 15.0
 # the Ready condition of a pod that is still starting dates from when it was scheduled
 _SCHEDULING_SECONDS = 60
+# most pods have started by then
+_WARNINGS_AFTER_SECONDS = 60
 _EXPLAINED = 10
 
 Key = tuple[Workload, str]
@@ -63,6 +67,7 @@ class Recovery:
     """the regressions of the last comparison"""
     _awaited: frozenset[Key] | None = None
     _since: float = float("inf")
+    _has_read_warnings: bool = False
     _answered: bool = False
     """the API responded during the last comparison"""
     _start_seconds: dict[Workload, int] = field(default_factory=dict)
@@ -101,6 +106,7 @@ class Recovery:
                 if self.meanwhile:
                     await self.meanwhile()
             await note_failures(run, filter(self._is_broken, left))
+            await self._note_warnings(left)
             cordoned -= run.state(NodeRecords).recovering  # two of these waits must never extend each other
             limit.count(
                 seconds,
@@ -129,6 +135,17 @@ class Recovery:
             return str(left[0]) if left else None
 
         return problem
+
+    async def _note_warnings(self, left: Sequence[Regression]) -> None:
+        """Say once why pods do not start, because an operator may be able to repair that before the wait times out."""
+        run = self.run
+        if self._has_read_warnings or run.world.clock.monotonic() - self._since < _WARNINGS_AFTER_SECONDS:
+            return
+        self._has_read_warnings = True
+        pods = [one.pod.awaited for one in left if one.pod and one.pod.uid and not one.pod.crash_looping]
+        with suppress(AccessError):
+            for pod, warning in (await last_warnings(run.world.cluster, pods[:_EXPLAINED])).items():
+                run.note(f"last warning of {visible(str(pod))}: {warning}; the run continues if it becomes Ready")
 
     def _is_broken(self, lost: Regression) -> bool:
         """Whether it has a failing pod, other than the replacement of an evicted one that may still be starting."""

@@ -1,7 +1,7 @@
 """Adds the cause to the error of a failed wait or action, and saves diagnostics from the node that is at fault.
 
 The cause is the last Warning of each awaited pod, and the first broken link of each awaited node. A wait only says what
-it has awaited, with `awaiting`. Nothing is asked unless its error reaches the operator.
+it has awaited, with `awaiting`. Nothing is asked here unless its error reaches the operator.
 
 For an action, its own node is examined, unless it has reported the health of a static pod that no longer exists.
 """

@@ -35,6 +35,11 @@ _LONG_GRACE = 60
 # seconds past its grace period when a pod counts as stuck: clocks differ, and the kubelet has to clean up
 _STUCK_SECONDS = 15
 
+_UNBLOCK = (
+    "fix what blocks the eviction of these pods, for example by adding a replica or editing their PodDisruptionBudget, "
+    "then run apply again"
+)
+
 
 @dataclass(slots=True)
 class Evictions:
@@ -100,7 +105,7 @@ class Evictions:
             except StepError as error:
                 firm = [hold for hold in self._holds.values() if hold.firm]
                 if firm or not self._holds or self._overdue:
-                    fix = firm[0].fix if firm else "fix what blocks the eviction of these pods, then run apply again"
+                    fix = firm[0].fix if firm else _UNBLOCK
                     raise StepError(error.message, fix).with_awaited(self._awaited()) from error
             self._overdue = set(self._holds)
 
