@@ -57,7 +57,7 @@ runs:
   plain_binaries:
   - {outcome: passed, code: 0ed5580dd65a, commit: 7603be3f4a94, finished: '2026-12-31T02:53:57Z', seconds: 200, cluster: 861557c1}
   power_cut:
-  - {outcome: passed, code: 13b26f3d7a03, commit: d27d58551ee7, finished: '2026-12-29T08:25:25Z', seconds: 816, cluster: f3201314}
+  - {outcome: passed, code: b0f8c8720638, commit: 67dd6fb43dab, finished: '2026-12-31T13:18:32Z', seconds: 740, cluster: f3201314}
   prepare:
   - {outcome: passed, code: 0ed5580dd65a, commit: 7603be3f4a94, finished: '2026-12-31T02:44:00Z', seconds: 266, cluster: c5177ac6}
   rare_actions:
