@@ -87,6 +87,7 @@ async def test_a_long_wait_says_once_why_a_moved_pod_does_not_start():
     plan = await operator.plan(options=Options(availability_probe=False))
 
     def repair():
+        model.nodes["w1"].pod_network_faults.clear()
         for pod in pods_of(model, "ledger"):
             objects.set_running(pod, running=True)
 
