@@ -15,6 +15,7 @@ from tests.lab import conda_forge
 from tests.lab.cache import Cache
 from tests.lab.errors import LabError
 from tests.lab.host import run
+from tests.lab.namespaces import machine_network
 from tests.lab.versions import Version
 
 MINORS = Path(__file__).parent / "minors"
@@ -182,6 +183,7 @@ def _etcd(cache: Cache, module: Path, version: str) -> Path:
     return cache.folder(f"etcd-v{version}", {"parts": " ".join(cache.name(part) for part in parts)}, make)
 
 
+@machine_network()
 def tools(  # noqa: PLR0913 - the options of `go build`
     cache: Cache, name: str, module: Path, linker: str, program: Path | str | None = None, *, tags: str = ""
 ) -> Path:
@@ -216,6 +218,7 @@ def _line(version: str) -> str:
     return version.removeprefix("v").rpartition(".")[0]
 
 
+@machine_network()
 def _pause_source(module: Path) -> Path:
     found = run(["go", "mod", "download", "-json", "k8s.io/kubernetes"], cwd=module, env=environment(module))
     return Path(json.loads(found.out)["Dir"]) / "build/pause/linux/pause.c"

@@ -8,6 +8,7 @@ from tests.lab import images, minors
 from tests.lab.cache import Cache
 from tests.lab.host import run
 from tests.lab.images import Content, Entry, Image, Link
+from tests.lab.namespaces import machine_network
 from tests.lab.recipes import distroless
 
 PROGRAMS = Path(__file__).parent / "programs"
@@ -58,6 +59,7 @@ def busybox(cache: Cache, ubuntu: Path) -> Image:
     return images.image(cache, "library/busybox", TAG, content)
 
 
+@machine_network()
 def source(module: str, tag: str) -> Path:
     """Download a module, and return its directory."""
     return Path(json.loads(run(["go", "mod", "download", "-json", f"{module}@{tag}"], cwd=PROGRAMS).out)["Dir"])
