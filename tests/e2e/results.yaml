@@ -11,7 +11,8 @@ runs:
   containerd:
   - {outcome: passed, code: e53314232b53, commit: 8350ea8f26c8, finished: '2026-12-29T19:10:01Z', seconds: 2236, cluster: 48f84ac9}
   containerd_recovery:
-  - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T11:45:40Z', seconds: 503, cluster: ac225ad0}
+  - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:36Z', seconds: 2, cluster: ac225ad0, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
+  - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:34:29Z', seconds: 440, cluster: ac225ad0, beside: workers}
   containerd_tarball:
   - {outcome: passed, code: 67c3255a7a64, commit: 1c267b7326a2, finished: '2026-12-29T11:25:57Z', seconds: 588, cluster: d5314409}
   five_minors:
@@ -39,11 +40,13 @@ runs:
   lab:
   - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T14:59:33Z', seconds: 589, cluster: 2b0c557c}
   last_lines:
-  - {outcome: passed, code: 154152cfe819, commit: 693b478a41c7, finished: '2026-12-31T10:13:53Z', seconds: 386, cluster: e9ac83b2}
+  - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:54Z', seconds: 10, cluster: e9ac83b2, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
+  - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:57:11Z', seconds: 352, cluster: e9ac83b2, beside: prepare trial_external_etcd}
   layouts:
   - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T01:58:03Z', seconds: 1086, cluster: 2a98a909}
   lost_plan:
-  - {outcome: passed, code: 154152cfe819, commit: 693b478a41c7, finished: '2026-12-31T10:07:27Z', seconds: 519, cluster: e9ac83b2}
+  - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:41Z', seconds: 2, cluster: e9ac83b2, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
+  - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:46:58Z', seconds: 401, cluster: e9ac83b2, beside: workers}
   lost_quorum:
   - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T12:16:11Z', seconds: 1906, cluster: 836dda81}
   moved_socket:
@@ -55,11 +58,13 @@ runs:
   one_restart:
   - {outcome: passed, code: 67c3255a7a64, commit: 1c267b7326a2, finished: '2026-12-29T11:37:17Z', seconds: 1428, cluster: c5177ac6}
   plain_binaries:
-  - {outcome: passed, code: 0ed5580dd65a, commit: 7603be3f4a94, finished: '2026-12-31T02:53:57Z', seconds: 200, cluster: 861557c1}
+  - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:39Z', seconds: 2, cluster: 861557c1, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
+  - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:40:16Z', seconds: 345, cluster: 861557c1, beside: workers}
   power_cut:
   - {outcome: passed, code: b0f8c8720638, commit: 67dd6fb43dab, finished: '2026-12-31T13:18:32Z', seconds: 740, cluster: f3201314}
   prepare:
-  - {outcome: passed, code: 0ed5580dd65a, commit: 7603be3f4a94, finished: '2026-12-31T02:44:00Z', seconds: 266, cluster: c5177ac6}
+  - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:43Z', seconds: 2, cluster: c5177ac6, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
+  - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:52:35Z', seconds: 336, cluster: c5177ac6, beside: workers last_lines}
   rare_actions:
   - {outcome: passed, code: 86fbcffa642d, commit: 94ffebacbaa9, finished: '2026-12-30T23:29:48Z', seconds: 595, cluster: f3201314}
   released_plans:
@@ -95,7 +100,7 @@ runs:
   trial:
   - {outcome: passed, code: 86fbcffa642d, commit: ca4d9f9a295d, finished: '2026-12-30T23:57:51Z', seconds: 679, cluster: f3201314}
   trial_external_etcd:
-  - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T01:11:44Z', seconds: 190, cluster: e539f62c}
+  - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:56:16Z', seconds: 220, cluster: e539f62c, beside: last_lines}
   trial_size:
   - {outcome: passed, code: ce3f7a515ee2, commit: b8ff6c10e4a0, finished: '2026-12-30T01:15:33Z', seconds: 418, cluster: f3201314}
   trial_third_node:
@@ -113,6 +118,6 @@ runs:
   virtual_machine:
   - {outcome: passed, code: ad2fab660211, commit: 934edf8b39c5, finished: '2026-12-29T18:11:58Z', seconds: 2502, cluster: acad76b3}
   workers:
-  - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T15:28:51Z', seconds: 1757, cluster: abf89458}
+  - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:51:19Z', seconds: 1450, cluster: abf89458, beside: containerd_recovery plain_binaries lost_plan prepare}
   workloads:
   - {outcome: passed, code: ca5305573777, commit: 5049e227d091, finished: '2026-12-29T09:52:33Z', seconds: 1186, cluster: e9ac83b2}
