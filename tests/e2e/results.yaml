@@ -1,6 +1,16 @@
 # Written by `make proof`; see CONTRIBUTING.md. Each item has its runs, oldest first.
 # `code` is a hash of the product's code, and `cluster` is a hash of the clusters that the scenario declared.
-carried: []
+carried:
+- old: b0f8c8720638
+  new: a2d381640d97
+  commit: ba35af971e65
+  because: Only messages changed, and the health gate reads the warnings of pods during a long wait.
+  repeat: []
+- old: f1b21c63ea81
+  new: a2d381640d97
+  commit: ba35af971e65
+  because: The changes concern the health gate, ssh fingerprints in the redactor, messages and two declared files. None touches how connections are held.
+  repeat: []
 runs:
   breakages:
   - {outcome: passed, code: e53314232b53, commit: 8350ea8f26c8, finished: '2026-12-29T18:30:03Z', seconds: 1189, cluster: b82c4e5a}
