@@ -116,7 +116,7 @@ runs:
   trial_third_node:
   - {outcome: passed, code: b7ad4bf8d391, commit: 17044dfedc64, finished: '2026-12-30T22:20:48Z', seconds: 379, cluster: 836dda81}
   try_pod:
-  - {outcome: passed, code: 0ed5580dd65a, commit: 7603be3f4a94, finished: '2026-12-31T02:50:35Z', seconds: 394, cluster: e9ac83b2}
+  - {outcome: passed, code: a2d381640d97, commit: cca4c342ea69, finished: '2026-12-31T15:07:11Z', seconds: 541, cluster: e9ac83b2, beside: rpm}
   two_step:
   - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T13:11:57Z', seconds: 2818, cluster: 836dda81}
   typical:
