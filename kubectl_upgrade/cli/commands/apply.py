@@ -180,7 +180,6 @@ def _apply_file(file: Path, connection: Connection, flags: ApplyFlags, outcome: 
     except UpgradeError as error:
         if file != STDIN and error.resumable:
             error.apply_again = f"kubectl upgrade-cp apply {quote(str(file))}"
-            error.apply_again += "" if flags.confirm else " --yes"
             error.apply_again += f" --campaign {flags.campaign.name}" if flags.campaign else ""
             error.apply_again += f" --approve {error.approval}" if error.approval else ""
         raise
