@@ -85,7 +85,7 @@ def _hide_malformed_credentials(url: re.Match[str]) -> tuple[str, str]:
 
 def _unless_token(segment: str) -> str:
     """Private mirrors and webhooks have a token in their path. Unlike a name, it does not consist of words."""
-    is_name = len(segment) < 12 or all(_WORD.fullmatch(word) for word in re.split(r"[-_]", segment))  # noqa: PLR2004
+    is_name = len(segment) < 12 or all(_WORD.fullmatch(word) for word in re.split(r"[-_]", segment))  # noqa: PLR2004 - as in _PATH_SEGMENT
     return segment if is_name else MASK
 
 

@@ -45,7 +45,7 @@ def shortened_change(old: str, new: str) -> tuple[str, str]:
     if max(len(old), len(new)) <= _LONG_VALUE:
         return old, new
     start = len(commonprefix((old, new)))  # noqa: RUF071 - these are not paths
-    end = len(commonprefix((old[start:][::-1], new[start:][::-1])))  # noqa: RUF071
+    end = len(commonprefix((old[start:][::-1], new[start:][::-1])))  # noqa: RUF071 - as above
 
     def shortened(text: str) -> str:
         first, last = max(start - _CONTEXT, 0), min(len(text) - end + _CONTEXT, len(text))
