@@ -11,6 +11,11 @@ carried:
   commit: ba35af971e65
   because: The changes concern the health gate, ssh fingerprints in the redactor, messages and two declared files. None touches how connections are held.
   repeat: []
+- old: a2d381640d97
+  new: 398ffd3a44d2
+  commit: cab371755654
+  because: The command that continues a run no longer has --yes, and two comments changed.
+  repeat: []
 runs:
   breakages:
   - {outcome: passed, code: e53314232b53, commit: 8350ea8f26c8, finished: '2026-12-29T18:30:03Z', seconds: 1189, cluster: b82c4e5a}
