@@ -18,7 +18,7 @@ carried:
   repeat: []
 runs:
   breakages:
-  - {outcome: passed, code: e53314232b53, commit: 8350ea8f26c8, finished: '2026-12-29T18:30:03Z', seconds: 1189, cluster: b82c4e5a}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:05:12Z', seconds: 1258, cluster: b82c4e5a, beside: repair}
   cilium:
   - {outcome: passed, code: ce3f7a515ee2, commit: 3be90fb8f616, finished: '2026-12-30T01:08:35Z', seconds: 833, cluster: 1d30bab1}
   connection_hold:
@@ -37,7 +37,7 @@ runs:
   hardened:
   - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T12:24:59Z', seconds: 1069, cluster: 349de49c}
   health_gate:
-  - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T01:00:16Z', seconds: 1108, cluster: 1c8dd30d}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T16:44:12Z', seconds: 1380, cluster: 1c8dd30d, beside: rollback repair}
   hops_compiled:
   - {outcome: passed, code: 357ee3b57aaa, commit: dec4b3f04a52, finished: '2026-12-30T00:14:29Z', seconds: 954, cluster: 122cb486}
   hops_downloaded:
@@ -71,7 +71,7 @@ runs:
   one_node_script:
   - {outcome: passed, code: b7ad4bf8d391, commit: d6ce779731a8, finished: '2026-12-30T19:52:07Z', seconds: 382, cluster: 4cbd39a6}
   one_restart:
-  - {outcome: passed, code: 67c3255a7a64, commit: 1c267b7326a2, finished: '2026-12-29T11:37:17Z', seconds: 1428, cluster: c5177ac6}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:23:21Z', seconds: 1089, cluster: c5177ac6, beside: repair two_step}
   plain_binaries:
   - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:39Z', seconds: 2, cluster: 861557c1, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:40:16Z', seconds: 345, cluster: 861557c1, beside: workers}
@@ -87,7 +87,7 @@ runs:
   renewal:
   - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T12:02:08Z', seconds: 964, cluster: e7d503f9}
   repair:
-  - {outcome: passed, code: e53314232b53, commit: 8350ea8f26c8, finished: '2026-12-29T19:17:52Z', seconds: 2266, cluster: 349de49c}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:07:57Z', seconds: 2324, cluster: 349de49c, beside: health_gate breakages one_restart}
   repair_large:
   - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T14:49:44Z', seconds: 581, cluster: 8d6fb3b9}
   repair_single:
@@ -97,7 +97,7 @@ runs:
   rhel:
   - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T00:16:37Z', seconds: 318, cluster: f9316da9}
   rollback:
-  - {outcome: passed, code: 313fb049f79f, commit: 763c3cd0fa3d, finished: '2026-12-30T00:16:24Z', seconds: 1902, cluster: 349de49c}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T16:29:13Z', seconds: 1823, cluster: 349de49c, beside: stops health_gate}
   rollback_partial:
   - {outcome: passed, code: 67c3255a7a64, commit: c7869abeb772, finished: '2026-12-29T11:54:37Z', seconds: 1351, cluster: 836dda81}
   rollback_single:
@@ -109,7 +109,7 @@ runs:
   slow_nodes:
   - {outcome: passed, code: e53314232b53, commit: 8350ea8f26c8, finished: '2026-12-29T18:27:07Z', seconds: 1205, cluster: f65b611e}
   stops:
-  - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T01:39:39Z', seconds: 1141, cluster: 72d3f4b3}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T16:21:12Z', seconds: 1341, cluster: 72d3f4b3, beside: rollback}
   three_minors:
   - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T00:11:10Z', seconds: 472, cluster: 049f99ec}
   trial:
@@ -123,7 +123,7 @@ runs:
   try_pod:
   - {outcome: passed, code: a2d381640d97, commit: cca4c342ea69, finished: '2026-12-31T15:07:11Z', seconds: 541, cluster: e9ac83b2, beside: rpm}
   two_step:
-  - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T13:11:57Z', seconds: 2818, cluster: 836dda81}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:32:25Z', seconds: 1469, cluster: 836dda81, beside: one_restart trial}
   typical:
   - {outcome: passed, code: 7b43b06ac325, commit: 359c865aa5cf, finished: '2026-12-30T00:45:10Z', seconds: 1431, cluster: 68142df9}
   virtual_ip:
