@@ -33,7 +33,7 @@ runs:
   five_minors:
   - {outcome: passed, code: 0ed5580dd65a, commit: c5a33f769efe, finished: '2026-12-31T04:42:35Z', seconds: 885, cluster: 988db0c5}
   forecast:
-  - {outcome: passed, code: 313fb049f79f, commit: 763c3cd0fa3d, finished: '2026-12-29T23:58:34Z', seconds: 832, cluster: abf89458}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:34:22Z', seconds: 427, cluster: abf89458, beside: rare_actions}
   hardened:
   - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T12:24:59Z', seconds: 1069, cluster: 349de49c}
   health_gate:
@@ -63,7 +63,7 @@ runs:
   - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:41Z', seconds: 2, cluster: e9ac83b2, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:46:58Z', seconds: 401, cluster: e9ac83b2, beside: workers}
   lost_quorum:
-  - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T12:16:11Z', seconds: 1906, cluster: 836dda81}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:27:15Z', seconds: 1569, cluster: 836dda81, beside: single_control_plane repair_single workloads rare_actions}
   moved_socket:
   - {outcome: passed, code: e53314232b53, commit: 8350ea8f26c8, finished: '2026-12-29T18:07:02Z', seconds: 372, cluster: 3343c87c}
   one_drain:
@@ -81,9 +81,9 @@ runs:
   - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:43Z', seconds: 2, cluster: c5177ac6, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:52:35Z', seconds: 336, cluster: c5177ac6, beside: workers last_lines}
   rare_actions:
-  - {outcome: passed, code: 86fbcffa642d, commit: 94ffebacbaa9, finished: '2026-12-30T23:29:48Z', seconds: 595, cluster: f3201314}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:35:01Z', seconds: 754, cluster: f3201314, beside: lost_quorum forecast rpm}
   released_plans:
-  - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T15:01:44Z', seconds: 2975, cluster: 349de49c}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T18:01:05Z', seconds: 1720, cluster: 349de49c, beside: trial single_control_plane}
   renewal:
   - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T12:02:08Z', seconds: 964, cluster: e7d503f9}
   repair:
@@ -91,7 +91,7 @@ runs:
   repair_large:
   - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T14:49:44Z', seconds: 581, cluster: 8d6fb3b9}
   repair_single:
-  - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T01:08:23Z', seconds: 471, cluster: 72d3f4b3}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:14:09Z', seconds: 752, cluster: 72d3f4b3, beside: lost_quorum}
   reviewed_upgrade:
   - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T01:20:26Z', seconds: 502, cluster: 58a69071}
   rhel:
@@ -103,9 +103,9 @@ runs:
   rollback_single:
   - {outcome: passed, code: ca5305573777, commit: 34cbbb40a760, finished: '2026-12-29T11:32:06Z', seconds: 2185, cluster: 272dabef}
   rpm:
-  - {outcome: passed, code: 0ed5580dd65a, commit: a693c4a2dcc5, finished: '2026-12-31T03:35:01Z', seconds: 369, cluster: e7ee4191}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:43:50Z', seconds: 568, cluster: e7ee4191, beside: rare_actions three_minors}
   single_control_plane:
-  - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T00:41:36Z', seconds: 1035, cluster: c5177ac6}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:01:36Z', seconds: 1518, cluster: c5177ac6, beside: released_plans lost_quorum}
   slow_nodes:
   - {outcome: passed, code: e53314232b53, commit: 8350ea8f26c8, finished: '2026-12-29T18:27:07Z', seconds: 1205, cluster: f65b611e}
   stops:
@@ -113,7 +113,7 @@ runs:
   three_minors:
   - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T00:11:10Z', seconds: 472, cluster: 049f99ec}
   trial:
-  - {outcome: passed, code: 86fbcffa642d, commit: ca4d9f9a295d, finished: '2026-12-30T23:57:51Z', seconds: 679, cluster: f3201314}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:36:17Z', seconds: 775, cluster: f3201314, beside: two_step released_plans}
   trial_external_etcd:
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:56:16Z', seconds: 220, cluster: e539f62c, beside: last_lines}
   trial_size:
@@ -135,4 +135,4 @@ runs:
   workers:
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:51:19Z', seconds: 1450, cluster: abf89458, beside: containerd_recovery plain_binaries lost_plan prepare}
   workloads:
-  - {outcome: passed, code: ca5305573777, commit: 5049e227d091, finished: '2026-12-29T09:52:33Z', seconds: 1186, cluster: e9ac83b2}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:22:26Z', seconds: 495, cluster: e9ac83b2, beside: lost_quorum}
