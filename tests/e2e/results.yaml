@@ -96,6 +96,7 @@ runs:
   - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T01:20:26Z', seconds: 502, cluster: 58a69071}
   rhel:
   - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T00:16:37Z', seconds: 318, cluster: f9316da9}
+  - {outcome: timed-out, code: 398ffd3a44d2, commit: dee76560d677, finished: '2026-12-31T18:50:49Z', seconds: 397, cluster: f9316da9, explanation: 'The run''s own limit: it was started with --minutes 6.5. The upgrade had passed, and the rollback was interrupted after about two minutes, so its result is unknown.'}
   rollback:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T16:29:13Z', seconds: 1823, cluster: 349de49c, beside: stops health_gate}
   rollback_partial:
