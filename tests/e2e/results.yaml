@@ -95,8 +95,8 @@ runs:
   reviewed_upgrade:
   - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T01:20:26Z', seconds: 502, cluster: 58a69071}
   rhel:
-  - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T00:16:37Z', seconds: 318, cluster: f9316da9}
   - {outcome: timed-out, code: 398ffd3a44d2, commit: dee76560d677, finished: '2026-12-31T18:50:49Z', seconds: 397, cluster: f9316da9, explanation: 'The run''s own limit: it was started with --minutes 6.5. The upgrade had passed, and the rollback was interrupted after about two minutes, so its result is unknown.'}
+  - {outcome: passed, code: 398ffd3a44d2, commit: b1c95c8aec2c, finished: '2026-12-31T20:19:19Z', seconds: 412, cluster: f9316da9}
   rollback:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T16:29:13Z', seconds: 1823, cluster: 349de49c, beside: stops health_gate}
   rollback_partial:
@@ -109,6 +109,8 @@ runs:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:01:36Z', seconds: 1518, cluster: c5177ac6, beside: released_plans lost_quorum}
   slow_nodes:
   - {outcome: passed, code: e53314232b53, commit: 8350ea8f26c8, finished: '2026-12-29T18:27:07Z', seconds: 1205, cluster: f65b611e}
+  stock_machine:
+  - {outcome: passed, code: 398ffd3a44d2, commit: b1c95c8aec2c, finished: '2026-12-31T19:59:57Z', seconds: 1205, cluster: 8320eb47}
   stops:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T16:21:12Z', seconds: 1341, cluster: 72d3f4b3, beside: rollback}
   three_minors:
@@ -132,7 +134,7 @@ runs:
   virtual_ip_static_pod:
   - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T14:30:14Z', seconds: 2667, cluster: 956d8055}
   virtual_machine:
-  - {outcome: passed, code: ad2fab660211, commit: 934edf8b39c5, finished: '2026-12-29T18:11:58Z', seconds: 2502, cluster: acad76b3}
+  - {outcome: passed, code: 398ffd3a44d2, commit: b1c95c8aec2c, finished: '2026-12-31T20:12:27Z', seconds: 750, cluster: 1211eb6c}
   workers:
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:51:19Z', seconds: 1450, cluster: abf89458, beside: containerd_recovery plain_binaries lost_plan prepare}
   workloads:
