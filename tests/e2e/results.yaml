@@ -31,23 +31,23 @@ runs:
   containerd_tarball:
   - {outcome: passed, code: 67c3255a7a64, commit: 1c267b7326a2, finished: '2026-12-29T11:25:57Z', seconds: 588, cluster: d5314409}
   five_minors:
-  - {outcome: passed, code: 0ed5580dd65a, commit: c5a33f769efe, finished: '2026-12-31T04:42:35Z', seconds: 885, cluster: 988db0c5}
+  - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T21:38:03Z', seconds: 1532, cluster: 988db0c5, beside: virtual_ip_static_pod virtual_ip}
   forecast:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:34:22Z', seconds: 427, cluster: abf89458, beside: rare_actions}
   hardened:
-  - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T12:24:59Z', seconds: 1069, cluster: 349de49c}
+  - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T22:19:11Z', seconds: 907, cluster: 349de49c, beside: hops_downloaded}
   health_gate:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T16:44:12Z', seconds: 1380, cluster: 1c8dd30d, beside: rollback repair}
   hops_compiled:
   - {outcome: passed, code: 357ee3b57aaa, commit: dec4b3f04a52, finished: '2026-12-30T00:14:29Z', seconds: 954, cluster: 122cb486}
   hops_downloaded:
-  - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T15:12:45Z', seconds: 1228, cluster: 818485dc}
+  - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T22:24:00Z', seconds: 1302, cluster: 818485dc, beside: rollback_partial hardened}
   hops_newest:
   - {outcome: passed, code: 67c3255a7a64, commit: c26d710547a2, finished: '2026-12-29T17:20:08Z', seconds: 2180, cluster: ad01f91b}
   hops_oldest:
-  - {outcome: passed, code: 0ed5580dd65a, commit: c5a33f769efe, finished: '2026-12-31T04:57:02Z', seconds: 858, cluster: ccee734c}
+  - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T22:02:17Z', seconds: 1453, cluster: ccee734c, beside: virtual_ip rollback_partial}
   interrupted:
-  - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T13:02:09Z', seconds: 2758, cluster: 349de49c}
+  - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T20:50:32Z', seconds: 1869, cluster: 349de49c, beside: layouts rollback_single}
   job:
   - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T00:03:09Z', seconds: 309, cluster: c5177ac6}
   kept_settings:
@@ -58,7 +58,7 @@ runs:
   - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:54Z', seconds: 10, cluster: e9ac83b2, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:57:11Z', seconds: 352, cluster: e9ac83b2, beside: prepare trial_external_etcd}
   layouts:
-  - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T01:58:03Z', seconds: 1086, cluster: 2a98a909}
+  - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T20:49:30Z', seconds: 1806, cluster: 2a98a909, beside: interrupted}
   lost_plan:
   - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:41Z', seconds: 2, cluster: e9ac83b2, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:46:58Z', seconds: 401, cluster: e9ac83b2, beside: workers}
@@ -100,9 +100,9 @@ runs:
   rollback:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T16:29:13Z', seconds: 1823, cluster: 349de49c, beside: stops health_gate}
   rollback_partial:
-  - {outcome: passed, code: 67c3255a7a64, commit: c7869abeb772, finished: '2026-12-29T11:54:37Z', seconds: 1351, cluster: 836dda81}
+  - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T22:04:04Z', seconds: 1065, cluster: 836dda81, beside: hops_oldest hops_downloaded}
   rollback_single:
-  - {outcome: passed, code: ca5305573777, commit: 34cbbb40a760, finished: '2026-12-29T11:32:06Z', seconds: 2185, cluster: 272dabef}
+  - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T21:12:29Z', seconds: 1378, cluster: 272dabef, beside: interrupted virtual_ip_static_pod}
   rpm:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:43:50Z', seconds: 568, cluster: e7ee4191, beside: rare_actions three_minors}
   single_control_plane:
@@ -130,9 +130,9 @@ runs:
   typical:
   - {outcome: passed, code: 7b43b06ac325, commit: 359c865aa5cf, finished: '2026-12-30T00:45:10Z', seconds: 1431, cluster: 68142df9}
   virtual_ip:
-  - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T12:24:59Z', seconds: 1371, cluster: 956d8055}
+  - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T21:46:19Z', seconds: 1474, cluster: 956d8055, beside: five_minors hops_oldest}
   virtual_ip_static_pod:
-  - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T14:30:14Z', seconds: 2667, cluster: 956d8055}
+  - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T21:21:45Z', seconds: 1873, cluster: 956d8055, beside: rollback_single five_minors}
   virtual_machine:
   - {outcome: passed, code: 398ffd3a44d2, commit: b1c95c8aec2c, finished: '2026-12-31T20:12:27Z', seconds: 750, cluster: 1211eb6c}
   workers:
