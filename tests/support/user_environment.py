@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 # Tests with these markers download and build programs, for which they need the machine's proxies and caches.
-_USE_THE_MACHINE = ("root", "lab", "full")
+_USE_THE_MACHINE = ("root", "ci_cluster", "before_release")
 _SETTINGS = re.compile(
     r"""
     UPGRADE_CP_(?!LAB).* | KUBECONFIG | KUBERC | KUBERNETES_.* | XDG_(CONFIG|STATE|DATA)_HOME
