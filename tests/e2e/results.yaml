@@ -29,7 +29,7 @@ runs:
   - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:36Z', seconds: 2, cluster: ac225ad0, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:34:29Z', seconds: 440, cluster: ac225ad0, beside: workers}
   containerd_tarball:
-  - {outcome: passed, code: 67c3255a7a64, commit: 1c267b7326a2, finished: '2026-12-29T11:25:57Z', seconds: 588, cluster: d5314409}
+  - {outcome: passed, code: 398ffd3a44d2, commit: ddba48575d02, finished: '2026-12-31T22:32:13Z', seconds: 482, cluster: d5314409}
   five_minors:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T21:38:03Z', seconds: 1532, cluster: 988db0c5, beside: virtual_ip_static_pod virtual_ip}
   forecast:
