@@ -19,6 +19,10 @@ carried:
 runs:
   breakages:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:05:12Z', seconds: 1258, cluster: b82c4e5a, beside: repair}
+  busy:
+  - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:43:04Z', seconds: 32}
+  chaos:
+  - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:48:35Z', seconds: 331}
   cilium:
   - {outcome: passed, code: ce3f7a515ee2, commit: 3be90fb8f616, finished: '2026-12-30T01:08:35Z', seconds: 833, cluster: 1d30bab1}
   connection_hold:
@@ -50,6 +54,8 @@ runs:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T20:50:32Z', seconds: 1869, cluster: 349de49c, beside: layouts rollback_single}
   job:
   - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T00:03:09Z', seconds: 309, cluster: c5177ac6}
+  journal:
+  - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:41:28Z', seconds: 532}
   kept_settings:
   - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T00:24:10Z', seconds: 441, cluster: 5afc5f1d}
   lab:
@@ -59,6 +65,8 @@ runs:
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:57:11Z', seconds: 352, cluster: e9ac83b2, beside: prepare trial_external_etcd}
   layouts:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T20:49:30Z', seconds: 1806, cluster: 2a98a909, beside: interrupted}
+  lives:
+  - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:55:22Z', seconds: 407}
   lost_plan:
   - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:41Z', seconds: 2, cluster: e9ac83b2, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:46:58Z', seconds: 401, cluster: e9ac83b2, beside: workers}
@@ -80,6 +88,8 @@ runs:
   prepare:
   - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:43Z', seconds: 2, cluster: c5177ac6, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:52:35Z', seconds: 336, cluster: c5177ac6, beside: workers last_lines}
+  races:
+  - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:42:31Z', seconds: 64}
   rare_actions:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:35:01Z', seconds: 754, cluster: f3201314, beside: lost_quorum forecast rpm}
   released_plans:
@@ -88,6 +98,8 @@ runs:
   - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T12:02:08Z', seconds: 964, cluster: e7d503f9}
   repair:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:07:57Z', seconds: 2324, cluster: 349de49c, beside: health_gate breakages one_restart}
+  repair-matrix:
+  - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:59:31Z', seconds: 249}
   repair_large:
   - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T14:49:44Z', seconds: 581, cluster: 8d6fb3b9}
   repair_single:
@@ -111,6 +123,8 @@ runs:
   - {outcome: passed, code: e53314232b53, commit: 8350ea8f26c8, finished: '2026-12-29T18:27:07Z', seconds: 1205, cluster: f65b611e}
   stock_machine:
   - {outcome: passed, code: 398ffd3a44d2, commit: b1c95c8aec2c, finished: '2026-12-31T19:59:57Z', seconds: 1205, cluster: 8320eb47}
+  stopped-lives:
+  - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2027-01-01T00:01:06Z', seconds: 95}
   stops:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T16:21:12Z', seconds: 1341, cluster: 72d3f4b3, beside: rollback}
   three_minors:
