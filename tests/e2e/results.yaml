@@ -38,6 +38,8 @@ runs:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T21:38:03Z', seconds: 1532, cluster: 988db0c5, beside: virtual_ip_static_pod virtual_ip}
   forecast:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:34:22Z', seconds: 427, cluster: abf89458, beside: rare_actions}
+  fuzz:
+  - {outcome: passed, code: 398ffd3a44d2, commit: 73d7125496bd, finished: '2027-01-01T00:08:10Z', seconds: 55}
   hardened:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T22:19:11Z', seconds: 907, cluster: 349de49c, beside: hops_downloaded}
   health_gate:
@@ -56,6 +58,8 @@ runs:
   - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T00:03:09Z', seconds: 309, cluster: c5177ac6}
   journal:
   - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:41:28Z', seconds: 532}
+  jump-host:
+  - {outcome: passed, code: 398ffd3a44d2, commit: 73d7125496bd, finished: '2027-01-01T00:06:44Z', seconds: 50}
   kept_settings:
   - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T00:24:10Z', seconds: 441, cluster: 5afc5f1d}
   lab:
@@ -80,6 +84,8 @@ runs:
   - {outcome: passed, code: b7ad4bf8d391, commit: d6ce779731a8, finished: '2026-12-30T19:52:07Z', seconds: 382, cluster: 4cbd39a6}
   one_restart:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:23:21Z', seconds: 1089, cluster: c5177ac6, beside: repair two_step}
+  packaging:
+  - {outcome: failed, code: 398ffd3a44d2, commit: 73d7125496bd, finished: '2027-01-01T00:15:29Z', seconds: 439}
   plain_binaries:
   - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:39Z', seconds: 2, cluster: 861557c1, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:40:16Z', seconds: 345, cluster: 861557c1, beside: workers}
@@ -149,6 +155,8 @@ runs:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T21:21:45Z', seconds: 1873, cluster: 956d8055, beside: rollback_single five_minors}
   virtual_machine:
   - {outcome: passed, code: 398ffd3a44d2, commit: b1c95c8aec2c, finished: '2026-12-31T20:12:27Z', seconds: 750, cluster: 1211eb6c}
+  waves:
+  - {outcome: passed, code: 398ffd3a44d2, commit: 73d7125496bd, finished: '2027-01-01T00:07:16Z', seconds: 32}
   workers:
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:51:19Z', seconds: 1450, cluster: abf89458, beside: containerd_recovery plain_binaries lost_plan prepare}
   workloads:
