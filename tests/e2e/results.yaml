@@ -76,8 +76,12 @@ runs:
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:46:58Z', seconds: 401, cluster: e9ac83b2, beside: workers}
   lost_quorum:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:27:15Z', seconds: 1569, cluster: 836dda81, beside: single_control_plane repair_single workloads rare_actions}
+  matrix-dnf5:
+  - {outcome: passed, code: 398ffd3a44d2, commit: 2e2bff78ac89, finished: '2027-01-01T00:35:30Z', seconds: 437}
   moved_socket:
   - {outcome: passed, code: e53314232b53, commit: 8350ea8f26c8, finished: '2026-12-29T18:07:02Z', seconds: 372, cluster: 3343c87c}
+  mutation:
+  - {outcome: failed, code: 398ffd3a44d2, commit: 2e2bff78ac89, finished: '2027-01-01T00:28:13Z', seconds: 753}
   one_drain:
   - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T14:21:28Z', seconds: 3379, cluster: 1cf664d6}
   one_node_script:
