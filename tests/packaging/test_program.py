@@ -5,7 +5,6 @@ from __future__ import annotations
 import shutil
 import subprocess
 import sys
-import tarfile
 from hashlib import sha256
 from pathlib import Path
 
@@ -53,8 +52,7 @@ def minimal_debian(tmp_path_factory: pytest.TempPathFactory, archive: Path) -> P
     """A minimal Debian with the archive unpacked in /opt."""
     root = tmp_path_factory.mktemp("bare")
     subprocess.run(["debootstrap", "--variant=minbase", "bookworm", root], check=True, timeout=1800)
-    with tarfile.open(archive) as tar:
-        tar.extractall(root / "opt", filter="data")
+    subprocess.run(["tar", "-xzf", archive, "-C", root / "opt"], check=True, timeout=300)
     return root
 
 
