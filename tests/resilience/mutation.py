@@ -3,25 +3,39 @@
 from __future__ import annotations
 
 import json
+import shutil
 import subprocess
 import sys
 from pathlib import Path
 
-from bench.figures import print_figure
+from bench.figures import print_error, print_figure
 
 MUTMUT = Path(sys.executable).with_name("mutmut")
+MUTANTS = Path("mutants")
+
+
+def judge(stats: dict[str, int]) -> int:
+    """Print the score of mutmut's statistics. Returns 1 if it is below 90%, or if some mutants have no result."""
+    noticed = stats["killed"] + stats["timeout"] + stats["suspicious"] + stats["segfault"]
+    tried = noticed + stats["survived"] + stats["no_tests"]
+    if not tried or tried < stats["total"]:
+        print_error(f"mutmut has tested only {tried} of {stats['total']} mutants; its output above says why")
+        return 1
+    print_figure("mutation-score", round(100 * noticed / tried, 1), "%", ">= 90")
+    print_figure("mutation-tried", tried, "changes", ">= 1000")
+    if noticed < 0.9 * tried:
+        print_error(f"to list the mutants that no test has noticed, run: {MUTMUT} results")
+        return 1
+    return 0
 
 
 def main() -> int:
-    """Run mutmut and print its score and the changes that no test noticed. Fails if the score is below 90%."""
+    # mutmut keeps a result until the mutated function changes, even if the test that noticed the mutant is gone.
+    if MUTANTS.exists():
+        shutil.rmtree(MUTANTS)
     subprocess.run([MUTMUT, "run"], check=False)
     subprocess.run([MUTMUT, "export-cicd-stats"], check=True)
-    stats = json.loads(Path("mutants/mutmut-cicd-stats.json").read_text())
-    noticed = stats["killed"] + stats["timeout"] + stats["suspicious"]
-    tried = noticed + stats["survived"] + stats["no_tests"]
-    print_figure("mutation-score", round(100 * noticed / tried, 1), "%", ">= 90")
-    print_figure("mutation-tried", tried, "changes", ">= 1000")
-    return 0 if noticed >= 0.9 * tried else 1
+    return judge(json.loads((MUTANTS / "mutmut-cicd-stats.json").read_text()))
 
 
 if __name__ == "__main__":

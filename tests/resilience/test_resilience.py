@@ -13,7 +13,7 @@ import pytest
 
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.faults import Fault
-from tests.resilience import busy, chaos, crash_matrix, journal, lives, races
+from tests.resilience import busy, chaos, crash_matrix, journal, lives, mutation, races
 from tests.resilience.branches import CAN_BRANCH
 from tests.resilience.busy import judge, mutants
 from tests.resilience.world import cluster, difference
@@ -177,3 +177,17 @@ def test_the_judge_of_busy_clusters_finds_each_fault(changes, exit_code, output,
 def test_the_judge_of_busy_clusters_tells_what_is_worse(before, ends, expected):
     found = judge.worse([{_CART: before} if before else {}], [{_CART: one} for one in ends])
     assert found == judge.Worse(**({expected: frozenset({_CART})} if expected else {}))
+
+
+@pytest.mark.parametrize(
+    ("counts", "exit_code"),
+    [
+        pytest.param({"killed": 1800, "survived": 200}, 0, id="90%"),
+        pytest.param({"killed": 1799, "survived": 100, "no_tests": 101}, 1, id="below 90%"),
+        pytest.param({"killed": 1500}, 1, id="interrupted"),
+        pytest.param({"total": 0}, 1, id="no mutants"),
+    ],
+)
+def test_the_mutation_suite_passes_only_with_a_complete_run_and_a_high_score(counts, exit_code):
+    nothing = dict.fromkeys(("killed", "survived", "no_tests", "timeout", "suspicious", "segfault"), 0)
+    assert mutation.judge({"total": 2000, **nothing, **counts}) == exit_code
