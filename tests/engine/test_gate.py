@@ -11,15 +11,15 @@ import pytest
 
 from kubectl_upgrade.engine.gates.capacity import wait_for_capacity
 from kubectl_upgrade.engine.gates.control_plane_gate import control_plane_may_stop
-from kubectl_upgrade.engine.gates.drain_gate import DrainTimes
-from kubectl_upgrade.engine.gates.gate import pass_gate
+from kubectl_upgrade.engine.gates.drain_gate import DrainTimes, is_drained
+from kubectl_upgrade.engine.gates.gate import may_prepare_ahead, pass_gate
 from kubectl_upgrade.engine.gates.health_gate import HealthGate
 from kubectl_upgrade.engine.resume.phase import Phase
 from kubectl_upgrade.engine.run_state.events import Event, Note
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.run import Run, Stop
 from kubectl_upgrade.model.errors import StepError, StoppedError, WindowClosedError
-from kubectl_upgrade.model.names import CORDON_ANNOTATION
+from kubectl_upgrade.model.names import CORDON_ANNOTATION, RUN_LABEL
 from kubectl_upgrade.model.window import Window
 from kubectl_upgrade.planfile.plan import Plan, Waiver
 from kubectl_upgrade.planfile.targets import StageTarget, node_targets
@@ -338,8 +338,8 @@ async def test_two_workers_that_start_together_respect_the_limit() -> None:
     assert 50 <= second < 60
 
 
-async def _pass(*, disrupted: bool = False, history: History | None = None, spent: float = 0.0, **stage: Any) -> None:
-    """Ask whether w1 may start, in a stage with these settings, at midnight."""
+async def _first_worker(history=None, spent=0.0, **stage):
+    """A run that has reached w1, in a stage with these settings, at midnight."""
     pool = await _pool()
     hop = pool.plan.hops[0]
     stage_target = StageTarget(
@@ -347,10 +347,16 @@ async def _pass(*, disrupted: bool = False, history: History | None = None, spen
     )
     pool.run.history = history or _history()
     pool.run.state(DrainTimes).seconds[f"{hop.to}/{stage_target.stage.stage}"] = spent
+    pool.run.state(HealthGate).baseline_is_fresh = True  # tests of the health gate are elsewhere
+    return pool, stage_target
+
+
+async def _pass(*, disrupted: bool = False, **situation: Any) -> None:
+    """Ask whether w1 may start."""
+    pool, stage_target = await _first_worker(**situation)
     if disrupted:
         _cordon("w1", RUN8)(pool.model)
         pool.run.history.steps_done.add(f"{stage_target}/drain-node")
-    pool.run.state(HealthGate).baseline_is_fresh = True  # tests of the health gate are elsewhere
     await pass_gate(pool.run, stage_target, Phase.DISRUPTED if disrupted else Phase.UNTOUCHED)
     assert pool.run.working_on == {"w1"}
 
@@ -381,3 +387,67 @@ async def test_a_drained_worker_is_finished_whatever_the_time() -> None:
     await _pass(
         disrupted=True, window=Window(from_="01:00", to="02:00", zone="UTC"), drain_limit_seconds=60, spent=60.0
     )
+
+
+@pytest.mark.repeated
+@pytest.mark.parametrize(
+    ("cordoned", "in_journal", "epoch", "expected"),
+    [
+        pytest.param("w1", True, 1, True, id="finished"),
+        pytest.param("w1", False, 1, False, id="interrupted"),
+        pytest.param("w2", True, 1, False, id="uncordoned since"),
+        pytest.param("w1", False, 2, True, id="taken over without the journal"),
+    ],
+)
+async def test_a_worker_counts_as_drained_from_its_drain_until_it_is_uncordoned(cordoned, in_journal, epoch, expected):
+    pool, stage_target = await _first_worker(_history(epoch=epoch))
+    pool.run.fence = replace(pool.run.fence, epoch=epoch)
+    _object(pool.model, "w1")["metadata"]["labels"][RUN_LABEL] = RUN8
+    _cordon(cordoned, RUN8)(pool.model)
+    if in_journal:
+        pool.run.history.steps_done.add(f"{stage_target}/drain-node")
+    assert await is_drained(pool.run, *stage_target) is expected
+
+
+@pytest.mark.repeated
+@pytest.mark.parametrize(
+    ("situation", "expected"),
+    [
+        # a worker is expected to take 20 minutes
+        pytest.param({"window": Window(from_="23:00", to="00:50", zone="UTC")}, True, id="time for two workers"),
+        pytest.param({"window": Window(from_="23:00", to="00:30", zone="UTC")}, False, id="time for one worker"),
+        pytest.param({"drain_limit_seconds": 60, "spent": 60.0}, False, id="drain limit reached"),
+        pytest.param({"prepare_ahead": False}, False, id="not in the plan"),
+    ],
+)
+async def test_a_worker_prepares_ahead_only_if_its_turn_will_come(situation, expected):
+    pool, stage_target = await _first_worker(**situation)
+    assert await may_prepare_ahead(pool.run, stage_target, Phase.UNTOUCHED) is expected
+
+
+@pytest.mark.repeated
+@pytest.mark.parametrize("change", [_unready, _mark, _replaced])
+async def test_a_worker_that_its_gate_would_reject_does_not_prepare_ahead(change):
+    pool, stage_target = await _first_worker()
+    change("w1")(pool.model)
+    assert not await may_prepare_ahead(pool.run, stage_target, Phase.UNTOUCHED)
+
+
+async def test_a_worker_prepares_ahead_only_until_it_has_passed_its_gate():
+    pool, stage_target = await _first_worker()
+    allowed = [phase for phase in Phase if await may_prepare_ahead(pool.run, stage_target, phase)]
+    assert allowed == [Phase.UNTOUCHED, Phase.PREPARED]
+
+
+@pytest.mark.slow
+async def test_a_resumed_control_plane_may_lack_its_etcd_member_only_if_the_run_has_disrupted_it():
+    pool = await _pool()
+    pool.run.history = _history()
+    hop = pool.plan.hops[0]
+    stage = next(stage for stage in hop.stages if stage.stage == "first-control-plane")
+    stage_target = StageTarget(hop, stage, pool.plan.control_planes[0])
+    _object(pool.model, "cp1")["metadata"]["labels"][RUN_LABEL] = RUN8
+    _stopped("cp1", "etcd")(pool.model)
+    await pass_gate(pool.run, stage_target, Phase.DISRUPTED)
+    with pytest.raises(StepError, match="cp1: etcd did not answer"):
+        await pass_gate(pool.run, stage_target, Phase.ADMITTED)

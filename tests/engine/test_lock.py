@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Awaitable, Callable
+from dataclasses import replace
 from typing import Any, TypeVar
 
 import pytest
 
 from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.run_state.campaign_state import Campaign, CampaignState
 from kubectl_upgrade.engine.run_state.guarded_cluster import GuardedCluster
 from kubectl_upgrade.engine.run_state.lock import Claim
-from kubectl_upgrade.model.errors import LockedError, PlanError
+from kubectl_upgrade.model.errors import ConflictError, LockedError, NotFoundError, PlanError, StoppedError
 from kubectl_upgrade.model.names import LOCK_COLLECTION, LOCK_PATH
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
@@ -275,3 +277,81 @@ async def test_steps_change_the_cluster_only_while_their_run_holds_the_lock(clus
             await change
     assert (await guarded.get(path))["metadata"]["labels"] == {"by": "us"}
     assert (await guarded.dry_run_patch(path, other))["metadata"]["labels"] == {"by": "another"}
+
+
+async def test_a_step_deletes_only_the_object_that_it_has_read(cluster):
+    await lock.take(cluster, claim(), create=True)
+    guarded, path = GuardedCluster(cluster, claim().fence), "/api/v1/namespaces/kube-system/configmaps/kubeadm-config"
+    read = (await guarded.get(path))["metadata"]
+    changed = (await cluster.patch(path, {"data": {"by": "another"}}))["metadata"]
+    with pytest.raises(ConflictError):
+        await guarded.delete(path, uid=read["uid"], version=read["resourceVersion"])
+    with pytest.raises(ConflictError):
+        await guarded.delete(path, uid="another")
+    await guarded.delete(path, uid=changed["uid"])
+    with pytest.raises(NotFoundError):
+        await cluster.get(path)
+
+
+@pytest.mark.parametrize(
+    ("selector", "expected"),
+    [
+        ({}, ["cp1", "w1"]),
+        ({"labels": "kubernetes.io/hostname=w1"}, ["w1"]),
+        ({"fields": "metadata.name=cp1"}, ["cp1"]),
+    ],
+)
+async def test_a_step_lists_with_selectors_even_without_the_lock(selector, expected):
+    def name_of(node):
+        return node["metadata"]["name"]
+
+    guarded = GuardedCluster(simulated_world(sample(1, 1)).cluster, claim().fence)
+    assert [name_of(node) for node in await guarded.list("/api/v1/nodes", **selector)] == expected
+    assert list(await guarded.list_mapped("/api/v1/nodes", name_of, **selector)) == expected
+
+
+async def test_a_takeover_keeps_the_time_at_which_the_run_started(cluster):
+    await lock.take(cluster, claim(), create=True)
+    created = (await cluster.get(LOCK_PATH))["metadata"]["creationTimestamp"]
+    assert (await lock.take(cluster, claim(epoch=2, nonce="m"), create=False)).created == created
+
+
+PAUSED = CampaignState(name="spring", state="paused", at="v1.35.4/canary", approval="canary@5d41402a")
+
+
+async def _pause_campaign(cluster):
+    first = replace(claim(), campaign=Campaign("spring"))
+    assert (await lock.take(cluster, first, create=True)).campaign == CampaignState(name="spring")
+    await lock.note_pause(cluster, first.fence, PAUSED.at, PAUSED)
+
+
+async def test_a_paused_campaign_continues_only_with_its_name_and_its_approval(cluster):
+    await _pause_campaign(cluster)
+    later, approved = claim(epoch=2, nonce="m"), frozenset({PAUSED.approval})
+    with pytest.raises(StoppedError):
+        await lock.take(cluster, replace(later, campaign=Campaign("spring")), create=False)
+    with pytest.raises(LockedError, match="campaign spring"):
+        await lock.take(cluster, replace(later, campaign=Campaign("autumn", approved)), create=False)
+    assert (await lock.require(cluster, claim().fence)).campaign == PAUSED
+
+    held = await lock.take(cluster, replace(later, campaign=Campaign("spring", approved)), create=False)
+    assert (held.epoch, held.campaign.state) == (2, "running")
+
+
+@pytest.mark.parametrize("operator", [claim(), claim(epoch=2, nonce="m")], ids=["same client", "takeover"])
+@pytest.mark.parametrize(("aborting", "state"), [(False, "manual"), (True, "paused")])
+async def test_a_manual_apply_takes_a_run_from_its_campaign_but_an_attempt_to_abort_does_not(
+    cluster, operator, aborting, state
+):
+    await _pause_campaign(cluster)
+    await lock.take(cluster, replace(operator, aborting=aborting), create=False)
+    assert (await lock.holder(cluster)).campaign.state == state
+
+
+@pytest.mark.parametrize(("how", "state"), [("aborted", "manual"), ("done", "waiting")])
+async def test_an_accepted_abort_takes_a_run_from_its_campaign(cluster, how, state):
+    await _pause_campaign(cluster)
+    await lock.note_campaign(cluster, claim().fence, CampaignState(name="spring", state="waiting"))
+    await lock.note_ending(cluster, claim().fence, how)
+    held = await lock.holder(cluster)
+    assert (held.ending, held.campaign.state) == (how, state)

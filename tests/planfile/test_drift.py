@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 import pytest
 
 from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.inventory import ReplacedObjects
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import RequestedVersion, Version
@@ -28,6 +30,7 @@ from tests.support.etcd_stages import with_etcd_stages
 
 Edit = Callable[[Facts], Facts]
 
+PLANS = Path(__file__).parents[2] / "plans"
 OLDER, OLD, TO = map(Version.parse, ("v1.34.3", "v1.34.4", "v1.35.4"))
 PROXY = "controlPlanes.versions.kubeProxy"
 HOP = "v1.35.4"
@@ -110,6 +113,7 @@ REFUSED: dict[str, tuple[Edit, str]] = {
     "another CA": (lambda facts: replace(facts, ca_hash="x"), "cluster.caHash: was CA, is x"),
     "endpoint": (config(control_plane_endpoint="x:1"), "CONFIG.controlPlaneEndpoint: was 192.0.2.1:6443, is x:1"),
     "etcd": (config(etcd="external"), "CONFIG.etcd: was stacked, is external"),
+    "etcd's tag": (config(etcd_image_tag="3.6.6-0"), "CONFIG.etcdImageTag: was none, is 3.6.6-0"),
     "version": (config(kubernetes_version=TO), "cluster.from: was v1.34.4, is v1.35.4"),
     "kube-proxy": (lambda facts: replace(facts, kube_proxy=TO), "PROXY: was v1.34.4, is v1.35.4"),
     "kube-proxy unknown": (
@@ -164,7 +168,7 @@ def test_an_unchanged_cluster_has_no_drift(planned: tuple[Plan, Facts]) -> None:
     assert drift_of(plan, facts) == Drifts(refused=(), unknown=(), skipped=(), new=())
 
 
-@pytest.mark.parametrize(("version", "drifted"), [("v1.30.4", False), ("v1.34.4", True)])
+@pytest.mark.parametrize(("version", "drifted"), [("v1.30.4", False), ("v1.31.0", True), ("v1.34.4", True)])
 def test_a_field_that_kubeadm_ignores_is_no_drift(planned, version, drifted):
     """The first release wrote `proxyDisabled: true` into plans for kubeadm versions that ignore it."""
     plan, facts = planned
@@ -183,6 +187,11 @@ def test_a_control_plane_that_joined_is_drift(planned: tuple[Plan, Facts]) -> No
 WORKERS: dict[str, tuple[Edit, str]] = {
     "left the cluster": (without_node("w1"), "has left the cluster"),
     "replaced": (node("w1", uid="x"), "was replaced since the plan was made"),
+    "Windows": (node("w1", labels={"kubernetes.io/os": "windows"}), "runs Windows"),
+    "adopted by a Machine": (
+        lambda facts: replace(facts, machines=replace(facts.machines, owners={"w1": None})),
+        "belongs to a Machine, whose controller replaces it",
+    ),
     "moved": (node("w1", internal_ip="10.9.9.9"), "changed its address from 192.0.2.101 to 10.9.9.9"),
     "without an address": (node("w1", internal_ip=""), "changed its address from 192.0.2.101 to no address"),
     "above the target": (
@@ -454,3 +463,48 @@ def test_the_expected_etcd_tag_follows_the_finished_steps(
         assert (refused == []) == (tag in allowed), (tag, refused)
     # without a run, only the plan's own value is right
     assert drift_of(plan, config(etcd_image_tag="3.6.6-0")(facts)).refused
+
+
+def _example(name):
+    return load_checked((PLANS / name).read_bytes(), name)
+
+
+def _configuration_drift(plan, facts, progress=None):
+    """The drifted fields of kubeadm's objects. The facts are from another cluster than the example plans."""
+    fields = [drift.field for drift in drift_of(plan, facts, progress).refused]
+    return [field for field in fields if not field.startswith(("cluster.", "controlPlanes"))]
+
+
+def test_a_configuration_that_was_edited_after_its_review_is_drift(planned):
+    plan, facts = _example("new-settings.yaml"), planned[1]
+    live = ReplacedObjects(kubeadm_config=plan.reviewed_configuration.kubeadm_config, kubelet_config="sha256:e")
+    assert _configuration_drift(plan, replace(facts, replaced_objects=live)) == ["reviewedConfiguration.kubeletConfig"]
+
+
+RESTORING = Progress(changed=frozenset({"cp1"}))
+RESTORED = replace(RESTORING, steps_done=frozenset({"v1.36.3/configuration/cp1/restore-objects"}))
+
+
+@pytest.mark.parametrize(
+    ("progress", "has_hashes", "expected"),
+    [
+        pytest.param(Progress(), True, ["replacedObjects.coredns"], id="before"),
+        pytest.param(RESTORING, True, [], id="during"),
+        pytest.param(RESTORED, True, ["clusterConfiguration.imageRepository"], id="after"),
+        pytest.param(Progress(), False, ["clusterConfiguration.imageRepository"], id="before, with an older plan"),
+        pytest.param(RESTORED, False, [], id="after, with an older plan"),
+    ],
+)
+def test_a_rollback_expects_the_reviewed_objects_until_it_restores_them(planned, progress, has_hashes, expected):
+    plan, facts = _example("rollback.yaml"), config(image_repository="registry.example.com")(planned[1])
+    facts = replace(facts, replaced_objects=replace(plan.replaced_objects, coredns="sha256:e"))
+    if not has_hashes:
+        plan = replace(plan, replaced_objects=None)
+    assert _configuration_drift(plan, facts, progress) == expected
+
+
+def test_a_missing_machine_deployment_is_skipped_unless_its_rollout_has_started(planned):
+    progress = Progress(changed=frozenset({"kube-system:prod-pool1"}))
+    skipped = drift_of(_example("machine-deployments.yaml"), planned[1], progress).skipped
+    deployments = {one.name: one.why for one in skipped if ":" in one.name}
+    assert deployments == {"kube-system:prod-pool2": "has left the cluster"}

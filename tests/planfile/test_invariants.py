@@ -13,7 +13,7 @@ from kubectl_upgrade.documents.yaml import read_yaml
 from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.planfile.invariants import INVARIANTS, check
 from kubectl_upgrade.planfile.invariants.resolved_plan import resolve_plan
-from kubectl_upgrade.planfile.read import load_checked, load_unchecked
+from kubectl_upgrade.planfile.read import load_checked, load_unchecked, unchecked_plan
 from tests.support import golden
 from tests.support.etcd_stages import with_etcd_stages
 
@@ -46,31 +46,52 @@ EDITS = [
     for invariant, edits in yaml.safe_load((DATA / "unsafe_edits.yaml").read_text()).items()
     for edit in edits
 ]
+each_edit = pytest.mark.parametrize("edit", EDITS, ids=lambda edit: f"{edit.invariant}: {edit.message[:50]}")
 
 
-@pytest.mark.parametrize("edit", EDITS, ids=lambda edit: f"{edit.invariant}: {edit.message[:50]}")
-def test_an_unsafe_edit_is_refused_with_its_line(edit: Edit, three: str) -> None:
+def _unsafe_plan(edit: Edit, three: str) -> str:
     text = _two_hops(three) if edit.hops == 2 else three
     if edit.rollback or edit.two_steps:
         name = "rollback" if edit.rollback else "two-steps"
         text = (DATA / f"{name}-by-kubeadm.yaml" if edit.by_kubeadm else PLANS / f"{name}.yaml").read_text()
     if edit.etcd_on_workers:
         text = text.replace("- name: workers\n", "- name: workers\n  etcdMembers: true\n")
-    text = _apply_edit(_with_etcd_moves(text) if edit.etcd_moves else text, edit)
+    return _apply_edit(_with_etcd_moves(text) if edit.etcd_moves else text, edit)
+
+
+@each_edit
+def test_an_unsafe_edit_is_refused_with_its_line(edit: Edit, three: str) -> None:
+    text = _unsafe_plan(edit, three)
     with pytest.raises(PlanError) as refused:
         load_checked(text.encode(), "p.yaml")
     lines = [line for line in refused.value.message.splitlines() if edit.message in line]
     assert lines, refused.value.message
     number = int(lines[0].split(":")[1])
     assert edit.line.strip() in text.splitlines()[number - 1], lines[0]
+
+
+@each_edit
+def test_an_unsafe_edit_violates_its_invariant(edit: Edit, three: str) -> None:
+    """Runs only that invariant, so that `make mutation` need not repeat this test for the mutants of all others."""
+    text = _unsafe_plan(edit, three)
+    document = read_yaml(text.encode())
     (invariant,) = (known for known in INVARIANTS if known.__name__ == edit.invariant)
-    problems = list(invariant(resolve_plan(load_unchecked(text.encode(), "p.yaml"))))
-    matching = [problem for problem in problems if edit.message.split(" (")[0] in problem.message]
+    problems = list(invariant(resolve_plan(unchecked_plan(document, "p.yaml"))))
+    matching = [problem for problem in problems if edit.message in problem.told("plan")]
     assert matching, problems
-    positions = read_yaml(text.encode()).positions
+    number, _ = min(document.position(problem.where) for problem in matching)
+    assert edit.line.strip() in text.splitlines()[number - 1]
     for problem in matching:
-        assert problem.where in positions, f"{problem.where} is not in the plan"
+        assert problem.where in document.positions, f"{problem.where} is not in the plan"
         assert problem.fix == "" or re.match(r"[a-z`]", problem.fix), f"{problem.fix!r} does not say what to do"
+
+
+@pytest.mark.repeated
+@pytest.mark.parametrize(
+    "path", sorted([*PLANS.glob("*.yaml"), *DATA.glob("*-by-kubeadm.yaml")]), ids=lambda path: path.stem
+)
+def test_an_unedited_plan_is_safe(path):
+    assert check(load_unchecked(path.read_bytes(), path.name)) == []
 
 
 def test_every_invariant_has_an_edit() -> None:

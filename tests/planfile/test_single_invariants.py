@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
@@ -12,6 +14,7 @@ from kubectl_upgrade.planfile.invariants.resolved_plan import resolve_plan
 from kubectl_upgrade.planfile.read import load_unchecked
 from tests.support import golden
 
+ROLLBACK = Path(__file__).parents[2] / "plans" / "rollback.yaml"
 TO = "with: {version: v1.35.4}"
 APPLY, NODE = f"{{do: kubeadm-apply, {TO}}}", f"{{do: kubeadm-node, {TO}}}"
 INSTALL, RESTART = f"{{do: install-kubelet, {TO}}}", f"{{do: restart-kubelet, {TO}}}"
@@ -179,3 +182,32 @@ def test_a_kubelet_is_installed_on_a_serving_node_only_when_it_runs_already(thre
 def test_a_missing_wait_at_the_end_is_reported(three: str) -> None:
     (message,) = messages_of("steps_have_their_waits", with_stages(three, ("[w1]", [RESTART])))
     golden.check(message, "restart-kubelet", "wait-node")
+
+
+@pytest.mark.parametrize(
+    ("kept", "is_safe"), [(["etcd-prefix"], True), (["v"], False), (["etcd-prefix", "v"], False)], ids=str
+)
+def test_the_last_keep_settings_step_has_to_name_the_storage_settings(three, kept, is_safe):
+    text = three.replace("- name: cp2\n", "- name: cp2\n  storageSettings: [kube-apiserver/--etcd-prefix]\n")
+    keep = [f"{{do: keep-settings, with: {{settings: [kube-apiserver/--{flag}]}}}}" for flag in kept]
+    text = with_stages(text, ("[cp1]", [APPLY]), ("[cp2]", [*keep, NODE]))
+    assert (messages_of("storage_settings_are_kept", text) == []) is is_safe
+
+
+@pytest.mark.parametrize(
+    ("stage", "before", "named"),
+    [
+        ("control-planes", "workers", "w1"),
+        ("control-planes", "etcd-downgrade", "allow-etcd-downgrade"),
+        ("etcd-members", "control-planes", "3.6.11-0"),
+        ("control-planes", "configuration", "restore-objects"),
+        ("workers", "configuration", "restore-objects"),
+    ],
+)
+def test_a_stage_of_a_rollback_cannot_come_earlier(stage, before, named):
+    plan = load_unchecked(ROLLBACK.read_bytes(), "p.yaml")
+    stages = list(plan.hops[0].stages)
+    names = [one.stage for one in stages]
+    stages.insert(names.index(before), stages.pop(names.index(stage)))
+    problems = check(replace(plan, hops=(replace(plan.hops[0], stages=tuple(stages)),)))
+    assert any(named in problem.message for problem in problems), problems
