@@ -45,6 +45,9 @@ stopped-lives:
 mutation:
   proves: The tests detect at least 90% of the mutations of the safety rules in the Python code.
   command: python -m tests.resilience.mutation
+gate-mutation:
+  proves: A simulated busy cluster or a test detects each of 20 ways to weaken the health gate.
+  command: python -m tests.resilience.busy.mutants
 
 chaos:
   proves: Simulated runs finish or stop safely in 500 random sequences of faults.
