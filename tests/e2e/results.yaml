@@ -40,6 +40,8 @@ runs:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:34:22Z', seconds: 427, cluster: abf89458, beside: rare_actions}
   fuzz:
   - {outcome: passed, code: 398ffd3a44d2, commit: 73d7125496bd, finished: '2027-01-01T00:08:10Z', seconds: 55}
+  gate-mutation:
+  - {outcome: passed, code: 398ffd3a44d2, commit: d422b46ee546, finished: '2027-01-01T00:58:37Z', seconds: 112}
   hardened:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T22:19:11Z', seconds: 907, cluster: 349de49c, beside: hops_downloaded}
   health_gate:
@@ -81,7 +83,8 @@ runs:
   moved_socket:
   - {outcome: passed, code: e53314232b53, commit: 8350ea8f26c8, finished: '2026-12-29T18:07:02Z', seconds: 372, cluster: 3343c87c}
   mutation:
-  - {outcome: failed, code: 398ffd3a44d2, commit: 2e2bff78ac89, finished: '2027-01-01T00:28:13Z', seconds: 753}
+  - {outcome: failed, code: 398ffd3a44d2, commit: 2e2bff78ac89, finished: '2027-01-01T00:28:13Z', seconds: 753, explanation: 'The tests: those that the suite selects did not reach several newer rules, which now have quick tests. The run was interrupted when 357 of the 2796 mutants had gone unnoticed, since it could no longer reach 90%.'}
+  - {outcome: passed, code: 398ffd3a44d2, commit: d422b46ee546, finished: '2027-01-01T00:51:36Z', seconds: 942}
   one_drain:
   - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T14:21:28Z', seconds: 3379, cluster: 1cf664d6}
   one_node_script:
@@ -89,7 +92,8 @@ runs:
   one_restart:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:23:21Z', seconds: 1089, cluster: c5177ac6, beside: repair two_step}
   packaging:
-  - {outcome: failed, code: 398ffd3a44d2, commit: 73d7125496bd, finished: '2027-01-01T00:15:29Z', seconds: 439}
+  - {outcome: failed, code: 398ffd3a44d2, commit: 73d7125496bd, finished: '2027-01-01T00:15:29Z', seconds: 439, explanation: 'The test: it unpacked the archive with an argument of tarfile that Debian 12''s Python 3.11.2 lacks. It now uses tar.'}
+  - {outcome: passed, code: 398ffd3a44d2, commit: d422b46ee546, finished: '2027-01-01T00:56:45Z', seconds: 308}
   plain_binaries:
   - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:39Z', seconds: 2, cluster: 861557c1, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:40:16Z', seconds: 345, cluster: 861557c1, beside: workers}
