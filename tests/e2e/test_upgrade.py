@@ -7,7 +7,9 @@ import re
 
 import pytest
 
+from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.report.times import times_of
+from kubectl_upgrade.world.journal import read_entries
 from tests.e2e.support import plain_comparison
 from tests.e2e.support.disturbed_upgrade import NEVER_READY, REPLACE, UpgradeRecord, packages
 from tests.e2e.support.figures import figure
@@ -164,14 +166,11 @@ def test_the_api_stayed_available(record: UpgradeRecord) -> None:
 
 def test_the_tool_itself_takes_little_time(lab: Lab, record: UpgradeRecord) -> None:
     """Time outside kubeadm, drains and waits. Control planes are the first operator's, workers the second's."""
-    rows: dict[str, list[str]] = {
-        match[1]: match[2].split() for match in re.finditer(r"^(w\d) +([\d. ]+)$", record.finished, re.MULTILINE)
-    }
-    control_planes = times_of(record.past)
-    assert {*rows, *control_planes} == {node.name for node in lab.nodes}
-    rest = {name: times.rest for name, times in control_planes.items()}
-    rest |= {name: float(columns[-1]) for name, columns in rows.items()}
-    for name, seconds in rest.items():
+    (journal,) = record.successor.state.rglob("journal.jsonl")
+    first, second = times_of(record.past), times_of(JournalState.of(read_entries(journal)))
+    for name in (node.name for node in lab.nodes):
+        seconds = sum(times[name].rest for times in (first, second) if name in times)
+        assert seconds > 0, f"neither journal has the upgrade of {name}"
         figure(f"seconds-outside-kubeadm-drains-waits-{name}", seconds, "s", "<= 30")
 
 
