@@ -1,4 +1,4 @@
-"""Runs a few cases of each command in this folder, and hundreds with the marker `slow`."""
+"""Runs a sample of the cases of each command in this directory, and tests their judges."""
 
 from __future__ import annotations
 
@@ -35,18 +35,12 @@ COMMANDS: dict[str, Command] = {
 @pytest.mark.parametrize(
     ("name", "words"),
     [
-        ("crash matrix", "--every 1000"),
-        ("chaos", "--seeds 3"),
-        ("races", "--seeds 1"),
-        ("journal", "--flips 50 --every 1000 --cuts 1000"),
-        ("lives", "--seeds 2"),
-        ("busy", "--seeds 6"),
-        pytest.param("crash matrix", "--every 19", marks=pytest.mark.slow),
-        pytest.param("chaos", "--seeds 125", marks=pytest.mark.slow),
-        pytest.param("races", "--seeds 30", marks=pytest.mark.slow),
-        pytest.param("journal", "--flips 2000 --every 10", marks=pytest.mark.slow),
-        pytest.param("lives", "--seeds 100", marks=pytest.mark.slow),
-        pytest.param("busy", "--first 6 --seeds 50", marks=pytest.mark.slow),
+        ("crash matrix", "--every 41"),
+        ("chaos", "--seeds 60"),
+        ("races", "--seeds 15"),
+        ("journal", "--flips 2000 --every 10 --cuts 11"),
+        ("lives", "--seeds 50"),
+        ("busy", "--seeds 56"),
     ],
 )
 def test_the_command_finds_no_error(name: str, words: str, capsys: pytest.CaptureFixture[str]) -> None:
