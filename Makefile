@@ -67,13 +67,13 @@ lab-cache: dev  ## Build the binaries, packages and images for real test cluster
 	$(LAB).containerd_releases
 	$(BIN)/python -m tests.packaging.real_krew
 
-e2e: e2e-tutorial e2e-typical  ## Run the two real clusters of CI (root)
+e2e: e2e-tutorial e2e-typical  ## Upgrade the two most common kinds of real cluster (root)
 
 e2e-tutorial: dev  ## Upgrade, roll back and repair a cluster like a tutorial's, from its own control plane node (root)
-	$(BIN)/pytest -m ci_cluster tests/e2e/test_releases.py
+	$(BIN)/pytest -m ci_cluster tests/e2e
 
 e2e-typical: dev  ## Upgrade a typical 3 + 3 cluster with injected faults (root)
-	$(BIN)/pytest -m ci_cluster tests/e2e --ignore tests/e2e/test_releases.py
+	$(BIN)/pytest tests/e2e/test_preflight.py tests/e2e/test_refusals.py tests/e2e/test_upgrade.py tests/e2e/test_world.py
 
 proof: dev  ## Run all tests that CI leaves out, and print one verdict; ARGS=--help lists the options (root; many hours)
 	$(BIN)/python -m tools.proof $(ARGS)

@@ -1,7 +1,4 @@
 # What `make proof` runs besides the scenarios in e2e/. SEED stands for a number that is derived from the product's code.
-upgrade-own-sources:
-  proves: CI's upgrade of 3 + 3 nodes also works when each version is built from its own source.
-  command: env LAB_SOURCE= python -m pytest -vv -s tests/e2e/test_upgrade.py
 first-upgrade:
   proves: The standalone archive, installed with krew, upgrades a real cluster.
   command: python -m pytest -vv -s tests/packaging/test_first_upgrade.py

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.e2e.support.clusters import new_cluster, save_logs
+from tests.e2e.support.clusters import OWN_SOURCES, new_cluster, save_logs
 from tests.e2e.support.disturbed_upgrade import UpgradeRecord, upgrade
 from tests.e2e.support.figures import PRINTED
 from tests.lab import hold
@@ -45,7 +45,9 @@ def lab() -> Iterator[Lab]:
     """A new typical cluster of 3 control planes and 3 workers. It gets its workloads just before the upgrade,
     because their findings change from minute to minute, and the tests of `check` compare all findings.
     """
-    with new_cluster("a typical cluster", 3, 3, layout="typical", like_ubuntu=True, workloads=False) as cluster:
+    with new_cluster(
+        "a typical cluster", 3, 3, source=OWN_SOURCES, layout="typical", like_ubuntu=True, workloads=False
+    ) as cluster:
         yield cluster
 
 

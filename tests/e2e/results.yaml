@@ -161,8 +161,6 @@ runs:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:32:25Z', seconds: 1469, cluster: 836dda81, beside: one_restart trial}
   typical:
   - {outcome: passed, code: 7b43b06ac325, commit: 359c865aa5cf, finished: '2026-12-30T00:45:10Z', seconds: 1431, cluster: 68142df9}
-  upgrade-own-sources:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 4e21f1e5a8ee, finished: '2027-01-01T01:57:59Z', seconds: 1701}
   virtual_ip:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T21:46:19Z', seconds: 1474, cluster: 956d8055, beside: five_minors hops_oldest}
   virtual_ip_static_pod:

@@ -22,7 +22,7 @@ from tests.lab.place import Place
 from tests.lab.until import until
 from tests.lab.versions import Version
 
-pytestmark = pytest.mark.ci_cluster
+pytestmark = pytest.mark.before_release
 SCENARIO = {
     "proves": "`check` reports each real fault while it exists, and nothing else.",
     "nodes": ["3+3"],
@@ -332,8 +332,6 @@ def test_each_fault_is_found_while_it_exists(lab: Lab, directory: Path, without_
     until("w1's kubelet to be heard of again", 180, lambda: _silent(lab, "w1", mended))
     lab.wait_settled()
     wanted = set[tuple[str, str, str]]().union(*(finds for _, finds in FAULTS.values()))
-    if lab.spec.source:  # both versions have the same CoreDNS, so kubeadm does not migrate its Corefile
-        wanted.remove(("coredns-migratable", "blocker", ""))
     assert (found - healthy - wanted, wanted - found) == (set(), set()), texts
     assert "/etc/default/kubelet" in texts["removed-flags"]
     assert "faulty.example.org" in texts["webhooks"]

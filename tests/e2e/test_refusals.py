@@ -11,7 +11,7 @@ from tests.e2e.support.operator import TO, WAIVER, Operator, edit, stage
 from tests.lab.lab import Lab
 from tests.support.output import lines_with
 
-pytestmark = pytest.mark.ci_cluster
+pytestmark = pytest.mark.before_release
 SCENARIO = {
     "proves": "An unsafe edit, drift and a node that is down are refused before anything changes.",
     "nodes": ["3+3"],

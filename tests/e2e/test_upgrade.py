@@ -20,11 +20,11 @@ from tests.lab.disasters import ETCDCTL
 from tests.lab.lab import Lab
 from tests.lab.versions import Version
 
-pytestmark = pytest.mark.ci_cluster
+pytestmark = pytest.mark.before_release
 SCENARIO = {
     "proves": (
         "An upgrade finishes despite a killed client, a cut ssh connection and a takeover, with systemd-resolved, "
-        "metrics-server and Flux."
+        "metrics-server and Flux. Each version is built from its own source."
     ),
     "nodes": ["3+3"],
     "versions": "v1.36 to v1.37",

@@ -29,7 +29,7 @@ from tests.lab import faults
 from tests.lab.lab import Lab
 from tests.lab.spec import API_PORT
 
-pytestmark = pytest.mark.ci_cluster
+pytestmark = pytest.mark.before_release
 SCENARIO = {
     "proves": "The clients for ssh and the API cope with systemd, sudo, reboots and network failures.",
     "nodes": ["3+3"],

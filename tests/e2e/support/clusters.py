@@ -17,7 +17,7 @@ from tests.lab.spec import Spec
 from tests.lab.versions import Version
 
 # By default both versions are built from this minor's source, so Kubernetes is compiled only once. With `LAB_SOURCE=`
-# each is built from its own minor's source, as in the suite `upgrade-own-sources` of `make proof`.
+# each is built from its own minor's source.
 SOURCE = os.environ.get("LAB_SOURCE", Version.parse(TO).minor_name)
 # The `source` of a scenario that needs the real differences between minor versions, such as those of etcd.
 OWN_SOURCES = ""

@@ -17,7 +17,7 @@ from tests.effects import recording
 from tests.lab import binaries
 from tests.lab.lab import Lab
 
-# the upgrade that most clusters need today, tested with every change
+# the upgrade that most clusters need today
 FROM, TO = "v1.36.3", "v1.37.3"
 # the lab's machine has cgroup v1, which kubelets refuse since 1.35
 WAIVER = ("--waive", "cgroup-v1=the lab's machine has cgroup v1", "--waive-until", "2999-12-31")
