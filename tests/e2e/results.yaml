@@ -103,6 +103,8 @@ runs:
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:40:16Z', seconds: 345, cluster: 861557c1, beside: workers}
   power_cut:
   - {outcome: passed, code: b0f8c8720638, commit: 67dd6fb43dab, finished: '2026-12-31T13:18:32Z', seconds: 740, cluster: f3201314}
+  preflight:
+  - {outcome: failed, code: 398ffd3a44d2, commit: 3d82818a4db8, finished: '2027-01-01T05:15:44Z', seconds: 283, cluster: 69f0b2b0, explanation: 'The test: its cluster had just changed to the real kubeadm v1.36, which installs etcd 3.6.8, and it did not expect the correct warning that etcd 3.7 needs 3.6.11 first.'}
   prepare:
   - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:43Z', seconds: 2, cluster: c5177ac6, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:52:35Z', seconds: 336, cluster: c5177ac6, beside: workers last_lines}
@@ -110,6 +112,8 @@ runs:
   - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:42:31Z', seconds: 64}
   rare_actions:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:35:01Z', seconds: 754, cluster: f3201314, beside: lost_quorum forecast rpm}
+  refusals:
+  - {outcome: passed, code: 398ffd3a44d2, commit: 3d82818a4db8, finished: '2027-01-01T05:42:17Z', seconds: 345, cluster: 69f0b2b0}
   released_plans:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T18:01:05Z', seconds: 1720, cluster: 349de49c, beside: trial single_control_plane}
   renewal:
@@ -161,6 +165,8 @@ runs:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:32:25Z', seconds: 1469, cluster: 836dda81, beside: one_restart trial}
   typical:
   - {outcome: passed, code: 7b43b06ac325, commit: 359c865aa5cf, finished: '2026-12-30T00:45:10Z', seconds: 1431, cluster: 68142df9}
+  upgrade:
+  - {outcome: passed, code: 398ffd3a44d2, commit: 3d82818a4db8, finished: '2027-01-01T05:36:32Z', seconds: 1248, cluster: 6b83e617}
   virtual_ip:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T21:46:19Z', seconds: 1474, cluster: 956d8055, beside: five_minors hops_oldest}
   virtual_ip_static_pod:
@@ -173,3 +179,5 @@ runs:
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:51:19Z', seconds: 1450, cluster: abf89458, beside: containerd_recovery plain_binaries lost_plan prepare}
   workloads:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:22:26Z', seconds: 495, cluster: e9ac83b2, beside: lost_quorum}
+  world:
+  - {outcome: passed, code: 398ffd3a44d2, commit: 3d82818a4db8, finished: '2027-01-01T05:47:25Z', seconds: 308, cluster: 69f0b2b0}
