@@ -297,10 +297,12 @@ def without_faults(lab: Lab, directory: Path) -> tuple[Found, dict[str, str]]:
     return findings(lab, directory, code=0)
 
 
-def test_a_healthy_cluster_has_no_problems(without_faults) -> None:
+def test_a_healthy_cluster_is_warned_only_about_its_etcd_patch(without_faults) -> None:
     found, texts = without_faults
-    assert {result for _, result, _ in found} <= {"info"}, texts
-    assert {check for check, _, _ in found} == TRUE_OF_THE_LAB | {"empty-dir"}, texts  # of Flux and metrics-server
+    # kubeadm v1.36 installs etcd 3.6.8, and etcd's upgrade to 3.7 needs 3.6.11
+    assert {(check, result) for check, result, _ in found if result != "info"} == {("etcd-minimum", "warn")}, texts
+    # Flux and metrics-server have emptyDir volumes
+    assert {check for check, result, _ in found if result == "info"} == TRUE_OF_THE_LAB | {"empty-dir"}, texts
 
 
 def _silent(lab: Lab, name: str, since: str) -> str:
