@@ -105,6 +105,7 @@ runs:
   - {outcome: passed, code: b0f8c8720638, commit: 67dd6fb43dab, finished: '2026-12-31T13:18:32Z', seconds: 740, cluster: f3201314}
   preflight:
   - {outcome: failed, code: 398ffd3a44d2, commit: 3d82818a4db8, finished: '2027-01-01T05:15:44Z', seconds: 283, cluster: 69f0b2b0, explanation: 'The test: its cluster had just changed to the real kubeadm v1.36, which installs etcd 3.6.8, and it did not expect the correct warning that etcd 3.7 needs 3.6.11 first.'}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 620565598dab, finished: '2027-01-01T06:24:09Z', seconds: 472, cluster: 69f0b2b0}
   prepare:
   - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:43Z', seconds: 2, cluster: c5177ac6, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:52:35Z', seconds: 336, cluster: c5177ac6, beside: workers last_lines}
@@ -118,12 +119,14 @@ runs:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T18:01:05Z', seconds: 1720, cluster: 349de49c, beside: trial single_control_plane}
   renewal:
   - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T12:02:08Z', seconds: 964, cluster: e7d503f9}
+  - {outcome: failed, code: 398ffd3a44d2, commit: 620565598dab, finished: '2027-01-01T06:22:07Z', seconds: 5, cluster: e7d503f9, explanation: 'The machine: a second proof was started by mistake while the first still held the lab, so no test began. The proof now refuses that.', beside: trial_size}
   repair:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:07:57Z', seconds: 2324, cluster: 349de49c, beside: health_gate breakages one_restart}
   repair-matrix:
   - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:59:31Z', seconds: 249}
   repair_large:
   - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T14:49:44Z', seconds: 581, cluster: 8d6fb3b9}
+  - {outcome: failed, code: 398ffd3a44d2, commit: 620565598dab, finished: '2027-01-01T06:22:19Z', seconds: 5, cluster: 8d6fb3b9, explanation: 'The machine: a second proof was started by mistake while the first still held the lab, so no test began. The proof now refuses that.', beside: trial_size}
   repair_single:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:14:09Z', seconds: 752, cluster: 72d3f4b3, beside: lost_quorum}
   reviewed_upgrade:
@@ -159,6 +162,7 @@ runs:
   - {outcome: passed, code: ce3f7a515ee2, commit: b8ff6c10e4a0, finished: '2026-12-30T01:15:33Z', seconds: 418, cluster: f3201314}
   trial_third_node:
   - {outcome: passed, code: b7ad4bf8d391, commit: 17044dfedc64, finished: '2026-12-30T22:20:48Z', seconds: 379, cluster: 836dda81}
+  - {outcome: failed, code: 398ffd3a44d2, commit: 620565598dab, finished: '2027-01-01T06:22:13Z', seconds: 5, cluster: 836dda81, explanation: 'The machine: a second proof was started by mistake while the first still held the lab, so no test began. The proof now refuses that.', beside: trial_size}
   try_pod:
   - {outcome: passed, code: a2d381640d97, commit: cca4c342ea69, finished: '2026-12-31T15:07:11Z', seconds: 541, cluster: e9ac83b2, beside: rpm}
   two_step:
