@@ -359,3 +359,13 @@ def test_an_invalid_declaration_is_named(old, new):
     write(DIRECTORY / "test_a.py", SCENARIO.format(name="a", body="pass", has=[], nodes="1+1").replace(old, new))
     with pytest.raises(DeclarationError, match=r"test_a\.py"):
         read_scenarios()
+
+
+@pytest.mark.slow
+def test_a_second_proof_in_the_same_checkout_is_refused_and_records_nothing():
+    suites(outer=f'"{sys.executable}" -m tools.proof inner 2>.git/error; test $? = 2', inner="true")
+    proof("outer")
+    assert "another proof is running" in Path(".git/error").read_text()
+    assert outcomes() == {"outer": ["passed"]}
+    proof("inner")
+    assert ran() == ["outer", "inner"]

@@ -4,7 +4,9 @@
 from __future__ import annotations
 
 import argparse
+import fcntl
 import math
+import os
 import signal
 import sys
 from pathlib import Path
@@ -76,6 +78,16 @@ def _carry_over(old: str, repeat: list[Item], because: str) -> None:
     write_results(results)
 
 
+def _lock_checkout() -> None:
+    """Hold a lock until this process exits. A second proof would find the lab in use, and record false failures."""
+    try:
+        fcntl.flock(os.open(".", os.O_RDONLY), fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        raise UsageError(
+            "another proof is running in this checkout; wait for it, or stop it with the kill command that it printed"
+        ) from None
+
+
 def _print_report(items: dict[str, Item]) -> str:
     """Returns the verdict."""
     results, code = read_results(), checkout.product_code("HEAD")
@@ -97,6 +109,8 @@ def _prove(arguments: argparse.Namespace) -> bool:
         return True
     if arguments.verdict:
         return _print_report(items) == "PASSED"
+
+    _lock_checkout()
     if named := list(dict.fromkeys(_find(word, items) for word in arguments.names)):
         outcomes = run_items(named, budget)
         _print_report(items)
