@@ -120,6 +120,7 @@ runs:
   renewal:
   - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T12:02:08Z', seconds: 964, cluster: e7d503f9}
   - {outcome: failed, code: 398ffd3a44d2, commit: 620565598dab, finished: '2027-01-01T06:22:07Z', seconds: 5, cluster: e7d503f9, explanation: 'The machine: a second proof was started by mistake while the first still held the lab, so no test began. The proof now refuses that.', beside: trial_size}
+  - {outcome: failed, code: 398ffd3a44d2, commit: 6d78eb3c9ba0, finished: '2027-01-01T06:24:35Z', seconds: 4, cluster: e7d503f9, explanation: 'The machine: a build that was started beside the proof held the lab''s lock, so no test began.'}
   repair:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:07:57Z', seconds: 2324, cluster: 349de49c, beside: health_gate breakages one_restart}
   repair-matrix:
@@ -127,6 +128,7 @@ runs:
   repair_large:
   - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T14:49:44Z', seconds: 581, cluster: 8d6fb3b9}
   - {outcome: failed, code: 398ffd3a44d2, commit: 620565598dab, finished: '2027-01-01T06:22:19Z', seconds: 5, cluster: 8d6fb3b9, explanation: 'The machine: a second proof was started by mistake while the first still held the lab, so no test began. The proof now refuses that.', beside: trial_size}
+  - {outcome: failed, code: 398ffd3a44d2, commit: 6d78eb3c9ba0, finished: '2027-01-01T06:24:38Z', seconds: 3, cluster: 8d6fb3b9, explanation: 'The machine: a build that was started beside the proof held the lab''s lock, so no test began.'}
   repair_single:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:14:09Z', seconds: 752, cluster: 72d3f4b3, beside: lost_quorum}
   reviewed_upgrade:
@@ -163,6 +165,7 @@ runs:
   trial_third_node:
   - {outcome: passed, code: b7ad4bf8d391, commit: 17044dfedc64, finished: '2026-12-30T22:20:48Z', seconds: 379, cluster: 836dda81}
   - {outcome: failed, code: 398ffd3a44d2, commit: 620565598dab, finished: '2027-01-01T06:22:13Z', seconds: 5, cluster: 836dda81, explanation: 'The machine: a second proof was started by mistake while the first still held the lab, so no test began. The proof now refuses that.', beside: trial_size}
+  - {outcome: failed, code: 398ffd3a44d2, commit: 6d78eb3c9ba0, finished: '2027-01-01T06:24:42Z', seconds: 3, cluster: 836dda81, explanation: 'The machine: a build that was started beside the proof held the lab''s lock, so no test began.'}
   try_pod:
   - {outcome: passed, code: a2d381640d97, commit: cca4c342ea69, finished: '2026-12-31T15:07:11Z', seconds: 541, cluster: e9ac83b2, beside: rpm}
   two_step:
