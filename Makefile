@@ -64,6 +64,7 @@ lint: dev  ## Run ruff, mypy, import-linter and shellcheck
 lab-cache: dev  ## Build the binaries, packages and images for real test clusters (root, Go, micromamba; 20 minutes or more)
 	$(LAB) build --version v1.36.3 --also v1.37.3 --source v1.37 --layout typical
 	$(LAB) build --version v1.33.4 --also v1.34.3
+	$(LAB) build --version v1.29.4 --also v1.30.3 --also v1.31.4 --also v1.32.3
 	$(LAB).containerd_releases
 	$(BIN)/python -m tests.packaging.real_krew
 
