@@ -118,9 +118,9 @@ runs:
   released_plans:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T18:01:05Z', seconds: 1720, cluster: 349de49c, beside: trial single_control_plane}
   renewal:
-  - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T12:02:08Z', seconds: 964, cluster: e7d503f9}
   - {outcome: failed, code: 398ffd3a44d2, commit: 620565598dab, finished: '2027-01-01T06:22:07Z', seconds: 5, cluster: e7d503f9, explanation: 'The machine: a second proof was started by mistake while the first still held the lab, so no test began. The proof now refuses that.', beside: trial_size}
   - {outcome: failed, code: 398ffd3a44d2, commit: 6d78eb3c9ba0, finished: '2027-01-01T06:24:35Z', seconds: 4, cluster: e7d503f9, explanation: 'The machine: a build that was started beside the proof held the lab''s lock, so no test began.'}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 8f6c26f39150, finished: '2027-01-01T06:40:37Z', seconds: 739, cluster: e7d503f9}
   repair:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:07:57Z', seconds: 2324, cluster: 349de49c, beside: health_gate breakages one_restart}
   repair-matrix:
