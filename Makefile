@@ -68,7 +68,7 @@ lab-cache: dev  ## Build the binaries, packages and images for real test cluster
 	$(LAB).containerd_releases
 	$(BIN)/python -m tests.packaging.real_krew
 
-e2e: e2e-tutorial e2e-typical  ## Upgrade the two most common kinds of real cluster (root)
+e2e: e2e-tutorial e2e-typical  ## Upgrade a cluster like a tutorial's, and a typical 3 + 3 cluster (root)
 
 e2e-tutorial: dev  ## Upgrade, roll back and repair a cluster like a tutorial's, from its own control plane node (root)
 	$(BIN)/pytest -m ci_cluster tests/e2e
