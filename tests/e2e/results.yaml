@@ -65,7 +65,7 @@ runs:
   jump-host:
   - {outcome: passed, code: 398ffd3a44d2, commit: 73d7125496bd, finished: '2027-01-01T00:06:44Z', seconds: 50}
   kept_settings:
-  - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T00:24:10Z', seconds: 441, cluster: 5afc5f1d}
+  - {outcome: passed, code: 398ffd3a44d2, commit: b23847d34a8f, finished: '2027-01-01T08:14:52Z', seconds: 1115, cluster: 5afc5f1d, beside: reviewed_upgrade}
   lab:
   - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T14:59:33Z', seconds: 589, cluster: 2b0c557c}
   last_lines:
@@ -92,7 +92,7 @@ runs:
   one_drain:
   - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T14:21:28Z', seconds: 3379, cluster: 1cf664d6}
   one_node_script:
-  - {outcome: passed, code: b7ad4bf8d391, commit: d6ce779731a8, finished: '2026-12-30T19:52:07Z', seconds: 382, cluster: 4cbd39a6}
+  - {outcome: passed, code: 398ffd3a44d2, commit: b23847d34a8f, finished: '2027-01-01T08:43:39Z', seconds: 1511, cluster: 4cbd39a6}
   one_restart:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:23:21Z', seconds: 1089, cluster: c5177ac6, beside: repair two_step}
   packaging:
@@ -132,7 +132,7 @@ runs:
   repair_single:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:14:09Z', seconds: 752, cluster: 72d3f4b3, beside: lost_quorum}
   reviewed_upgrade:
-  - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T01:20:26Z', seconds: 502, cluster: 58a69071}
+  - {outcome: passed, code: 398ffd3a44d2, commit: b23847d34a8f, finished: '2027-01-01T08:18:28Z', seconds: 1333, cluster: 58a69071, beside: kept_settings}
   rhel:
   - {outcome: timed-out, code: 398ffd3a44d2, commit: dee76560d677, finished: '2026-12-31T18:50:49Z', seconds: 397, cluster: f9316da9, explanation: 'The run''s own limit: it was started with --minutes 6.5. The upgrade had passed, and the rollback was interrupted after about two minutes, so its result is unknown.'}
   - {outcome: passed, code: 398ffd3a44d2, commit: b1c95c8aec2c, finished: '2026-12-31T20:19:19Z', seconds: 412, cluster: f9316da9}
