@@ -15,6 +15,7 @@ from tools.proof.labs import can_pair
 from tools.proof.results import RESULTS, CarryOver, Results, Run, read_results, write_results
 from tools.proof.runner import LOGS, busy_first, pending
 from tools.proof.scenarios import DIRECTORY, DeclarationError, read_scenarios
+from tools.proof.verdict import report
 
 ROOT = Path(__file__).parents[2]
 PRODUCT = "kubectl_upgrade/main.py"
@@ -126,6 +127,15 @@ def started(output):
 
 def old_run(outcome="passed", code="old", year=2001, seconds=1, **fields):
     return Run(outcome, code, "0123456789ab", f"{year}-01-01T00:00:00Z", seconds, **fields)
+
+
+def test_the_elapsed_time_counts_parallel_runs_once_and_omits_pauses():
+    minutes = {"after-a-pause": (50, 55), "long": (0, 20), "within": (5, 10), "overlapping": (10, 30)}
+    results = Results()
+    for name, (start, end) in minutes.items():
+        results.add(name, Run("passed", "code", "0123456789ab", f"2001-01-01T00:{end}:00Z", 60 * (end - start)))
+    *_, last_line = report([Item(name, "", "") for name in minutes], results, "code")
+    assert last_line.endswith("total time 0:50:00, elapsed time 0:35:00")
 
 
 @pytest.mark.slow

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from collections.abc import Collection, Iterator
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Literal
 
 from tools.proof.items import Item
-from tools.proof.results import Results
+from tools.proof.results import Results, Run
 from tools.proof.scenarios import read_scenarios
 
 
@@ -22,12 +23,12 @@ def verdict(items: Collection[Item], results: Results, code: str) -> Literal["PA
 
 def report(items: Collection[Item], results: Results, code: str) -> Iterator[str]:
     """A line for each item, then the failures and carry-overs, and finally the verdict."""
-    seconds = 0
+    runs = []
     yield f"{'ITEM':24}{'RESULT':13}{'TIME':9}{'COMMIT':14}NOTE"
     for item in items:
         line = f"{item.name:24}{results.state(item, code):13}"
         if run := results.latest(item, code):
-            seconds += run.seconds
+            runs.append(run)
             line += f"{timedelta(seconds=run.seconds)!s:9}{run.commit:14}"
             notes = [f"beside {run.beside}"] if run.beside else []
             if run.code != code:
@@ -50,4 +51,19 @@ def report(items: Collection[Item], results: Results, code: str) -> Iterator[str
         yield f"Left to CI, which must pass too: {', '.join(in_ci)}"
     counts = Counter(results.state(item, code) for item in items)
     summary = ", ".join(f"{count} {state}" for state, count in counts.most_common())
-    yield f"{verdict(items, results, code)} for code {code}: {summary}; total time {timedelta(seconds=seconds)}"
+    times = f"total time {timedelta(seconds=sum(run.seconds for run in runs))}, elapsed time {_elapsed(runs)}"
+    yield f"{verdict(items, results, code)} for code {code}: {summary}; {times}"
+
+
+def _elapsed(runs: list[Run]) -> timedelta:
+    """How long at least one of the runs was in progress."""
+    periods = []
+    for run in runs:
+        end = datetime.fromisoformat(run.finished).timestamp()
+        periods.append((end - run.seconds, end))
+    seconds, counted_until = 0.0, -math.inf
+    for start, end in sorted(periods):
+        if end > counted_until:
+            seconds += end - max(start, counted_until)
+            counted_until = end
+    return timedelta(seconds=seconds)
