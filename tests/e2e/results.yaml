@@ -161,11 +161,11 @@ runs:
   trial_external_etcd:
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:56:16Z', seconds: 220, cluster: e539f62c, beside: last_lines}
   trial_size:
-  - {outcome: passed, code: ce3f7a515ee2, commit: b8ff6c10e4a0, finished: '2026-12-30T01:15:33Z', seconds: 418, cluster: f3201314}
+  - {outcome: passed, code: 398ffd3a44d2, commit: cc6bb2060623, finished: '2027-01-01T09:22:48Z', seconds: 1940, cluster: f3201314, beside: trial_third_node}
   trial_third_node:
-  - {outcome: passed, code: b7ad4bf8d391, commit: 17044dfedc64, finished: '2026-12-30T22:20:48Z', seconds: 379, cluster: 836dda81}
   - {outcome: failed, code: 398ffd3a44d2, commit: 620565598dab, finished: '2027-01-01T06:22:13Z', seconds: 5, cluster: 836dda81, explanation: 'The machine: a second proof was started by mistake while the first still held the lab, so no test began. The proof now refuses that.', beside: trial_size}
   - {outcome: failed, code: 398ffd3a44d2, commit: 6d78eb3c9ba0, finished: '2027-01-01T06:24:42Z', seconds: 3, cluster: 836dda81, explanation: 'The machine: a build that was started beside the proof held the lab''s lock, so no test began.'}
+  - {outcome: passed, code: 398ffd3a44d2, commit: cc6bb2060623, finished: '2027-01-01T09:32:50Z', seconds: 2547, cluster: 836dda81, beside: trial_size}
   try_pod:
   - {outcome: passed, code: a2d381640d97, commit: cca4c342ea69, finished: '2026-12-31T15:07:11Z', seconds: 541, cluster: e9ac83b2, beside: rpm}
   two_step:
