@@ -21,6 +21,7 @@ SCENARIO = {
     "proves": "A trial with 2 GiB of data leaves the cluster healthy.",
     "nodes": ["1+0"],
     "versions": "v1.36 to v1.37",
+    "alone": True,
 }
 
 MIB = 2**20
