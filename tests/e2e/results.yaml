@@ -59,7 +59,7 @@ runs:
   interrupted:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T20:50:32Z', seconds: 1869, cluster: 349de49c, beside: layouts rollback_single}
   job:
-  - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T00:03:09Z', seconds: 309, cluster: c5177ac6}
+  - {outcome: passed, code: 398ffd3a44d2, commit: e6ff9951cf4b, finished: '2027-01-01T09:47:24Z', seconds: 872, cluster: c5177ac6, beside: three_minors}
   journal:
   - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:41:28Z', seconds: 532}
   jump-host:
@@ -155,7 +155,7 @@ runs:
   stops:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T16:21:12Z', seconds: 1341, cluster: 72d3f4b3, beside: rollback}
   three_minors:
-  - {outcome: passed, code: 86fbcffa642d, commit: 676e4decc382, finished: '2026-12-31T00:11:10Z', seconds: 472, cluster: 049f99ec}
+  - {outcome: passed, code: 398ffd3a44d2, commit: e6ff9951cf4b, finished: '2027-01-01T09:52:58Z', seconds: 1204, cluster: 049f99ec, beside: job}
   trial:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:36:17Z', seconds: 775, cluster: f3201314, beside: two_step released_plans}
   trial_external_etcd:
