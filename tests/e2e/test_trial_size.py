@@ -13,17 +13,18 @@ from pathlib import Path
 import pytest
 
 from tests.e2e.support.actions import FENCE, config_map, one_control_plane, try_control_plane
-from tests.e2e.support.figures import figure
+from tests.e2e.support.figures import figure, show
 from tests.lab.until import until
 
 pytestmark = pytest.mark.before_release
 SCENARIO = {
-    "proves": "A trial with 2 GiB of data leaves the cluster healthy.",
+    "proves": "During a trial with 2 GiB of data on an idle machine, no request fails and no component restarts.",
     "nodes": ["1+0"],
     "versions": "v1.36 to v1.37",
     "alone": True,
 }
 
+COMPONENTS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
 MIB = 2**20
 OBJECT = 1_000_000
 DATA = 2048 * MIB
@@ -49,7 +50,7 @@ class Cost:
     requests: int
     failed: int
     longest_gap: float
-    leaders_lost: int
+    restarted: list[str]
 
 
 def metric(lab, name):
@@ -73,8 +74,14 @@ class Disk(threading.Thread):
                         self.mib = max(self.mib, int((file.parents[1] / "size").read_text()) * 512 // MIB)
 
 
+def process_ids(lab):
+    """The process of each live component. A trial's own processes are younger."""
+    return {name: lab.run("cp1", f"pgrep -of '^{name} '", check=False).out for name in COMPONENTS}
+
+
 def measure(lab):
-    before = metric(lab, "etcd_server_leader_changes_seen_total")
+    before = process_ids(lab)
+    assert all(before.values()), before
     disk = Disk()
     disk.start()
     with lab.probe() as probe:
@@ -82,6 +89,8 @@ def measure(lab):
         code, told = try_control_plane(lab)
         seconds = time.monotonic() - began
     disk.ended.set()
+    show(probe.read.line())
+    show(probe.write.line())
     found = re.search(r"Tried: .* (\d+) MiB\)", told)
     assert (code, bool(found)) == (0, True), told
     return Cost(
@@ -92,7 +101,7 @@ def measure(lab):
         requests=probe.read.requests + probe.write.requests,
         failed=probe.read.failures + probe.write.failures,
         longest_gap=max(probe.read.longest_gap, probe.write.longest_gap),
-        leaders_lost=metric(lab, "etcd_server_leader_changes_seen_total") - before,
+        restarted=[name for name, pid in process_ids(lab).items() if pid != before[name]],
     )
 
 
@@ -122,6 +131,7 @@ def test_a_large_database_is_tried_beside_a_healthy_cluster(lab):
         lab.wait_ready()
         fill(lab)
         lab.wait_ready()
+        lab.wait_settled()
         large = measure(lab)
     for size, cost in (("a new cluster's data", small), ("2 GiB", large)):
         figure(f"trial with {size}: time", cost.seconds, "s", "")
@@ -129,8 +139,8 @@ def test_a_large_database_is_tried_beside_a_healthy_cluster(lab):
         figure(f"trial with {size}: room on the disk", cost.disk_mib, "MiB", "")
         figure(f"trial with {size}: API requests that failed, of {cost.requests}", cost.failed, "", "0")
         figure(f"trial with {size}: longest time without a successful request", cost.longest_gap, "s", "")
-        figure(f"trial with {size}: leaders that etcd lost", cost.leaders_lost, "", "0")
-    assert (small.leaders_lost, large.leaders_lost) == (0, 0)
+    assert (small.failed, small.restarted) == (0, [])
+    assert (large.failed, large.restarted) == (0, [])
 
 
 def test_an_etcd_with_a_quota_below_its_data_is_named(lab):
