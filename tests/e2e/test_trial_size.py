@@ -1,4 +1,4 @@
-"""What the trial of a control plane costs it, with the data of a new cluster and with 2 GiB."""
+"""What the trial of a control plane costs it, with the data of a new cluster and with 1 GiB."""
 
 from __future__ import annotations
 
@@ -14,11 +14,10 @@ import pytest
 
 from tests.e2e.support.actions import FENCE, config_map, one_control_plane, try_control_plane
 from tests.e2e.support.figures import figure, show
-from tests.lab.until import until
 
 pytestmark = pytest.mark.before_release
 SCENARIO = {
-    "proves": "During a trial with 2 GiB of data on an idle machine, no request fails and no component restarts.",
+    "proves": "During a trial with 1 GiB of data on an idle machine, no request fails and no component restarts.",
     "nodes": ["1+0"],
     "versions": "v1.36 to v1.37",
     "alone": True,
@@ -27,8 +26,9 @@ SCENARIO = {
 COMPONENTS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
 MIB = 2**20
 OBJECT = 1_000_000
-DATA = 2048 * MIB
-QUOTA = {"name": "quota-backend-bytes", "value": str(4096 * MIB)}
+# After 2 GiB of writes, a machine with 24 GiB of memory has at most 6 GiB free, so the trial would be skipped.
+DATA = 1024 * MIB
+QUOTA = {"name": "quota-backend-bytes", "value": str(DATA // 2)}
 METRICS = 'curl --silent --fail http://127.0.0.1:2381/metrics | awk \'$1 == "{}" {{ printf "%.0f", $2 }}\''
 
 
@@ -118,22 +118,17 @@ def fill(lab):
     assert metric(lab, "etcd_mvcc_db_total_size_in_bytes") >= DATA
 
 
-def allow_more_data(config):
+def lower_quota(config):
     config["etcd"]["local"]["extraArgs"] = [QUOTA]
 
 
 def test_a_large_database_is_tried_beside_a_healthy_cluster(lab):
     small = measure(lab)
-    with config_map(lab, "kubeadm-config", "ClusterConfiguration", allow_more_data):
-        flag = f"--{QUOTA['name']}={QUOTA['value']}"
-        lab.run("cp1", f"sed -i 's/^    - etcd$/&\\n    - {flag}/' /etc/kubernetes/manifests/etcd.yaml")
-        until("etcd's new quota", 600, lambda: "" if lab.run("cp1", f"pgrep -f -- {flag}").out else "the old one")
-        lab.wait_ready()
-        fill(lab)
-        lab.wait_ready()
-        lab.wait_settled()
-        large = measure(lab)
-    for size, cost in (("a new cluster's data", small), ("2 GiB", large)):
+    fill(lab)
+    lab.wait_ready()
+    lab.wait_settled()
+    large = measure(lab)
+    for size, cost in (("a new cluster's data", small), ("1 GiB", large)):
         figure(f"trial with {size}: time", cost.seconds, "s", "")
         figure(f"trial with {size}: memory", cost.memory_mib, "MiB", "")
         figure(f"trial with {size}: room on the disk", cost.disk_mib, "MiB", "")
@@ -144,7 +139,8 @@ def test_a_large_database_is_tried_beside_a_healthy_cluster(lab):
 
 
 def test_an_etcd_with_a_quota_below_its_data_is_named(lab):
-    """Somebody has raised the quota in the manifest alone, which kubeadm writes anew."""
+    """The running etcd has a higher quota than kubeadm-config, from which kubeadm writes the new manifest."""
     assert metric(lab, "etcd_mvcc_db_total_size_in_bytes") >= DATA
-    code, told = try_control_plane(lab)
+    with config_map(lab, "kubeadm-config", "ClusterConfiguration", lower_quota):
+        code, told = try_control_plane(lab)
     assert (code, "rejects writes" in told, "database space exceeded" in told) == (1, True, True), told
