@@ -161,8 +161,8 @@ runs:
   trial_external_etcd:
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:56:16Z', seconds: 220, cluster: e539f62c, beside: last_lines}
   trial_size:
-  - {outcome: passed, code: 398ffd3a44d2, commit: cc6bb2060623, finished: '2027-01-01T09:22:48Z', seconds: 1940, cluster: f3201314, beside: trial_third_node}
   - {outcome: failed, code: 398ffd3a44d2, commit: 261965ae4851, finished: '2027-01-01T10:12:57Z', seconds: 504, cluster: f3201314, explanation: 'The test: after it had written 2 GiB, only 6 GiB of memory were free, and the plugin correctly skipped a trial that needed 13 GiB. It now writes 1 GiB. The pass at cc6bb2060623, beside another lab, proves nothing: 1,529 requests failed, which the test did not check then.'}
+  - {outcome: passed, code: 398ffd3a44d2, commit: d309f603d7ae, finished: '2027-01-01T10:21:13Z', seconds: 467, cluster: f3201314}
   trial_third_node:
   - {outcome: failed, code: 398ffd3a44d2, commit: 620565598dab, finished: '2027-01-01T06:22:13Z', seconds: 5, cluster: 836dda81, explanation: 'The machine: a second proof was started by mistake while the first still held the lab, so no test began. The proof now refuses that.', beside: trial_size}
   - {outcome: failed, code: 398ffd3a44d2, commit: 6d78eb3c9ba0, finished: '2027-01-01T06:24:42Z', seconds: 3, cluster: 836dda81, explanation: 'The machine: a build that was started beside the proof held the lab''s lock, so no test began.'}
