@@ -26,7 +26,7 @@ SCENARIO = {
 COMPONENTS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
 MIB = 2**20
 OBJECT = 1_000_000
-# After 2 GiB of writes, a machine with 24 GiB of memory has at most 6 GiB free, so the trial would be skipped.
+# With 2 GiB, the live control plane can leave too little of 24 GiB of memory, and the trial is then skipped.
 DATA = 1024 * MIB
 QUOTA = {"name": "quota-backend-bytes", "value": str(DATA // 2)}
 METRICS = 'curl --silent --fail http://127.0.0.1:2381/metrics | awk \'$1 == "{}" {{ printf "%.0f", $2 }}\''
