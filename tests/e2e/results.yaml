@@ -67,7 +67,7 @@ runs:
   kept_settings:
   - {outcome: passed, code: 398ffd3a44d2, commit: b23847d34a8f, finished: '2027-01-01T08:14:52Z', seconds: 1115, cluster: 5afc5f1d, beside: reviewed_upgrade}
   lab:
-  - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T14:59:33Z', seconds: 589, cluster: 2b0c557c}
+  - {outcome: passed, code: 398ffd3a44d2, commit: da429433c7b3, finished: '2027-01-01T12:57:06Z', seconds: 769, cluster: 2b0c557c}
   last_lines:
   - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:54Z', seconds: 10, cluster: e9ac83b2, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:57:11Z', seconds: 352, cluster: e9ac83b2, beside: prepare trial_external_etcd}
