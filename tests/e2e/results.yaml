@@ -147,7 +147,7 @@ runs:
   single_control_plane:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:01:36Z', seconds: 1518, cluster: c5177ac6, beside: released_plans lost_quorum}
   slow_nodes:
-  - {outcome: passed, code: e53314232b53, commit: 8350ea8f26c8, finished: '2026-12-29T18:27:07Z', seconds: 1205, cluster: f65b611e}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 19d866b409a0, finished: '2027-01-01T13:21:28Z', seconds: 1450, cluster: f65b611e}
   stock_machine:
   - {outcome: passed, code: 398ffd3a44d2, commit: b1c95c8aec2c, finished: '2026-12-31T19:59:57Z', seconds: 1205, cluster: 8320eb47}
   stopped-lives:
