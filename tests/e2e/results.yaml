@@ -87,7 +87,7 @@ runs:
   matrix-dnf5:
   - {outcome: passed, code: 398ffd3a44d2, commit: 2e2bff78ac89, finished: '2027-01-01T00:35:30Z', seconds: 437}
   moved_socket:
-  - {outcome: passed, code: e53314232b53, commit: 8350ea8f26c8, finished: '2026-12-29T18:07:02Z', seconds: 372, cluster: 3343c87c}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 1c91565dcef8, finished: '2027-01-01T14:29:30Z', seconds: 942, cluster: 3343c87c, beside: hops_compiled}
   mutation:
   - {outcome: failed, code: 398ffd3a44d2, commit: 2e2bff78ac89, finished: '2027-01-01T00:28:13Z', seconds: 753, explanation: 'The tests: those that the suite selects did not reach several newer rules, which now have quick tests. The run was interrupted when 357 of the 2796 mutants had gone unnoticed, since it could no longer reach 90%.'}
   - {outcome: passed, code: 398ffd3a44d2, commit: d422b46ee546, finished: '2027-01-01T00:51:36Z', seconds: 942}
