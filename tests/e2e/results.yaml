@@ -51,7 +51,7 @@ runs:
   health_gate:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T16:44:12Z', seconds: 1380, cluster: 1c8dd30d, beside: rollback repair}
   hops_compiled:
-  - {outcome: passed, code: 357ee3b57aaa, commit: dec4b3f04a52, finished: '2026-12-30T00:14:29Z', seconds: 954, cluster: 122cb486}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 1c91565dcef8, finished: '2027-01-01T14:45:51Z', seconds: 1924, cluster: 122cb486, beside: moved_socket}
   hops_downloaded:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T22:24:00Z', seconds: 1302, cluster: 818485dc, beside: rollback_partial hardened}
   hops_newest:
