@@ -55,7 +55,7 @@ runs:
   hops_downloaded:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T22:24:00Z', seconds: 1302, cluster: 818485dc, beside: rollback_partial hardened}
   hops_newest:
-  - {outcome: passed, code: 67c3255a7a64, commit: c26d710547a2, finished: '2026-12-29T17:20:08Z', seconds: 2180, cluster: ad01f91b}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 135e2c0c87d3, finished: '2027-01-01T14:58:36Z', seconds: 610, cluster: ad01f91b}
   hops_oldest:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T22:02:17Z', seconds: 1453, cluster: ccee734c, beside: virtual_ip rollback_partial}
   interrupted:
