@@ -82,6 +82,8 @@ runs:
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:46:58Z', seconds: 401, cluster: e9ac83b2, beside: workers}
   lost_quorum:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:27:15Z', seconds: 1569, cluster: 836dda81, beside: single_control_plane repair_single workloads rare_actions}
+  machine-deployments:
+  - {outcome: passed, code: 398ffd3a44d2, commit: 135e2c0c87d3, finished: '2027-01-01T15:07:22Z', seconds: 527}
   matrix-bash-gawk:
   - {outcome: passed, code: 398ffd3a44d2, commit: b089dfeaff99, finished: '2027-01-01T01:29:26Z', seconds: 1837}
   matrix-dnf5:
