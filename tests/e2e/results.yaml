@@ -86,6 +86,8 @@ runs:
   - {outcome: passed, code: 398ffd3a44d2, commit: 135e2c0c87d3, finished: '2027-01-01T15:07:22Z', seconds: 527}
   matrix-bash-gawk:
   - {outcome: passed, code: 398ffd3a44d2, commit: b089dfeaff99, finished: '2027-01-01T01:29:26Z', seconds: 1837}
+  matrix-debian-13:
+  - {outcome: passed, code: 398ffd3a44d2, commit: e5d8f7facfcb, finished: '2027-01-01T15:24:46Z', seconds: 1041}
   matrix-dnf5:
   - {outcome: passed, code: 398ffd3a44d2, commit: 2e2bff78ac89, finished: '2027-01-01T00:35:30Z', seconds: 437}
   moved_socket:
