@@ -15,7 +15,7 @@ jump-host:
   command: python -m pytest -vv -m before_release tests/world
 
 matrix-debian-13:
-  proves: The scripts for nodes work on Debian 13. The tests of held connections and of ssh passwords are skipped there.
+  proves: The scripts for nodes work on Debian 13. Most tests of held connections, and the test of ssh passwords, are skipped there.
   command: python -m tests.node.matrix debian-13
 matrix-bash-gawk:
   proves: The scripts for nodes work with bash and gawk.
