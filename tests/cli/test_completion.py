@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from kubectl_upgrade.cli.completion import complete
-from tests.lab.place import Place
+from tests.support.lab_cache import cached_files
 from tests.world.api_server import kubeconfig, serving
 
 _PLAN = Path(__file__).parents[2] / "plans/canary-and-window.yaml"
@@ -28,9 +28,7 @@ _NODES = {
 @pytest.fixture(scope="module")
 def offered(tmp_path_factory: pytest.TempPathFactory) -> Callable[..., list[str]]:
     """The lines that kubectl gives the shell for these words, of which the last is being typed."""
-    built = sorted(Place.default().cache.glob("kubernetes-v*/kubectl"))
-    if not built:
-        pytest.skip("the lab has not built kubectl yet")
+    built = cached_files("kubernetes-v*/kubectl")
     folder = tmp_path_factory.mktemp("bin")
     plugin = folder / "kubectl-upgrade_cp"
     plugin.symlink_to(Path(sys.executable).with_name(plugin.name))

@@ -21,8 +21,8 @@ from kubectl_upgrade.cli.connecting.connection import Connection, with_connectio
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.world import World
-from tests.lab.place import Place
 from tests.machine_deployments.control_plane import TOKEN, ControlPlane
+from tests.support.lab_cache import cached_files
 
 _REVIEW = {"apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview"}
 _EXEC = "client.authentication.k8s.io/v1"
@@ -64,13 +64,7 @@ def our_user(*flags: str) -> dict[str, Any] | None:
 
 @pytest.fixture(scope="module")
 def kubectl(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Kubectl]:
-    cache = Place.default().cache
-    built = [
-        sorted(cache.glob(f"{name}/{program}")) for name, program in (("etcd-v*", "etcd"), ("kubernetes-v*", "kubectl"))
-    ]
-    if not all(built):
-        pytest.skip("the lab has not built Kubernetes yet")
-    etcd, kubectl = (found[0] for found in built)
+    etcd, kubectl = cached_files("etcd-v*/etcd")[0], cached_files("kubernetes-v*/kubectl")[0]
     folder = tmp_path_factory.mktemp("real")
     with ExitStack() as stack:
         sockets = [stack.enter_context(closing(socket.socket())) for _ in range(3)]

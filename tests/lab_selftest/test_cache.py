@@ -7,6 +7,7 @@ import pytest
 
 from tests.lab.cache import LOCKS, Cache, key
 from tests.lab.timings import Timings
+from tests.support.lab_cache import cached_files
 
 
 @pytest.fixture
@@ -65,3 +66,15 @@ def test_a_running_build_is_not_deleted(cache: Cache) -> None:
         cache.sweep()  # as the start of another lab would
 
     assert (cache.folder("thing", {}, make) / "file").read_text() == "made"
+
+
+def test_a_test_fails_until_the_binary_that_it_needs_is_built(tmp_path, monkeypatch):
+    monkeypatch.setenv("UPGRADE_CP_LAB", str(tmp_path))
+    with pytest.raises((pytest.fail.Exception, pytest.skip.Exception), match="make packages lab-cache") as outcome:
+        cached_files("etcd-*/etcd")
+    assert outcome.type is pytest.fail.Exception
+
+    etcd = tmp_path.resolve() / "cache/etcd-v3.6.4/etcd"
+    etcd.parent.mkdir(parents=True)
+    etcd.touch()
+    assert cached_files("etcd-*/etcd") == [etcd]

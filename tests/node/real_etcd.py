@@ -8,9 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-import pytest
-
-from tests.lab.place import Place
+from tests.support.lab_cache import cached_files
 from tests.support.node.machine import Machine
 
 PKI = "/etc/kubernetes/pki/etcd"
@@ -29,9 +27,7 @@ done
 
 def built(line: str) -> Path:
     """The directory with etcd, etcdctl and etcdutl of the newest patch of this minor, or of this patch."""
-    found = [etcd.parent for etcd in Place.default().cache.glob(f"etcd-v{line}[.-]*/etcd")]
-    if not found:
-        pytest.skip(f"the lab has not built etcd {line} yet")
+    found = [etcd.parent for etcd in cached_files(f"etcd-v{line}[.-]*/etcd")]
     return max(found, key=lambda directory: int(directory.name.split("-")[1].rpartition(".")[2]))
 
 

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.place import Place
 from tests.node.manifests import manifest
 from tests.support import golden
+from tests.support.lab_cache import cached_files
 from tests.support.node.etcd_backup import URL, etcd, node, running, says
 from tests.support.node.machine import KEEP, Machine
 
@@ -76,9 +76,7 @@ def _saves_and_restores(machine: Machine, file: str) -> None:
 
 @pytest.mark.parametrize("cut_off", [False, True])
 def test_a_real_etcd_can_be_downgraded_until_that_is_cancelled(node: Machine, cut_off: bool) -> None:  # noqa: FBT001 - a parameter
-    built = sorted(Place.default().cache.glob("etcd-v3.7*/etcd"))
-    if not built:
-        pytest.skip("the lab has not built etcd 3.7 yet")
+    built = cached_files("etcd-v3.7*/etcd")
     node.must("rm -rf /var/lib/etcd && mkdir /var/lib/etcd")
     _install_etcd(node, built[0].parent)
     node.must(CERTIFICATES)
@@ -100,9 +98,7 @@ def test_a_real_etcd_can_be_downgraded_until_that_is_cancelled(node: Machine, cu
 
 
 def test_a_real_etcd_is_saved_and_can_be_restored(node: Machine) -> None:
-    built = sorted(Place.default().cache.glob("etcd-v*/etcd"))
-    if not built:
-        pytest.skip("the lab has not built an etcd yet")
+    built = cached_files("etcd-v*/etcd")
     node.must("rm -rf /var/lib/etcd && mkdir /var/lib/etcd")
     _install_etcd(node, built[-1].parent)  # etcdutl 3.5 counts its own keys, too
     after = "/registry/configmaps/kube-system/kubeadm-config"  # without it, `backups save` takes etcd for empty

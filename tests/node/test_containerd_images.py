@@ -2,11 +2,10 @@
 
 import pytest
 
-from tests.lab.place import Place
+from tests.support.lab_cache import cached_files
 from tests.support.node.machine import KEEP
 from tests.support.node.oci import oci_archive
 
-CACHE = Place.default().cache
 PATTERNS = {"debian": "rootfs-*/usr/bin/ctr", "2.x": "containerd-v2.2.*/ctr"}
 CTR = "env CONTAINERD_SUPPRESS_DEPRECATION_WARNINGS=true ctr --namespace k8s.io"
 IMAGE = "registry.k8s.io/etcd:3.6.4-0"
@@ -28,9 +27,7 @@ FILES = ["./changed:second", "./opt/etcd/bin/etcd:first"]
 
 @pytest.fixture(params=PATTERNS)
 def node(bare, request):
-    found = sorted(CACHE.glob(PATTERNS[request.param]))
-    if not found:
-        pytest.skip("the lab has not built this containerd yet")
+    found = cached_files(PATTERNS[request.param])
     bare.must(
         f"rm -rf /var/lib/kubelet /run/containerd; ln -sf {found[-1]} {found[-1].parent}/containerd /usr/local/bin"
     )

@@ -12,7 +12,7 @@ from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules.gates import permanent_gates
 from kubectl_upgrade.world import Machine
-from tests.lab.place import Place
+from tests.support.lab_cache import cached_files
 from tests.support.node.kubeadm_versions import install_kubeadm
 from tests.support.node.kubeadm_worker import ACTION, COPY, KUBELET, node, objects
 from tests.support.node.machine import KEEP
@@ -26,10 +26,7 @@ FLAGS, CONFIG = "/var/lib/kubelet/kubeadm-flags.env", "/var/lib/kubelet/config.y
 
 
 def binary(version, name):
-    built = sorted(Place.default().cache.glob(f"conda-forge-{version}-*/{name}"))
-    if not built:
-        pytest.skip(f"the lab has not downloaded {version}")
-    return built[0]
+    return cached_files(f"conda-forge-{version}-*/{name}")[0]
 
 
 @pytest.fixture

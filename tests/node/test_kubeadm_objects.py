@@ -9,10 +9,10 @@ import pytest
 from kubectl_upgrade.model.configuration import Difference
 from kubectl_upgrade.model.kept_settings import Names, is_somebodys, settings_to_keep
 from kubectl_upgrade.model.unknown import Unknown
-from tests.lab.place import Place
 from tests.lab.spec import DEFAULT_VERSION
 from tests.node.manifests import manifest
 from tests.support.checks import with_host
+from tests.support.lab_cache import cached_files
 from tests.support.node.api_objects import APPS, CORE, CURL, Node, url
 from tests.support.node.kubeadm_versions import for_version, install_kubeadm
 from tests.support.node.rendered import CONFIGURATION, INIT
@@ -57,9 +57,7 @@ POD = {
 @pytest.fixture
 def node(bare, url):
     """A control plane whose add-ons kubeadm has just installed."""
-    built = sorted(Place.default().cache.glob(f"debs-{DEFAULT_VERSION}-*/kubeadm_*.deb"))
-    if not built:
-        pytest.skip("the lab has not built kubeadm yet")
+    built = cached_files(f"debs-{DEFAULT_VERSION}-*/kubeadm_*.deb")
     node = Node(bare, url)
     address, _, port = url.removeprefix("https://").partition(":")
     endpoint = "metadata:\n  annotations:\n"

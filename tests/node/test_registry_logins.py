@@ -6,8 +6,8 @@ import re
 import pytest
 
 from kubectl_upgrade.model.tagged_lines import Tag
-from tests.lab.place import Place
 from tests.support import golden
+from tests.support.lab_cache import cached_files
 from tests.support.node.containerd import CONFIG, CRI, remove_large_files, restart, start
 from tests.support.node.machine import KEEP
 from tests.support.node.registries import AUTH, MISSING, PASSWORD, USER, registries
@@ -27,9 +27,7 @@ def offline(overlays, request):
 
 @pytest.fixture
 def node(offline):
-    built = sorted(Place.default().cache.glob("kubernetes-v*/kubeadm"))
-    if not built:
-        pytest.skip("the lab has not built kubeadm yet")
+    built = cached_files("kubernetes-v*/kubeadm")
     offline.must(f"ln -sf {built[-1]} /usr/local/bin/kubeadm")
     for host in (PRIVATE, PUBLIC):
         offline.write(f"{HOSTS}/{host}/hosts.toml", f'server = "http://{host}"\n')

@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.lab.place import Place
 from tests.node.manifests import manifest
+from tests.support.lab_cache import cached_files
 from tests.support.node.machine import action_line
 
 CONFIG = """\
@@ -20,9 +20,7 @@ CERTIFICATES = ("/etc/kubernetes/pki/apiserver.crt", "/var/lib/kubelet/pki/kubel
 
 @pytest.mark.parametrize(("algorithm", "bits"), [("ECDSA-P256", 256), ("RSA-3072", 3072)])
 def test_the_algorithm_stays(bare, algorithm, bits):
-    built = sorted(Place.default().cache.glob("conda-forge-v*/kubeadm"))
-    if not built:
-        pytest.skip("the lab has not built Kubernetes yet")
+    built = cached_files("conda-forge-v*/kubeadm")
     bare.must(f"rm -rf /etc/kubernetes /var/backups /var/lib/kubelet; ln -sf {built[-1]} /usr/local/bin/")
     bare.program("systemctl", "#!/bin/sh\n")
     version = bare.must("kubeadm version -o short")

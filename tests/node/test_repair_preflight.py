@@ -8,10 +8,10 @@ from kubectl_upgrade import node as scripts
 from kubectl_upgrade.repair.node_limits import node_limits
 from kubectl_upgrade.world import FactOutput
 from tests.lab.conda_forge import LOADER
-from tests.lab.place import Place
 from tests.node.manifests import manifest
 from tests.node.real_etcd import PKI, built
 from tests.repair.real_members import DATABASE, real_members
+from tests.support.lab_cache import cached_files
 from tests.support.node.machine import KEEP, action_line
 
 ETCD = "/etc/kubernetes/manifests/etcd.yaml"
@@ -27,9 +27,7 @@ VOLUMES = """\
 @pytest.fixture(scope="module")
 def stopped(overlays):
     """A control plane whose etcd is down. Both components have the same image, in CRI-O's store."""
-    apiservers = sorted(Place.default().cache.glob("conda-forge-v*/kube-apiserver"))
-    if not apiservers:
-        pytest.skip("the lab has not built Kubernetes yet")
+    apiservers = cached_files("conda-forge-v*/kube-apiserver")
     with real_members(overlays, "preflight", 1, built("3.6")) as site:
         site.stop("cp1")
         node, binaries = site.machines["cp1"], f"{STORAGE}/overlay/e7cd/diff/usr/local/bin"

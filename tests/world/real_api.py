@@ -12,12 +12,10 @@ from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 from typing import Any
 
-import pytest
-
 from kubectl_upgrade.model.errors import AccessError
 from kubectl_upgrade.world.kubeconfig import KubernetesOptions
 from kubectl_upgrade.world.kubernetes import KubernetesCluster
-from tests.lab.place import Place
+from tests.support.lab_cache import cached_files
 
 TOKENS = 'admin,admin,1,"system:masters"\nplain,upgrade-cp,2\n'
 ETCD = """--data-dir={folder}/etcd --listen-client-urls=http://127.0.0.1:{client} --log-level=error --unsafe-no-fsync
@@ -31,10 +29,7 @@ API = """--etcd-servers=http://127.0.0.1:{client} --bind-address=127.0.0.1 --sec
 
 
 def built(pattern: str) -> Path:
-    found = sorted(Place.default().cache.glob(pattern))
-    if not found:
-        pytest.skip("the lab has not built an API server yet")
-    return found[-1]
+    return cached_files(pattern)[-1]
 
 
 @contextmanager

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import pytest
-
 from kubectl_upgrade.model.versions import Version
-from tests.lab.place import Place
+from tests.support.lab_cache import cached_files
 from tests.support.node.rendered import VERSION
 
 
@@ -19,7 +17,5 @@ def for_version(text, version):
 
 
 def install_kubeadm(machine, version):
-    built = sorted(Place.default().cache.glob(f"debs-{version}-*/kubeadm_*.deb"))
-    if not built:
-        pytest.skip(f"the lab has not built kubeadm {version}")
+    built = cached_files(f"debs-{version}-*/kubeadm_*.deb")
     machine.must(f"dpkg -x {built[0]} /opt/kubeadm")

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.lab.place import Place
 from tests.lab.spec import DEFAULT_VERSION
+from tests.support.lab_cache import cached_files
 from tests.support.node.machine import Machine, Overlays
 
 VERSION = str(DEFAULT_VERSION)
@@ -58,9 +58,7 @@ def configure(machine: Machine, configuration: str) -> None:
 @pytest.fixture(scope="module")
 def layers(overlays: Overlays) -> str:
     """A control plane that kubeadm has just initialised."""
-    built = sorted(Place.default().cache.glob(f"debs-{VERSION}-*/kubeadm_*.deb"))
-    if not built:
-        pytest.skip("the lab has not built kubeadm yet")
+    built = cached_files(f"debs-{VERSION}-*/kubeadm_*.deb")
     with overlays.boot("rendered") as machine:
         machine.must(f"rm -rf /etc/kubernetes; dpkg -x {built[0]} /opt/kubeadm")
         machine.must("ln -sf /opt/kubeadm/usr/bin/kubeadm /usr/local/bin/kubeadm")
