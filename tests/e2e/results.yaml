@@ -178,7 +178,7 @@ runs:
   two_step:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:32:25Z', seconds: 1469, cluster: 836dda81, beside: one_restart trial}
   typical:
-  - {outcome: passed, code: 7b43b06ac325, commit: 359c865aa5cf, finished: '2026-12-30T00:45:10Z', seconds: 1431, cluster: 68142df9}
+  - {outcome: passed, code: 398ffd3a44d2, commit: c59bff34fbd9, finished: '2027-01-01T18:09:48Z', seconds: 1922, cluster: 68142df9}
   upgrade:
   - {outcome: passed, code: 398ffd3a44d2, commit: 3d82818a4db8, finished: '2027-01-01T05:36:32Z', seconds: 1248, cluster: 6b83e617}
   virtual_ip:
