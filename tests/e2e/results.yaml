@@ -24,11 +24,11 @@ runs:
   chaos:
   - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:48:35Z', seconds: 331}
   cilium:
-  - {outcome: passed, code: ce3f7a515ee2, commit: 3be90fb8f616, finished: '2026-12-30T01:08:35Z', seconds: 833, cluster: 1d30bab1}
+  - {outcome: passed, code: 398ffd3a44d2, commit: d8877e0ccbed, finished: '2027-01-01T18:59:56Z', seconds: 1231, cluster: 1d30bab1}
   connection_hold:
   - {outcome: passed, code: f1b21c63ea81, commit: a3eac9b51faa, finished: '2026-12-31T12:39:08Z', seconds: 1144, cluster: b82c4e5a}
   containerd:
-  - {outcome: passed, code: e53314232b53, commit: 8350ea8f26c8, finished: '2026-12-29T19:10:01Z', seconds: 2236, cluster: 48f84ac9}
+  - {outcome: passed, code: 398ffd3a44d2, commit: c59bff34fbd9, finished: '2027-01-01T18:39:23Z', seconds: 1776, cluster: 48f84ac9}
   containerd_recovery:
   - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:36Z', seconds: 2, cluster: ac225ad0, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:34:29Z', seconds: 440, cluster: ac225ad0, beside: workers}
