@@ -96,7 +96,7 @@ runs:
   - {outcome: failed, code: 398ffd3a44d2, commit: 2e2bff78ac89, finished: '2027-01-01T00:28:13Z', seconds: 753, explanation: 'The tests: those that the suite selects did not reach several newer rules, which now have quick tests. The run was interrupted when 357 of the 2796 mutants had gone unnoticed, since it could no longer reach 90%.'}
   - {outcome: passed, code: 398ffd3a44d2, commit: d422b46ee546, finished: '2027-01-01T00:51:36Z', seconds: 942}
   one_drain:
-  - {outcome: passed, code: 67c3255a7a64, commit: 1acd9978aa52, finished: '2026-12-29T14:21:28Z', seconds: 3379, cluster: 1cf664d6}
+  - {outcome: passed, code: 398ffd3a44d2, commit: d8877e0ccbed, finished: '2027-01-01T19:24:05Z', seconds: 1449, cluster: 1cf664d6}
   one_node_script:
   - {outcome: passed, code: 398ffd3a44d2, commit: b23847d34a8f, finished: '2027-01-01T08:43:39Z', seconds: 1511, cluster: 4cbd39a6}
   one_restart:
