@@ -85,11 +85,13 @@ runs:
   machine-deployments:
   - {outcome: passed, code: 398ffd3a44d2, commit: 135e2c0c87d3, finished: '2027-01-01T15:07:22Z', seconds: 527}
   matrix-bash-gawk:
-  - {outcome: passed, code: 398ffd3a44d2, commit: b089dfeaff99, finished: '2027-01-01T01:29:26Z', seconds: 1837}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 3762c455d19b, finished: '2027-01-01T22:23:50Z', seconds: 1691}
   matrix-debian-13:
   - {outcome: passed, code: 398ffd3a44d2, commit: e5d8f7facfcb, finished: '2027-01-01T15:24:46Z', seconds: 1041}
   matrix-dnf5:
   - {outcome: passed, code: 398ffd3a44d2, commit: 2e2bff78ac89, finished: '2027-01-01T00:35:30Z', seconds: 437}
+  matrix-uutils:
+  - {outcome: passed, code: 398ffd3a44d2, commit: 3762c455d19b, finished: '2027-01-01T22:41:51Z', seconds: 1081}
   moved_socket:
   - {outcome: passed, code: 398ffd3a44d2, commit: 1c91565dcef8, finished: '2027-01-01T14:29:30Z', seconds: 942, cluster: 3343c87c, beside: hops_compiled}
   mutation:
