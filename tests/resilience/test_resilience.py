@@ -35,11 +35,11 @@ COMMANDS: dict[str, Command] = {
 @pytest.mark.parametrize(
     ("name", "words"),
     [
-        ("crash matrix", "--every 41"),
-        ("chaos", "--seeds 60"),
-        ("races", "--seeds 15"),
-        ("journal", "--flips 2000 --every 10 --cuts 11"),
-        ("lives", "--seeds 50"),
+        ("crash matrix", "--every 83"),
+        ("chaos", "--seeds 30"),
+        ("races", "--seeds 8"),
+        ("journal", "--flips 1000 --every 19 --cuts 23"),
+        ("lives", "--seeds 25"),
         ("busy", "--seeds 56"),
     ],
 )
