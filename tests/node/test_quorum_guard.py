@@ -128,6 +128,7 @@ def test_only_the_container_etcd_gets_the_new_tag(node: Machine) -> None:
     before = MANIFEST.replace("  containers:\n", SIDECAR)
     node.write("/data/etcd.yaml", before)
     node.must("ln -sf /data/etcd.yaml /etc/kubernetes/manifests/etcd.yaml")
+    node.write("/pace", "1000")  # no new etcd ever starts here, and the action would wait for it
     stops = '"stop kubelet") cp -n /data/etcd.yaml /at-stop ;;\n    "start kubelet") cp -n /data/etcd.yaml /at-start ;;'
     node.program("systemctl", SYSTEMCTL.replace("*ActiveState*)", f"{stops}\n    *ActiveState*)"))
     node.act("replace-etcd", "3.6.11-0")
