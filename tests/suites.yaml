@@ -21,7 +21,7 @@ matrix-bash-gawk:
   proves: The scripts for nodes work with bash and gawk.
   command: python -m tests.node.matrix bash-gawk
 matrix-uutils:
-  proves: The scripts for nodes work with uutils and sudo-rs.
+  proves: The scripts for nodes work with uutils and sudo-rs. Most tests of held connections, and the test of ssh passwords, are skipped there.
   command: python -m tests.node.matrix uutils
 matrix-dnf5:
   proves: The scripts for rpm packages work with dnf 5.
