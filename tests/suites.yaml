@@ -1,10 +1,7 @@
 # What `make proof` runs besides the scenarios in e2e/. SEED stands for a number that is derived from the product's code.
-first-upgrade:
-  proves: The standalone archive, installed with krew, upgrades a real cluster.
-  command: python -m pytest -vv -s tests/packaging/test_first_upgrade.py
 packaging:
   proves: The standalone archive is reproducible, needs no Python, and can be installed with krew.
-  command: python -m pytest -vv -m before_release tests/packaging --ignore tests/packaging/test_first_upgrade.py
+  command: python -m pytest -vv -m before_release tests/packaging
 machine-deployments:
   proves: >-
     MachineDeployments are upgraded with Cluster API v1.14.2 and its webhooks, and with machine-controller v1.63.0 and its

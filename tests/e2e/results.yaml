@@ -36,8 +36,6 @@ runs:
   - {outcome: passed, code: 398ffd3a44d2, commit: ddba48575d02, finished: '2026-12-31T22:32:13Z', seconds: 482, cluster: d5314409}
   crash-matrix:
   - {outcome: passed, code: 398ffd3a44d2, commit: be618be36a93, finished: '2027-01-01T04:45:28Z', seconds: 2560}
-  first-upgrade:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 1c91565dcef8, finished: '2027-01-01T14:13:46Z', seconds: 2517}
   five_minors:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T21:38:03Z', seconds: 1532, cluster: 988db0c5, beside: virtual_ip_static_pod virtual_ip}
   forecast:

@@ -1,7 +1,9 @@
-"""The stage `prepare` finds problems before anything has changed. After their repair the upgrade succeeds."""
+"""The stage `prepare` finds problems before anything has changed. Then the plugin from krew upgrades the cluster."""
 
 from __future__ import annotations
 
+import subprocess
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
@@ -9,7 +11,9 @@ from typing import Any
 
 import pytest
 
+from release.archive import name as archive_name
 from tests.e2e.support.clusters import new_cluster
+from tests.e2e.support.krew_user import KrewUser
 from tests.e2e.support.nodes import kubelet_versions
 from tests.e2e.support.operator import TO, WAIVER, Operator
 from tests.lab import faults, services
@@ -18,11 +22,15 @@ from tests.support.output import lines_with
 
 pytestmark = pytest.mark.before_release
 SCENARIO = {
-    "proves": "`prepare` finds problems before anything has changed, and the upgrade succeeds once they are fixed.",
+    "proves": (
+        "`prepare` finds problems before anything has changed. Once they are fixed, the standalone archive, installed "
+        "with krew, upgrades the cluster."
+    ),
     "nodes": ["1+1"],
     "versions": "v1.36 to v1.37",
 }
 
+ROOT = Path(__file__).parents[2]
 # state of a node: packages, holds, sources, indexes, static pods, the running kubelet, and our files
 STATE = """
 dpkg-query -W; apt-mark showhold; cat /etc/apt/sources.list.d/*
@@ -38,6 +46,12 @@ LIST = "/etc/apt/sources.list.d/kubernetes.list"
 def cluster():
     with new_cluster("upgrades that fail while they prepare", 1, 1) as lab:
         yield lab
+
+
+@pytest.fixture(scope="module")
+def archive():
+    subprocess.run(["make", "dist", f"PYTHON={sys.executable}"], cwd=ROOT, check=True, timeout=1800)
+    return ROOT / "dist" / archive_name()
 
 
 def _state(lab: Lab) -> dict[str, Any]:
@@ -118,10 +132,20 @@ def test_a_version_that_does_not_exist_is_refused_before_any_change(cluster: Lab
     assert _state(cluster) == before
 
 
-def test_after_prepare_the_repository_is_not_needed(cluster: Lab, tmp_path: Path) -> None:
-    operator = Operator(cluster, tmp_path / "state")
-    plan = operator.plan(tmp_path / "p.yaml", *WAIVER)
-    operator.run("apply", str(plan), "--yes", "--pause-after", "prepare", code=8)
+def test_the_plugin_from_krew_upgrades_the_cluster_and_needs_no_repository_after_prepare(cluster, archive, tmp_path):
+    user = KrewUser(cluster, tmp_path)
+    user.installs(archive)
+    user.types("kubectl upgrade-cp --version")
+    assert "cgroup-v1" in user.types("kubectl upgrade-cp check", code=4)
+    waiver = "--waive 'cgroup-v1=nodes move to cgroup v2 in spring@until=2999-12-31'"
+    user.types(f"kubectl upgrade-cp plan {waiver} > p.yaml")
+    user.types("kubectl upgrade-cp show p.yaml")
+
+    user.types("kubectl upgrade-cp apply p.yaml --yes --pause-after prepare", code=8)
     with faults.service_stopped(cluster, services.REPOSITORY):
-        operator.run("apply", str(plan), "--yes")
+        user.types("kubectl upgrade-cp apply p.yaml --yes")
     assert set(kubelet_versions(cluster).values()) == {TO}
+
+    user.types("kubectl upgrade-cp report -o html > run.html")
+    assert "</html>" in (tmp_path / "run.html").read_text()
+    assert "nothing to do" in user.types(f"kubectl upgrade-cp plan --to {TO} {waiver} > again.yaml")
