@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import os
 import socket
-import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -14,7 +12,7 @@ from typing import Any
 import pytest
 import yaml
 
-from release.archive import name as archive_name
+from tests.e2e.support.archive import current_archive
 from tests.e2e.support.clusters import new_cluster
 from tests.e2e.support.least_rights import RBAC, USER
 from tests.e2e.support.nodes import kubelet_version
@@ -87,11 +85,7 @@ def _exit_code(pod: Any) -> int:
 
 @pytest.fixture(scope="module")
 def archive() -> Path:
-    """$RELEASE_ARCHIVE, or a new build."""
-    if "RELEASE_ARCHIVE" in os.environ:
-        return Path(os.environ["RELEASE_ARCHIVE"])
-    subprocess.run(["make", "dist", f"PYTHON={sys.executable}"], cwd=ROOT, check=True, timeout=1800)
-    return ROOT / "dist" / archive_name()
+    return current_archive()
 
 
 @pytest.fixture(scope="module")

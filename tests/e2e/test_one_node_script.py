@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import subprocess
 import sys
-import tarfile
-from contextlib import suppress
 from pathlib import Path
 
 import pytest
 
-from release.archive import name
+from tests.e2e.support.archive import ARCHIVE, current_archive
 from tests.e2e.support.clusters import OWN_SOURCES, new_cluster
 from tests.effects import recording
 from tests.lab import kubeadm, machine
@@ -31,7 +28,6 @@ SCENARIO = {
 }
 
 ROOT = Path(__file__).parents[2]
-ARCHIVE = ROOT / "dist" / name()
 # The script's default versions need cgroup v2, which the lab's containers lack.
 OLD, NEW = Version.parse("v1.33.4"), Version.parse("v1.34.3")
 COMMAND = (
@@ -42,25 +38,15 @@ COMMAND = (
 )
 
 
-def archive_is_current():
-    """Whether the archive in dist/ was built from the same product as the checkout has."""
-    with suppress(OSError, KeyError), tarfile.open(ARCHIVE) as archive:
-        commit = archive.extractfile("upgrade-cp/_internal/kubectl_upgrade/COMMIT").read().decode().strip()
-        compare = ["git", "diff", "--quiet", commit, "--", "kubectl_upgrade", "release", "pyproject.toml"]
-        return subprocess.run(compare, cwd=ROOT, capture_output=True, check=False).returncode == 0
-    return False
-
-
 def test_the_script_passes_and_then_refuses_the_cluster_that_it_has_created():
-    if not archive_is_current():
-        subprocess.run(["make", "dist", f"PYTHON={sys.executable}"], cwd=ROOT, check=True, timeout=1800)
+    archive = current_archive()
     spec = {"version": OLD, "also": (NEW,), "source": OWN_SOURCES, "has_endpoint": False}
     with new_cluster("the one-node script", 1, 0, layout="bare", like_ubuntu=True, **spec) as lab:
         # in a container, the script must leave the swap of the lab's machine alone
         lab.run("cp1", "systemd-detect-virt --container && ! command -v kubeadm")
         files = {
             "one-node-test.sh": (ROOT / "tools/one-node-test.sh").read_bytes(),
-            ARCHIVE.name: ARCHIVE.read_bytes(),
+            archive.name: archive.read_bytes(),
             "flannel.yaml": manifests.flannel(lab.place.kubectl).encode(),
             "kubeadm.yaml": kubeadm.init_config(lab.spec, kubeadm.Secrets.new()).encode(),
         }

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
@@ -11,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from release.archive import name as archive_name
+from tests.e2e.support.archive import current_archive
 from tests.e2e.support.clusters import new_cluster
 from tests.e2e.support.krew_user import KrewUser
 from tests.e2e.support.nodes import kubelet_versions
@@ -30,7 +28,6 @@ SCENARIO = {
     "versions": "v1.36 to v1.37",
 }
 
-ROOT = Path(__file__).parents[2]
 # state of a node: packages, holds, sources, indexes, static pods, the running kubelet, and our files
 STATE = """
 dpkg-query -W; apt-mark showhold; cat /etc/apt/sources.list.d/*
@@ -50,8 +47,7 @@ def cluster():
 
 @pytest.fixture(scope="module")
 def archive():
-    subprocess.run(["make", "dist", f"PYTHON={sys.executable}"], cwd=ROOT, check=True, timeout=1800)
-    return ROOT / "dist" / archive_name()
+    return current_archive()
 
 
 def _state(lab: Lab) -> dict[str, Any]:

@@ -210,7 +210,7 @@ def test_sigusr1_lets_the_running_items_finish():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("obstacle", ["space", "leftovers", "release.archive"])
+@pytest.mark.parametrize("obstacle", ["space", "leftovers", "current_archive"])
 def test_the_second_lab_is_left_alone_if_it_cannot_run_the_item(obstacle):
     scenario("a")
     scenario("b", f"pass  # {obstacle}")

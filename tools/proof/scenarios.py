@@ -96,7 +96,7 @@ def _read(file: Path) -> Scenario:
         raise DeclarationError(f"{file} does not declare SCENARIO; {advice}")
     # A file with both marks has tests that CI leaves out.
     in_ci = "mark.ci_cluster" in source and "mark.before_release" not in source
-    builds_archive = "release.archive" in source
+    builds_archive = "current_archive" in source
     try:
         return Scenario(file, in_ci, builds_archive, **ast.literal_eval(found[1]))
     except (SyntaxError, TypeError, ValueError) as error:
