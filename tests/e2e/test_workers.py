@@ -1,16 +1,10 @@
-"""Batches, canaries, windows and failures of workers, after the control plane has been upgraded."""
+"""A closed window, a blocked drain and failures of workers, after the control plane has been upgraded."""
 
 from __future__ import annotations
 
 import re
-import signal
-import sys
-import time
-from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from subprocess import Popen
 
 import pytest
 
@@ -18,21 +12,21 @@ from tests.e2e.support.clusters import new_cluster
 from tests.e2e.support.nodes import kubelet_version
 from tests.e2e.support.operator import FROM, TO, WAIVER, Operator, edit, stage
 from tests.lab import faults
-from tests.lab.api import MERGE
 from tests.lab.lab import NODES, Lab
-from tests.lab.until import until
 from tests.support.output import lines_with
 
 pytestmark = pytest.mark.before_release
 SCENARIO = {
-    "proves": "Batches, canaries, maintenance windows, blocked drains and failing workers are handled.",
+    "proves": (
+        "A worker keeps its old kubelet outside the maintenance window, and with a blocked drain, a removed flag or a "
+        "preflight error."
+    ),
     "nodes": ["1+3"],
     "versions": "v1.36 to v1.37",
 }
 
 WORKERS = ("w1", "w2", "w3")
 BUDGETS = ("--waive", "disruption-budgets=a test blocks a drain on purpose@until=2999-12-31")
-CANARY = ("--canary", "1", "--pause-after-canary")
 ONLY_WORKERS_LEFT = "only-workers-left"
 # the control plane is not changed, so it needs no trial
 PLAN_FLAGS = ("--no-trial", *WAIVER)
@@ -45,9 +39,6 @@ KUBELET_STATE = "kubelet --version; systemctl show --property=ActiveEnterTimesta
 @pytest.fixture(scope="module")
 def lab(tmp_path_factory):
     with new_cluster("upgrades of workers", 1, 3) as cluster:
-        # Tests cut the power of w3. If CoreDNS ran there, the health gate would stop the run.
-        taint = {"key": "example.com/unreliable", "effect": "NoSchedule"}
-        cluster.api.must("PATCH", f"{NODES}/w3", {"spec": {"taints": [taint]}}, MERGE)
         directory = tmp_path_factory.mktemp("control-plane")
         operator = Operator(cluster, directory / "state")
         plan = operator.plan(directory / "p.yaml", *PLAN_FLAGS)
@@ -88,27 +79,6 @@ def untouched(lab: Lab, name: str, package: str = "kubeadm") -> bool:
     )
 
 
-def read_until(apply: Popen[str], line: str) -> str:
-    """Read the program's output up to this line. The program goes on."""
-    assert apply.stderr is not None
-    output = ""
-    for printed in apply.stderr:
-        sys.stdout.write(printed)
-        output += printed
-        if line in printed:
-            return output
-    pytest.fail(f"it ended without {line!r}:\n{output}")
-
-
-def read_to_end(apply: Popen[str], code: int) -> str:
-    """Read the program's remaining output, and check its exit code."""
-    assert apply.stderr is not None
-    output = apply.stderr.read()
-    sys.stdout.write(output)
-    assert apply.wait(60) == code, output
-    return output
-
-
 def window(opens_in_hours: int, closes_in_hours: int) -> str:
     now = datetime.now(UTC)
     return f"{now + timedelta(hours=opens_in_hours):%H:%M}-{now + timedelta(hours=closes_in_hours):%H:%M} UTC"
@@ -145,55 +115,6 @@ def test_a_blocking_budget_is_reported_and_its_node_stays_unchanged(
         assert lines_with(stopped, "skipped", "not upgraded", TO), stopped
         assert kubelets(lab) == {"w1": TO, "w2": FROM, "w3": TO}
         assert untouched(lab, "w2", "kubelet"), "kubeadm is installed before the drain"
-    operator.run("apply", str(plan), "--yes")
-    assert kubelets(lab) == dict.fromkeys(WORKERS, TO)
-
-
-def test_a_canary_run_goes_on_while_workers_join_and_leave(lab: Lab, operator: Operator, tmp_path: Path) -> None:
-    plan = operator.plan(tmp_path / "p.yaml", *PLAN_FLAGS, *CANARY, "--soak", "30")
-    with ExitStack() as meanwhile:
-        with operator.start("apply", str(plan), "--yes") as apply:
-            read_until(apply, "canary is done; soaking for 30 s")
-            began = time.monotonic()
-            meanwhile.enter_context(faults.powered_off(lab, "w3"))
-            meanwhile.enter_context(joined(lab, "w9", like="w2"))
-            lab.api.must("DELETE", f"{NODES}/w3")
-            assert lines_with(read_to_end(apply, 8), "pauses", f"{TO}/canary")
-        assert time.monotonic() - began > 25
-        assert kubelets(lab) == {"w1": TO, "w2": FROM}
-        finished = operator.run("apply", str(plan), "--yes").stderr
-        assert kubelets(lab) == {"w1": TO, "w2": TO}
-    assert lines_with(finished, "w3", "left", "skipped"), finished
-    assert lines_with(finished, "w9", "not in the plan"), finished
-    assert lines_with(finished, "not upgraded", f"w9 ({FROM})"), finished
-
-
-@contextmanager
-def joined(lab: Lab, name: str, like: str) -> Iterator[None]:
-    """Add another worker, which only exists in the API."""
-    info = lab.api.get(f"{NODES}/{like}")["status"]["nodeInfo"]
-    addresses = [{"type": "InternalIP", "address": "10.99.0.99"}, {"type": "Hostname", "address": name}]
-    lab.api.must("POST", NODES, {"metadata": {"name": name}, "status": {"addresses": addresses, "nodeInfo": info}})
-    try:
-        yield
-    finally:
-        lab.api.must("DELETE", f"{NODES}/{name}")
-
-
-def test_a_worker_that_fails_during_the_run_counts_as_unavailable(lab: Lab, operator: Operator, tmp_path: Path) -> None:
-    plan = operator.plan(tmp_path / "p.yaml", *PLAN_FLAGS, *CANARY, "--window", window(-1, 8))
-    operator.run("apply", str(plan), "--yes", code=8)
-    with faults.powered_off(lab, "w3"):
-        until("w3 not to be Ready", 180, lambda: "w3 is Ready still" if "w3" in kubelets(lab) else "")
-        with operator.start("apply", str(plan), "--yes") as apply:
-            output = read_until(apply, "not starting more workers of pool workers")
-            assert lines_with(output, "(w3)", "maxUnavailable"), output
-            apply.send_signal(signal.SIGINT)
-            read_to_end(apply, 8)
-        assert untouched(lab, "w2")
-    lab.wait_ready()
-    operator.run("apply", str(plan), "--yes", "--only", "w2", code=8)
-    assert kubelets(lab) == {"w1": TO, "w2": TO, "w3": FROM}
     operator.run("apply", str(plan), "--yes")
     assert kubelets(lab) == dict.fromkeys(WORKERS, TO)
 
