@@ -25,9 +25,10 @@ def state(lab: Lab) -> str:
     objects = {
         name: lab.api.get(f"{KUBE_SYSTEM}/configmaps/{name}")["data"] for name in ("kubeadm-config", "kubelet-config")
     }
-    objects |= {
-        path: lab.api.get(f"{APPS}/{path}")["spec"] for path in ("daemonsets/kube-proxy", "deployments/coredns")
-    }
+    for collection, name in (("daemonsets", "kube-proxy"), ("deployments", "coredns")):
+        # the list is empty if the add-on was deleted
+        listed = lab.api.get(f"{APPS}/{collection}?fieldSelector=metadata.name%3D{name}")["items"]
+        objects[name] = [add_on["spec"] for add_on in listed]
     nodes = (f"{node.name}:\n{lab.run(node.name, ON_NODES).out}" for node in lab.nodes)
     return "\n".join((json.dumps(objects, sort_keys=True, indent=1).replace("\\n", "\n"), *nodes))
 

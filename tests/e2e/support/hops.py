@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import contextmanager
 from itertools import pairwise
 
 import pytest
@@ -60,15 +61,32 @@ def assert_rolled_back(cluster, old, output, before, etcd_before):
     assert_clean(cluster)
 
 
-def upgrade_and_roll_back(old, new, directory):
+@contextmanager
+def hop_cluster(old, new):
     with new_cluster(f"the hop from {old} to {new}", 1, 1, version=old, also=(new,), source=OWN_SOURCES) as cluster:
         workload.deploy(cluster, budget=False)
+        yield cluster
+
+
+def upgrade(operator, *flags):
+    plan = operator.plan(operator.state.with_name("p.yaml"), *WAIVER, *flags)
+    assert_upgraded(operator.lab, max(operator.lab.spec.versions), operator.run("apply", str(plan), "--yes").stderr)
+
+
+@contextmanager
+def rolled_back_afterwards(operator):
+    """Roll back the upgrade that this context makes, and check that the cluster is as before."""
+    cluster = operator.lab
+    before, etcd_before = state(cluster), etcd_version(cluster)
+    yield
+    rollback = operator.state.with_name("rollback.yaml")
+    rollback.write_text(operator.run("rollback", *WAIVER).stdout)
+    output = operator.run("apply", str(rollback), "--yes").stderr
+    assert_rolled_back(cluster, cluster.spec.version, output, before, etcd_before)
+
+
+def upgrade_and_roll_back(old, new, directory):
+    with hop_cluster(old, new) as cluster:
         operator = Operator(cluster, directory / "state")
-        before, etcd_before = state(cluster), etcd_version(cluster)
-
-        upgraded = operator.run("apply", str(operator.plan(directory / "p.yaml", *WAIVER)), "--yes").stderr
-        assert_upgraded(cluster, new, upgraded)
-
-        rollback = directory / "rollback.yaml"
-        rollback.write_text(operator.run("rollback", *WAIVER).stdout)
-        assert_rolled_back(cluster, old, operator.run("apply", str(rollback), "--yes").stderr, before, etcd_before)
+        with rolled_back_afterwards(operator):
+            upgrade(operator)
