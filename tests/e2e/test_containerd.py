@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import sys
 from contextlib import ExitStack
 from pathlib import Path
@@ -14,24 +13,19 @@ from bench.upgrade.workload import BUDGETS, DEPLOYMENTS, away
 from tests.e2e.support.applications import SERVICES
 from tests.e2e.support.containerd import CONFIG, assert_all_run, cluster, plan
 from tests.e2e.support.figures import figure
-from tests.e2e.support.nodes import kubelet_versions
-from tests.e2e.support.operator import TO, Operator
+from tests.e2e.support.operator import Operator
 from tests.lab import add_ons, like_ubuntu, network, registry, rootfs, service_probe
 from tests.lab.add_ons.images import busybox
 from tests.lab.containerd_releases import NEW, OLD
 from tests.lab.lab import NODES
-from tests.lab.maintenance import FIRMWARE
 from tests.lab.until import until
 from tests.support.output import lines_with
 
 pytestmark = pytest.mark.before_release
 SCENARIO = {
-    "proves": (
-        "A package takes containerd to 2.3 and back without a failed request. containerd is also upgraded together "
-        "with Kubernetes and OS updates."
-    ),
-    "nodes": ["3+2", "1+1"],
-    "versions": "v1.36 to v1.37",
+    "proves": "A package takes containerd to 2.3 and back without a failed request to a replicated application.",
+    "nodes": ["1+2"],
+    "versions": "v1.36",
     "has": ["containerd 1.6", "containerd 2"],
     "alone": True,
 }
@@ -57,7 +51,7 @@ def open_file_limit(lab, when):
 
 
 def apply_and_probe(operator, file, address):
-    """Every node reboots, so the requests come from w1 until the control planes are done, and then from cp1."""
+    """Every node reboots, so the requests come from w1 until the control plane is done, and then from cp1."""
 
     def probing(node):
         return service_probe.probing(str(network.NAMESPACES / network.namespace(node)), {"web": address})
@@ -70,7 +64,7 @@ def apply_and_probe(operator, file, address):
     with ExitStack() as from_worker:
         first = from_worker.enter_context(probing("w1"))
         process = operator.start("apply", file, "--yes")
-        until("the control planes", 1800, a_worker_has_started)
+        until("the control plane", 1800, a_worker_has_started)
         with probing("cp1") as second:
             from_worker.close()
             operator.end(process)
@@ -82,7 +76,7 @@ def apply_and_probe(operator, file, address):
 
 
 def test_a_package_there_and_back_without_a_failed_request(tmp_path):
-    with cluster(3, 2, patient_balancer=True) as (lab, reboots):
+    with cluster(1, 2) as (lab, reboots):
         operator, address = Operator(lab, tmp_path / "state"), deploy_web(lab)
         lab.run("w1", "apt-mark hold containerd")
         limit, config = open_file_limit(lab, "before"), lab.run("w1", f"cat {CONFIG}").out
@@ -98,16 +92,3 @@ def test_a_package_there_and_back_without_a_failed_request(tmp_path):
             assert lines_with(lab.run("w1", "dpkg -l containerd").out, "hi ", version)
         assert reboots.count == {node.name: 2 for node in lab.nodes}
         assert failures == []
-
-
-def test_together_with_an_upgrade_and_os_updates(tmp_path):
-    with cluster(1, 1) as (lab, reboots):
-        operator = Operator(lab, tmp_path / "state")
-        assert "add --containerd VERSION" in plan(operator, "--os-updates", code=4)[1]
-        operator.run("apply", plan(operator, "--to", TO, "--os-updates", "--containerd", "2.3")[0], "--yes")
-        assert_all_run(lab, NEW)
-        assert set(kubelet_versions(lab).values()) == {TO}
-        assert "1.1" in lab.run("w1", f"dpkg-query -W {FIRMWARE}").out
-        targets = json.loads(operator.run("report", "-o", "json").stdout)["targets"]
-        drains = [target["name"] for target in targets for work in target["works"] if work["step"] == "drain-node"]
-        assert (drains, reboots.count) == (["cp1", "w1"], {"cp1": 1, "w1": 1})

@@ -121,7 +121,7 @@ def balancer_config(spec: Spec, pair: Path | None = None) -> str:
         BALANCER_SERVER.format(name=node.name, address=node.address, port=API_PORT) for node in spec.control_plane_nodes
     ]
     shown = f" crt {pair}" if pair else ""
-    checks = PATIENT_CHECKS if spec.patient_balancer or spec.layout == "typical" else QUICK_CHECKS
+    checks = PATIENT_CHECKS if spec.layout == "typical" else QUICK_CHECKS
     return BALANCER_TOP.format(gateway=GATEWAY, port=API_PORT, shown=shown, checks=checks) + "".join(servers)
 
 

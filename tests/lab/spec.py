@@ -81,8 +81,6 @@ class Spec:
     """keepalived holds the endpoint's address, in place of the load balancer: tests/lab/virtual_ip.py"""
     has_endpoint: bool = True
     """kubeadm-config has a controlPlaneEndpoint; a plain `kubeadm init` sets none"""
-    patient_balancer: bool = False
-    """haproxy tolerates slow health checks, as it always does in the layout typical"""
     layout: str = "kubeadm"
     """the installer whose clusters this one resembles: a name in tests/lab/layouts"""
     debian: int = 12

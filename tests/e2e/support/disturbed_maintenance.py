@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 import signal
-import threading
 from collections import Counter
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
@@ -19,7 +18,6 @@ from tests.lab.until import until
 
 LIMIT = 1800
 BOOT_LIMIT = 120
-STORAGE_SECONDS = 60
 # the lab mounts folders of a node whenever it starts it
 MOUNTED = ("--waive", "survives-reboot=the lab mounts /var/lib/kubelet and /var/lib/containerd")
 INSTALLS = "pgrep -f '^/bin/sh /var/lib/upgrade-cp/[^ ]*/actions/install-updates.sh' || true"
@@ -27,16 +25,13 @@ INSTALLS = "pgrep -f '^/bin/sh /var/lib/upgrade-cp/[^ ]*/actions/install-updates
 
 class Hooks:
     """The operator's own scripts, which write down when they run. On cp1, before-drain takes a while, so that its
-    client can be killed in it. On w1, after-uncordon waits until storage is whole.
+    client can be killed in it.
     """
 
     def __init__(self, folder: Path) -> None:
-        self.folder, self._calls, self._storage = folder / "hooks", folder / "calls", folder / "storage"
+        self.folder, self._calls = folder / "hooks", folder / "calls"
         self.folder.mkdir()
-        own = {
-            "before-drain": '[ "$UPGRADE_CP_NODE" != cp1 ] || sleep 10',
-            "after-uncordon": f'[ "$UPGRADE_CP_NODE" != w1 ] || until [ -e {self._storage} ]; do sleep 1; done',
-        }
+        own = {"before-drain": '[ "$UPGRADE_CP_NODE" != cp1 ] || sleep 10'}
         for moment in MOMENTS:
             file = self.folder / moment.NAME
             note = f'echo "${{UPGRADE_CP_NODE:-cluster}} $UPGRADE_CP_MOMENT" >>{self._calls}'
@@ -47,9 +42,6 @@ class Hooks:
     def calls(self) -> list[str]:
         """Node and moment of each call, in their order."""
         return self._calls.read_text().splitlines() if self._calls.exists() else []
-
-    def make_storage_whole(self) -> None:
-        self._storage.touch()
 
     def assert_called(self, nodes: Iterable[str]) -> None:
         """Check that each hook ran once for the hop or for each node, and the interrupted one twice."""
@@ -73,15 +65,6 @@ class Client:
     def run(self, code: int = 0) -> str:
         """Apply the plan, and return what it told."""
         return self.operator.end(self.start(), code).stderr
-
-    def run_until_storage_is_whole(self, code: int = 0) -> tuple[str, list[str]]:
-        """Apply the plan while w1 waits for storage for a minute. Returns what it told, and all calls by then."""
-        apply = self.start()
-        self._wait(apply, "the wait for storage", lambda: self._uncalled("w1 after-uncordon"))
-        threading.Event().wait(STORAGE_SECONDS)  # the duration of the fault
-        calls = self.hooks.calls
-        self.hooks.make_storage_whole()
-        return self.operator.end(apply, code).stderr, calls
 
     def kill_in_hook(self) -> None:
         self._kill_when("a hook", lambda: self._uncalled("cp1 before-drain"))
