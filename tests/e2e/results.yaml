@@ -28,7 +28,7 @@ runs:
   connection_hold:
   - {outcome: passed, code: f1b21c63ea81, commit: a3eac9b51faa, finished: '2026-12-31T12:39:08Z', seconds: 1144, cluster: b82c4e5a}
   containerd:
-  - {outcome: passed, code: 398ffd3a44d2, commit: c59bff34fbd9, finished: '2027-01-01T18:39:23Z', seconds: 1776, cluster: 48f84ac9}
+  - {outcome: passed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T02:26:31Z', seconds: 592, cluster: 3ce8b207}
   containerd_recovery:
   - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:36Z', seconds: 2, cluster: ac225ad0, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:34:29Z', seconds: 440, cluster: ac225ad0, beside: workers}
@@ -46,6 +46,7 @@ runs:
   - {outcome: passed, code: 398ffd3a44d2, commit: d422b46ee546, finished: '2027-01-01T00:58:37Z', seconds: 112}
   hardened:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T22:19:11Z', seconds: 907, cluster: 349de49c, beside: hops_downloaded}
+  - {outcome: failed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T01:43:00Z', seconds: 2045, cluster: 349de49c, beside: kept_settings workers}
   health_gate:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T16:44:12Z', seconds: 1380, cluster: 1c8dd30d, beside: rollback repair}
   hops_compiled:
@@ -63,7 +64,7 @@ runs:
   jump-host:
   - {outcome: passed, code: 398ffd3a44d2, commit: 73d7125496bd, finished: '2027-01-01T00:06:44Z', seconds: 50}
   kept_settings:
-  - {outcome: passed, code: 398ffd3a44d2, commit: b23847d34a8f, finished: '2027-01-01T08:14:52Z', seconds: 1115, cluster: 5afc5f1d, beside: reviewed_upgrade}
+  - {outcome: passed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T01:26:33Z', seconds: 1057, cluster: 1a4c1b2a, beside: hardened}
   lab:
   - {outcome: passed, code: 398ffd3a44d2, commit: da429433c7b3, finished: '2027-01-01T12:57:06Z', seconds: 769, cluster: 2b0c557c}
   last_lines:
@@ -94,7 +95,7 @@ runs:
   - {outcome: failed, code: 398ffd3a44d2, commit: 2e2bff78ac89, finished: '2027-01-01T00:28:13Z', seconds: 753, explanation: 'The tests: those that the suite selects did not reach several newer rules, which now have quick tests. The run was interrupted when 357 of the 2796 mutants had gone unnoticed, since it could no longer reach 90%.'}
   - {outcome: passed, code: 398ffd3a44d2, commit: d422b46ee546, finished: '2027-01-01T00:51:36Z', seconds: 942}
   one_drain:
-  - {outcome: passed, code: 398ffd3a44d2, commit: d8877e0ccbed, finished: '2027-01-01T19:24:05Z', seconds: 1449, cluster: 1cf664d6}
+  - {outcome: passed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T02:09:32Z', seconds: 1591, cluster: 20a6b22b, beside: workers slow_nodes}
   one_node_script:
   - {outcome: passed, code: 398ffd3a44d2, commit: b23847d34a8f, finished: '2027-01-01T08:43:39Z', seconds: 1511, cluster: 4cbd39a6}
   one_restart:
@@ -151,6 +152,7 @@ runs:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:01:36Z', seconds: 1518, cluster: c5177ac6, beside: released_plans lost_quorum}
   slow_nodes:
   - {outcome: passed, code: 398ffd3a44d2, commit: 19d866b409a0, finished: '2027-01-01T13:21:28Z', seconds: 1450, cluster: f65b611e}
+  - {outcome: failed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T02:16:39Z', seconds: 1332, cluster: 5954c54d, beside: one_drain}
   stock_machine:
   - {outcome: passed, code: 398ffd3a44d2, commit: b1c95c8aec2c, finished: '2026-12-31T19:59:57Z', seconds: 1205, cluster: 8320eb47}
   stopped-lives:
@@ -185,7 +187,7 @@ runs:
   waves:
   - {outcome: passed, code: 398ffd3a44d2, commit: 73d7125496bd, finished: '2027-01-01T00:07:16Z', seconds: 32}
   workers:
-  - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:51:19Z', seconds: 1450, cluster: abf89458, beside: containerd_recovery plain_binaries lost_plan prepare}
+  - {outcome: passed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T01:54:25Z', seconds: 1670, cluster: abf89458, beside: hardened one_drain}
   workloads:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:22:26Z', seconds: 495, cluster: e9ac83b2, beside: lost_quorum}
   world:
