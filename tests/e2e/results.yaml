@@ -174,6 +174,8 @@ runs:
   - {outcome: passed, code: 398ffd3a44d2, commit: cc6bb2060623, finished: '2027-01-01T09:32:50Z', seconds: 2547, cluster: 836dda81, beside: trial_size}
   try_pod:
   - {outcome: passed, code: a2d381640d97, commit: cca4c342ea69, finished: '2026-12-31T15:07:11Z', seconds: 541, cluster: e9ac83b2, beside: rpm}
+  two_step:
+  - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:32:25Z', seconds: 1469, cluster: 836dda81, beside: one_restart trial}
   typical:
   - {outcome: passed, code: 398ffd3a44d2, commit: c59bff34fbd9, finished: '2027-01-01T18:09:48Z', seconds: 1922, cluster: 68142df9}
   upgrade:

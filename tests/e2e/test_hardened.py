@@ -1,4 +1,4 @@
-"""A hardened cluster has no false findings, and a two-step upgrade changes none of its settings."""
+"""A hardened cluster has no false findings, and an upgrade changes none of its settings."""
 
 from __future__ import annotations
 
@@ -13,34 +13,29 @@ from tests.e2e.support.clusters import OWN_SOURCES, new_cluster
 from tests.e2e.support.findings import TRUE_OF_THE_LAB, findings, young_kubelets
 from tests.e2e.support.nodes import kubelet_version
 from tests.e2e.support.operator import TO, WAIVER, Operator
-from tests.e2e.support.two_steps import apply_first_step, apply_second_step, configured, roll_back_first_step
 from tests.lab import hardened, services
 from tests.lab.lab import Lab
-from tests.lab.spec import API_PORT, Role
+from tests.lab.spec import API_PORT, Node, Role
 from tests.lab.until import until
 
 pytestmark = pytest.mark.before_release
 SCENARIO = {
-    "proves": (
-        "A hardened cluster has no false findings, and keeps its settings in a two-step upgrade. The first step can "
-        "also be rolled back."
-    ),
+    "proves": "A hardened cluster has no false findings, and keeps its settings.",
     "nodes": ["3+1"],
     "versions": "v1.36 to v1.37",
 }
 
 CONTROL_PLANE_PODS = "/api/v1/namespaces/kube-system/pods?labelSelector=tier%3Dcontrol-plane"
 CORE_DNS = "/api/v1/namespaces/kube-system/pods?labelSelector=k8s-app%3Dkube-dns"
-AFTER_FIRST_STEP = "after-first-step"
 CODE = "curl --silent --output /dev/null --write-out '%{http_code}'"
 
 
 class Upgraded(NamedTuple):
-    """The cluster after its upgrade, the webhook's requests during it, and who applied it."""
+    """The cluster after its upgrade, the output of apply, and the webhook's requests meanwhile."""
 
     lab: Lab
     requests: list[dict[str, Any]]
-    operator: Operator
+    output: str
 
 
 @pytest.fixture(scope="module")
@@ -51,18 +46,14 @@ def hardened_cluster() -> Iterator[Lab]:
 
 @pytest.fixture(scope="module")
 def upgraded(hardened_cluster: Lab, tmp_path_factory: pytest.TempPathFactory) -> Upgraded:
-    """Upgraded with an unedited plan. A snapshot between the two steps includes the journal."""
-    lab, directory = hardened_cluster, tmp_path_factory.mktemp("hardened")
-    operator = Operator(lab, directory / "state")
-    plan = operator.plan(directory / "p.yaml", "--two-step", *WAIVER)
-    before = len(_webhook_requests(lab))
-    apply_first_step(operator, plan)
-    _assert_anonymous_requests_are_refused(lab)
-    lab.snapshot(AFTER_FIRST_STEP, [operator.state])
-    lab.wait_settled()
-    apply_second_step(operator, plan)
-    lab.wait_settled()
-    return Upgraded(lab, _webhook_requests(lab)[before:], operator)
+    """Upgraded with an unedited plan."""
+    folder = tmp_path_factory.mktemp("hardened")
+    operator = Operator(hardened_cluster, folder / "state")
+    plan = operator.plan(folder / "p.yaml", *WAIVER)
+    before = len(_webhook_requests(hardened_cluster))
+    output = operator.run("apply", str(plan), "--yes").stderr
+    hardened_cluster.wait_settled()
+    return Upgraded(hardened_cluster, _webhook_requests(hardened_cluster)[before:], output)
 
 
 def _webhook_requests(lab: Lab) -> list[dict[str, Any]]:
@@ -70,10 +61,8 @@ def _webhook_requests(lab: Lab) -> list[dict[str, Any]]:
     return [json.loads(line) for line in lines if line.startswith("{")]
 
 
-def _assert_anonymous_requests_are_refused(lab: Lab) -> None:
-    for node in lab.spec.control_plane_nodes:
-        assert lab.run(node.name, f"{CODE} --insecure https://{node.address}:{API_PORT}/readyz").out == "401"
-    assert configured(lab, "anonymous-auth") == ["false"]
+def _anonymous(lab: Lab, node: Node) -> str:
+    return lab.run(node.name, f"{CODE} --insecure https://{node.address}:{API_PORT}/readyz").out
 
 
 def _static_pods(lab: Lab, component: str) -> dict[str, Any]:
@@ -83,7 +72,7 @@ def _static_pods(lab: Lab, component: str) -> dict[str, Any]:
 
 
 def test_there_are_no_false_findings(hardened_cluster: Lab, tmp_path: Path) -> None:
-    _assert_anonymous_requests_are_refused(hardened_cluster)
+    assert {_anonymous(hardened_cluster, node) for node in hardened_cluster.spec.control_plane_nodes} == {"401"}
     until("kubelets have run for a minute", 90, lambda: young_kubelets(hardened_cluster))
     before = len(_webhook_requests(hardened_cluster))
     found, texts = findings(hardened_cluster, tmp_path, code=0)
@@ -103,11 +92,12 @@ def test_every_node_is_upgraded(upgraded: Upgraded) -> None:
     kubelets = {n["metadata"]["name"]: kubelet_version(n) for n in nodes}
     assert kubelets == dict.fromkeys((node.name for node in upgraded.lab.nodes), TO)
     assert not [n["metadata"]["name"] for n in nodes if n["spec"].get("unschedulable")]
+    assert f"is at {TO}" in upgraded.output
 
 
 def test_anonymous_requests_are_refused(upgraded: Upgraded) -> None:
     lab = upgraded.lab
-    _assert_anonymous_requests_are_refused(lab)
+    assert {_anonymous(lab, node) for node in lab.spec.control_plane_nodes} == {"401"}
     for pod in _static_pods(lab, "kube-apiserver").values():
         assert "--anonymous-auth=false" in pod["spec"]["containers"][0]["command"]
 
@@ -165,12 +155,3 @@ def test_kubelets_have_serving_certificates_of_the_cluster(upgraded: Upgraded) -
     for node in lab.nodes:
         url = f"https://{node.address}:10250/healthz"
         assert lab.run(node.name, f"{CODE} --cacert /etc/kubernetes/pki/ca.crt {url}").out == "401", node.name
-
-
-def test_the_first_step_can_be_rolled_back(upgraded: Upgraded, tmp_path: Path) -> None:
-    """Keep this test last, because it discards the upgraded cluster."""
-    lab = upgraded.lab
-    lab.restore(AFTER_FIRST_STEP)
-    lab.wait_settled()
-    roll_back_first_step(upgraded.operator, tmp_path)
-    _assert_anonymous_requests_are_refused(lab)
