@@ -45,8 +45,8 @@ runs:
   gate-mutation:
   - {outcome: passed, code: 398ffd3a44d2, commit: d422b46ee546, finished: '2027-01-01T00:58:37Z', seconds: 112}
   hardened:
-  - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T22:19:11Z', seconds: 907, cluster: 349de49c, beside: hops_downloaded}
   - {outcome: failed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T01:43:00Z', seconds: 2045, cluster: 349de49c, explanation: 'The test: it had been merged with two_step, whose snapshot reboots all nodes. This cluster''s webhook then blocked the token of kube-proxy, without which the webhook is unreachable. The merge was reverted.', beside: kept_settings workers}
+  - {outcome: passed, code: 398ffd3a44d2, commit: c9dda6c21f87, finished: '2027-01-02T02:37:17Z', seconds: 641, cluster: 349de49c}
   health_gate:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T16:44:12Z', seconds: 1380, cluster: 1c8dd30d, beside: rollback repair}
   hops_compiled:
