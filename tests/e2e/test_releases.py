@@ -72,7 +72,7 @@ def test_a_cluster_from_a_tutorial_is_upgraded_rolled_back_and_repaired_from_its
         # either the client or the user's own ssh session is the first to notice the shutdown
         assert lines_with(user.types(apply, (8, 255)), "cp1 is this machine")
         until("the reboot of cp1", 300, lambda: "" if reboots.count["cp1"] else "it is not back")
-        assert_upgraded(cluster, new, user.types(apply))
+        assert_upgraded(cluster, new, user.types(apply), etcd_before)
     assert reboots.count == {"cp1": 1, "w1": 1}
     assert {("kubeadm-apply", kind) for kind in ("run", "file", "api")} <= recording.seen_so_far(cluster)
 

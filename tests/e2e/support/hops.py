@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from contextlib import contextmanager
 from itertools import pairwise
 
@@ -14,6 +15,7 @@ from tests.e2e.support.disturbed_upgrade import assert_clean, assert_kubelets_ru
 from tests.e2e.support.nodes import kubelet_versions
 from tests.e2e.support.operator import WAIVER, Operator
 from tests.lab import conda_forge, minors
+from tests.lab.versions import Version
 from tests.support.output import lines_with
 
 RELEASES = (*conda_forge.RELEASES, *(minors.newest(minor) for minor in minors.buildable()[1:]))
@@ -42,12 +44,14 @@ def etcd_version(lab):
     return lab.run("cp1", "/proc/$(pgrep -xo etcd)/exe --version").out.split()[2]
 
 
-def assert_upgraded(cluster, new, upgraded):
+def assert_upgraded(cluster, new, upgraded, etcd_before):
     assert lines_with(upgraded, "All workloads", "healthy"), upgraded
     assert versions(cluster) == {str(new)}
     assert_kubelets_run_from_their_files(cluster)
-    wanted = cluster.run("cp1", f"kubeadm config images list --kubernetes-version {new}").out
-    assert f"/etcd:{etcd_version(cluster)}-" in wanted
+    images = cluster.run("cp1", f"kubeadm config images list --kubernetes-version {new}").out
+    (wanted,) = re.findall(r"/etcd:([\d.]+)-", images)
+    # kubeadm never downgrades etcd, and v1.28.15 has a later patch of it than v1.29.4
+    assert etcd_version(cluster) == max(wanted, etcd_before, key=Version.parse)
     cluster.api.must("POST", MARKER, {"metadata": {"name": "since"}, "data": {"written": "after the upgrade"}})
 
 
@@ -69,8 +73,11 @@ def hop_cluster(old, new):
 
 
 def upgrade(operator, *flags):
+    cluster = operator.lab
+    etcd_before = etcd_version(cluster)
     plan = operator.plan(operator.state.with_name("p.yaml"), *WAIVER, *flags)
-    assert_upgraded(operator.lab, max(operator.lab.spec.versions), operator.run("apply", str(plan), "--yes").stderr)
+    output = operator.run("apply", str(plan), "--yes").stderr
+    assert_upgraded(cluster, max(cluster.spec.versions), output, etcd_before)
 
 
 @contextmanager
