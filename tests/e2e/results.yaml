@@ -97,7 +97,7 @@ runs:
   one_drain:
   - {outcome: passed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T02:09:32Z', seconds: 1591, cluster: 20a6b22b, beside: workers slow_nodes}
   one_node_script:
-  - {outcome: passed, code: 398ffd3a44d2, commit: b23847d34a8f, finished: '2027-01-01T08:43:39Z', seconds: 1511, cluster: 4cbd39a6}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 8bd157758184, finished: '2027-01-02T03:07:56Z', seconds: 534, cluster: 4cbd39a6}
   one_restart:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:23:21Z', seconds: 1089, cluster: c5177ac6, beside: repair two_step}
   packaging:
@@ -151,8 +151,8 @@ runs:
   single_control_plane:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:01:36Z', seconds: 1518, cluster: c5177ac6, beside: released_plans lost_quorum}
   slow_nodes:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 19d866b409a0, finished: '2027-01-01T13:21:28Z', seconds: 1450, cluster: f65b611e}
   - {outcome: failed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T02:16:39Z', seconds: 1332, cluster: 5954c54d, explanation: 'The test: it had just gained the hops'' check of etcd''s version, which expected the 3.5.12 of kubeadm v1.29.4. v1.28.15 already has 3.5.15, and kubeadm never downgrades etcd.', beside: one_drain}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 8bd157758184, finished: '2027-01-02T02:59:02Z', seconds: 1303, cluster: 5954c54d}
   stock_machine:
   - {outcome: passed, code: 398ffd3a44d2, commit: b1c95c8aec2c, finished: '2026-12-31T19:59:57Z', seconds: 1205, cluster: 8320eb47}
   stopped-lives:
