@@ -112,7 +112,7 @@ runs:
   - {outcome: failed, code: 398ffd3a44d2, commit: 3d82818a4db8, finished: '2027-01-01T05:15:44Z', seconds: 283, cluster: 69f0b2b0, explanation: 'The test: its cluster had just changed to the real kubeadm v1.36, which installs etcd 3.6.8, and it did not expect the correct warning that etcd 3.7 needs 3.6.11 first.'}
   - {outcome: passed, code: 398ffd3a44d2, commit: 620565598dab, finished: '2027-01-01T06:24:09Z', seconds: 472, cluster: 69f0b2b0}
   prepare:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 787681c2d5b8, finished: '2027-01-01T23:34:34Z', seconds: 601, cluster: c5177ac6}
+  - {outcome: passed, code: 398ffd3a44d2, commit: 8bd157758184, finished: '2027-01-02T03:17:29Z', seconds: 573, cluster: c5177ac6}
   races:
   - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:42:31Z', seconds: 64}
   rare_actions:
