@@ -19,6 +19,8 @@ class Tag(Enum):
     TRIED = "Tried: "
     NOT_TRIED = "Not tried: "
     """a trial, a forecast or a part of one was skipped"""
+    ENDED = "Ended: "
+    """why the node has ended a trial, a forecast or a backup early"""
     NOT_SAVED = "Not saved: "
     """a part that a backup lacks"""
     CLEANED = "Cleaned: "

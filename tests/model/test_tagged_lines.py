@@ -24,6 +24,7 @@ def meaning(line):
         ("report_failure what fix", Tag.FAILED, "what"),
         ("report_tried a b", Tag.TRIED, "a b"),
         ("report_not_tried why", Tag.NOT_TRIED, "why"),
+        ("report_ended why", Tag.ENDED, "why"),
         ("report_not_saved what", Tag.NOT_SAVED, "what"),
         ("report_document a old /nonexistent", Tag.DOCUMENT, "a old "),
         ("report_no_document a why", Tag.NO_DOCUMENT, "a why"),

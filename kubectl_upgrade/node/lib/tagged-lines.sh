@@ -26,6 +26,11 @@ report_not_tried() {
     printf 'Not tried: %s\n' "$*"
 }
 
+# report_ended WHY: the node has ended its work early. The client continues a sentence with WHY, after "because".
+report_ended() {
+    printf 'Ended: %s\n' "$*"
+}
+
 # report_objects_read PROOF: what a trial has read, for the trials of other nodes (trial-equal-data.sh).
 report_objects_read() {
     printf 'objects-read %s\n' "$1"
