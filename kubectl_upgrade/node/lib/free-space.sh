@@ -1,6 +1,6 @@
 # The directories that an upgrade writes to, and the free space in their file systems.
 
-include container-runtime crio node-binaries
+include container-runtime crio kubelet-eviction node-binaries
 
 # find_existing DIRECTORY: set `existing` to it, or to its nearest parent that exists.
 find_existing() {
