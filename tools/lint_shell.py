@@ -1,4 +1,4 @@
-"""Check the interfaces and branches of the scripts for nodes, and run shellcheck on each together with its libraries.
+"""Check the layers, interfaces and branches of the scripts for nodes, and run shellcheck on each with its libraries.
 
 shellcheck cannot follow `include`, so it reads a copy in which these lines source the files directly, with the same
 line numbers. Arguments select the actions and facts whose path contains one of them. A script that has passed is
@@ -15,9 +15,10 @@ from concurrent.futures import ThreadPoolExecutor
 from os import cpu_count, environ
 from pathlib import Path
 
-from tools import shell_branches, shell_interfaces
+from tools import shell_branches, shell_interfaces, shell_layers
+from tools.shell_files import NODE, scripts_in, with_source_paths
 
-NODE = Path(__file__).parent.parent / "kubectl_upgrade/node"
+SCRIPTS = scripts_in(NODE)
 PASSED = Path(environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "upgrade-cp-shellcheck"
 STANDALONE = {"restricted-facts", "unit-state"}  # helper.sh sources these itself
 INCLUDE = re.compile(
@@ -31,21 +32,21 @@ def libraries(text: str, seen: set[str]) -> list[str]:
     for name in " ".join("".join(groups) for groups in INCLUDE.findall(text)).split():
         if name not in seen:
             seen.add(name)
-            found += [*libraries((NODE / f"lib/{name}.sh").read_text(), seen), name]
+            found += [*libraries(SCRIPTS[f"lib/{name}.sh"].read_text(), seen), name]
     return found
 
 
-def write_copy(script: Path, copy: Path) -> set[str]:
+def write_copy(path: str, copy: Path) -> set[str]:
     """Write a script with its includes resolved. Returns their names."""
     seen: set[str] = set()
 
     def resolve(line: re.Match[str]) -> str:
-        names = [] if script.parent.name == "lib" else libraries(line[0], seen)
+        names = [] if path.startswith("lib/") else libraries(line[0], seen)
         return "; ".join(f". lib/{name}.sh" for name in names) or ":"
 
-    target = copy / script.relative_to(NODE)
+    target = copy / path
     target.parent.mkdir(exist_ok=True)
-    target.write_text(INCLUDE.sub(resolve, script.read_text()))
+    target.write_text(INCLUDE.sub(resolve, SCRIPTS[path].read_text()))
     return seen
 
 
@@ -57,19 +58,18 @@ def digest(files: list[Path]) -> str:
 def main(wanted: list[str]) -> int:
     """Print each finding once. A library that no script includes is a finding, too."""
     shellcheck = shutil.which("shellcheck", path=Path(sys.executable).parent) or "shellcheck"
-    scripts = sorted(NODE.rglob("*.sh"))
     with tempfile.TemporaryDirectory() as directory, ThreadPoolExecutor(cpu_count()) as pool:
         copy = Path(directory)
         shutil.copy(NODE / ".shellcheckrc", copy)
-        included = {script: write_copy(script, copy) for script in scripts}
+        included = {path: write_copy(path, copy) for path in SCRIPTS}
         used = STANDALONE.union(*included.values())
         passed = PASSED / digest([Path(shellcheck), Path(__file__), NODE / ".shellcheckrc"])
         passed.mkdir(parents=True, exist_ok=True)
 
         def check(path: str) -> list[str]:
             # helper.sh sources files without `include`
-            sourced = [NODE / f"lib/{name}.sh" for name in sorted(included[NODE / path])] if "/" in path else scripts
-            record = passed / digest([NODE / path, *sourced])
+            sourced = [f"lib/{name}.sh" for name in sorted(included[path])] if "/" in path else SCRIPTS
+            record = passed / digest([SCRIPTS[file] for file in (path, *sourced)])
             if record.exists():
                 return []
             argv = [shellcheck, "--check-sourced", "--format=gcc", path]
@@ -79,11 +79,13 @@ def main(wanted: list[str]) -> int:
             record.touch()
             return []
 
-        paths = [str(script.relative_to(NODE)) for script in scripts if script.parent.name != "lib"]
+        paths = [path for path in SCRIPTS if not path.startswith("lib/")]
         chosen = [path for path in paths if not wanted or any(part in path for part in wanted)]
         findings = {line for lines in pool.map(check, chosen) for line in lines}
-    findings |= {f"lib/{file.name}: no script includes it" for file in NODE.glob("lib/*.sh") if file.stem not in used}
-    findings.update(shell_interfaces.problems(NODE), shell_branches.problems(NODE))
+    unused = [path for path, file in SCRIPTS.items() if path.startswith("lib/") and file.stem not in used]
+    findings.update(f"{path}: no script includes it" for path in unused)
+    findings = set(with_source_paths(list(findings), NODE))
+    findings.update(shell_layers.problems(NODE), shell_interfaces.problems(NODE), shell_branches.problems(NODE))
     sys.stdout.writelines(f"{line}\n" for line in sorted(findings))
     return 1 if findings else 0
 

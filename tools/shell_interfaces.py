@@ -13,9 +13,9 @@ from functools import cached_property
 from pathlib import Path
 from typing import TypeVar
 
+from tools.shell_files import NODE, scripts_in, with_source_paths
 from tools.shell_syntax import TOP_LEVEL, Scope, ShellSyntaxError, scopes_of
 
-NODE = Path(__file__).parents[1] / "kubectl_upgrade/node"
 ACTION_LIBRARY = "lib/action.sh"
 _CALLBACKS = re.compile(r"\bdefines?\b.*:\n((?:#   .*\n?)+)")
 _SOURCED = re.compile(r"(?:lib/)?[a-z0-9-]+\.sh")
@@ -266,13 +266,12 @@ class _Program:
 def problems(node: Path = NODE) -> list[str]:
     """Every violation of the rules, as `PATH:LINE: message`."""
     scripts = {}
-    for file in sorted(node.rglob("*.sh")):
-        path = str(file.relative_to(node))
+    for path, file in scripts_in(node).items():
         try:
             scripts[path] = Script(scopes_of(file.read_text()))
         except ShellSyntaxError as error:
-            return [f"{path}:{error}"]
-    return Interfaces(scripts).problems()
+            return [f"{file.relative_to(node)}:{error}"]
+    return with_source_paths(Interfaces(scripts).problems(), node)
 
 
 if __name__ == "__main__":

@@ -130,7 +130,7 @@ def changed_files(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             )
 
 
-# how long actions wait for a lock (node/lib/packages.sh)
+# how long actions wait for a lock (node/lib/packages/packages.sh)
 _WAIT_SECONDS = 300
 
 

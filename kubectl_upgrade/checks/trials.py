@@ -10,7 +10,7 @@ from kubectl_upgrade.checks.prerequisites import FOR_TRIAL, install_hint
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.versions import Version
 
-# as in node/lib/trial-stages.sh
+# as in node/lib/trial/trial-stages.sh
 _OLDEST_TARGET = Version.parse("v1.32.0")
 
 

@@ -1,4 +1,4 @@
-"""The API of the cluster's copy. node/lib/trial-relay.sh relays the requests, and lists those that it allows."""
+"""The API of the cluster's copy. node/lib/trial/trial-relay.sh relays the requests, and lists those that it allows."""
 
 from __future__ import annotations
 

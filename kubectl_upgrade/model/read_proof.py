@@ -1,6 +1,6 @@
 """The proof that a trial has read all objects, which goes from one node to another as an argument of the action.
 
-The plan does not contain it. node/lib/trial-equal-data.sh says what it means.
+The plan does not contain it. node/lib/trial/trial-equal-data.sh says what it means.
 """
 
 from __future__ import annotations

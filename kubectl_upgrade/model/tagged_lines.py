@@ -1,6 +1,6 @@
 """The lines in which an action reports a result.
 
-node/lib/tagged-lines.sh prints them, and only this module parses them. Journals and the records on nodes contain these
+lib/tagged-lines.sh prints them, and only this module parses them. Journals and the records on nodes contain these
 lines, so a tag never changes. The text after it may.
 """
 

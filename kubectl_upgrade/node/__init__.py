@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from functools import cache
 from importlib.resources import files
+from importlib.resources.abc import Traversable
 
 _HERE = files(__name__)
 _INCLUDE = re.compile(r"^include (.+)\n", re.MULTILINE)
@@ -13,6 +14,20 @@ _INCLUDE = re.compile(r"^include (.+)\n", re.MULTILINE)
 _LOADS = re.compile(r"\binclude((?: [a-z0-9-]+)+)|\blib/([a-z0-9-]+)\.sh\b")
 _COMMENT = re.compile(r"^\s*#.*", re.MULTILINE)
 _TIME_LIMIT = re.compile(r"^# Time limit: (\d+) s\.$", re.MULTILINE)
+
+
+def _scripts_below(directory: Traversable) -> Iterator[Traversable]:
+    for entry in directory.iterdir():
+        if entry.is_dir():
+            yield from _scripts_below(entry)
+        elif entry.name.endswith(".sh"):
+            yield entry
+
+
+@cache
+def _libraries() -> dict[str, Traversable]:
+    """The libraries by file name. Their directories are layers of the source code, and do not exist on nodes."""
+    return {file.name: file for file in _scripts_below(_HERE / "lib")}
 
 
 @cache
@@ -35,7 +50,7 @@ def inline_libraries(script: str) -> str:
         if name in included:
             return ""
         included.add(name)
-        return resolve(_HERE.joinpath("lib", f"{name}.sh").read_text())
+        return resolve(_libraries()[f"{name}.sh"].read_text())
 
     def resolve(text: str) -> str:
         return _INCLUDE.sub(lambda line: "".join(map(library, line[1].split())), text)
@@ -46,9 +61,8 @@ def inline_libraries(script: str) -> str:
 def bundle() -> dict[str, bytes]:
     """The files that are installed on a node, by path inside the bundle: helper.sh, actions/*.sh, lib/*.sh."""
     found = {"helper.sh": _HERE.joinpath("helper.sh").read_bytes()}
-    for folder in ("actions", "lib"):
-        for file in _HERE.joinpath(folder).iterdir():
-            found[f"{folder}/{file.name}"] = file.read_bytes()
+    found |= {f"actions/{file.name}": file.read_bytes() for file in _scripts_below(_HERE / "actions")}
+    found |= {f"lib/{name}": file.read_bytes() for name, file in _libraries().items()}
     return dict(sorted(found.items()))
 
 

@@ -11,7 +11,7 @@ from kubectl_upgrade.steps.targets import NodeTarget
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OneRestart(Step):
-    """A step that may restart the node's API server with node/lib/one-restart.sh."""
+    """A step that may restart the node's API server with node/lib/restart/one-restart.sh."""
 
     hold_connections: bool = False
     """make clients wait while the only API server restarts; adds expiring firewall rules, and deletes the server's

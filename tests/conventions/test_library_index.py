@@ -12,7 +12,7 @@ def test_the_index_is_current():
 def test_a_row_has_the_first_sentence_and_the_public_functions(tmp_path):
     library = tmp_path / "a.sh"
     library.write_text("#!/bin/sh\n# Uses b.sh\n# twice. Details.\n\none() {\n}\n_two() {\n}\nthree() (\n)\n")
-    assert library_index.row(library) == "| [a](lib/a.sh) | Uses b.sh twice. | `one`, `three` |\n"
+    assert library_index.row(library) == f"| [a](lib/{tmp_path.name}/a.sh) | Uses b.sh twice. | `one`, `three` |\n"
 
 
 def test_the_comment_of_a_function_is_not_a_heading(tmp_path):

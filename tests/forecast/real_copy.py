@@ -12,7 +12,6 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from kubectl_upgrade import node
 from kubectl_upgrade.forecast import cluster_copy
 from kubectl_upgrade.forecast.drains import Drains, evaluate_drains
 from kubectl_upgrade.forecast.result import Forecast
@@ -20,9 +19,9 @@ from kubectl_upgrade.world import RealClock
 from kubectl_upgrade.world.kubeconfig import KubernetesOptions
 from kubectl_upgrade.world.kubernetes import KubernetesCluster
 from tests.lab.until import until
+from tests.support.node.bundle import write_bundle
 from tests.world.real_api import api_server, built, free_ports, running
 
-NODE = Path(node.__file__).parent
 FENCE = ("0" * 32, "1", "0" * 16)
 _SERVE = 'lib=$1/lib; . "$lib/action.sh"; trial_dir=$2 url=$3; include trial-relay; serve_client'
 _CERTIFICATE = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /O=system:masters/CN=admin"
@@ -64,7 +63,7 @@ class RealCopy:
         """Run the relay for one session."""
         keep = self.directory / f"keep-{FENCE[0]}"
         environment = {"PATH": "/usr/sbin:/usr/bin:/bin", "LC_ALL": "C", "UPGRADE_CP_KEEP": str(keep)}
-        argv = ["/bin/sh", "-c", _SERVE, "sh", str(NODE), str(self.directory), self.url]
+        argv = ["/bin/sh", "-c", _SERVE, "sh", str(self.directory / "bundle"), str(self.directory), self.url]
         with subprocess.Popen(argv, env=environment) as relay:
             try:
                 until("the relay listens", 30, lambda: "" if (keep / "pipes/in").exists() else "it does not")
@@ -119,7 +118,7 @@ def real_copy(directory: Path, admission: str = "--admission-control=") -> Itera
     if not certificate.exists():
         subprocess.run([*_CERTIFICATE.split(), "-out", certificate, "-keyout", key], check=True, capture_output=True)
         (directory / "certificate-authority").symlink_to("certificates/apiserver.crt")
-        (directory / "bundle").symlink_to(NODE)
+        write_bundle(directory / "bundle")
         (directory / "fence").write_text(" ".join(FENCE) + "\n")
     with api_server(directory, f"--client-ca-file={certificate}", admission=admission) as access:
         admin = access("admin")

@@ -10,7 +10,7 @@ from kubectl_upgrade import node
 from kubectl_upgrade.model.tagged_lines import Tag
 
 NODE = Path(node.__file__).parent
-LIBRARY = NODE / "lib/tagged-lines.sh"
+LIBRARY = NODE / "lib/action/tagged-lines.sh"
 
 
 def meaning(line):

@@ -9,7 +9,7 @@ import pytest
 
 from tests.support.node.machine import NODE
 
-LIBRARY = NODE / "lib/exchange-undo.sh"
+LIBRARY = NODE / "lib/restart/exchange-undo.sh"
 # the exchange has replaced api.yaml and etcd.yaml and added new.yaml; kubelet.yaml was not reached
 EXCHANGED = """
 set -e

@@ -13,7 +13,7 @@ from kubectl_upgrade import node
 from tests.support.node.machine import NODE
 from tests.support.node.slowness import slow_clock
 
-LIBRARY = (NODE / "lib/time-limits.sh").read_text()
+LIBRARY = (NODE / "lib/base/time-limits.sh").read_text()
 
 
 def run(script, shell="dash"):

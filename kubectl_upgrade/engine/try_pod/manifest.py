@@ -41,7 +41,7 @@ def pod_manifest(  # noqa: PLR0913 - everything that differs between test pods
         "name": "pause",
         "image": image,
         "imagePullPolicy": "Never",
-        # node/lib/test-pod.sh tells the container from the sandbox by this variable
+        # node/lib/trial/test-pod.sh tells the container from the sandbox by this variable
         "env": [{"name": "UPGRADE_CP_TRY_POD", "value": "yes"}],
         # Zero requests fit on any node. Quotas and policies often require all four values.
         "resources": {"requests": {"cpu": "0", "memory": "0"}, "limits": {"cpu": "250m", "memory": "64Mi"}},

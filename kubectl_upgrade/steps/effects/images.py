@@ -5,7 +5,7 @@ from __future__ import annotations
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.effects import Effects, Site, command, only, other
 
-# node/lib/containerd-snapshots.sh. Everything else that a trial does stays in its own namespaces.
+# node/lib/runtime/containerd-snapshots.sh. Everything else that a trial does stays in its own namespaces.
 TRIAL_EFFECTS = (command("ctr snapshots {unpack,view,label,rm} *", "temporary views of images"),)
 
 

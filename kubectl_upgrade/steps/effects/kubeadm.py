@@ -1,4 +1,4 @@
-"""What kubeadm changes, and what node/lib/kubeadm.sh does around it."""
+"""What kubeadm changes, and what node/lib/kubeadm/kubeadm.sh does around it."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ KUBELET_SETTINGS = file("/var/lib/kubelet/{config.yaml,instance-config.yaml,kube
 KUBEADM_BACKUPS = file("/etc/kubernetes/tmp/", "kubeadm's backups")
 HEALTH_CHECK = api("{create,delete}", "jobs", "kube-system/upgrade-health-check*")
 SOCKET_ANNOTATION = api("patch", "nodes", NODE, "kubeadm's cri-socket annotation")
-# node/lib/node-copy.sh: kubeadm moves the runtime's socket from the Node to this file, so it cannot stay in the copy
+# lib/node-copy.sh: kubeadm moves the runtime's socket from the Node to this file, so it cannot stay in the copy
 ON_COPY = (file("/var/lib/kubelet/instance-config.yaml", "if missing"), SOCKET_ANNOTATION)
 CLUSTER_CONFIGURATION = (
     api("{create,update}", "configmaps", "kube-system/{kubeadm,kubelet}-config"),
@@ -40,7 +40,7 @@ def upgrade(words: str, patches: str, ignored: tuple[str, ...] = (), note: str =
 
 
 def add_ons(configuration: ClusterConfiguration) -> Effects:
-    """kubeadm's phase `addon`, and node/lib/kept-settings.sh after it."""
+    """kubeadm's phase `addon`, and node/lib/kubeadm/kept-settings.sh after it."""
     write = "{create,update}"
     if not configuration.dns_disabled:
         yield api(write, "{deployments,configmaps,serviceaccounts}", "kube-system/coredns")
@@ -58,7 +58,7 @@ def add_ons(configuration: ClusterConfiguration) -> Effects:
 
 
 def speed_ups(*, shortens_grace: bool, nudges: bool) -> Effects:
-    """node/lib/apiserver-grace.sh and node/lib/nudge-kubelet.sh."""
+    """node/lib/restart/apiserver-grace.sh and node/lib/kubeadm/nudge-kubelet.sh."""
     if shortens_grace:
         yield other("sends the old API server a second SIGTERM")
     if nudges:

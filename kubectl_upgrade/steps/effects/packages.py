@@ -15,7 +15,7 @@ _HOLD = command("apt-mark hold *", "restores the holds")
 
 
 def download_kubernetes(family: str, version: Version) -> Effects:
-    """node/lib/fetch-packages.sh."""
+    """node/lib/packages/fetch-packages.sh."""
     names = "{kubeadm,kubelet,kubectl}"
     if family == "binary":
         return (command(f"curl --output */{names}*", "to the run's directory"),)
@@ -31,7 +31,7 @@ def download_updates(family: str) -> Effects:
 
 
 def download_containerd(family: str) -> Effects:
-    """node/lib/containerd-package.sh."""
+    """node/lib/containerd/containerd-package.sh."""
     for manager in _managers(family):
         yield from _download(manager, "containerd*", "download containerd*")
         yield from _trust_new_keys(manager)
@@ -72,7 +72,7 @@ def install(family: str, names: str, version: str = "*") -> Effects:
 
 
 def install_kubeadm(family: str, version: Version) -> Effects:
-    """node/lib/install-packages.sh: install_kubeadm."""
+    """node/lib/packages/install-packages.sh: install_kubeadm."""
     if family != "binary":
         yield file(_SOURCES[family], f"Kubernetes' URL, to {version.line}")
     if family in {"dnf", "zypper"}:
@@ -82,7 +82,7 @@ def install_kubeadm(family: str, version: Version) -> Effects:
 
 
 def install_kubelet(family: str, version: Version) -> Effects:
-    """node/lib/install-packages.sh: install_kubelet."""
+    """node/lib/packages/install-packages.sh: install_kubelet."""
     yield from install(family, "{kubelet,kubectl}", f"{version.bare}-*")
     if family != "binary":
         yield file("/usr/bin/kubelet", "keeps the running file in place")
@@ -90,7 +90,7 @@ def install_kubelet(family: str, version: Version) -> Effects:
 
 
 def reinstall_kubelet(family: str) -> Effects:
-    """node/lib/kubelet-revert.sh."""
+    """node/lib/packages/kubelet-revert.sh."""
     if family == "apt":
         return (command("apt-get install */kubelet_*.deb"), _HOLD)
     return install(family, "kubelet")
@@ -109,7 +109,7 @@ def install_updates(family: str) -> Effects:
 
 
 def install_containerd(family: str) -> Effects:
-    """node/lib/containerd-package.sh."""
+    """node/lib/containerd/containerd-package.sh."""
     for manager in _managers(family):
         if manager == "apt":
             yield command("apt-get install */containerd*.deb")

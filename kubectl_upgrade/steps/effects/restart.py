@@ -7,7 +7,7 @@ from kubectl_upgrade.steps.effects import Effect, Effects, command, file, only, 
 from kubectl_upgrade.steps.effects.kubeadm import STALE_PODS
 
 RESTART_KUBELET = command("systemctl restart kubelet")
-# node/lib/virtual-ip-move.sh
+# node/lib/restart/virtual-ip-move.sh
 VIRTUAL_IP = tuple(
     only(
         "if this node holds the endpoint's virtual IP",
@@ -18,7 +18,7 @@ VIRTUAL_IP = tuple(
         file("/etc/systemd/system/keepalived.service.d/99-upgrade-cp.conf"),
     )
 )
-# node/lib/connection-hold.sh
+# node/lib/restart/connection-hold.sh
 CONNECTION_HOLD = (
     command("nft *upgrade-cp-hold*", "a table of that name, which delays new connections to the API"),
     command("nft delete table inet upgrade-cp-hold"),
@@ -37,14 +37,14 @@ def kubelet_binary(family: str) -> Effect:
 
 
 def before_stop(configuration: ClusterConfiguration) -> Effects:
-    """node/lib/before-stop.sh, on a control plane."""
+    """node/lib/restart/before-stop.sh, on a control plane."""
     if configuration.etcd == "stacked":
         yield command("etcdctl move-leader *", "if it leads")
     yield from VIRTUAL_IP
 
 
 def exchange() -> Effects:
-    """node/lib/one-restart.sh, on any node."""
+    """node/lib/restart/one-restart.sh, on any node."""
     yield file("/etc/systemd/system/kubelet.service.d/99-upgrade-cp.conf", "temporary")
     yield command("systemctl daemon-reload")
     yield command("systemctl {stop,reset-failed,start} kubelet")
@@ -52,7 +52,7 @@ def exchange() -> Effects:
 
 
 def one_restart(configuration: ClusterConfiguration, *, hold: bool) -> Effects:
-    """node/lib/one-restart.sh, on a control plane."""
+    """node/lib/restart/one-restart.sh, on a control plane."""
     yield from before_stop(configuration)
     if hold:
         yield from CONNECTION_HOLD

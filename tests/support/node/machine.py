@@ -15,10 +15,12 @@ from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.world import FactOutput
 from tests.lab.place import Place
 from tests.node.systems import SYSTEM
+from tests.support.node.bundle import write_bundle
 
 NODE = Path(__file__).parents[3] / "kubectl_upgrade" / "node"
 KEEP = "/var/lib/upgrade-cp/keep-0123"
 ROOT = "/mnt/root"
+BUNDLE = "/mnt/bundle"  # every machine has it at /srv
 # A machine is an overlay in memory that no other process sees. It is gone when its process ends.
 # The lab's cache, which has the real kubeadm and etcd, is mounted read-only at the same path as outside.
 MEMORY = f"mount -t tmpfs tmpfs /mnt && mkdir {ROOT} && echo up && exec sleep infinity"
@@ -226,7 +228,7 @@ class Overlays:
         start = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "/bin/sh", "-c", START, "sh", below, name]
         if offline:
             enter += ["unshare", "--net", "/bin/sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
-        with sleeping(*enter, *start, NODE, self.repository, Place.default().cache) as pid:
+        with sleeping(*enter, *start, BUNDLE, self.repository, Place.default().cache) as pid:
             yield Machine(int(Path(f"/proc/{pid}/task/{pid}/children").read_text()), name, offline=offline)
 
 
@@ -234,6 +236,7 @@ class Overlays:
 def system_overlays(repository: Path) -> Iterator[Overlays]:
     """Set up the system under test."""
     with sleeping("unshare", "--mount", "/bin/sh", "-c", MEMORY) as pid:
+        write_bundle(Path(f"/proc/{pid}/root{BUNDLE}"))
         overlays = Overlays(pid, repository, str(SYSTEM.root()))
         if SYSTEM.setup:
             with overlays.boot("system") as machine:
