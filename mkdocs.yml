@@ -37,6 +37,7 @@ nav:
     - How an upgrade works: guides/upgrade.md
     - Upgrade a production cluster: guides/production.md
     - Installation: guides/install.md
+    - Update from an earlier commit: guides/updating.md
     - Access and settings: guides/access.md
     - Coming from another tool: guides/coming-from.md
   - Planning:

@@ -21,6 +21,8 @@ Plans, policies, settings, unfinished runs and backups of earlier releases keep 
 able to read new plans, so update every machine that validates or applies them. The [changelog](../../CHANGELOG.md)
 lists what to do when you update.
 
+No version has been tagged yet, so an *earlier release* is an earlier commit that was installed from a checkout.
+
 ## Renamed fields
 
 Older plans may use another name for these fields, which gives the same digest. [Warnings](warnings.md) use it too,
