@@ -99,5 +99,6 @@ nav:
   - Architecture: internals/architecture.md
   - How connections are held: internals/holding-connections.md
   - The test suites: internals/testing.md
+  - Test results: internals/test-results.md
   - Other measurements: internals/measurements.md
   - Releases: internals/releases.md

@@ -1,4 +1,4 @@
-"""The page of what was tested agrees with the scenarios, the suites and their results."""
+"""The pages of what was tested agree with the scenarios, the suites and their results."""
 
 import re
 from pathlib import Path
@@ -20,11 +20,11 @@ def test_the_generated_tables_are_current():
     tables = page.tables()
     for file in page.PUBLISHED:
         assert file.read_text() == page.with_tables(file.read_text(), tables), "run make docs"
-    assert page.GENERATED.findall(page.PAGE.read_text()) == list(tables)
+    assert page.GENERATED.findall(page.SUMMARY.read_text() + page.PAGE.read_text()) == list(tables)
 
 
 def test_only_the_generated_tables_name_scenarios():
-    prose = page.GENERATED.sub("", page.PAGE.read_text())
+    prose = page.GENERATED.sub("", page.SUMMARY.read_text() + page.PAGE.read_text())
     assert re.findall(r"`(?:tests/e2e/)?(test_\w+\.py)`", prose) == []
 
 

@@ -18,7 +18,10 @@ from tests.support.output import lines_with
 
 pytestmark = pytest.mark.before_release
 SCENARIO = {
-    "proves": "Following the diagnosis of `plan --repair` fixes each of 23 breakages. Swap is a stand-in.",
+    "proves": (
+        "Following the diagnosis of `plan --repair` fixes each of 23 breakages. Enabled swap is imitated with a fake "
+        "`/proc/swaps`."
+    ),
     "nodes": ["1+1"],
     "versions": "v1.33",
 }

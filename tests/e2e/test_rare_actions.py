@@ -22,7 +22,10 @@ from tests.support.etcd_stages import with_etcd_patch, with_move_etcd
 
 pytestmark = pytest.mark.before_release
 SCENARIO = {
-    "proves": "Two steps by kubeadm work, and so do OS updates and a reboot from a directory of plans.",
+    "proves": (
+        "A `--two-step` upgrade works when kubeadm restarts the components. A directory of plans installs OS updates "
+        "and reboots the node."
+    ),
     "nodes": ["1+0"],
     "versions": "v1.36 to v1.37",
 }
