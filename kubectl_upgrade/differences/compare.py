@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
-from typing import TypeAlias
+from typing import NamedTuple, TypeAlias
 
 from kubectl_upgrade.differences import diff, kubelet
 from kubectl_upgrade.differences.diff import as_flags, as_text, as_yaml, difference, parsed_flags, parsed_yaml
@@ -75,6 +75,13 @@ class Comparison:
         )
 
 
+class _Texts(NamedTuple):
+    """A document before and after the trial."""
+
+    old: str
+    new: str
+
+
 def shows_differences(step: Step) -> bool:
     """Whether the step reports documents. The first trial of a two-step upgrade has only an intermediate state."""
     return isinstance(step, TryKubelet) or (isinstance(step, TryControlPlane) and step.emulated == "none")
@@ -93,9 +100,7 @@ def compare(output: str, version: Version, node: Machine) -> Comparison:
         why = next((reasons[part] for part in parts if part in reasons), "")
         if not why and ((name, "old") in sent or (name, "new") in sent):
             try:
-                olds = tuple(sent[one, "old"] for one in parts)
-                news = tuple(sent[one, "new"] for one in parts if one != kubelet.INSTANCE_CONFIG)
-                differences |= _differences(name, version, olds, news)
+                differences |= _differences(name, version, sent)
             except diff.NotComparableError as error:
                 why = str(error)
             except Exception:  # noqa: BLE001 - a difference never stops a run, and the message might quote a secret
@@ -118,18 +123,43 @@ def _decoded(encoded: str) -> str:
     return base64.b64decode(encoded, validate=True).decode("utf-8-sig", errors="replace")
 
 
-@lru_cache(maxsize=32)  # most workers have the same files
-def _differences(name: str, version: Version, olds: tuple[str, ...], news: tuple[str, ...]) -> dict[str, Lines]:
-    before, after = [*map(_decoded, olds)], _decoded(news[0])
+def _differences(name: str, version: Version, sent: Mapping[tuple[str, str], str]) -> dict[str, Lines]:
+    def texts(document: str) -> _Texts:
+        return _Texts(old=_decoded(sent[document, "old"]), new=_decoded(sent[document, "new"]))
+
     if name in _MANIFESTS:
-        return {name: difference(parsed_yaml(before[0]), parsed_yaml(after), as_yaml)}
+        return _manifest_differences(name, texts(name))
     if name in _CONFIG_MAPS:
-        return {_display_name(name): tuple(_config_map(_data(before[0]), _data(after)))} if before[0] or after else {}
-    old = parsed_yaml(before[0]), parsed_flags(before[1]), parsed_yaml(before[2])
-    written = kubelet.new_files(version, parsed_yaml(after), parsed_flags(_decoded(news[1])), old[2])
-    layouts: tuple[diff.Layout, ...] = (as_yaml, as_flags, as_yaml)
-    files = zip(_KUBELET_FILES, old, written, layouts, strict=True)
-    return {file: difference(was, will, layout) for file, was, will, layout in files if was or will}
+        return _config_map_differences(name, texts(name))
+    instance_config = _decoded(sent[kubelet.INSTANCE_CONFIG, "old"])
+    return _kubelet_differences(version, texts(kubelet.CONFIG), texts(kubelet.FLAGS), instance_config)
+
+
+def _manifest_differences(name: str, manifest: _Texts) -> dict[str, Lines]:
+    return {name: difference(parsed_yaml(manifest.old), parsed_yaml(manifest.new), as_yaml)}
+
+
+def _config_map_differences(name: str, config_map: _Texts) -> dict[str, Lines]:
+    if not config_map.old and not config_map.new:
+        return {}
+    return {_display_name(name): tuple(_config_map(_data(config_map.old), _data(config_map.new)))}
+
+
+@lru_cache(maxsize=32)  # most workers have the same files
+def _kubelet_differences(version: Version, config: _Texts, flags: _Texts, instance_config: str) -> dict[str, Lines]:
+    """A dry run does not write instance-config.yaml, so the new one is derived from the other files."""
+    old_config, old_flags, old_instance = parsed_yaml(config.old), parsed_flags(flags.old), parsed_yaml(instance_config)
+    new_config, new_flags, new_instance = kubelet.new_files(
+        version, parsed_yaml(config.new), parsed_flags(flags.new), old_instance
+    )
+    differences = {}
+    if old_config or new_config:
+        differences[kubelet.CONFIG] = difference(old_config, new_config, as_yaml)
+    if old_flags or new_flags:
+        differences[kubelet.FLAGS] = difference(old_flags, new_flags, as_flags)
+    if old_instance or new_instance:
+        differences[kubelet.INSTANCE_CONFIG] = difference(old_instance, new_instance, as_yaml)
+    return differences
 
 
 def _data(config_map: str) -> dict[str, str]:

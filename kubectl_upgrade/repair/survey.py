@@ -15,6 +15,15 @@ from kubectl_upgrade.world import Machine
 _LOOPBACK = frozenset({"localhost", "127.0.0.1", "::1"})
 
 
+@dataclass(frozen=True, slots=True)
+class _Source:
+    """Something that lists control planes."""
+
+    name: str
+    current: bool
+    """False if it may still list one that has been removed"""
+
+
 @dataclass(slots=True)
 class Absent:
     """A control plane that was not found."""
@@ -110,34 +119,46 @@ class Survey:
         """The control planes that any source knows, and that were not found."""
         found = {word for node in self.control_planes for word in (node.name, node.machine.address)}
         absent: list[Absent] = []
-        for machine, source, current in self._expected():
+        for machine, source in self._expected():
             aliases = {machine.name, machine.address}
-            if aliases & found or (machine.name in self.nodes and not current):
+            if aliases & found or (machine.name in self.nodes and not source.current):
                 continue
             if same := next((one for one in absent if one.aliases & aliases), None):
                 same.machines.append(machine)
-                if current and not same.current:
-                    same.source, same.current = source, True
+                if source.current and not same.current:
+                    same.source, same.current = source.name, True
             else:
-                absent.append(Absent([machine], source, current))
+                absent.append(Absent([machine], source.name, source.current))
         return absent
 
-    def _expected(self) -> Iterator[tuple[Machine, str, bool]]:
+    def _expected(self) -> Iterator[tuple[Machine, _Source]]:
         """Nodes come before members, because the operator knows a machine by the name of its Node."""
-        nodes = self.control_planes
-        yield from ((machine, "the API", True) for machine in (*self.listed("control-plane"), *self.from_api))
-        yield from ((machine, "an earlier command", not self.knows_peers) for machine in self.remembered)
-        lists = [(self.members, "etcd", True)]
-        for node in nodes:
+        for machine in (*self.listed("control-plane"), *self.from_api):
+            yield machine, _Source("the API", current=True)
+        for machine in self.remembered:
+            yield machine, _Source("an earlier command", current=not self.knows_peers)
+        for members, source in self._member_lists():
+            for member in members:
+                if self._is_missing(member, source):
+                    name = member.name if is_node_name(member.name) else member.host
+                    yield Machine(name, member.host), source
+
+    def _member_lists(self) -> Iterator[tuple[tuple[Member, ...], _Source]]:
+        yield self.members, _Source("etcd", current=True)
+        for node in self.control_planes:
             if node.data:
-                lists.append((node.data.members, f"the database on {node.name}", False))
+                yield node.data.members, _Source(f"the database on {node.name}", current=False)
             if isinstance(node.snapshot, Data):
-                lists.append((node.snapshot.members, "the snapshot", False))
+                yield node.snapshot.members, _Source("the snapshot", current=False)
             if node.etcd and not self.knows_peers:
-                lists.append((node.etcd.initial_members, f"etcd's manifest on {node.name}", True))
-        removed = {member_id for node in nodes if node.data for member_id in node.data.removed}
-        for members, source, current in lists:
-            for one in members:
-                is_found = any(n.etcd and (n.etcd.is_member(one) or n.etcd.peer_url == one.peer_url) for n in nodes)
-                if not is_found and one.host not in _LOOPBACK and (current or one.id not in removed):
-                    yield Machine(one.name if is_node_name(one.name) else one.host, one.host), source, current
+                yield node.etcd.initial_members, _Source(f"etcd's manifest on {node.name}", current=True)
+
+    def _is_missing(self, member: Member, source: _Source) -> bool:
+        """Whether the member should exist, but runs on none of the nodes that were found."""
+        if member.host in _LOOPBACK:
+            return False
+        found = (node.etcd for node in self.control_planes if node.etcd)
+        if any(etcd.is_member(member) or etcd.peer_url == member.peer_url for etcd in found):
+            return False
+        was_removed = any(member.id in node.data.removed for node in self.control_planes if node.data)
+        return source.current or not was_removed

@@ -2,17 +2,41 @@
 
 include common rpm-versions
 
+# Print the installed kernels, in the format of `uname -r`.
+_installed_kernels() {
+    local file
+    for file in /boot/vmlinuz-* /usr/lib/modules/*/vmlinuz; do
+        [ -e "$file" ] || continue
+        file=${file%/vmlinuz}
+        file=${file##*/}
+        echo "${file#vmlinuz-}"
+    done
+}
+
+# _flavour_of KERNEL: print what follows its version, such as `cloud-amd64` for 6.1.0-28-cloud-amd64.
+_flavour_of() {
+    echo "${1##*[0-9][-.+]}"
+}
+
+# Print the running kernel, and the installed ones of its flavour. A machine may have both amd64 and cloud-amd64.
+_kernels_of_running_flavour() {
+    local running kernel
+    running=$(uname -r)
+    echo "$running"
+    _installed_kernels | while read -r kernel; do
+        if [ "$(_flavour_of "$kernel")" = "$(_flavour_of "$running")" ]; then
+            echo "$kernel"
+        fi
+    done
+}
+
 # Print the newest installed kernel of the running flavour, in the format of `uname -r`.
 newest_kernel() {
-    local flavour file
-    flavour=$(uname -r | sed 's/.*[0-9][-.+]//')
-    for file in /boot/vmlinuz-* /usr/lib/modules/*/vmlinuz; do
-        [ ! -e "$file" ] || echo "$file"
-    done | sed 's#/vmlinuz$##; s#.*/##; s/^vmlinuz-//' | {
-        uname -r
-        # a machine may have both amd64 and cloud-amd64
-        sed -n "h; s/.*[0-9][-.+]//; /^$flavour\$/ { g; p; }"
-    } | if command -v rpm >/dev/null; then rpm_newest; else sort -V | tail -n 1; fi
+    if command -v rpm >/dev/null; then
+        _kernels_of_running_flavour | rpm_newest
+    else
+        _kernels_of_running_flavour | sort -V | tail -n 1
+    fi
 }
 
 # Print the bytes that one more kernel needs in /boot, estimated from the running one.
