@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from functools import cache
 from importlib.resources import files
 from importlib.resources.abc import Traversable
@@ -12,6 +12,8 @@ _HERE = files(__name__)
 _INCLUDE = re.compile(r"^include (.+)\n", re.MULTILINE)
 # Actions also include libraries in branches and subshells, and source, run or copy a few by their path.
 _LOADS = re.compile(r"\binclude((?: [a-z0-9-]+)+)|\blib/([a-z0-9-]+)\.sh\b")
+# An action runs another one by its path. `$family` stands for the node's package family.
+_RUNS = re.compile(r'"\$\{0%/\*\}/(\$family-)?([a-z0-9-]+)\.sh"')
 _COMMENT = re.compile(r"^\s*#.*", re.MULTILINE)
 _TIME_LIMIT = re.compile(r"^# Time limit: (\d+) s\.$", re.MULTILINE)
 
@@ -34,6 +36,11 @@ def _libraries() -> dict[str, Traversable]:
 def fact(name: str) -> str:
     """The whole script that observes one fact (`etcd`). FileNotFoundError when there is no such fact."""
     return "set -u\n" + inline_libraries(_HERE.joinpath("facts", f"{name}.sh").read_text())
+
+
+def fact_names() -> list[str]:
+    """The names of all facts, including those of repairs."""
+    return sorted(file.name.removesuffix(".sh") for file in _scripts_below(_HERE / "facts"))
 
 
 def fact_seconds(name: str) -> int:
@@ -66,24 +73,41 @@ def bundle() -> dict[str, bytes]:
     return dict(sorted(found.items()))
 
 
-def scripts_for(actions: Iterable[str]) -> dict[str, str]:
-    """The texts of these actions, of helper.sh, which starts them, and of every library that they can load, by path."""
-    texts = {path: content.decode() for path, content in bundle().items()}
-    own = [f"actions/{action}.sh" for action in actions]
-    found: set[str] = set()
-    pending = [*own, "helper.sh"] if own else []
+def scripts_for(actions: Iterable[str], *, facts: Iterable[str] = (), families: Collection[str] = ()) -> dict[str, str]:
+    """The texts of these actions and facts, of the scripts that install and start them, and of all that they can run or
+    load on nodes of these package families, by path. What only facts need comes last.
+    """
+    changing = [f"actions/{action}.sh" for action in dict.fromkeys(actions)]
+    reading = [f"facts/{name}.sh" for name in facts]
+    return _reachable([*changing, "helper.sh", "install.sh"], families) | _reachable(["probe.sh", *reading], families)
+
+
+def _reachable(first: list[str], families: Collection[str]) -> dict[str, str]:
+    texts: dict[str, str] = {}
+    pending = list(first)
     while pending:
         path = pending.pop()
-        if path in texts and path not in found:  # a message may contain the word `include`, too
-            found.add(path)
-            for included, by_path in _LOADS.findall(_COMMENT.sub("", texts[path])):
-                pending += (f"lib/{name}.sh" for name in (included or by_path).split())
-    return {path: texts[path] for path in (*own, *sorted(found.difference(own)))}
+        if path not in texts:
+            file = _libraries()[path.removeprefix("lib/")] if path.startswith("lib/") else _HERE / path
+            texts[path] = file.read_text()
+            pending += _used_by(texts[path], families)
+    return {path: texts[path] for path in (*first, *sorted(texts))}
+
+
+def _used_by(script: str, families: Collection[str]) -> Iterator[str]:
+    code = _COMMENT.sub("", script)
+    for included, by_path in _LOADS.findall(code):
+        # a message may contain the word `include`, too
+        yield from (f"lib/{name}.sh" for name in (included or by_path).split() if f"{name}.sh" in _libraries())
+    for of_family, action in _RUNS.findall(code):
+        if of_family:
+            yield from (f"actions/{family}-{action}.sh" for family in families)
+        else:
+            yield f"actions/{action}.sh"
 
 
 def lasting_bundle() -> dict[str, bytes]:
     """The bundle that an administrator installs for good. It has the facts, too: nothing is piped to a shell there."""
-    names = (file.name.removesuffix(".sh") for file in _HERE.joinpath("facts").iterdir())
-    facts = {f"facts/{name}.sh": fact(name).encode() for name in names}
+    facts = {f"facts/{name}.sh": fact(name).encode() for name in fact_names()}
     probe = inline_libraries(_HERE.joinpath("probe.sh").read_text()).encode()
     return dict(sorted({**bundle(), **facts, "probe.sh": probe}.items()))

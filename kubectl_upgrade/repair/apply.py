@@ -27,7 +27,7 @@ from kubectl_upgrade.repair.plan import HOP, RepairNode, RepairPlan
 from kubectl_upgrade.repair.plan_file import repair_plan, write_repair
 from kubectl_upgrade.repair.run import RepairRun
 from kubectl_upgrade.repair.stages import Stages
-from kubectl_upgrade.repair.steps import Call, action_of
+from kubectl_upgrade.repair.steps import LAST_STEP, Call, action_of
 from kubectl_upgrade.world import World
 
 T = TypeVar("T")
@@ -188,9 +188,7 @@ async def _test_writes(run: RepairRun) -> None:
 
     async def test(node: RepairNode) -> None:
         try:
-            await run.act(
-                StepId(HOP, "result", node.name, "test-write"), action_of("test-write", Call(run.plan, node.name))
-            )
+            await run.act(StepId(HOP, "result", node.name, LAST_STEP), action_of(LAST_STEP, Call(run.plan, node.name)))
         except StepError as error:
             errors[node.name] = error.message
 

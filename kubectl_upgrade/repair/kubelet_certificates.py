@@ -12,10 +12,8 @@ from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.repair.node_state import observe
 from kubectl_upgrade.repair.plan import RepairNode
 from kubectl_upgrade.repair.run import RepairRun
-from kubectl_upgrade.repair.steps import LIMIT_SECONDS
+from kubectl_upgrade.repair.steps import ISSUE
 from kubectl_upgrade.steps.base import Action
-
-ISSUE = Action("issue-kubelet-certificates", (), LIMIT_SECONDS)
 
 
 @dataclass(slots=True)

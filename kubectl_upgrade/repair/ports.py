@@ -14,10 +14,7 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.repair.plan import HOP, EtcdRepair
 from kubectl_upgrade.repair.run import RepairRun
-from kubectl_upgrade.repair.steps import LIMIT_SECONDS
-from kubectl_upgrade.steps.base import Action
-
-LISTEN = Action("listen-on-etcd-ports", (), LIMIT_SECONDS)
+from kubectl_upgrade.repair.steps import LISTEN
 
 
 @dataclass(slots=True)

@@ -8,6 +8,13 @@ from dataclasses import dataclass
 from kubectl_upgrade.repair.plan import MEMBERS, EtcdRepair, RepairPlan
 from kubectl_upgrade.steps.base import Action
 
+# The actions have their own limits, which grow with the database. This one only ends the wait for a node that hangs.
+LIMIT_SECONDS = 6 * 3600
+ISSUE = Action("issue-kubelet-certificates", (), LIMIT_SECONDS)
+LISTEN = Action("listen-on-etcd-ports", (), LIMIT_SECONDS)
+# follows the stages of every plan, on its control planes
+LAST_STEP = "test-write"
+
 
 @dataclass(frozen=True, slots=True)
 class Call:
@@ -38,6 +45,8 @@ class RepairStep:
     arguments: Callable[[Call], tuple[str, ...]] = lambda _: ()
     changes: bool = True
     """False if it leaves the cluster as it is"""
+    control_plane_action: Action | None = None
+    """a further action that it may need on a control plane, which need not be its own node"""
 
 
 def source_argument(source: str) -> str:
@@ -69,7 +78,9 @@ def _cluster_to_join(call: Call) -> tuple[str, ...]:
 STEPS: Mapping[str, RepairStep] = {
     "renew-expired-certificates": RepairStep("renew the certificates and restart the components", _renewal),
     "renew-kubelet-certificate": RepairStep(
-        "install a kubelet certificate that a control plane issues", lambda call: (call.node,)
+        "install a kubelet certificate that a control plane issues",
+        lambda call: (call.node,),
+        control_plane_action=ISSUE,
     ),
     "wait-api-server": RepairStep("wait until etcd has quorum and the API server is ready", changes=False),
     "backup-etcd": RepairStep(
@@ -81,6 +92,7 @@ STEPS: Mapping[str, RepairStep] = {
         "test the node's disks, manifests and ports, and copy etcd's binaries",
         lambda call: ("restore" if _copy(call) else "join",),
         changes=False,
+        control_plane_action=LISTEN,
     ),
     "copy-etcd-data": RepairStep("copy and verify the data to restore", _copy, changes=False),
     "try-restore": RepairStep(
@@ -104,13 +116,10 @@ STEPS: Mapping[str, RepairStep] = {
         "delete the Nodes of the control planes that are gone",
         lambda call: (*call.etcd.gone, *(node.address for node in call.etcd.gone_addresses)),
     ),
-    # follows the stages of every plan
-    "test-write": RepairStep(
+    LAST_STEP: RepairStep(
         "create and delete a Lease through the node's API server", lambda call: (call.node,), changes=False
     ),
 }
-# The actions have their own limits, which grow with the database. This one only ends the wait for a node that hangs.
-LIMIT_SECONDS = 6 * 3600
 
 
 def action_of(step: str, call: Call) -> Action:

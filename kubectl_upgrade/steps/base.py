@@ -175,6 +175,8 @@ class Step:
     """with BEFORE_ACTIONS: the name of the step that ends its change; later actions do not depend on it"""
     OPTIONAL: ClassVar[bool]
     """changes nothing, and most targets skip it, so a target can be done without a record of it"""
+    TOLERATED_FAILURE: ClassVar[str]
+    """if the upgrade does not depend on the step: what to report when it fails, such as `not cleaned up`"""
     NON_DISRUPTIVE: ClassVar[bool]
     """does not disrupt its node or change pinned state, so it needs no gate and may run on many nodes at once"""
     RUNS_BEFORE_TURN: ClassVar[bool]
@@ -183,6 +185,8 @@ class Step:
     """the pinned state that it changes, such as `kubelet` or `manifests`; `held` changes only while it runs"""
     ACTION: ClassVar[str]
     """name of the action, if there is one: the step's own, unless it shares another step's"""
+    ABORT_ACTION: ClassVar[str]
+    """name of the action with which `abort` undoes the step on a control plane, if there is one"""
     READS: ClassVar[tuple[str, ...]]
     """facts that it reads on nodes, by the names of their scripts"""
     PERMISSIONS: ClassVar[tuple[Permission, ...]]
@@ -217,6 +221,10 @@ class Step:
         """
         return None
 
+    def failure_note(self, cause: str) -> str:
+        """What to report about a TOLERATED_FAILURE."""
+        return f"{self.TOLERATED_FAILURE}, which does not affect the upgrade: {cause}"
+
     def was_reverted(self, host: HostFacts) -> bool:
         """Whether a later action of this run has reverted this one, so that it has to run again."""
         return False
@@ -247,9 +255,11 @@ def step(  # noqa: PLR0913 - one argument for each attribute of Step
     before_actions: bool = False,
     until: str = "",
     optional: bool = False,
+    tolerated_failure: str = "",
     non_disruptive: bool = False,
     runs_before_turn: bool = False,
     action: str = "",
+    abort_action: str = "",
     reads: tuple[str, ...] = (),
     permissions: tuple[Permission, ...] = (),
 ) -> Callable[[type[S]], type[S]]:
@@ -275,8 +285,9 @@ def step(  # noqa: PLR0913 - one argument for each attribute of Step
         made.RESTARTS, made.SOFTWARE, made.REQUIRES = frozenset(restarts), software, requires
         made.BEFORE_ACTIONS, made.UNTIL, made.OPTIONAL = before_actions, until, optional
         made.NON_DISRUPTIVE, made.RUNS_BEFORE_TURN = non_disruptive, runs_before_turn
+        made.TOLERATED_FAILURE = tolerated_failure
         made.CHANGES, made.PERMISSIONS = frozenset(changes), permissions
-        made.ACTION, made.READS = action or made.NAME, reads
+        made.ACTION, made.ABORT_ACTION, made.READS = action or made.NAME, abort_action, reads
         REGISTERED[made.NAME] = made
         return made
 

@@ -27,6 +27,7 @@ _LIMIT_SECONDS = 180
     changes=(),
     undo="not needed: the images can be pulled again, and the hop's backup replaces kubeadm's copies",
     non_disruptive=True,
+    tolerated_failure="not cleaned up",
 )
 class CleanUp(Step):
     """Delete the copies of etcd and of the manifests that this run's kubeadm has left in /etc/kubernetes/tmp, unless
@@ -54,7 +55,7 @@ class CleanUp(Step):
         try:
             output = await context.act()
         except StepError as error:
-            context.notify(f"not cleaned up, which does not affect the upgrade: {error.message}")
+            context.notify(self.failure_note(error.message))
             return
         for line in Tag.CLEANED.texts(output.splitlines()):
             context.record(Tag.CLEANED.line(line))

@@ -111,6 +111,7 @@ class PullEtcd(Step):
     requires=None,
     changes=(),
     undo="`abort` runs `etcdctl downgrade cancel`",
+    abort_action=CANCEL.name,
 )
 class AllowEtcdDowngrade(Step):
     """Run `etcdctl downgrade enable`. All members then store their data in the earlier minor's format, so that members

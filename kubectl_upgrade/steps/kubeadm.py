@@ -145,6 +145,7 @@ GIVE_BACK = Action("give-settings-back", (), 120)
     changes=(),
     undo="not needed: it changes nothing",
     non_disruptive=True,
+    abort_action=GIVE_BACK.name,
 )
 class KeepSettings(Step):
     """Record the current values of these settings, on this node or in the API. Every later step of this run that runs

@@ -156,6 +156,7 @@ class RestartKubelet(Step):
     requires=None,
     changes=(),
     undo="kubelet-via-own-apiserver restores the previous server; `abort` also runs that step",
+    abort_action="kubelet-via-own-apiserver",
 )
 class KubeletViaEndpoint(Step):
     """Point kubelet.conf at the controlPlaneEndpoint and restart the kubelet. If this node cannot use that endpoint,

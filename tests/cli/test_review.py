@@ -198,10 +198,10 @@ def test_an_empty_list_of_runs_is_explained(tmp_path: Path, monkeypatch: pytest.
 @pytest.mark.slow
 def test_show_prints_only_the_scripts_that_a_node_can_load() -> None:
     def printed(node: str) -> set[str]:
-        lines = _run("show", "--text", "--node", node, PLAN).stdout.splitlines()
-        return {line.split()[1] for line in lines if line.startswith("===== ")}
+        for_actions, _ = _run("show", "--text", "--node", node, PLAN).stdout.split("===== probe.sh =====")
+        return {line.split()[1] for line in for_actions.splitlines() if line.startswith("===== ")}
 
     worker = printed("w2")
     assert {"helper.sh", "actions/prepare-kubelet.sh", "lib/action.sh", "lib/include.sh"} <= worker
     assert not [path for path in worker if path.startswith(("lib/repair", "lib/containerd-", "lib/trial-"))]
-    assert "lib/trial-components.sh" in printed("cp1")
+    assert {"lib/trial-components.sh", "actions/apt-install-kubelet.sh"} <= printed("cp1")

@@ -58,11 +58,3 @@ def test_the_bundle_contains_all_included_files() -> None:
 )
 def test_the_scripts_of_an_action_contain_what_it_loads(action: str, library: str) -> None:
     assert f"lib/{library}.sh" in node.scripts_for([action])
-
-
-def test_every_library_is_among_the_scripts_of_some_action_or_fact() -> None:
-    bundle = node.bundle()
-    loaded = node.scripts_for(Path(path).stem for path in bundle if path.startswith("actions/"))
-    facts = "".join(text.decode() for path, text in node.lasting_bundle().items() if path not in bundle)
-    first_lines = {path: bundle[path].decode().partition("\n")[0] for path in bundle.keys() - loaded.keys()}
-    assert [path for path, line in first_lines.items() if line not in facts] == []

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from enum import Enum
 from pathlib import Path
@@ -23,6 +23,7 @@ from kubectl_upgrade.model.text import escape_for_terminal
 
 if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan
+    from kubectl_upgrade.repair.plan import RepairPlan
     from kubectl_upgrade.report.review import Review
     from kubectl_upgrade.report.stage_details import StageReview
 
@@ -139,7 +140,7 @@ def _show_plan(file: Path, output: Output, hooks: Path | None, max_bytes: int | 
         # a single write, because a plan for 5,000 workers has many lines
         typer.echo("\n".join([review_text(screen, details, scripts=text), *listed, *own_hooks]))
     if text:
-        _bundle(details)
+        _print_scripts([plan], node)
 
 
 def _show_wave(directory: Path, output: Output, hooks: Path | None, max_bytes: int | None, *, text: bool) -> None:
@@ -156,7 +157,7 @@ def _show_wave(directory: Path, output: Output, hooks: Path | None, max_bytes: i
             steps = review_text(replace(one.screen, digest=wave.digest), one.details, scripts=text)
             typer.echo("\n".join([*waves.members_text(one), steps, *_hooks(one.group.plan, hooks, text=text)]))
     if text:
-        _bundle([stage for one in reviews for stage in one.details])
+        _print_scripts(one.group.plan for one in reviews)
 
 
 def _changes(plan: Plan, node: str) -> Iterator[str]:
@@ -224,14 +225,9 @@ def _stage(stage: StageReview, *, scripts: bool) -> Iterator[str]:
                 yield from wrap_text("      script: ", step.action, out)
 
 
-def _bundle(details: list[StageReview]) -> None:
-    from kubectl_upgrade import node
+def _print_scripts(plans: Iterable[Plan | RepairPlan], node: str = "") -> None:
+    from kubectl_upgrade.report.node_scripts import node_scripts
 
-    steps = (step for stage in details for doing, _ in stage.parts for step in doing if step.action)
-    actions = [step.action.split()[0] for step in steps]
-    if "renew-kubelet-certificate" in actions:  # its other half runs on a control plane
-        actions.append("issue-kubelet-certificates")
-    if "prepare-etcd-repair" in actions:  # the test of the ports follows it
-        actions.append("listen-on-etcd-ports")
-    for path, script in node.scripts_for(actions).items():
+    scripts = {path: script for plan in plans for path, script in node_scripts(plan, node).items()}
+    for path, script in scripts.items():
         typer.echo(f"\n===== {path} =====\n{script}")
