@@ -308,12 +308,12 @@ class Stage:
     @property
     def follows_hop(self) -> bool:
         """Does the stage only start once all nodes of its hop are done?"""
-        return bool(self.steps_of(AfterHop)) or self.only_cleans_up
+        return bool(self.steps_of(AfterHop)) or all(isinstance(planned.step, CleanUp) for planned in self.steps)
 
     @property
-    def only_cleans_up(self) -> bool:
-        """Does the stage only free disk space? Its failure never stops a run."""
-        return all(isinstance(planned.step, CleanUp) for planned in self.steps)
+    def is_best_effort(self) -> bool:
+        """Is every step's failure tolerated? Such a stage never stops a run, and has all targets despite `--only`."""
+        return all(planned.step.TOLERATED_FAILURE for planned in self.steps)
 
     @property
     def works_on_pool(self) -> bool:

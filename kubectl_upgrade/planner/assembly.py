@@ -16,13 +16,9 @@ from kubectl_upgrade.planfile.findings import equal_ones_together
 from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PlanCluster, PreflightEntry
 from kubectl_upgrade.planfile.read import MADE_BY
 from kubectl_upgrade.planner.base_order import BaseOrder
-from kubectl_upgrade.planner.clean_up import with_clean_up
-from kubectl_upgrade.planner.connection_hold import with_connection_hold
-from kubectl_upgrade.planner.hooks import with_hooks
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.planner.repository_key import with_key_refresh
-from kubectl_upgrade.planner.try_pod import with_pod_test
-from kubectl_upgrade.planner.windows import with_window
+from kubectl_upgrade.planner.passes import PassInputs, complete_plan
+from kubectl_upgrade.planner.repository_key import line_of_refreshed_key
 from kubectl_upgrade.planner.workers import left_out_of
 from kubectl_upgrade.steps.draining.drain import DrainNode
 
@@ -48,7 +44,6 @@ class Basis:
 def assemble_plan(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, ...]) -> Plan:
     """Put a plan together from its parts. `way`: the versions at its start and its end."""
     facts, options, config = basis.facts, basis.options, basis.facts.kubeadm_config
-    tested = with_pod_test(hops, len(facts.linux), only_control_planes=len(facts.linux) == len(basis.control_planes))
     plan = Plan(
         made_by=MADE_BY,
         cluster=PlanCluster(
@@ -74,13 +69,16 @@ def assemble_plan(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, .
         ),
         availability=PROBE if options.availability_probe and hops else None,
         surge=options.surged if any(hop.steps_of(DrainNode) for hop in hops) else (),
-        hops=with_window(
-            with_clean_up(with_hooks(with_key_refresh(tested, facts), options.hooks or {})),
-            options.pool_options.window,
-            basis.control_planes,
-        ),
+        hops=hops,
     )
-    return with_connection_hold(plan)
+    inputs = PassInputs(
+        nodes=len(facts.linux),
+        only_control_planes=len(facts.linux) == len(basis.control_planes),
+        key_line=line_of_refreshed_key(facts),
+        hooks=options.hooks or {},
+        window=options.pool_options.window,
+    )
+    return complete_plan(plan, inputs)
 
 
 def order_of(

@@ -20,17 +20,15 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.expected import etcd_before_hop
 from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PoolTargets
 from kubectl_upgrade.planner.base_order import BaseOrder
-from kubectl_upgrade.planner.clean_up import with_clean_up
-from kubectl_upgrade.planner.connection_hold import with_connection_hold
 from kubectl_upgrade.planner.hops import hops_of
 from kubectl_upgrade.planner.inventory import ManagedEntries
 from kubectl_upgrade.planner.label_pools import WORKERS
 from kubectl_upgrade.planner.maintenance import MaintenanceOrder, drains_every_node, with_maintenance
 from kubectl_upgrade.planner.options import LabelPool, Maintenance, Options, PoolLimits, PoolOptions
 from kubectl_upgrade.planner.order import Order
+from kubectl_upgrade.planner.passes import PassInputs, complete_plan
 from kubectl_upgrade.planner.renewal import Renewal, RenewalOrder
 from kubectl_upgrade.planner.rollback import RollbackOrder
-from kubectl_upgrade.planner.try_pod import with_pod_test
 from kubectl_upgrade.rules import images_with, rules_between
 from kubectl_upgrade.steps.binaries import PullImages
 from kubectl_upgrade.steps.containerd import FetchContainerd
@@ -70,9 +68,9 @@ def default_plan(plan: Plan) -> DefaultPlan:
         hops = tuple(with_maintenance(hops, maintenance, node_count(plan), members))
     # a plan does not pin whether it has left out workers, and earlier releases did not test control planes
     only_control_planes = not plan.pools and bool(plan.steps_of(TakePodBaseline))
-    hops = with_pod_test(hops, node_count(plan), only_control_planes=only_control_planes)
-    made = replace(plan, availability=PROBE, surge=(), hops=with_clean_up(hops))
-    return DefaultPlan(with_connection_hold(made), tuple(_variants(plan)))
+    inputs = PassInputs(nodes=node_count(plan), only_control_planes=only_control_planes)
+    made = complete_plan(replace(plan, availability=PROBE, surge=(), hops=hops), inputs)
+    return DefaultPlan(made, tuple(_variants(plan)))
 
 
 def _variants(plan: Plan) -> Iterator[str]:

@@ -14,20 +14,23 @@ from kubectl_upgrade.steps.maintenance import FetchUpdates
 from kubectl_upgrade.steps.repository_key import RefreshRepositoryKey
 
 
-def with_key_refresh(hops: tuple[Hop, ...], facts: Facts) -> tuple[Hop, ...]:
-    """Start with the refresh if the plan downloads packages and a node needs it.
-
-    The stage has all nodes, because workers that were not probed probably have the same key.
-    """
+def line_of_refreshed_key(facts: Facts) -> str | None:
+    """The newest minor version whose repository has a key that a node needs; None if no node needs one."""
     lines = [
         key.line
         for _, host, system in systems(facts)
         if isinstance(host.offers, Offers) and (key := host.offers.key) and key.needs_refresh(system.clock)
     ]
-    if not lines or not any(stage.steps_of(FetchPackages, FetchUpdates) for hop in hops for stage in hop.stages):
+    return max(lines, key=lambda line: int(line.removeprefix("v1.")), default=None)
+
+
+def with_key_refresh(hops: tuple[Hop, ...], line: str | None, nodes: int) -> tuple[Hop, ...]:
+    """Start with the refresh if the plan downloads packages and a node needs the key of this `line`.
+
+    The stage has all nodes, because workers that were not probed probably have the same key.
+    """
+    if line is None or not any(stage.steps_of(FetchPackages, FetchUpdates) for hop in hops for stage in hop.stages):
         return hops
-    step = RefreshRepositoryKey(line=max(lines, key=lambda line: int(line.removeprefix("v1."))))
-    stage = Stage(
-        stage=step.NAME, targets="all", parallel=True, at_once=at_once(len(facts.linux)), steps=planned_steps(step)
-    )
+    step = RefreshRepositoryKey(line=line)
+    stage = Stage(stage=step.NAME, targets="all", parallel=True, at_once=at_once(nodes), steps=planned_steps(step))
     return (replace(hops[0], stages=(stage, *hops[0].stages)), *hops[1:])

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import inspect
 import json
 from base64 import b64encode
 from collections.abc import Callable, Sequence
+from functools import cache
 
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.simulation import containerd, control_plane_facts, identity, objects, packages, try_pod
@@ -28,12 +30,23 @@ def observe(cluster: ModelCluster, node: Node, facts: Sequence[str]) -> dict[str
 
 
 def _one(cluster: ModelCluster, node: Node, fact: str, arguments: Sequence[str]) -> FactOutput:
-    if fact not in FACTS or (bool(arguments) != (fact in _WITH_ARGUMENTS) and fact not in _OPTIONAL_ARGUMENTS):
+    if fact not in FACTS or not _accepts(fact, len(arguments)):
         raise UnplannedError(f"no such fact is modelled: {' '.join((fact, *arguments))}")
     try:
         return FactOutput(0, "".join(f"{line}\n" for line in FACTS[fact](cluster, node, *arguments)))
     except NotObservedError as error:
         return FactOutput(1, f"{error}\n")
+
+
+@cache
+def _accepts(fact: str, count: int) -> bool:
+    """Whether a fact takes this many arguments, according to its model's signature. A list must not be empty."""
+    _cluster, _node, *parameters = inspect.signature(FACTS[fact]).parameters.values()
+    single = [one for one in parameters if one.kind is not one.VAR_POSITIONAL]
+    required = sum(one.default is one.empty for one in single)
+    if single == parameters:
+        return required <= count <= len(single)
+    return count >= max(required, 1)
 
 
 def _host(_: ModelCluster, node: Node) -> list[str]:
@@ -320,5 +333,3 @@ FACTS: dict[str, Callable[..., list[str]]] = {
     "reboot": _reboot,
     "containerd": containerd.fact,
 }
-_WITH_ARGUMENTS = frozenset({"images", "offers", "configured-paths", "saved-config-maps", "updates", "kubelet-access"})
-_OPTIONAL_ARGUMENTS = frozenset({"containerd"})

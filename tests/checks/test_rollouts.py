@@ -25,6 +25,7 @@ from tests.support.machine_deployments import (
 )
 from tests.support.operator import Operator
 from tests.support.sample_facts import waivers
+from tests.support.stages import without_stages
 from tests.support.surge import add_deployment
 
 PATCH = "v1.34.9"
@@ -121,7 +122,7 @@ async def test_apply_repeats_the_dry_run_unless_the_rollout_was_removed_from_the
     model.admission.add(Webhook(name="machines.example", kinds=frozenset({"MachineDeployment"})))
     with pytest.raises(PreflightError, match="machine-rollouts"):
         await operator.apply(plan)
-    await operator.apply(replace(plan, hops=(replace(plan.hops[0], stages=plan.hops[0].stages[:-2]),)))
+    await operator.apply(replace(plan, hops=(without_stages(plan.hops[0], "machine-deployments", "clean-up"),)))
     assert kubelets(model)["cp1"] == TO
 
 

@@ -25,6 +25,7 @@ from kubectl_upgrade.world import FactOutput
 from tests.support import golden
 from tests.support.checks import TARGET, findings_of, results_of, with_host
 from tests.support.sample_facts import sample_facts
+from tests.support.stages import comes_before
 
 DATA = Path(__file__).parents[1] / "data" / "facts"
 COREDNS = "deployments/coredns/spec.template.spec"
@@ -158,7 +159,8 @@ def test_a_plan_keeps_settings_before_anything_else() -> None:
     facts = with_kubelet(facts, "w1", own("kubelet/maxPods"))
     plan = make_plan(facts, TARGET, (), Options())
     assert check(plan) == []
-    stages = plan.hops[0].stages[:2]
+    assert comes_before(plan.hops[0], "keep-settings-2", "prepare")
+    stages = [stage for stage in plan.hops[0].stages if stage.steps_of(KeepSettings)]
     assert [(stage.stage, stage.targets, stage.steps_of(KeepSettings)) for stage in stages] == [
         ("keep-settings", ("cp1", "cp2", "cp3"), (KeepSettings(settings=(f"{COREDNS}.volumes",), lost=(IMAGE,)),)),
         ("keep-settings-2", ("w1",), (KeepSettings(settings=("kubelet/maxPods",)),)),

@@ -18,6 +18,7 @@ from kubectl_upgrade.simulation.sample import sample
 from tests.support.drains import TO, add_workload, notes, options, small, upgraded_workers
 from tests.support.operator import Operator, assert_upgraded, leftovers, when_noted, when_stage_begins, when_step_ends
 from tests.support.output import lines_with
+from tests.support.stages import pool_stage_names
 from tests.support.windows import EVENING, apply_error, set_clock, window_for_workers_only
 
 
@@ -210,7 +211,7 @@ async def test_a_removed_pool_does_not_block_the_next_one() -> None:
         kubelet.version = kubelet.reported = Version.parse("v1.34.1")
 
     plan = await operator.plan(options=options(PoolOptions(canary=1, soak_seconds=600)))
-    stages = [stage.stage for stage in plan.hops[0].stages[-5:-1]]
+    stages = pool_stage_names(plan.hops[0])
     assert stages == ["workers-1-canary", "workers-1", "workers-2-canary", "workers-2"]
     for name in ("w1", "w2"):
         leave(operator.model, operator.model.nodes[name])

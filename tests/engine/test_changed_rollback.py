@@ -25,6 +25,7 @@ from tests.resilience.world import state_of
 from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded, when_step_begins
 from tests.support.rollback import BY_KUBEADM, FROM, OPTIONS, TO, rollback_plan, upgraded
+from tests.support.stages import stage_named
 
 WAIVER = Waiver(check="changed-since-upgrade", reason="we set it again", until="2026-02-01")
 
@@ -206,7 +207,7 @@ async def test_a_workers_own_kubelet_settings_are_kept():
     for name in ("cp1", "w2"):
         operator.model.nodes[name].kubelet.former_settings = f"{shared}maxPods: 200\n"
     plan = await rollback_plan(operator)
-    first = plan.hops[0].stages[0]
-    assert (first.targets, *first.steps_of(KeepSettings)) == (("w2",), KeepSettings(settings=("kubelet/maxPods",)))
+    keep = stage_named(plan.hops[0], "keep-settings")
+    assert (keep.targets, *keep.steps_of(KeepSettings)) == (("w2",), KeepSettings(settings=("kubelet/maxPods",)))
     await operator.apply(plan)
     assert str(operator.model.nodes["w2"].kubelet.version) == FROM

@@ -17,6 +17,7 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps.clean_up import CleanUp
 from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded, when_stage_begins
+from tests.support.stages import comes_before, without_stages
 
 TWO_HOPS = Options(availability_probe=False, via=(Version.parse("v1.35.4"),))
 
@@ -33,7 +34,8 @@ def notes(operator):
 async def test_each_hop_cleans_up_the_nodes_that_it_has_upgraded():
     operator = Operator(sample(1, 1, "v1.34.4"))
     plan = await operator.plan("v1.36.3", TWO_HOPS)
-    assert [hop.stages[-1].stage for hop in plan.hops] == ["clean-up"] * 2
+    for hop in plan.hops:
+        assert all(comes_before(hop, stage.stage, "clean-up") for stage in hop.stages if not stage.follows_hop)
     await operator.apply(plan)
     assert sorted(cleaned(operator)) == [
         ("cp1", "v1.35.4", "v1.34.4"),
@@ -47,7 +49,7 @@ async def test_checks_count_on_a_cleanup_only_if_every_hop_has_one():
     plan = await operator.plan("v1.36.3", TWO_HOPS)
     facts = (await check_upgrade(operator.world(), RequestedVersion.parse("v1.36.3"), TWO_HOPS)).facts
     first, last = plan.hops
-    edited = replace(plan, hops=(replace(first, stages=first.stages[:-1]), last))
+    edited = replace(plan, hops=(without_stages(first, "clean-up"), last))
     assert (context_of_plan(plan, facts).cleans_up, context_of_plan(edited, facts).cleans_up) == (True, False)
 
 

@@ -21,6 +21,7 @@ from tests.support.backups import apply_with_backups, assert_copied
 from tests.support.external_etcd import with_external_etcd
 from tests.support.operator import Operator, when_step_begins
 from tests.support.rollback import BY_KUBEADM, OPTIONS, rollback_plan
+from tests.support.stages import with_edited_stage
 
 FROM, TO = "v1.36.3", "v1.37.3"
 REBOOT = Options(
@@ -105,7 +106,7 @@ async def test_workers_with_members_are_rebooted_one_at_a_time():
     assert max(down) <= 1
     assert {node.boots for node in operator.model.nodes.values()} == {2}
     (hop,) = plan.hops
-    together = replace(hop, stages=(*hop.stages[:-1], replace(hop.stages[-1], max_unavailable="2")))
+    together = with_edited_stage(hop, "workers-2", max_unavailable="2")
     with golden.raises(PlanError, "reboot-node", "workers-2"):
         checked(replace(plan, hops=(together,)))
 

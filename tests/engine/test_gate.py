@@ -31,6 +31,7 @@ from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.world import Clock, Fence, Journal
 from tests.support.operator import Operator
 from tests.support.output import lines_with
+from tests.support.stages import stage_named
 
 RUN8 = "0badcafe"
 KUBEONE = "kubeone.io/upgrade-in-process"
@@ -216,7 +217,7 @@ async def test_a_control_plane_waits_for_another_one_that_recovers() -> None:
 )
 async def test_max_unavailable_gives_the_number_of_workers_at_a_time(share: str | None, size: int, most: int) -> None:
     plan = await Operator(sample(3, 1)).plan()
-    assert replace(plan.hops[0].stages[-2], max_unavailable=share).most_unavailable(size) == most
+    assert replace(stage_named(plan.hops[0], "workers"), max_unavailable=share).most_unavailable(size) == most
 
 
 @dataclass
@@ -231,7 +232,7 @@ class Pool:
 
     async def ask(self, name: str, *, disrupted: bool = False) -> float:
         (worker,) = (t for t in node_targets(self.plan) if isinstance(t, Worker) and t.name == name)
-        stage = replace(self.plan.hops[0].stages[-2], max_unavailable=str(self.most))
+        stage = replace(stage_named(self.plan.hops[0], "workers"), max_unavailable=str(self.most))
         began = self.run.world.clock.monotonic()
         await wait_for_capacity(self.run, worker, stage, disrupted=disrupted)
         return self.run.world.clock.monotonic() - began
@@ -343,7 +344,7 @@ async def _first_worker(history=None, spent=0.0, **stage):
     pool = await _pool()
     hop = pool.plan.hops[0]
     stage_target = StageTarget(
-        hop, replace(hop.stages[-2], **stage), next(t for t in node_targets(pool.plan) if t.name == "w1")
+        hop, replace(stage_named(hop, "workers"), **stage), next(t for t in node_targets(pool.plan) if t.name == "w1")
     )
     pool.run.history = history or _history()
     pool.run.state(DrainTimes).seconds[f"{hop.to}/{stage_target.stage.stage}"] = spent

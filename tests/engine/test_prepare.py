@@ -26,6 +26,7 @@ from tests.support.operator import (
     when_stage_begins,
     when_step_begins,
 )
+from tests.support.stages import stage_named, with_edited_stage
 
 OLD = Version.parse("v1.34.4")
 
@@ -122,11 +123,10 @@ async def test_a_limited_number_of_workers_prepares_at_a_time(
 
     operator.on_event = on_event
     plan = await operator.plan()
-    first, *others = plan.hops[0].stages
-    assert first.at_once == 4
-    stages = (replace(first, at_once=at_once), *others)
+    assert stage_named(plan.hops[0], "prepare").at_once == 4
+    hop = with_edited_stage(plan.hops[0], "prepare", at_once=at_once)
     with pytest.raises(StoppedError):
-        await operator.apply(replace(plan, hops=(replace(plan.hops[0], stages=stages),)))
+        await operator.apply(replace(plan, hops=(hop,)))
     assert max(map(len, seen)) == most
 
 
@@ -138,10 +138,10 @@ async def test_health_is_checked_before_the_first_change_and_not_before_preparat
     when_stage_begins(operator, "prepare", lambda: alarms.append("NOSPACE"))
     with golden.raises(StepError):
         await operator.apply(plan)
-    prepare = plan.hops[0].stages[0]
-    mixed = replace(prepare, steps=(*prepare.steps, *planned_steps(MarkNode())))
+    prepare = stage_named(plan.hops[0], "prepare")
+    mixed = with_edited_stage(plan.hops[0], "prepare", steps=(*prepare.steps, *planned_steps(MarkNode())))
     await operator.abort()
-    changed = replace(plan, hops=(replace(plan.hops[0], stages=(mixed, *plan.hops[0].stages[1:])),))
+    changed = replace(plan, hops=(mixed,))
     alarms.clear()
     when_stage_begins(operator, "prepare", lambda: alarms.append("NOSPACE"))
     with golden.raises(StepError):

@@ -17,6 +17,7 @@ from kubectl_upgrade.steps.draining.drain import DrainNode
 from tests.support import golden
 from tests.support.operator import Operator, leftovers
 from tests.support.renewal import AT, RECONFIGURE, planned, with_new_settings
+from tests.support.stages import stage_named
 
 RENEW = Options(availability_probe=False, same_version=True, renew_certificates=True)
 
@@ -94,7 +95,7 @@ async def test_updates_of_the_operating_system_go_along() -> None:
     operator = Operator(with_new_settings())
     plan = await planned(operator, replace(RECONFIGURE, maintenance=Maintenance(updates="security")))
     assert stages(plan) == ["prepare-updates", "prepare", "backup", "trial", "control-planes", "workers"]
-    assert all(stage.steps_of(DrainNode) for stage in plan.hops[0].stages[-2:])
+    assert all(stage_named(plan.hops[0], name).steps_of(DrainNode) for name in ("control-planes", "workers"))
     await operator.apply(plan)
     assert await leftovers(operator.model) == []
 

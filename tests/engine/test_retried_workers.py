@@ -23,6 +23,7 @@ from kubectl_upgrade.steps.kubelet import PrepareKubelet, ReplaceKubelet, Restar
 from tests.support.drains import add_budget, add_workload, delete_budget, options, small, upgraded_workers
 from tests.support.machine_deployments import TO, cluster, pool
 from tests.support.operator import Operator
+from tests.support.stages import stage_named, with_edited_stage, without_stages
 from tests.support.windows import EVENING, set_clock, window_for_workers_only
 
 
@@ -134,14 +135,14 @@ async def test_a_node_of_a_machine_is_not_upgraded_in_place_whatever_the_plan_sa
 def _as_released(plan: Plan) -> Plan:
     """The plan with the steps of workers as released versions wrote them: kubeadm and two more on a drained node."""
     (hop,) = plan.hops
-    *others, workers, _ = hop.stages
+    workers = stage_named(hop, "workers")
     steps: list[PlannedStep] = []
     for entry in workers.steps:
         if isinstance(entry.step, ReplaceKubelet):
             steps += planned_steps(*(kind(version=hop.to) for kind in (KubeadmNode, InstallKubelet, RestartKubelet)))
         elif not isinstance(entry.step, PrepareKubelet | InstallKubelet):
             steps.append(entry)
-    return replace(plan, hops=(replace(hop, stages=(*others, replace(workers, steps=tuple(steps)))),))
+    return replace(plan, hops=(with_edited_stage(without_stages(hop, "clean-up"), "workers", steps=tuple(steps)),))
 
 
 async def test_a_node_that_is_upgraded_in_part_is_not_skipped() -> None:

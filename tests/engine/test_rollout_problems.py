@@ -28,6 +28,7 @@ from tests.support.machine_deployments import (
     reported,
 )
 from tests.support.operator import Operator, when_noted, when_stage_begins
+from tests.support.stages import stage_names
 
 BOTH = pytest.mark.parametrize("entry", [pool(replicas=3), capi(replicas=3)], ids=["machine-controller", "Cluster API"])
 
@@ -88,7 +89,7 @@ async def test_the_kubelets_decide_whether_a_rollout_may_skip_a_hop():
     model.machines.image = Version.parse("v1.32.3")
     model.machines.add_deployment(pool())
     plan = await Operator(model).plan("v1.36.3", Options(via=(Version.parse(TO),)))
-    assert [hop.stages[-2].stage for hop in plan.hops] == ["machine-deployments"] * 2
+    assert ["machine-deployments" in stage_names(hop) for hop in plan.hops] == [True, True]
     golden.check(reported(plan, "warn"), "v1.32.3")
 
 

@@ -21,6 +21,7 @@ from kubectl_upgrade.simulation.sample import from_plan, sample
 from kubectl_upgrade.steps.kubelet import CleanKubeletFlags
 from tests.support import golden
 from tests.support.operator import Operator, at_first, changed_nodes, when_stage_begins
+from tests.support.stages import stage_named, with_edited_stage
 
 TO, VIA = "v1.36.3", Version.parse("v1.35.4")
 VIA_1_35 = Options(availability_probe=False, via=(VIA,))
@@ -120,10 +121,9 @@ async def test_a_worker_that_skips_a_hop_needs_its_kubelet_flags_cleaned() -> No
     operator = Operator(model)
     plan = await _planned(operator)
     last = plan.hops[1]
-    workers = last.stages[-2]
+    workers = stage_named(last, "workers")
     steps = tuple(one for one in workers.steps if not isinstance(one.step, CleanKubeletFlags))
-    stages = (*last.stages[:-2], replace(workers, steps=steps), last.stages[-1])
-    edited = replace(plan, hops=(plan.hops[0], replace(last, stages=stages)))
+    edited = replace(plan, hops=(plan.hops[0], with_edited_stage(last, "workers", steps=steps)))
     with pytest.raises(PlanError, match="clean-kubelet-flags"):
         load_checked(write(edited).encode(), "p.yaml")
     with pytest.raises(StepError, match="unknown flag: --pod-infra-container-image"):

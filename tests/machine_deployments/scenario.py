@@ -28,6 +28,7 @@ from tests.machine_deployments.nodes import run_pods
 from tests.machine_deployments.provider import Provider
 from tests.support.operator import Operator
 from tests.support.sample_facts import waivers
+from tests.support.stages import stage_names
 
 HERE = Path(__file__).parent
 PATCH, MINOR, NEXT_MINOR = "v1.34.4", "v1.35.4", "v1.36.3"
@@ -67,7 +68,7 @@ class Scenario(Operator):
 
     async def show_plan(self, to: str, *waived: str) -> Plan:
         plan = await self.plan(to, Options(availability_probe=False, waivers=waivers(*waived)))
-        self.notify(f"plan --to {to}: the stage before the cleanup is {plan.hops[-1].stages[-2].stage}")
+        self.notify(f"plan --to {to}: its last hop has {', '.join(stage_names(plan.hops[-1]))}")
         for one in plan.preflight:
             if one.result == "blocker" or (one.message and one.check.startswith("machine-")):
                 self.notify(f"{one.result} {one.check}: {one.message}")

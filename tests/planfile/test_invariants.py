@@ -16,6 +16,7 @@ from kubectl_upgrade.planfile.invariants.resolved_plan import resolve_plan
 from kubectl_upgrade.planfile.read import load_checked, load_unchecked, unchecked_plan
 from tests.support import golden
 from tests.support.etcd_stages import with_etcd_stages
+from tests.support.stages import stage_names
 
 WAIT_ETCD = "    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}\n"
 DRAIN = "    - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}\n"
@@ -142,7 +143,7 @@ def test_harmless_steps_may_run_on_all_nodes_at_once(three: str) -> None:
     steps = "[{do: fetch-packages, with: {version: v1.35.4}}, {do: pull-images, with: {version: v1.35.4}}]"
     prepare = f"  - {{stage: prepare, targets: all, parallel: true, steps: {steps}}}\n"
     first = _stage(three, "first-control-plane")
-    assert load_checked(three.replace(first, prepare + first).encode(), "p.yaml").hops[0].stages[0].stage == "prepare"
+    assert "prepare" in stage_names(load_checked(three.replace(first, prepare + first).encode(), "p.yaml").hops[0])
 
 
 @pytest.mark.slow

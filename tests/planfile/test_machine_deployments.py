@@ -19,6 +19,7 @@ from kubectl_upgrade.planfile.skipped_targets import managed_skipped
 from kubectl_upgrade.planfile.targets import left_behind, targets_of
 from tests.support import golden
 from tests.support.sample_facts import sample_facts
+from tests.support.stages import stage_named
 
 TEXT = (Path(__file__).parents[2] / "plans" / "machine-deployments.yaml").read_text()
 STAGE = TEXT[TEXT.index("  # MachineDeployments kube-system") : TEXT.rindex("  # All 4 nodes")]
@@ -40,7 +41,7 @@ def test_the_example_is_valid_and_explains_its_stages() -> None:
     plan = plan_of()
     assert [entry.name for entry in plan.machine_deployments] == ["prod-pool1", "prod-pool2"]
     assert "kube-system/prod-pool1 (2 Machines, maxSurge 1, maxUnavailable 0)" in STAGE
-    (_, stage) = (plan.hops[0], plan.hops[0].stages[-2])
+    stage = stage_named(plan.hops[0], "machine-deployments")
     names = [target.name for target in targets_of(plan, plan.hops[0], stage)]
     assert names == ["kube-system:prod-pool1", "kube-system:prod-pool2"]
     assert left_behind(plan) == ()

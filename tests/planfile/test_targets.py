@@ -10,6 +10,7 @@ from kubectl_upgrade.planfile.plan import Plan, PoolTargets, Stage
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.targets import targets_of
 from kubectl_upgrade.steps.targets import WholeCluster, Worker
+from tests.support.stages import stage_named
 
 
 @pytest.fixture
@@ -18,7 +19,7 @@ def plan(three: str) -> Plan:
 
 
 def _names(plan: Plan, *targets: object) -> list[list[str]]:
-    step = plan.hops[0].stages[0].steps
+    step = stage_named(plan.hops[0], "first-control-plane").steps
     stages = tuple(Stage(stage=f"s{index}", targets=chosen, steps=step) for index, chosen in enumerate(targets))  # type: ignore[arg-type] # objects, so that the table stays short
     hop = replace(plan.hops[0], stages=stages)
     return [[target.name for target in targets_of(plan, hop, stage)] for stage in stages]
@@ -47,9 +48,9 @@ def test_a_pool_selects_workers_that_no_earlier_stage_has(plan: Plan) -> None:
 
 def test_a_stage_may_have_the_whole_cluster_as_its_target(plan: Plan) -> None:
     assert _names(plan, "cluster", "machineDeployments") == [["cluster"], []]
-    assert targets_of(plan, plan.hops[0], plan.hops[0].stages[2]) == (WholeCluster(),)
+    assert targets_of(plan, plan.hops[0], stage_named(plan.hops[0], "add-ons")) == (WholeCluster(),)
 
 
 def test_a_worker_knows_its_pool(plan: Plan) -> None:
-    (worker,) = targets_of(plan, plan.hops[0], plan.hops[0].stages[4])
+    (worker,) = targets_of(plan, plan.hops[0], stage_named(plan.hops[0], "canary"))
     assert worker == Worker(plan.pools[0].nodes[0], plan.pools[0])

@@ -11,6 +11,7 @@ from kubectl_upgrade.planfile.plan import After, Plan, PreflightEntry, Stage
 from kubectl_upgrade.planfile.read import load_checked, load_unchecked
 from kubectl_upgrade.planfile.write import write
 from tests.support import golden
+from tests.support.stages import stage_named
 
 
 def _with_stage(plan: Plan, stage: Stage) -> Plan:
@@ -95,7 +96,7 @@ def test_each_stage_is_explained(three: str) -> None:
 
 def test_comments_explain_other_targets(three: str) -> None:
     plan = load_checked(three.encode(), "p")
-    stage = replace(plan.hops[0].stages[2], after=After(soak_seconds=5))
+    stage = replace(stage_named(plan.hops[0], "add-ons"), after=After(soak_seconds=5))
     golden.check_lines(write(_with_stage(plan, stage)), "CoreDNS")
     golden.check_lines((write(_with_stage(plan, replace(stage, targets="all", parallel=True)))), "planes")
     assert "  # MachineDeployments:" in write(_with_stage(plan, replace(stage, targets="machineDeployments")))

@@ -14,7 +14,7 @@ from kubectl_upgrade.model.packages import Packages
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.drift import drift_of
 from kubectl_upgrade.planfile.invariants import check
-from kubectl_upgrade.planfile.plan import Hop, Plan
+from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import left_behind, targets_of
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.hops import way_to
@@ -27,6 +27,7 @@ from kubectl_upgrade.steps.kubelet import CleanKubeletFlags
 from tests.support import golden
 from tests.support.checks import findings_of, with_host
 from tests.support.sample_facts import sample_facts, waivers
+from tests.support.stages import pool_stage_names, stage_named, stage_names, without_stages
 
 
 def _versions(text: str) -> tuple[Version, ...]:
@@ -37,10 +38,6 @@ def _plan(facts: Facts, target: str, via: str = "") -> Plan:
     options = Options(via=_versions(via))
     aim = Version.parse(target)
     return make_plan(facts, aim, run_checks(facts, CheckContext(aim)), options)
-
-
-def _stages(hop: Hop) -> list[str]:
-    return [stage.stage for stage in hop.stages]
 
 
 def _at(facts: Facts, version: str, *names: str) -> Facts:
@@ -115,17 +112,17 @@ def test_control_planes_stop_at_every_minor_and_workers_only_at_the_last() -> No
     plan = _plan(sample_facts(), "v1.36.3", "v1.35.4")
     first, last = plan.hops
     assert (first.from_, first.to, last.from_, last.to) == _versions("v1.34.4 v1.35.4 v1.35.4 v1.36.3")
-    assert "control-plane-kubelets" in _stages(first)
-    assert ["pod-baseline", *_stages(last)] == [*_stages(first)[:-1], "workers", "clean-up"]
-    assert first.stages[1].targets == ("cp1", "cp2", "cp3")
-    assert last.stages[0].targets == "all"
+    assert "control-plane-kubelets" in stage_names(first)
+    assert stage_names(without_stages(last, "workers")) == stage_names(without_stages(first, "pod-baseline"))
+    assert stage_named(first, "prepare").targets == ("cp1", "cp2", "cp3")
+    assert stage_named(last, "prepare").targets == "all"
     assert check(plan) == []
     assert left_behind(plan) == ()
     assert not blockers(run_checks(sample_facts(), CheckContext(plan.cluster.to)))
 
 
 def test_workers_that_skip_a_minor_get_their_kubelet_flags_cleaned() -> None:
-    workers = _plan(sample_facts(), "v1.36.3", "v1.35.4").hops[1].stages[-2]
+    workers = stage_named(_plan(sample_facts(), "v1.36.3", "v1.35.4").hops[1], "workers")
     (clean,) = workers.steps_of(CleanKubeletFlags)
     assert clean.flags == ("pod-infra-container-image",)
     names = [planned.name for planned in workers.steps]
@@ -144,9 +141,9 @@ def test_workers_stop_in_between_when_the_version_skew_requires_it() -> None:
     plan = _plan(facts, "v1.36.3", "v1.35.4")
     assert [pool.kubelet for pool in plan.pools] == list(_versions("v1.32.9 v1.33.9"))
     first, last = plan.hops
-    assert _stages(first)[-2] == "workers-1"
-    assert _stages(last)[-3:-1] == ["workers-1", "workers-2"]
-    assert first.stages[0].targets == "all"
+    assert pool_stage_names(first) == ["workers-1"]
+    assert pool_stage_names(last) == ["workers-1", "workers-2"]
+    assert stage_named(first, "prepare").targets == "all"
     assert check(plan) == []
 
 
@@ -154,7 +151,7 @@ def test_workers_move_at_most_three_minors_at_once() -> None:
     facts = sample_facts(version="v1.30.1")
     options = Options(via=_versions("v1.31.1 v1.32.1 v1.33.1 v1.34.1"))
     plan = make_plan(facts, Version.parse("v1.35.4"), (), options)
-    assert [hop.to.line for hop in plan.hops if "workers" in _stages(hop)] == ["v1.33", "v1.35"]
+    assert [hop.to.line for hop in plan.hops if "workers" in stage_names(hop)] == ["v1.33", "v1.35"]
     assert check(plan) == []
 
 
@@ -164,7 +161,7 @@ def test_workers_move_at_most_three_minors_at_once() -> None:
 )
 def test_workers_do_not_skip_a_kubelet_that_converts_their_state(via: str, target: str, upgraded: list[str]) -> None:
     plan = make_plan(sample_facts(version="v1.36.3"), Version.parse(target), (), Options(via=_versions(via)))
-    assert [hop.to.line for hop in plan.hops if "workers" in _stages(hop)] == upgraded
+    assert [hop.to.line for hop in plan.hops if "workers" in stage_names(hop)] == upgraded
     assert check(plan) == []
 
 
@@ -192,7 +189,7 @@ def test_one_hop_is_planned_when_only_kubelets_are_behind() -> None:
     plan = _plan(facts, "v1.36.3")
     (hop,) = plan.hops
     assert (hop.from_, hop.to) == _versions("v1.34.4 v1.36.3")
-    assert "control-plane-kubelets" not in _stages(hop)
+    assert "control-plane-kubelets" not in stage_names(hop)
     assert check(plan) == []
 
 

@@ -21,6 +21,7 @@ from tests.support.checks import TARGET
 from tests.support.operator import Operator
 from tests.support.rollback import rollback_plan, upgraded
 from tests.support.signing_keys import EXPIRED, EXPIRING, EXTENDED, OTHER, with_key
+from tests.support.stages import comes_before, stage_named
 
 
 @pytest.mark.parametrize("published", [(), (EXTENDED,), (EXPIRED,), (OTHER,)])
@@ -35,8 +36,10 @@ def test_plans_that_download_packages_start_with_the_refresh(published: SigningK
     reboot = Options(same_version=True, maintenance=Maintenance(reboot="always"))
     updates = replace(reboot, maintenance=Maintenance(reboot="always", updates="all"))
     for plan in (make_plan(facts, TARGET, (), Options()), make_plan(facts, current, (), updates)):
-        first = plan.hops[0].stages[0]
-        assert (first.stage, first.targets, first.is_harmless) == ("refresh-repository-key", "all", True)
+        (hop,) = plan.hops
+        refresh = stage_named(hop, "refresh-repository-key")
+        assert (refresh.targets, refresh.is_harmless) == ("all", True)
+        assert all(comes_before(hop, refresh.stage, stage.stage) for stage in hop.stages if stage is not refresh)
         assert "line: v1.35" in write(plan)
         assert check(plan) == []
     assert "refresh-repository-key" not in write(make_plan(facts, current, (), reboot))
@@ -52,9 +55,9 @@ async def test_the_repository_is_queried_for_os_updates_without_an_upgrade() -> 
 async def test_a_plan_with_the_refresh_can_be_applied() -> None:
     operator = Operator(sample(workers=1))
     plan = await operator.plan("v1.35.4")
-    plan = replace(plan, hops=with_key_refresh(plan.hops, with_key(EXPIRED, EXTENDED)))
+    plan = replace(plan, hops=with_key_refresh(plan.hops, "v1.35", len(operator.model.nodes)))
     await operator.apply(plan)
-    assert plan.hops[0].stages[0].stage == "refresh-repository-key"
+    assert comes_before(plan.hops[0], "refresh-repository-key", "prepare")
     assert {node.packages["kubelet"] for node in operator.model.nodes.values()} == {TARGET}
 
 
@@ -62,7 +65,8 @@ async def test_a_plan_with_the_refresh_can_be_applied() -> None:
 async def test_a_rollback_with_the_refresh_can_be_applied() -> None:
     operator, *_ = await upgraded(1, 1)
     plan = await rollback_plan(operator)
-    plan = replace(plan, hops=with_key_refresh(plan.hops, with_key(EXPIRED, EXTENDED)))
-    assert (plan.hops[0].stages[0].stage, check(plan)) == ("refresh-repository-key", [])
+    plan = replace(plan, hops=with_key_refresh(plan.hops, "v1.35", len(operator.model.nodes)))
+    assert comes_before(plan.hops[0], "refresh-repository-key", "prepare")
+    assert check(plan) == []
     await operator.apply(plan)
     assert {node.packages["kubelet"] for node in operator.model.nodes.values()} == {plan.cluster.to}

@@ -15,6 +15,7 @@ from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions
 from tests.support.late_package import with_late_package
 from tests.support.sample_facts import sample_facts
+from tests.support.stages import comes_before
 
 FACTS = sample_facts()
 AT, MINOR = FACTS.kubeadm_config.kubernetes_version, Version.parse("v1.35.4")
@@ -47,7 +48,7 @@ def test_the_pod_follows_the_restart(to: Version, options: Options, baseline: st
 def test_the_baseline_precedes_a_first_hop_that_leaves_workers_alone() -> None:
     plan = make_plan(FACTS, Version.parse("v1.36.3"), (), Options(via=(MINOR,)))
     assert stages_with(plan, "take-pod-baseline") == [f"{MINOR}/pod-baseline"]
-    assert plan.hops[0].stages[0].stage == "pod-baseline"
+    assert comes_before(plan.hops[0], "pod-baseline", "prepare")
     assert stages_with(plan, "try-pod") == ["v1.36.3/workers"]
 
 

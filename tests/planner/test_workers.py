@@ -56,7 +56,8 @@ def test_a_canary_comes_first_and_tolerates_no_failure() -> None:
     pool_options = PoolOptions(
         canary=2, soak_seconds=60, pause=True, max_failures=3, drain_limit_seconds=600, window=window
     )
-    canary, rest = plan_of(sample_facts(workers=6), pool_options, at_once="50%").hops[0].stages[-3:-1]
+    (hop,) = plan_of(sample_facts(workers=6), pool_options, at_once="50%").hops
+    canary, rest = (stage for stage in hop.stages if stage.works_on_pool)
     assert (canary.stage, canary.targets) == ("canary", PoolTargets(pool="workers", count=2))
     assert canary.after == After(soak_seconds=60, pause=True)
     assert (canary.max_unavailable, canary.max_failures) == (None, 0)

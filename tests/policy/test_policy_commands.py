@@ -14,6 +14,7 @@ from kubectl_upgrade.simulation.world import simulated_world
 from tests.cli.program import run_program
 from tests.support import golden
 from tests.support.label_pools import HEADER, label, labelled, write_policy
+from tests.support.stages import pool_stage_names
 
 PLANS = Path(__file__).parents[2] / "plans"
 WEB = "pools: [{name: web, selector: tier=web}]\n"
@@ -33,7 +34,7 @@ def test_the_example_makes_a_plan_that_passes_a_strict_validation():
     assert done.returncode == 0, done.stderr
     golden.check([line for line in done.stderr.splitlines() if line.startswith("pool ")], "w2, w4", "gpu", "w3")
     plan = load_checked(Path("p.yaml").read_bytes(), "p.yaml")
-    assert [stage.stage for stage in plan.hops[0].stages[-5:-1]] == ["web-canary", "web", "storage", "workers"]
+    assert pool_stage_names(plan.hops[0]) == ["web-canary", "web", "storage", "workers"]
     assert run_program("validate", "--strict", "p.yaml").returncode == 0
 
 

@@ -23,6 +23,7 @@ from kubectl_upgrade.report.plan_warnings.harmless import MAY_DECREASE, MAY_INCR
 from kubectl_upgrade.steps import STEPS
 from tests.compatibility.samples import RELEASES
 from tests.support.plan_edits import PLANS, RiskyEdit
+from tests.support.stages import stage_named, without_stages
 
 PLAN = load_checked((PLANS / "single-control-plane.yaml").read_bytes(), "p")
 SCHEMA = json.loads((PLANS.parent / "schemas" / "plan.v1.schema.json").read_text())["$defs"]
@@ -53,7 +54,7 @@ def warns(generated, edited):
 
 
 def with_stage(**fields):
-    stage = replace(PLAN.hops[0].stages[0], stage="own", **fields)
+    stage = replace(stage_named(PLAN.hops[0], "prepare"), stage="own", **fields)
     return replace(PLAN, hops=(replace(PLAN.hops[0], stages=(stage,)),))
 
 
@@ -81,7 +82,7 @@ def test_every_field_of_a_step(name):
 def test_every_field_of_a_stage():
     assert_edits_warn(Stage, with_stage, but=("stage", "steps", "after"))
     assert_edits_warn(After, lambda **field: with_stage(after=replace(After(soak_seconds=9), **field)))
-    steps = PLAN.hops[0].stages[0].steps
+    steps = stage_named(PLAN.hops[0], "prepare").steps
     for edited in steps[1:], steps[::-1], (*steps, replace(steps[0], as_="again")):
         assert warns(with_stage(), with_stage(steps=edited))
 
@@ -124,7 +125,7 @@ def test_a_removed_pool_stage_hides_no_removed_hook():
     hook = Stage(stage="hook", targets="cluster", steps=(PlannedStep(STEPS["after-hop"](file=f"sha256:{'0' * 64}")),))
     (hop,) = PLAN.hops
     file = write(replace(PLAN, hops=(replace(hop, stages=(*hop.stages, hook)),))).encode()
-    edited = replace(PLAN, hops=(replace(hop, stages=(*hop.stages[:-2], hop.stages[-1])),))
+    edited = replace(PLAN, hops=(without_stages(hop, "workers"),))
     assert [one.name for one in warnings_of(edited, file, date(2027, 1, 1))] == ["nodes-left-behind", "edited/hook"]
 
 

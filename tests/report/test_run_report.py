@@ -44,7 +44,7 @@ def test_a_stopped_run_says_where_it_stopped(interrupted_run: SimulatedRun) -> N
     report = interrupted_run.report(failed + 1)
     assert report.state == "unfinished"
     assert [target.name for target in failed_targets(report)] == ["w3"]
-    workers = report.stages[-2]
+    (workers,) = (stage for stage in report.stages if stage.stage.endswith("/workers"))
     assert (workers.planned, workers.done) == (3, 2)
 
 

@@ -36,7 +36,7 @@ async def work_on(run: Run, stage_target: StageTarget, turn: Turn | None = None)
     if str(stage_target) in run.history.targets_done:
         return
     run.raise_if_stopped(str(stage_target))
-    if stage_target.stage.only_cleans_up and await reason_to_leave_out(run, stage_target.target):
+    if stage_target.stage.is_best_effort and await reason_to_leave_out(run, stage_target.target):
         await run.history.record(journal_event.TargetDone(str(stage_target), between=0))
         return
     visit = run.state(NextStage).visits.pop(str(stage_target), None) or await Visit.of(run, stage_target)
@@ -79,9 +79,9 @@ async def _skipping_if_necessary(run: Run, visit: Visit) -> AsyncIterator[None]:
     except NodeSkippedError as skipped:
         await skip_node(run, visit.past, skipped)
     except UpgradeError as error:
-        if stage_target.stage.only_cleans_up:
+        if stage_target.stage.is_best_effort:
             await run.history.record(journal_event.TargetDone(str(stage_target), between=0))
-            run.note(f"{stage_target.target.name}: not cleaned up, which does not affect the upgrade: {error.message}")
+            run.note(f"{stage_target.target.name}: {stage_target.stage.steps[0].step.failure_note(error.message)}")
             return
         if isinstance(stage_target.target, Worker):
             await wait_if_leaving(run, stage_target.target.name)

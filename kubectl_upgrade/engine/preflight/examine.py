@@ -245,7 +245,7 @@ def _is_done(plan: Plan, history: History, hop: Hop) -> bool:
     needed = (
         stage_target
         for stage_target in stage_targets(plan)
-        if stage_target.hop is hop and not (is_baseline_stage(stage_target.stage) or stage_target.stage.only_cleans_up)
+        if stage_target.hop is hop and not (is_baseline_stage(stage_target.stage) or stage_target.stage.is_best_effort)
     )
     return history.targets_done.issuperset(map(str, needed))
 

@@ -19,11 +19,11 @@ from kubectl_upgrade.cli.config import SETTINGS, Settings
 from kubectl_upgrade.engine.apply import execute, preflight
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
-from kubectl_upgrade.operations.plan import check_upgrade, plan_rollback, plan_upgrade
 from kubectl_upgrade.model import names
 from kubectl_upgrade.model.errors import StoppedError, UpgradeError
 from kubectl_upgrade.model.names import PROBE_PATH
 from kubectl_upgrade.model.versions import RequestedVersion
+from kubectl_upgrade.operations.plan import check_upgrade, plan_rollback, plan_upgrade
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write

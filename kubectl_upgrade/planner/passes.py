@@ -1,0 +1,40 @@
+"""The passes that complete every plan: an upgrade, a rollback, a maintenance, and the default plan of a review."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+
+from kubectl_upgrade.model.window import Window
+from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.planner.clean_up import with_clean_up
+from kubectl_upgrade.planner.connection_hold import with_connection_hold
+from kubectl_upgrade.planner.hooks import with_hooks
+from kubectl_upgrade.planner.repository_key import with_key_refresh
+from kubectl_upgrade.planner.try_pod import with_pod_test
+from kubectl_upgrade.planner.windows import with_window
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PassInputs:
+    """What the passes cannot read from the plan. The defaults are those of the default plan."""
+
+    nodes: int
+    """how many Linux nodes the cluster has"""
+    only_control_planes: bool
+    key_line: str | None = None
+    """the minor version whose repository has the refreshed signing key, if a node needs it"""
+    hooks: Mapping[str, str] = field(default_factory=dict)
+    """name of each hook → hash of its file"""
+    window: Window | None = None
+
+
+def complete_plan(plan: Plan, inputs: PassInputs) -> Plan:
+    """Run all passes in order. Each sees the stages and steps that the earlier ones have added."""
+    hops = plan.hops
+    hops = with_pod_test(hops, inputs.nodes, only_control_planes=inputs.only_control_planes)
+    hops = with_key_refresh(hops, inputs.key_line, inputs.nodes)
+    hops = with_hooks(hops, inputs.hooks)
+    hops = with_clean_up(hops)
+    hops = with_window(hops, inputs.window, plan.control_planes)
+    return with_connection_hold(replace(plan, hops=hops))
