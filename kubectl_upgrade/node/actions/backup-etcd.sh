@@ -5,9 +5,11 @@
 #
 # VERSION ID takes an on-demand backup instead, which belongs to no upgrade: ID is 8 hexadecimal digits, and VERSION the current one.
 # VERSION ID KEEP also deletes all but the newest KEEP of the backups that were taken with KEEP.
+# The node ends a backup that slows the live API server down (watch.sh), unless `unwatched` follows KEEP.
 
 . "${0%/*}/../lib/action.sh"
 include await-etcd etcd-external etcd-member etcd-snapshot etcd-tools image-files on-demand-backups repair-member saved-objects
+include watch
 
 # Everything written here holds Secrets.
 umask 077
@@ -33,7 +35,6 @@ finish() {
 clean_up() {
     rm -rf "$partial"
     if [ -d "$tools_mount" ] && find_image_mounter; then
-        umount "$tools_mount" 2>/dev/null
         release_images
     fi
 }
@@ -45,7 +46,6 @@ make_directory() {
     [ "$(stat -c '%u %a' "$backups")" = "0 700" ] ||
         fail "$backups must be owned by root and have mode 0700" "correct its owner and mode, then apply again"
     rm -rf "$partial"
-    trap clean_up EXIT
     mkdir "$partial" || fail "cannot create $partial" "check whether its disk is full or read-only, then apply again"
     if [ -n "$id" ]; then
         mark_on_demand "$partial" "$keep"
@@ -207,6 +207,24 @@ commit_backup() {
         rm -rf "$backup" && commit_file "$partial" "$backup") || fail_to_write "$backup"
 }
 
+# This runs in its own namespaces, and may be killed at any time.
+save_backup() {
+    etcd_is_external || await_member
+    make_directory
+    if [ -z "$id" ]; then
+        report_older_backups
+    fi
+    if { etcd_is_external && ! connect_to_external_etcd; } || ! save_snapshot; then
+        [ -z "$keep" ] || fail "cannot take a snapshot of the external etcd: $why" \
+            "see \"External etcd\" in docs/guides/rollback.md, then apply again"
+        rm -f "$partial"/*
+        report_not_saved "a snapshot of the external etcd: $why. Take one yourself"
+    fi
+    save_files
+    save_encryption_configuration
+    commit_backup
+}
+
 check_argument VERSION "${1-}" "v$version_pattern"
 run=${UPGRADE_CP_KEEP##*/keep-}
 check_argument RUN "$run" '[0-9a-f]{4,32}'
@@ -217,39 +235,33 @@ fi
 if [ "$#" -ge 3 ]; then
     check_argument KEEP "$keep" '[1-9][0-9]?'
 fi
+if [ "$#" -ge 4 ]; then
+    check_argument OPTION "$4" unwatched
+fi
 backup=$backups/$(printf '%.8s' "${id:-$run}")-$1
 partial=$backup.partial
 
-if [ -n "$keep" ]; then
-    retry_with='run the command again'
-    if [ -d "$backups" ]; then
-        delete_interrupted_backups "$backups"
-    fi
+[ -z "$keep" ] || retry_with='run the command again'
+if [ "${UPGRADE_CP_STAGE-}" = save ]; then
+    save_backup
+    exit 0
+fi
+if [ -n "$keep" ] && [ -d "$backups" ]; then
+    delete_interrupted_backups "$backups"
 fi
 if is_saved; then
     info "already saved and verified: $backup"
     finish
     exit 0
 fi
-if ! etcd_is_external; then
-    await_member
-elif [ ! -e "$manifests/kube-apiserver.yaml" ]; then
+if etcd_is_external && [ ! -e "$manifests/kube-apiserver.yaml" ]; then
     fail "this node has neither $etcd_manifest nor an API server" "restore its manifests, or remove the node from this step"
-elif [ -z "${UPGRADE_CP_STAGE-}" ]; then
-    # An image that is mounted for its binaries is unmounted when the action ends, even if it is killed.
-    exec env UPGRADE_CP_STAGE=unshared unshare --mount --propagation slave /bin/sh "$0" "$@"
 fi
-make_directory
-if [ -z "$id" ]; then
-    report_older_backups
+trap clean_up EXIT
+if [ "${4-}" = unwatched ]; then
+    run_isolated env UPGRADE_CP_STAGE=save /bin/sh "$0" "$@" || exit
+else
+    run_watched 0 0 '' env UPGRADE_CP_STAGE=save /bin/sh "$0" "$@" || exit
 fi
-if { etcd_is_external && ! connect_to_external_etcd; } || ! save_snapshot; then
-    [ -z "$keep" ] || fail "cannot take a snapshot of the external etcd: $why" "see \"External etcd\" in docs/guides/rollback.md, then apply again"
-    rm -f "$partial"/*
-    report_not_saved "a snapshot of the external etcd: $why. Take one yourself"
-fi
-save_files
-save_encryption_configuration
-commit_backup
 info "saved: $backup"
 finish

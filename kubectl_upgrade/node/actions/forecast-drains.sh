@@ -1,11 +1,11 @@
 #!/bin/sh
-# Start the etcd, API server and scheduler of VERSION (v1.37.3) on a new copy of this node's data, isolated as in
+# Start the etcd, API server and scheduler of VERSION (v1.37.3) on a recent copy of this node's data, isolated as in
 # try-control-plane, and relay the requests with which the client evaluates drains there. Nothing on the node changes.
-# It fails if the client finds a deadlock, or disappears. Nothing else may stop the upgrade: if the copy cannot run here, a line
-# `Not tried: …` says why.
+# It fails if the client finds a deadlock, or disappears. The node ends it if it hurts (watch.sh). Nothing else may stop the upgrade:
+# if the copy cannot run here, a line `Not tried: …` says why.
 
 . "${0%/*}/../lib/action.sh"
-include trial-stages trial-components trial-errors trial-relay
+include trial-stages trial-components trial-errors trial-relay trial-snapshot watch
 
 check_argument VERSION "${1-}" "v$version_pattern"
 version=$1
@@ -40,7 +40,7 @@ run_components() {
     await_component etcd etcd_serves
     remove_webhooks
     # They are most of a large database, and play no part in scheduling.
-    remove_from_copy secrets
+    remove_from_copy secrets configmaps controllerrevisions jobs endpointslices
     start_component kube-apiserver
     await_component kube-apiserver apiserver_is_ready
     start_component kube-scheduler
@@ -62,12 +62,13 @@ case ${UPGRADE_CP_STAGE-} in
         code=$start_again
         while [ "$code" = "$start_again" ]; do
             rm -rf "$pipes"
-            (run_in_namespaces "$@")
+            (use_shared_snapshot && run_in_namespaces "$@")
             code=$?
         done
-        rm -rf "$pipes"
+        close_pipes
+        rm -f "$shared_snapshot"
         case $code in
-            0) ;;
+            0 | "$exit_api_slow" | "$exit_stopped") exit "$code" ;;
             "$deadlock") fail "a drain would deadlock" "see the forecast" ;;
             "$client_gone") fail "the client has sent no request for two minutes" "run the command again" ;;
             *) not_tried "the copy of the cluster did not start" ;;

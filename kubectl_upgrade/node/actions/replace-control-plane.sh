@@ -28,7 +28,7 @@ try_again_if_changed() {
         return 0
     fi
     info "the manifests have changed since the trial: repeating it"
-    /bin/sh "${0%/*}/try-control-plane.sh" "$version" ${emulated:+"emulated=$emulated"} || exit 1
+    /bin/sh "${0%/*}/try-control-plane.sh" "$version" ${emulated:+"emulated=$emulated"} || exit
 }
 
 recover_exchange

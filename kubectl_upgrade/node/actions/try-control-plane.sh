@@ -7,11 +7,12 @@
 # if kubeadm does not rewrite the add-ons.
 # It reports the manifests and kubeadm's ConfigMaps as they are, and as the upgrade will write them.
 # With read-elsewhere=PROOF, which another node's trial has reported, objects and ConfigMaps are skipped if they are the same here.
+# With keep-snapshot, its snapshot of etcd stays for forecast-drains. The node ends a trial that hurts it (watch.sh).
 # If the trial cannot run here, a line `Not tried: …` says why. That is a failure only in a rollback.
 
 . "${0%/*}/../lib/action.sh"
 include etcd-member await-etcd node-copy trial-stages trial-components trial-errors trial-objects trial-losses backup-files
-include trial-settings etcd-external trial-data trial-config-maps trial-equal-data
+include trial-settings etcd-external trial-data trial-config-maps trial-equal-data trial-snapshot
 
 check_argument VERSION "${1-}" "v$version_pattern"
 version=$1
@@ -20,9 +21,11 @@ emulated=
 may_lose=
 add_ons_stay=
 proof=
+keep_snapshot=
 for further; do
     case $further in
         "$version") ;;
+        keep-snapshot) keep_snapshot=yes ;;
         add-ons=stay) add_ons_stay=yes ;;
         *=sha256:*)
             check_argument MANIFEST "$further" "$reviewed_pattern"
@@ -96,24 +99,18 @@ run_components() {
     fi
     require_etcd_write
     remove_webhooks
-    [ -n "$read_here" ] || remove_from_copy secrets pods replicasets controllerrevisions jobs endpointslices
-    [ -z "$backup" ] || start_current_apiserver
-    start_component kube-apiserver
-    await_component kube-apiserver apiserver_is_ready
-    if [ -n "$backup" ]; then
-        await_component kube-apiserver-today current_apiserver_is_ready
-        read_objects
-        check_losses "$revision"
+    try_watch_cache_sizes
+    if [ -n "$read_here" ]; then
+        read_all_objects "$revision"
+    else
+        start_apiserver_on_less_data
     fi
     start_component kube-controller-manager
     start_component kube-scheduler
-    if [ -z "$read_here" ]; then
-        [ -z "$rewritten" ] || : >"$documents.new"
-    elif [ -z "$backup" ]; then
-        read_objects
-        if [ -n "$rewritten" ] && ! try_config_maps; then
-            description=''
-        fi
+    if [ -n "$rewritten" ] && [ -z "$read_here" ]; then
+        : >"$documents.new"
+    elif [ -n "$rewritten" ] && ! try_config_maps; then
+        description=''
     fi
     await_component kube-controller-manager component_is_ready kube-controller-manager
     await_component kube-scheduler component_is_ready kube-scheduler
@@ -127,10 +124,46 @@ run_components() {
         # The restart's time limit follows from this figure, and the real API server loads all objects.
         seconds=$((seconds + ${proof##*:}))
     fi
+    # Unlike the trial's API server, the real one also fills its watch cache, for which this allows 30 s per GiB.
+    seconds=$((seconds + UPGRADE_CP_DATABASE * 30 / 1024))
     if [ -n "$rewritten" ]; then
         mv "$documents.new" "$documents" 2>/dev/null || rm -f "$documents"
     fi
     { cat "$trial_dir/settings" "$trial_dir/hash" 2>/dev/null; echo "seconds $seconds"; } | save_state "tried-$version${emulated:+-as-$emulated}"
+}
+
+# The watch cache would load all objects at once, which takes several times the size of the database.
+start_apiserver() {
+    start_component kube-apiserver --watch-cache=false
+    await_component kube-apiserver apiserver_is_ready
+}
+
+start_apiserver_on_less_data() {
+    remove_from_copy secrets pods replicasets controllerrevisions jobs endpointslices
+    start_apiserver
+}
+
+# This is the only flag that an API server without a watch cache does not validate, so try it with a cache but without objects.
+try_watch_cache_sizes() {
+    if grep -q '^word --watch[-_]cache[-_]sizes' "$trial_dir/kube-apiserver/pod"; then
+        start_component kube-apiserver --etcd-prefix=/upgrade-cp-empty
+        await_component kube-apiserver apiserver_is_ready
+        kill_component kube-apiserver
+    fi
+}
+
+# read_all_objects REVISION: afterwards, the API server is ready for the other components.
+read_all_objects() {
+    [ -z "$backup" ] || start_current_apiserver
+    start_apiserver
+    [ -z "$backup" ] || await_component kube-apiserver-today current_apiserver_is_ready
+    read_objects
+    [ -z "$backup" ] || check_losses "$1"
+    # The controller manager and the scheduler would each load the objects again. With little data, that costs less than a restart.
+    if [ "$UPGRADE_CP_DATABASE" -gt 32 ]; then
+        kill_component kube-apiserver
+        start_apiserver_on_less_data
+    fi
 }
 
 # Returns 1 if a part was skipped, which the next node then has to try.
@@ -157,5 +190,8 @@ report_success() {
 case ${UPGRADE_CP_STAGE-} in
     copy) prepare_copy "$@" ;;
     start) run_components ;;
-    *) run_in_namespaces "$@" ;;
+    *)
+        [ -z "$keep_snapshot" ] || share_snapshot
+        run_in_namespaces "$@"
+        ;;
 esac

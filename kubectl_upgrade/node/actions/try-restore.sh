@@ -4,7 +4,7 @@
 
 . "${0%/*}/../lib/action.sh"
 include repair-data trial-stages trial-components pem container-runtime error-logs image-files kubeconfig pod-root private-disk
-include repair repair-database repair-member trial-capacity trial-data
+include repair repair-database repair-member trial-capacity trial-data trial-sockets
 
 # shellcheck disable=SC2034 # the trial's libraries expect them
 backup='' emulated='' new_snapshot='' version='' without_trial=''
@@ -53,6 +53,7 @@ prepare_copy() {
         add_pod "$component" "$manifests/$component.yaml"
         build_pod_root "$component" "$(manifest_image "$component")" || not_tried "the image of $component cannot be mounted: $(tail -n 1 "$trial_dir/$component/log")"
         [ -z "$missing" ] || not_tried "$missing, which the manifest of $component mounts, does not exist"
+        close_sockets "$component"
     done
     { mkdir "$trial_dir/etcd/root/restored" && mount --bind "$trial_dir/data" "$trial_dir/etcd/root/restored"; } || not_tried "cannot mount the restored data"
     # A full database can be restored, and then compacted.

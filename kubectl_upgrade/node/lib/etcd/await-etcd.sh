@@ -4,8 +4,9 @@ include etcd-member
 
 etcd_logs='/var/log/pods/kube-system_etcd-*/'
 
-# Wait for this node's etcd member, and set `status` to its endpoint status. After a reboot it may start a minute after the
-# action. `why` is the start of an error message about that status.
+# await_member [COMMAND…]: wait for this node's etcd member, and set `status` to its endpoint status. After a reboot it may start a minute
+# after the action. `why` is the start of an error message about that status. The command runs before each pause.
+# shellcheck disable=SC2120 # the command is optional
 await_member() {
     local attempts=0
     until status='' && find_member && why="etcdctl endpoint status:" &&
@@ -13,6 +14,7 @@ await_member() {
         attempts=$((attempts + 1))
         [ "$attempts" -le "$((100 * SLOWNESS))" ] || fail "$why $status" "check etcd's log on this node ($etcd_logs), then apply again"
         [ "$attempts" -gt 1 ] || info "waiting for etcd: $why $status"
+        "$@"
         sleep 3
     done
 }

@@ -21,7 +21,7 @@ make_target() {
 }
 
 # mount_writable SOURCE TARGET: mount a directory or file of the node so that writes stay in the copy. Sockets are the
-# exception: they lead to the node's own services, such as a KMS plugin.
+# exception: they lead to the node's own services, such as a KMS plugin. trial-sockets.sh closes the others.
 mount_writable() {
     local written socket
     if [ -d "$1" ]; then

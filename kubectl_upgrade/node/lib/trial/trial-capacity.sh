@@ -2,40 +2,65 @@
 # The action sets `backup` to the name of a rollback's backup or to nothing, and defines:
 #   not_tried WHY  end the action without a trial
 
-include await-etcd etcd-external etcd-member free-space
+include await-etcd etcd-external etcd-member free-space kubelet-eviction watch watchdog
 
 # For logs, and for what the trial's components write.
 margin_mib=256
 
-# resident_mib NAME: print the resident memory of that process.
-resident_mib() {
-    local pid
-    pid=$(pgrep -xo "$1") && awk '/^VmRSS/ { print int($2 / 1024) + 1 }' "/proc/$pid/status"
-}
-
-# Set `disk` to the MiB needed for a snapshot, the data restored from it, and a margin. The trial's API server needs as much memory
-# as the running one; the other components need little.
+# Set `database_mib` to the size of etcd's database, and `disk` to the MiB of the private disk. Set `reserved_mib` and `eviction_mib` to
+# the memory that must stay available, as the kernel and the kubelet count it.
 require_capacity() {
-    local database_mib halves=3
+    local outside=0
     if etcd_is_external; then
         find_external_member "$manifests/kube-apiserver.yaml" || not_tried "the size of the external etcd is not known: $why"
     else
-        await_member
+        await_member exit_if_stopped
         database_mib=$(json_number dbSize "$status")
         [ -n "$database_mib" ] || not_tried "etcd did not report its size"
         database_mib=$((database_mib / 1048576 + 1))
     fi
     disk=$((2 * database_mib + margin_mib))
-    # A rollback's trial also runs today's API server.
-    [ -z "$backup" ] || halves=4
-    require_disk_and_memory "$disk" $(($(resident_mib kube-apiserver || echo 1024) * halves / 2 + database_mib + 512))
+    # A shared snapshot (trial-snapshot.sh) is not on the private disk.
+    [ -z "${UPGRADE_CP_SNAPSHOT-}" ] || disk=$((database_mib * 5 / 4 + margin_mib))
+    [ "${UPGRADE_CP_SNAPSHOT-}" != keep ] || outside=$database_mib
+    _reserve_memory
+    require_disk_and_memory "$((disk + outside))" "$(_trial_mib)" "$reserved_mib"
 }
 
-# require_disk_and_memory DISK_MIB MEMORY_MIB
+# Print the memory that a trial is expected to need. bench/trial_memory.py compares this with measurements.
+_trial_mib() {
+    if [ -z "$backup" ]; then
+        echo "$((3 * database_mib + 512))"
+    else
+        # A rollback's trial also runs the current API server.
+        echo "$((5 * database_mib + 768))"
+    fi
+}
+
+# Set `reserved_mib` and `eviction_mib`. The kernel counts the page cache as available, but the live components thrash unless it holds
+# their binaries and etcd's database. The margins include 100 MiB by which a trial can grow between two checks of the watchdog.
+_reserve_memory() {
+    local threshold
+    threshold=$(($(eviction_threshold_kib memory.available "$(awk '/^MemTotal/ { print $2 }' /proc/meminfo)") / 1024))
+    eviction_mib=0
+    [ "$threshold" = 0 ] || eviction_mib=$((threshold + 100))
+    reserved_mib=$((threshold + 400))
+    # An external etcd may run on this node too.
+    [ -z "$(etcd_processes)" ] || reserved_mib=$((reserved_mib + database_mib))
+}
+
+# require_disk_and_memory DISK_MIB MEMORY_MIB [RESERVED_MIB]
 require_disk_and_memory() {
     local free wanted=$(($1 + margin_mib))
     free=$(spare_mib "$UPGRADE_CP_KEEP")
     [ "$free" -ge "$wanted" ] || not_tried "a copy of etcd's data needs $wanted MiB in $UPGRADE_CP_KEEP, $free may be used"
-    free=$(awk '/^MemAvailable/ { print int($2 / 1024) }' /proc/meminfo)
-    [ "$free" -ge "$2" ] || not_tried "a second control plane needs $2 MiB of memory, $free are free"
+    _require_memory "$2" "${3-}"
+}
+
+# _require_memory MEMORY_MIB RESERVED_MIB
+_require_memory() {
+    local available_mib kubelet_mib
+    read_memory
+    [ "$available_mib" -ge "$(($1 + ${2:-0}))" ] ||
+        not_tried "a second control plane needs $1 MiB of memory${2:+, and $2 MiB must remain for the live one}; $available_mib MiB are available"
 }

@@ -5,9 +5,8 @@
 
 include endpoint etcd-external etcd-member kubeconfig pod-root render-manifests trial-data trial-external-etcd
 
-# A component that is not ready by then never will be. With 2.2 GiB of data all of them together took 90 s, and the disk had
-# 4,828 MiB.
-max_seconds=$((120 + ${UPGRADE_CP_DISK:-0} / 10))
+# A component that is not ready by then never will be. With 2.2 GiB of data all of them together took 90 s.
+max_seconds=$((145 + ${UPGRADE_CP_DATABASE:-0} / 5))
 
 add_address() {
     case $1 in
@@ -58,15 +57,27 @@ trial_curl() {
         --cert "$trial_dir/client-certificate" --key "$trial_dir/client-key" "$@" </dev/null
 }
 
-# start_component COMPONENT: run its command line in its root file system.
+# start_component COMPONENT [FLAG…]: run its command line in its root file system. The flags override its own.
 start_component() {
-    local component="$1" line
+    local component="$1" line added
+    shift
+    added=$*
     set --
     while IFS= read -r line; do
         case $line in "word "*) set -- "$@" "${line#word }" ;; esac
     done <"$trial_dir/$component/pod"
-    env -i "PATH=$(pod_search_path "$component")" chroot "$trial_dir/$component/root" "$@" >"$trial_dir/$component/log" 2>&1 </dev/null &
+    # By default, Go lets the heap grow to twice its live size.
+    # shellcheck disable=SC2086 # a list of flags
+    env -i "PATH=$(pod_search_path "$component")" GOGC=25 chroot "$trial_dir/$component/root" "$@" $added \
+        >"$trial_dir/$component/log" 2>&1 </dev/null &
     echo "$!" >"$trial_dir/$component/pid"
+}
+
+# kill_component COMPONENT
+kill_component() {
+    memory_mib >/dev/null
+    kill -KILL "$(cat "$trial_dir/$1/pid")"
+    wait "$(cat "$trial_dir/$1/pid")" 2>/dev/null
 }
 
 component_runs() {
@@ -208,6 +219,9 @@ remove_webhooks() {
     done <"$trial_dir/converted"
 }
 
+# Print the most memory that the components have used so far, without mapped files, which the kernel can drop.
 memory_mib() {
-    cat "$trial_dir"/etcd/root/proc/[0-9]*/status 2>/dev/null | awk '/^VmHWM/ { sum += $2 } END { print int(sum / 1024) }'
+    cat "$trial_dir"/etcd/root/proc/[0-9]*/status 2>/dev/null |
+        awk '/^VmHWM/ { sum += $2 } /^RssFile/ { sum -= $2 } END { print int(sum / 1024) }' >>"$trial_dir/memory"
+    sort -n "$trial_dir/memory" | tail -n 1
 }

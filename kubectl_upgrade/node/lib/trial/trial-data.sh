@@ -5,7 +5,7 @@
 #   not_tried WHY  end the action without a trial
 
 include error-logs etcd-external etcd-snapshot trial-external-etcd find-kubeadm render-manifests node-copy static-pod pod-root
-include backup-files etcd-member
+include backup-files etcd-member trial-snapshot
 
 # Those that run from a manifest. trial-external-etcd.sh starts the copy of an external etcd.
 components=$kubernetes_components
@@ -114,14 +114,12 @@ copy_data() {
         not_tried "etcd's images have no binary that restores a snapshot; install etcdutl in /usr/local/bin on this node"
     snapshot=/var/backups/upgrade-cp/$(printf '%.8s' "${UPGRADE_CP_KEEP##*/keep-}")-$version/etcd.db
     if [ -n "$new_snapshot" ] || [ ! -e "$snapshot" ]; then
-        snapshot=$trial_dir/snapshot
-        output=$(etcdctl 3000 snapshot save "$snapshot") || fail "etcdctl snapshot save: $output" \
-            "check that etcd is healthy on this node, then apply again"
+        take_snapshot || fail "etcdctl snapshot save: $output" "check that etcd is healthy on this node, then apply again"
     fi
     peer=$(manifest_flag etcd initial-advertise-peer-urls)
     name=$(manifest_flag etcd name)
     output=$(timeout "$((3000 * SLOWNESS))" "$etcdutl" snapshot restore "$snapshot" --data-dir "$trial_dir/data" \
         --name "$name" --initial-cluster "$name=$peer" --initial-advertise-peer-urls "$peer" 2>&1 </dev/null) ||
         fail "${etcdutl##*/} snapshot restore: $(printf '%s' "$output" | tail -n 2 | omit_records)" "apply again to take a new snapshot"
-    rm -f "$trial_dir/snapshot"
+    discard_snapshot
 }

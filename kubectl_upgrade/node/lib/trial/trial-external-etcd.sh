@@ -3,7 +3,7 @@
 # The action sets `backup` to the name of a rollback's backup or to nothing, and defines:
 #   not_tried WHY  end the action without a trial
 
-include error-logs etcd-external etcd-member etcd-snapshot etcd-tools pod-root
+include error-logs etcd-external etcd-member etcd-snapshot etcd-tools pod-root trial-snapshot
 
 # Where the private etcd listens, in the trial's network.
 # shellcheck disable=SC2034 # read_pods uses it
@@ -26,7 +26,7 @@ _prepare_private_etcd() {
 # Take a snapshot and restore it as a cluster of one member. A rollback connects as the API server in the backup would, which proves
 # that its endpoints and credentials still work.
 copy_external_data() {
-    local output client="$manifests/kube-apiserver.yaml"
+    local snapshot output client="$manifests/kube-apiserver.yaml"
     [ -z "$backup" ] || client=$trial_dir/kube-apiserver/manifest
     { find_external_member "$client" && find_etcd_tools "$trial_dir/etcd/image"; } || not_tried "the external etcd cannot be copied: $why"
     output=$(etcdctl 5 auth status)
@@ -35,9 +35,10 @@ copy_external_data() {
         *"Status: true"*) not_tried "the external etcd has authentication enabled, and so would its copy" ;;
         *) not_tried "the API server's user may not take a snapshot of the external etcd: $(last_line "$output")" ;;
     esac
-    output=$(etcdctl 3000 snapshot save "$trial_dir/snapshot") || not_tried "$etcd_url gave no snapshot: $(last_line "$output")"
-    output=$(timeout "$((3000 * SLOWNESS))" "$(find_etcdutl "$etcd_bin")" snapshot restore "$trial_dir/snapshot" --data-dir "$trial_dir/data" 2>&1 </dev/null) ||
+    take_snapshot || not_tried "$etcd_url gave no snapshot: $(last_line "$output")"
+    output=$(timeout "$((3000 * SLOWNESS))" "$(find_etcdutl "$etcd_bin")" snapshot restore "$snapshot" \
+        --data-dir "$trial_dir/data" 2>&1 </dev/null) ||
         not_tried "the snapshot of the external etcd cannot be restored: $(last_line "$output" | omit_records)"
-    rm "$trial_dir/snapshot"
+    discard_snapshot
     { mkdir -p "$trial_dir/etcd" && _prepare_private_etcd; } || not_tried "etcd's binaries cannot be mounted for the copy"
 }

@@ -73,7 +73,7 @@ check_losses() {
     local since lost unknown
     since=$(seconds_since_boot)
     find_losses "$1"
-    kill "$(cat "$trial_dir/kube-apiserver-today/pid")"
+    kill_component kube-apiserver-today
     lost=$(sort "$trial_dir/lost" | awk '
         $1 " " $2 != last { end_field(); last = $1 " " $2; kind = $1 ($2 == "-" ? "" : " " $2); names = ""; count = 0 }
         ++count <= 3 { names = names " " $3 }

@@ -2,6 +2,7 @@
 # (UPGRADE_CP_STAGE=copy), and in a new network namespace (UPGRADE_CP_STAGE=start). trial-data.sh names what it provides.
 
 include image-files private-disk pod-root trial-capacity trial-data trial-external-etcd trial-errors etcd-external
+include trial-snapshot trial-sockets watch
 
 trial_dir=$UPGRADE_CP_KEEP/trial
 
@@ -20,12 +21,13 @@ run_in_namespaces() {
 
 # run_with_private_mounts ARGUMENT…: run stage 2, whose disk has `disk` MiB.
 run_with_private_mounts() {
-    local code
-    # When this process exits, for whatever reason, the kernel kills its children and removes the mounts. Volumes that the kubelet
-    # unmounts meanwhile are unmounted in the namespace too.
-    UPGRADE_CP_STAGE=copy UPGRADE_CP_DISK=$disk unshare --mount --propagation slave --pid --fork --kill-child /bin/sh "$0" "$@"
+    local code memory_shortage
+    run_watched "${reserved_mib-0}" "${eviction_mib-0}" "${UPGRADE_CP_STOP-}" \
+        env UPGRADE_CP_STAGE=copy UPGRADE_CP_DISK="$disk" UPGRADE_CP_DATABASE="${database_mib-0}" /bin/sh "$0" "$@"
     code=$?
+    rm -f "$shared_snapshot.part" "$UPGRADE_CP_KEEP/private-disk"
     release_images
+    [ -z "$memory_shortage" ] || not_tried "it was stopped because $memory_shortage"
     return "$code"
 }
 
@@ -46,6 +48,7 @@ copy_and_isolate() {
             not_tried "the image $(cat "$trial_dir/$component/image-name") cannot be mounted: $(tail -n 1 "$trial_dir/$component/log")"
         [ -z "$missing" ] || fail "$(component_title "$component") would not start: $missing, which its manifest mounts, is not on this node" \
             "create it, or remove that volume from kubeadm-config (kubectl -n kube-system edit cm kubeadm-config)"
+        close_sockets "$component"
     done
     if etcd_is_external; then copy_external_data; else copy_data; fi
     ip -o address show | awk '{ sub(/\/.*/, "", $4); print $4 }' >"$trial_dir/addresses"

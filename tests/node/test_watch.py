@@ -1,0 +1,136 @@
+"""The node kills a trial, a forecast or a backup that hurts it. Real ones are in tests/e2e/test_trial_size.py."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.node.manifests import manifest
+from tests.support import golden
+from tests.support.node.kubeconfigs import kubeconfig
+from tests.support.node.machine import KEEP
+
+# It ignores SIGTERM, and has left the work's session.
+STUBBORN = "setsid sh -c 'trap \"\" TERM; exec sleep 77' &"
+# /api says how the live API server responds.
+CURL = "#!/bin/sh\n. /api\n"
+HANGS = "echo 'sleep 60' >/api"
+
+
+def meminfo(available=3000, active_file=500):
+    mib = {
+        "MemTotal": 4000,
+        "MemAvailable": available,
+        "Active(anon)": 100,
+        "Inactive(anon)": 800,
+        "Active(file)": active_file,
+        "Inactive(file)": 50,
+        "Unevictable": 0,
+    }
+    return "".join(f"{name}: {value * 1024:>9} kB\n" for name, value in mib.items())
+
+
+@pytest.fixture
+def node(bare):
+    bare.write("/etc/kubernetes/manifests/kube-apiserver.yaml", manifest("kube-apiserver", "--advertise-address=::1"))
+    bare.write("/etc/kubernetes/kubelet.conf", kubeconfig())
+    bare.program("curl", CURL)
+    bare.write("/api", "printf ok")
+    bare.write("/meminfo", meminfo())
+    bare.must("mount --bind /meminfo /proc/meminfo")
+    return bare
+
+
+def watched(node, work, limits="1000 200", keep=KEEP):
+    """Run the work under the watch, which must leave no process of it, and no file."""
+    node.write("/job", f"{STUBBORN}\n{work}\n")
+    done = node.run(
+        f"""UPGRADE_CP_KEEP={keep}; lib=/srv/lib; . $lib/action.sh; include watch
+        run_watched {limits} /stop sh /job >/output 2>&1; code=$?; cat /output; echo "$memory_shortage"; exit $code"""
+    )
+    assert node.run("pgrep -fx 'sleep 77'; ls /run | grep upgrade-cp").text == ""
+    return done
+
+
+def lose_memory(node, **figures):
+    """A command that changes /proc/meminfo in one write."""
+    node.write("/less", meminfo(**figures))
+    return "cat /less 1<>/meminfo"
+
+
+@pytest.mark.parametrize("code", [0, 3])
+def test_harmless_work_has_its_own_result(node, code):
+    done = watched(node, f"echo finished; exit {code}")
+    assert (done.code, done.text.split()) == (code, ["finished"])
+
+
+@pytest.mark.parametrize(("figures", "left"), [({"available": 999}, "999"), ({"active_file": 2901}, "199")])
+def test_work_is_killed_when_memory_is_short_for_the_kernel_or_the_kubelet(node, figures, left):
+    done = watched(node, f"{lose_memory(node, **figures)}; sleep 60")
+    assert done.code == 1
+    golden.check(done.text.splitlines()[-1], left)
+
+
+def test_work_without_memory_limits_continues(node):
+    assert watched(node, f"{lose_memory(node, available=1, active_file=3100)}; sleep 1", "0 0").code == 0
+
+
+@pytest.mark.parametrize("fault", [HANGS, "echo 'echo \"[-]etcd failed\"' >/api"], ids=["hangs", "not-ready"])
+def test_work_is_killed_when_the_api_server_stops_responding(node, fault):
+    done = watched(node, f"{fault}; sleep 60")
+    assert (done.code, done.text[:7]) == (79, "Ended: ")
+
+
+def test_the_limit_is_longer_for_an_api_server_that_was_slow_before(node):
+    node.write("/api", "[ -e /asked ] || { touch /asked; sleep 2.5; }; printf ok")
+    done = watched(node, f"{HANGS}; sleep 6")
+    assert (done.code, "Ended: " in done.text) == (0, False)
+
+
+def test_an_api_server_that_was_down_before_is_not_watched(node):
+    node.write("/api", "echo >>/requests; echo refused")
+    assert watched(node, "rm /requests; sleep 6; [ ! -e /requests ]").code == 0
+
+
+def test_a_pause_below_the_limit_is_a_warning(node):
+    done = node.run(
+        f"""UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh; include watch
+        usual=10 silence_limit=540 memory_shortage=
+        mkdir $_watch_dir; echo finished 420 0 >$_watch_dir/verdict; _report_verdict 0"""
+    )
+    assert done.code == 0
+    golden.check(done.text, "Attention: ", "3.2 s", "0.1 s")
+
+
+def test_work_is_killed_on_request(node):
+    done = watched(node, "touch /stop; sleep 60")
+    assert (done.code, done.text[:7]) == (80, "Ended: ")
+
+
+def test_a_repair_is_never_killed(node):
+    work = f"touch /stop; {lose_memory(node, available=1)}; sleep 1.5"
+    assert watched(node, work, keep=f"{KEEP}{b'repair'.hex()}").code == 0
+
+
+def test_the_watchdog_maps_no_file_from_the_disk(node):
+    find = "pgrep -of '^/bin/sh -c [.] \"[$]0\" && watchdog'"
+    work = f"""for _ in $(seq 300); do pid=$({find}) && break; sleep 0.1; done
+        stat -f -c %T /proc/$pid/map_files/* /proc/$pid/root/bin/sleep"""
+    assert set(watched(node, work).text.split()) == {"tmpfs"}
+
+
+def test_work_is_also_watched_where_the_watchdog_cannot_run_from_memory(node):
+    node.program("mount", "#!/bin/sh\nexit 32\n")
+    assert watched(node, "touch /stop; sleep 60").code == 80
+
+
+@pytest.mark.parametrize(("backup", "available", "fits"), [("", 5412, True), ("", 5411, False), ("b", 5412, False)])
+def test_a_trial_leaves_memory_for_the_live_database_and_the_kubelet(node, backup, available, fits):
+    """It needs 3,512 MiB. The database has 1,000, the threshold is 500, and the margin 400."""
+    node.must(lose_memory(node, available=available))
+    done = node.run(
+        f"""UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh; include trial-capacity
+        backup={backup} database_mib=1000 kubelet_flags='eviction-hard\tmemory.available<500Mi'
+        not_tried() {{ exit 9; }}; etcd_processes() {{ echo /proc/1; }}
+        _reserve_memory; _require_memory $(_trial_mib) $reserved_mib"""
+    )
+    assert done.code == (0 if fits else 9), done.text
