@@ -41,8 +41,8 @@ TRIAL = f"""UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh; include tria
 trial_dir=/trial
 mount_image() {{ :; }}
 not_tried() {{ echo skipped; exit; }}
-mkdir /trial && mount -t tmpfs tmpfs /trial && add_pod kube-apiserver /manifest && build_pod_root kube-apiserver image &&
-    close_sockets kube-apiserver && python3 /connect.py
+mkdir /trial && mount -t tmpfs tmpfs /trial && add_pod kube-apiserver /manifest &&
+    build_pod_root kube-apiserver image && close_sockets kube-apiserver && python3 /connect.py
 """
 
 
