@@ -7,16 +7,18 @@ BIN := .venv/bin
 LAB := $(BIN)/python -m tests.lab
 PYTEST := $(BIN)/pytest -n auto --dist worksteal
 
-.PHONY: proof repairs golden matrix matrix-quick product dev test-as-user test-root test-slow test-cases test-faults lab-cache crash-matrix chaos busy lives races waves mutation fuzz help demo test packages e2e e2e-typical e2e-tutorial lab bench bench-plan bench-prepare bench-upgrade bench-wave lint schema examples docs recording
 .DEFAULT_GOAL := help
 
+##@ Daily work
+.PHONY: help product dev demo test lint test-slow test-cases test-faults
+
 help:  ## List the targets
-	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 15
+	@awk -F ':[^#]*## ' '/^##@ / { print gap substr($$0, 5) ":"; gap = "\n" } /^[a-z0-9-]+:.*## / { printf "  %-15s%s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 product:
 	@tools/venv.sh
 
-dev:
+dev:  ## Create .venv, with the plugin, the test tools and the linters
 	@tools/venv.sh dev
 
 demo: product  ## Plan, review and apply an upgrade on a simulated cluster
@@ -25,32 +27,6 @@ demo: product  ## Plan, review and apply an upgrade on a simulated cluster
 
 test: dev  ## Run the quick tests, which need neither root nor a cluster
 	$(PYTEST) -m 'not slow and not root and not ci_cluster and not before_release'
-
-test-as-user:  ## Run demo and test as an unprivileged user with another home directory, time zone and locale (root, Debian 12)
-	.ci/as-user make --keep-going demo test
-
-test-slow: test-cases test-faults  ## Run the other tests that need neither root nor a cluster
-
-test-cases: dev  ## The first part of test-slow: further cases of what make test covers
-	$(PYTEST) -m 'slow and not root' --ignore tests/resilience
-
-test-faults: dev  ## The second part of test-slow: hundreds of simulated crashes, races and random faults
-	$(PYTEST) -m 'slow and not root' tests/resilience
-
-test-root: dev  ## Test with real package managers, ssh, kubectl, krew and API servers (root; run make packages lab-cache first)
-	$(PYTEST) -m 'root and not ci_cluster and not before_release'
-
-golden: dev  ## Update the golden files, as root also those of test-root; TESTS="FILE..." updates only some
-	$(if $(TESTS),$(BIN)/pytest,$(PYTEST)) -q --update-golden -m "not ci_cluster and not before_release$$([ "$$(id -u)" = 0 ] || echo ' and not root')" $(TESTS)
-
-matrix: dev  ## Run the node tests on Debian 13, with bash and gawk, with uutils and sudo-rs, and with dnf 5 (root; slow)
-	$(BIN)/python -m tests.node.matrix $(ARGS)
-
-matrix-quick: dev  ## Run a subset of the node tests with bash and gawk (root)
-	$(BIN)/python -m tests.node.matrix --quick
-
-packages: dev  ## Install the Debian packages that the tests need (root)
-	$(LAB) packages
 
 lint: dev  ## Run ruff, mypy, import-linter and shellcheck
 	$(BIN)/ruff check
@@ -61,12 +37,67 @@ lint: dev  ## Run ruff, mypy, import-linter and shellcheck
 	$(BIN)/shellcheck --shell=sh $$(git ls-files '*.sh' ':!kubectl_upgrade/node')
 	$(BIN)/shellcheck .ci/run .ci/as-user
 
+test-slow: test-cases test-faults  ## Run the other tests that need neither root nor a cluster
+
+test-cases: dev  ## The first part of test-slow: further cases of what make test covers
+	$(PYTEST) -m 'slow and not root' --ignore tests/resilience
+
+test-faults: dev  ## The second part of test-slow: hundreds of simulated crashes, races and random faults
+	$(PYTEST) -m 'slow and not root' tests/resilience
+
+##@ Generated files
+.PHONY: generate schema docs examples golden site recording
+
+generate: schema docs examples  ## Regenerate the schemas, the reference pages and the example plans
+
+schema: dev  ## Regenerate schemas/ from the types
+	$(BIN)/python -m kubectl_upgrade.planfile.schema
+	$(BIN)/python -m kubectl_upgrade.repair.schema
+	$(BIN)/python -m kubectl_upgrade.cli.policy.schema
+
+docs: dev  ## Regenerate the reference pages in docs/ from the code
+	$(BIN)/python -m tools.checks_page
+	$(BIN)/python -m tools.steps_page
+	$(BIN)/python -m tools.compatibility_page
+	$(BIN)/python -m tools.plan_page
+	$(BIN)/python -m tools.rules_page
+	$(BIN)/python -m tools.library_index
+	$(BIN)/python -m tools.proof.page
+
+examples: dev  ## Regenerate the example plans in plans/
+	$(BIN)/pytest -q --update-golden tests/planner/test_examples.py tests/repair/test_commands.py
+
+golden: dev  ## Update the golden files, as root also those of test-root; TESTS="FILE..." updates only some
+	$(if $(TESTS),$(BIN)/pytest,$(PYTEST)) -q --update-golden -m "not ci_cluster and not before_release$$([ "$$(id -u)" = 0 ] || echo ' and not root')" $(TESTS)
+
+site: dev  ## Build the documentation site in site/; fails on a broken link
+	@tools/venv.sh docs
+	NO_MKDOCS_2_WARNING=1 $(BIN)/mkdocs build --strict
+
+recording: dev  ## Record docs/images/demo.svg from the output of the demo
+	$(BIN)/python -m tools.record_demo
+
+##@ Tests that need root
+.PHONY: packages lab-cache test-root test-as-user matrix-quick e2e e2e-tutorial e2e-typical lab
+
+packages: dev  ## Install the Debian packages that the tests need (root)
+	$(LAB) packages
+
 lab-cache: dev  ## Build the binaries, packages and images for real test clusters (root, Go, micromamba; 20 minutes or more)
 	$(LAB) build --version v1.36.3 --also v1.37.3 --source v1.37 --layout typical
 	$(LAB) build --version v1.33.4 --also v1.34.3
 	$(LAB) build --version v1.29.4 --also v1.30.3 --also v1.31.4 --also v1.32.3
 	$(LAB).containerd_releases
 	$(BIN)/python -m tests.packaging.real_krew
+
+test-root: dev  ## Test with real package managers, ssh, kubectl, krew and API servers (root; run make packages lab-cache first)
+	$(PYTEST) -m 'root and not ci_cluster and not before_release'
+
+test-as-user:  ## Run demo and test as an unprivileged user with another home directory, time zone and locale (root, Debian 12)
+	.ci/as-user make --keep-going demo test
+
+matrix-quick: dev  ## Run a subset of the node tests with bash and gawk (root)
+	$(BIN)/python -m tests.node.matrix --quick
 
 e2e: e2e-tutorial e2e-typical  ## Upgrade a cluster like a tutorial's, and a typical 3 + 3 cluster (root)
 
@@ -76,15 +107,21 @@ e2e-tutorial: dev  ## Upgrade, roll back and repair a cluster like a tutorial's,
 e2e-typical: dev  ## Upgrade a typical 3 + 3 cluster with injected faults (root)
 	$(BIN)/pytest tests/e2e/test_preflight.py tests/e2e/test_refusals.py tests/e2e/test_upgrade.py tests/e2e/test_world.py
 
+lab: dev  ## Create a real 3 + 3 cluster for manual testing (root)
+	$(LAB) up --control-planes 3 --workers 3
+	@echo "export KUBECONFIG=$$($(LAB) kubeconfig)"
+
+##@ Long suites
+.PHONY: proof repairs matrix crash-matrix chaos busy lives races waves mutation fuzz
+
 proof: dev  ## Run all tests that CI leaves out, and print one verdict; ARGS=--help lists the options (root; many hours)
 	$(BIN)/python -m tools.proof $(ARGS)
 
 repairs: dev  ## Break real control planes in every way that plan --repair handles, and repair them (root)
 	$(BIN)/pytest $(ARGS) tests/e2e/test_repair.py tests/e2e/test_repair_single.py tests/e2e/test_breakages.py
 
-lab: dev  ## Create a real 3 + 3 cluster for manual testing (root)
-	$(LAB) up --control-planes 3 --workers 3
-	@echo "export KUBECONFIG=$$($(LAB) kubeconfig)"
+matrix: dev  ## Run the node tests on Debian 13, with bash and gawk, with uutils and sudo-rs, and with dnf 5 (root; slow)
+	$(BIN)/python -m tests.node.matrix $(ARGS)
 
 crash-matrix: dev  ## Interrupt every simulated step in every way, and check that the run resumes to the same result
 	$(BIN)/python -m tests.resilience.crash_matrix
@@ -101,6 +138,12 @@ lives: dev  ## Simulate an upgrade and a rollback that stop after each step, the
 	$(BIN)/python -m tests.resilience.stops
 	$(BIN)/python -m tests.resilience.lives
 
+races: dev  ## Simulate races for the lock: 8 new runs, 3 takeovers, a suspended client that wakes up; 1,000 of each
+	$(BIN)/python -m tests.resilience.races
+
+waves: dev  ## Run a campaign on 200 simulated clusters, and kill it at random (several minutes)
+	$(BIN)/python -m tests.waves.kills $(ARGS)
+
 mutation: dev  ## Run mutation tests on the safety rules and the health gate's excuses (about 15 minutes)
 	$(BIN)/python -m tests.resilience.busy.mutants
 	$(BIN)/python -m tests.resilience.mutation
@@ -109,11 +152,8 @@ fuzz: dev  ## Fuzz the plan parser with a million inputs and 10,000 malicious ed
 	@tools/venv.sh fuzz
 	$(BIN)/python -m tests.hostile $(ARGS)
 
-races: dev  ## Simulate races for the lock: 8 new runs, 3 takeovers, a suspended client that wakes up; 1,000 of each
-	$(BIN)/python -m tests.resilience.races
-
-waves: dev  ## Run a campaign on 200 simulated clusters, and kill it at random (several minutes)
-	$(BIN)/python -m tests.waves.kills $(ARGS)
+##@ Benchmarks
+.PHONY: bench bench-plan bench-prepare bench-upgrade bench-wave
 
 bench: dev  ## Run the benchmarks that need no lab cluster (root and Go for three of the six; see docs/reference/benchmarks.md)
 	$(BIN)/python -m bench
@@ -130,27 +170,8 @@ bench-upgrade: dev  ## Compare real upgrades by hand, with Ansible and with this
 bench-wave: dev  ## Measure the memory of `apply DIR` for 100 and 1,000 simulated clusters (Linux; minutes)
 	$(BIN)/python -m bench.wave $(ARGS)
 
-schema: dev  ## Regenerate schemas/ from the types
-	$(BIN)/python -m kubectl_upgrade.planfile.schema
-	$(BIN)/python -m kubectl_upgrade.repair.schema
-	$(BIN)/python -m kubectl_upgrade.cli.policy.schema
-
-examples: dev  ## Regenerate the example plans in plans/
-	$(BIN)/pytest -q --update-golden tests/planner/test_examples.py tests/repair/test_commands.py
-
-docs: dev  ## Regenerate the reference pages in docs/ from the code
-	$(BIN)/python -m tools.checks_page
-	$(BIN)/python -m tools.steps_page
-	$(BIN)/python -m tools.compatibility_page
-	$(BIN)/python -m tools.plan_page
-	$(BIN)/python -m tools.rules_page
-	$(BIN)/python -m tools.library_index
-	$(BIN)/python -m tools.proof.page
-
-.PHONY: site dist krew-install lock
-site: dev  ## Build the documentation site in site/; fails on a broken link
-	@tools/venv.sh docs
-	NO_MKDOCS_2_WARNING=1 $(BIN)/mkdocs build --strict
+##@ Releases
+.PHONY: dist krew-install lock minor
 
 # Reproducible builds: the same commit and Python version produce identical files.
 dist: export SOURCE_DATE_EPOCH := $(shell git log -1 --format=%ct 2>/dev/null || echo 1767225600)
@@ -175,9 +196,5 @@ lock: dev  ## Update the pinned dependencies in release/requirements.txt
 	PATH=$(BIN):$$PATH uv pip compile --quiet --universal --generate-hashes --no-header --upgrade pyproject.toml --group dist \
 		--output-file release/requirements.txt
 
-.PHONY: minor
 minor: dev  ## Draft the rules for a new Kubernetes minor version: make minor MINOR=1.39 (Go; several minutes)
 	$(BIN)/python -m release.minor $(MINOR)
-
-recording: dev  ## Record docs/images/demo.svg from the output of the demo
-	$(BIN)/python -m tools.record_demo

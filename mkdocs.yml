@@ -97,8 +97,11 @@ nav:
   - Benchmarks: reference/benchmarks.md
 - Internals:
   - Architecture: internals/architecture.md
+  - Extending the plugin: internals/extending.md
+  - Shell scripts for nodes: internals/shell.md
   - How connections are held: internals/holding-connections.md
   - The test suites: internals/testing.md
+  - The proof: internals/proof.md
   - Test results: internals/test-results.md
   - Other measurements: internals/measurements.md
   - Releases: internals/releases.md

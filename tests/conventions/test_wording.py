@@ -16,7 +16,7 @@ SENTENCE = 8
 _WORD = re.compile(r"[A-Za-z][\w'./-]*(?<![.'])")
 _ADVICE = """Assert the exit code, names and flags instead, or compare the whole message with a golden file:
     golden.check(message, "cp1")    # then: make golden TESTS=FILE
-In tests/e2e, use lines_with(output, "cp1", "--flag"). See "Golden files" in CONTRIBUTING.md."""
+In tests/e2e, use lines_with(output, "cp1", "--flag"). See "Golden files" in docs/internals/testing.md."""
 
 
 def runs_of_words(text: str, length: int) -> set[str]:

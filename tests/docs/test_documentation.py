@@ -73,10 +73,10 @@ def test_pages_named_in_messages_and_outside_the_site_exist() -> None:
     assert named - existing == set()
 
 
-@pytest.mark.parametrize("page", ["CONTRIBUTING.md", "docs/internals/architecture.md"])
+@pytest.mark.parametrize("page", ["architecture.md", "extending.md", "shell.md"])
 def test_modules_named_for_contributors_exist(page: str) -> None:
     """Their paths are relative to the repository or to the package. `my-…` is a placeholder."""
-    named = re.findall(r"`([\w/]+/(?!my-)[\w-]+\.(?:py|sh))`", (ROOT / page).read_text())
+    named = re.findall(r"`([\w/]+/(?!my-)[\w-]+\.(?:py|sh))`", (DOCS / "internals" / page).read_text())
     assert [path for path in named if not any((top / path).exists() for top in (ROOT, ROOT / "kubectl_upgrade"))] == []
     assert len(named) > 5
 

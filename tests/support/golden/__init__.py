@@ -1,4 +1,4 @@
-"""Compare messages with golden files, which `make golden` updates. See "Golden files" in CONTRIBUTING.md.
+"""Compare messages with golden files, which `make golden` updates. See "Golden files" in docs/internals/testing.md.
 
 Each function takes the names and flags that the message must contain. `make golden` cannot change those.
 """
