@@ -6,9 +6,13 @@
 . "${0%/*}/../lib/action.sh"
 include render-manifests kubeadm-objects kept-settings kept-manifests saved-objects render-kubelet dropped-gates
 
-objects='deployments/coredns|daemonsets/kube-proxy|services/kube-dns|(configmaps|serviceaccounts)/(coredns|kube-proxy)|clusterroles/system:coredns|clusterrolebindings/(system:coredns|kubeadm:node-proxier)|(roles|rolebindings)/kube-proxy'
+objects='deployments/coredns|daemonsets/kube-proxy|services/kube-dns|(configmaps|serviceaccounts)/(coredns|kube-proxy)'
+objects=$objects'|clusterroles/system:coredns|clusterrolebindings/(system:coredns|kubeadm:node-proxier)'
+objects=$objects'|(roles|rolebindings)/kube-proxy'
 static_pods='etcd|kube-apiserver|kube-controller-manager|kube-scheduler'
-never_kept='.*(\.image|/roleRef.*|/spec\.(selector|clusterIP).*)|[a-z-]+/(image|command|words|name|namespace|apiVersion|kind|--emulated-version)|(configmaps|serviceaccounts|[a-z]*role[a-z]*)/.*/absent'
+never_kept='.*(\.image|/roleRef.*|/spec\.(selector|clusterIP).*)'
+never_kept=$never_kept'|[a-z-]+/(image|command|words|name|namespace|apiVersion|kind|--emulated-version)'
+never_kept=$never_kept'|(configmaps|serviceaccounts|[a-z]*role[a-z]*)/.*/absent'
 
 # named PATTERN: print the settings of the objects or components that match, one per line.
 named() {

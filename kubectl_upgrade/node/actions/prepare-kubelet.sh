@@ -4,7 +4,8 @@
 # (apt), and IGNORED is none or the names of preflight errors.
 
 . "${0%/*}/../lib/action.sh"
-include api-outage kubeadm one-restart node-copy new-kubelet kubelet-flags kubelet-sources runtime-annotation component-processes kubeadm-flags
+include api-outage kubeadm one-restart node-copy new-kubelet kubelet-flags kubelet-sources
+include runtime-annotation component-processes kubeadm-flags
 include exchange find-kubeadm kept-settings
 
 check_argument VERSION "$1" "v$version_pattern"

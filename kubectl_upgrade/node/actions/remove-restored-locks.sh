@@ -5,7 +5,8 @@
 include repair
 
 prefix=upgrade-cp.node-restriction.kubernetes.io
-marks="\"labels\":{\"$prefix/run\":null},\"annotations\":{\"$prefix/cordoned-by\":null,\"$prefix/taken-over\":null,\"upgrade-cp/health-record\":null}"
+marks="\"labels\":{\"$prefix/run\":null}"
+marks="$marks,\"annotations\":{\"$prefix/cordoned-by\":null,\"$prefix/taken-over\":null,\"upgrade-cp/health-record\":null}"
 
 admin_request GET "/api/v1/nodes?labelSelector=$prefix/run&includeObject=None" --header 'Accept: application/json;as=Table;v=v1;g=meta.k8s.io'
 for name in $(printf '%s' "$answer" | grep -o '"cells":\["[^"]*' | cut -d '"' -f 4); do

@@ -27,12 +27,14 @@ fi
 settle_interrupted_upgrade
 (
     umask 022
-    mkdir -p "${kubelet_hold%/*}" && cat >"$kubelet_hold.new" <<HOLD && commit_file "$kubelet_hold.new" "$kubelet_hold" && flush /etc/systemd/system
+    mkdir -p "${kubelet_hold%/*}" || exit
+    cat >"$kubelet_hold.new" <<HOLD || exit
 # kubectl upgrade-cp is replacing this node's etcd data, and removes this file afterwards. Do not remove it yourself: etcd could then
 # form a second cluster. Apply the repair plan again, or create a new one with: kubectl upgrade-cp plan --repair
 [Unit]
 ConditionPathExists=!$kubelet_hold
 HOLD
+    commit_file "$kubelet_hold.new" "$kubelet_hold" && flush /etc/systemd/system
 ) || fail_to_write "$kubelet_hold"
 { systemctl daemon-reload && systemctl stop kubelet; } || fail "cannot stop the kubelet" "$fix_error_above"
 pod_logs=$(find_pod_logs)

@@ -14,7 +14,8 @@ cgroup_v1() {
     systemctl --version 2>/dev/null </dev/null | sed -En '1s/^(systemd [0-9]+).*/\1/p'
     [ ! -e /run/systemd/container ] || echo "container yes"
     tr ' ' '\n' </proc/cmdline |
-        sed -En 's/^systemd\.(unified_cgroup_hierarchy=(0|false|no|off)|legacy_systemd_cgroup_controller(=(1|true|yes|on))?)$/cgroup-argument &/p'
+        sed -En -e 's/^systemd\.unified_cgroup_hierarchy=(0|false|no|off)$/cgroup-argument &/p' \
+            -e 's/^systemd\.legacy_systemd_cgroup_controller(=(1|true|yes|on))?$/cgroup-argument &/p'
     for tool in grubby update-grub; do
         if command -v "$tool" >/dev/null; then
             echo "boot-tool $tool"

@@ -7,18 +7,23 @@ strip_klog_header() {
 # etcd, its tools and the API server quote a record that they cannot decode, which may be a Secret. The client would redact it, but
 # the output of an action also stays on the node, and a line that is cut off may no longer be recognized.
 omit_records() {
-    sed -E 's/(unmarshal value|parse revision),? key: .*/\1 (the record is not shown)/; s/( is missing in) .[{].*/\1 an object/; s/([(]hex[)] ?|key[^ ]*[=:] ?)[0-9a-f]{40,}/\1(not shown)/g'
+    sed -E -e 's/(unmarshal value|parse revision),? key: .*/\1 (the record is not shown)/' \
+        -e 's/( is missing in) .[{].*/\1 an object/' \
+        -e 's/([(]hex[)] ?|key[^ ]*[=:] ?)[0-9a-f]{40,}/\1(not shown)/g'
 }
 
 # Print the fatal line of the log on stdin, or else its last line. Routine messages are never the reason: only an error can precede
 # them and still be one. So this may print nothing.
 fatal_line() {
     awk '
-        /^I[0-9][0-9][0-9][0-9] |^[{]"level":"(info|debug)"|level=(info|debug)|^Flag --.* deprecated|^(Start|Stop)(ed|ing|ped|ping) .*kubelet/ {
+        /^I[0-9][0-9][0-9][0-9] |^[{]"level":"(info|debug)"|level=(info|debug)/ ||
+        /^Flag --.* deprecated|^(Start|Stop)(ed|ing|ped|ping) .*kubelet/ {
             if (last !~ /^E[0-9][0-9][0-9][0-9] |"level":"error"|level=error/) last = ""
             next
         }
-        /^(Error|error|panic|F[0-9][0-9][0-9][0-9])|"command failed"|"level":"(fatal|panic)"|flag provided|unknown flag|invalid/ { fatal = $0 }
+        /^(Error|error|panic|F[0-9][0-9][0-9][0-9])|"command failed"|"level":"(fatal|panic)"|flag provided|unknown flag|invalid/ {
+            fatal = $0
+        }
         /^[^ ]/ { last = $0 }
         END { print fatal ? fatal : last }
     ' | strip_klog_header | omit_records | cut -c 1-600

@@ -28,9 +28,10 @@ changed_settings() {
 
 # uses_transfer_service NAME VERSION: see CheckLocalImagePullConfigs in containerd's internal/cri/config/config.go.
 uses_transfer_service() {
+    local local_pull='cri.(use_local_image_pull|discard_unpacked_layers|image_pull_with_sync_fs|registry.(mirrors|configs|auths).*)'
     ! is_older "$2" 2.1.0 && [ "$(setting "$1" cri.max_concurrent_downloads)" = 3 ] &&
         [ -n "$(setting "$1" cri.disable_snapshot_annotations)" ] &&
-        [ -z "$(setting "$1" 'cri.(use_local_image_pull|discard_unpacked_layers|image_pull_with_sync_fs|registry.(mirrors|configs|auths).*)')" ]
+        [ -z "$(setting "$1" "$local_pull")" ]
 }
 
 # effective_hosts_directories NAME VERSION: print the directories with registry settings that this version reads.

@@ -10,7 +10,9 @@ _with_registries() {
     awk -F '\t' -v unused=" ${2-} " '
         function add(name) { if (!(name in known)) names[known[name] = ++count] = name }
         function host_of(url) { sub(/^[a-z]+:\/\//, "", url); sub(/\/.*/, "", url); sub(/.*@/, "", url); return url }
-        function with_scheme(url) { return url ~ /:\/\// ? url : (url ~ /^(localhost|127\.[0-9.]+|\[::1\])(:|\/|$)/ ? "http://" : "https://") url }
+        function with_scheme(url) {
+            return url ~ /:\/\// ? url : (url ~ /^(localhost|127\.[0-9.]+|\[::1\])(:|\/|$)/ ? "http://" : "https://") url
+        }
         function find_endpoints(name,    urls, total, i, has_own) {
             total = split((name in mirrors) ? mirrors[name] : mirrors["*"], urls, /, */)
             for (i = 1; i <= total; i++) {
@@ -21,7 +23,9 @@ _with_registries() {
             if (!has_own && name != "*") endpoint[name, ++total] = with_scheme(name == "docker.io" ? "registry-1.docker.io" : name)
             endpoints[name] = total
         }
-        function is_plain_http(host) { return !((host, "https") in mirrored) && ((host, "http") in mirrored || with_scheme(host) ~ /^http:/) }
+        function is_plain_http(host) {
+            return !((host, "https") in mirrored) && ((host, "http") in mirrored || with_scheme(host) ~ /^http:/)
+        }
         sub(/^cri\.registry\.mirrors\./, "", $1) && sub(/\.endpoint$/, "", $1) { add($1); mirrors[$1] = $2 }
         # containerd looks these up by host, so a key with a scheme or a wildcard has no effect
         sub(/^cri\.registry\.configs\./, "", $1) && $1 !~ /[*\/]/ && match($1, /\.tls\.[a-z_]+$/) {
@@ -84,7 +88,8 @@ hosts_file_advice() {
                 for (i = 1; i <= last; i++) describe("[host.%s]", endpoint[name, i])
                 # 1.6 rejects a file without this table
                 if (!last) line("[host]")
-                print (name == "*" ? "the default mirror" : "the registry " name) " needs a hosts.toml\twrite these lines to /etc/containerd/certs.d/" \
+                print (name == "*" ? "the default mirror" : "the registry " name) \
+                    " needs a hosts.toml\twrite these lines to /etc/containerd/certs.d/" \
                     (name == "*" ? "_default" : name) "/hosts.toml: " lines
             }
         }

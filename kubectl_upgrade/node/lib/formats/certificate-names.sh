@@ -13,7 +13,8 @@ certificate_names() {
             }
             END {
                 # the identifier of the extension, 2.5.29.17
-                for (at = 1; at <= total && byte[at] " " byte[at + 1] " " byte[at + 2] " " byte[at + 3] " " byte[at + 4] != "6 3 85 29 17";) at++
+                for (at = 1; at <= total && byte[at] " " byte[at + 1] " " byte[at + 2] " " byte[at + 3] " " byte[at + 4] != "6 3 85 29 17";)
+                    at++
                 at += 5
                 if (byte[at] == 1) at += 3 # it is marked as critical
                 header(); header()

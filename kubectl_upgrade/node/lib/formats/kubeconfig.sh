@@ -25,7 +25,8 @@ _parse_kubeconfig() {
         }
         function pem_source(name) { return setting(name "-data") != "" ? "data " setting(name "-data") : "file " setting(name) }
         function lacks_certificate() {
-            return pem_source("client-certificate") == "file " && (!is_null(find(user, "exec")) || get(user, "token") get(user, "tokenFile") != "")
+            return pem_source("client-certificate") == "file " &&
+                (!is_null(find(user, "exec")) || get(user, "token") get(user, "tokenFile") != "")
         }
         END {
             context = entry("context", get(parse(), "current-context"))

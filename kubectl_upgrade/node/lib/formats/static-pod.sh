@@ -61,7 +61,9 @@ host_path() {
     static_pod "$manifests/$1.yaml" "$1" | awk -v path="$2" '
         function clean(p) { p = "/" p "/"; gsub(/\/(\.?\/)+/, "/", p); return p }
         { value = $0; sub($1 == "subpath" ? "^[^ ]+ " : "^[^ ]+ [^ ]+ [^ ]+ ", "", value); value = clean(value) }
-        $1 == "mount" && index(clean(path), value) == 1 && length(value) > longest { longest = length(value); name = $2; line = NR; below = "" }
+        $1 == "mount" && index(clean(path), value) == 1 && length(value) > longest {
+            longest = length(value); name = $2; line = NR; below = ""
+        }
         $1 == "subpath" && NR == line + 1 { below = value }
         $1 == "volume" && $2 == name { found = clean(value below substr(clean(path), longest)); print substr(found, 1, length(found) - 1) }'
 }
@@ -122,10 +124,12 @@ _print_pod() {
             show("grace", get(pod, "spec/terminationGracePeriodSeconds"))
             id = find(pod, "metadata/annotations")
             for (i = 1; i <= size[id]; i++)
-                if (member(id, name = value[keys[id, i]]) == items[id, i] && get(items[id, i]) !~ /\n/) show("annotation " name, get(items[id, i]))
+                if (member(id, name = value[keys[id, i]]) == items[id, i] && get(items[id, i]) !~ /\n/)
+                    show("annotation " name, get(items[id, i]))
             count = each(container, "volumeMounts", found)
             for (i = 1; i <= count; i++) {
-                show("mount " get(found[i], "name") (json(find(found[i], "readOnly")) == "true" ? " ro" : " rw"), get(found[i], "mountPath"))
+                show("mount " get(found[i], "name") (json(find(found[i], "readOnly")) == "true" ? " ro" : " rw"),
+                    get(found[i], "mountPath"))
                 show("subpath", get(found[i], "subPath"))
             }
             count = each(pod, "spec/volumes", found)

@@ -132,7 +132,9 @@ with_flags() {
             for (; match(s, special); s = substr(s, RSTART + 1)) result = result substr(s, 1, RSTART - 1) "\\" substr(s, RSTART, 1)
             return result s
         }
-        function add(argument) { flags = flags (flags == "" ? "" : " ") (argument == "" ? "\047\047" : escaped(argument, "[ \t\r\n\"\047\\\\]")) }
+        function add(argument) {
+            flags = flags (flags == "" ? "" : " ") (argument == "" ? "\047\047" : escaped(argument, "[ \t\r\n\"\047\\\\]"))
+        }
         BEGIN {
             variable = ENVIRON["VARIABLE"]; content = read_file(ENVIRON["FILE"]); read_environment(content)
             for (n = words(ENVIRON["REMOVED"], parts); n > 0; n--) removed["--" parts[n]] = 1

@@ -54,7 +54,9 @@ parse_yaml() {
         }
         function at_item() { return rest ~ /^-[ \t\r\n]/ }
         function at_long_key() { return rest ~ /^\?[ \t]/ }
-        function at_key() { return at_long_key() || rest ~ /^("[^"\n]*"|\047[^\047\n]*\047|[^"\047#: \n]([^ :\n]|:+[^ :\r\n]| +[^ #:\n])*) *:[ \t\r\n]/ }
+        function at_key() {
+            return at_long_key() || rest ~ /^("[^"\n]*"|\047[^\047\n]*\047|[^"\047#: \n]([^ :\n]|:+[^ :\r\n]| +[^ #:\n])*) *:[ \t\r\n]/
+        }
         function digits(s, base,    result, i) {
             for (i = 1; i <= length(s); i++) result = result * base + index("123456789abcdef", tolower(substr(s, i, 1)))
             return result + 0
@@ -83,7 +85,9 @@ parse_yaml() {
             return result s
         }
         # A scalar continues on the lines that are indented by at least `indent`.
-        function continues(indent) { return match(rest, /^[ \t\r]*\n[ \r\n]*[^ \r\n]/) && match(substr(rest, 1, RLENGTH), / *[^ \r\n]$/) && RLENGTH > indent }
+        function continues(indent) {
+            return match(rest, /^[ \t\r]*\n[ \r\n]*[^ \r\n]/) && match(substr(rest, 1, RLENGTH), / *[^ \r\n]$/) && RLENGTH > indent
+        }
         function block_scalar(indent,    head, width, s, line, taken, empty, count, folds, folded) {
             match(rest, /^[^\r\n]*/); head = take(RLENGTH); sub(/[ \t].*/, "", head)
             width = match(head, /[1-9]/) ? indent - 1 + substr(head, RSTART, 1) : continues(indent) ? RLENGTH - 1 : end
@@ -106,7 +110,8 @@ parse_yaml() {
             else if (rest ~ /^[|>]/) s = block_scalar(indent)
             else {
                 while (flow ? match(rest, /^[ \t\r\n]*([^]}, \t\r\n#:]|:+[^]}, \t\r\n:])([^]}, \t\r\n:]|:+[^]}, \t\r\n:])*/) \
-                    : (rest ~ /^[ \t]*[^ \t\r\n]/ || continues(indent)) && match(rest, /^[ \t\r\n]*([^ \t\r\n#:]|:+[^ \t\r\n:])([^ \t\r\n:]|:+[^ \t\r\n:])*/))
+                    : (rest ~ /^[ \t]*[^ \t\r\n]/ || continues(indent)) &&
+                        match(rest, /^[ \t\r\n]*([^ \t\r\n#:]|:+[^ \t\r\n:])([^ \t\r\n:]|:+[^ \t\r\n:])*/))
                     s = s take(RLENGTH)
                 kind[id] = "plain"
                 if (index(s, "\n")) s = fold(s)

@@ -77,7 +77,8 @@ restore_runtime_flag() {
     fi
 }
 
-# restore_pause_image_flag IMAGE: restore the flag that kubeadm v1.35 removes. It stops an earlier kubelet from garbage-collecting the image.
+# restore_pause_image_flag IMAGE: restore the flag that kubeadm v1.35 removes.
+# It stops an earlier kubelet from garbage-collecting the image.
 restore_pause_image_flag() {
     [ -z "$1" ] || _restore_flag pod-infra-container-image "$1"
 }

@@ -114,7 +114,9 @@ split_manifests() {
 }
 
 # Fields that kubeadm preserves, and those that the API server, controllers and kubectl manage.
-ignored_fields='^metadata	(uid|resourceVersion|generation|creationTimestamp)	|	annotations	(deprecated\.daemonset\.|(deployment|kubeadm|kubectl)\.kubernetes\.io/)|^spec	replicas	|^data	(Corefile|Corefile-backup|config\.conf)	|	([{]}|[[]])$'
+ignored_fields='^metadata	(uid|resourceVersion|generation|creationTimestamp)	'
+ignored_fields=$ignored_fields'|	annotations	(deprecated\.daemonset\.|(deployment|kubeadm|kubectl)\.kubernetes\.io/)'
+ignored_fields=$ignored_fields'|^spec	replicas	|^data	(Corefile|Corefile-backup|config\.conf)	|	([{]}|[[]])$'
 
 # kubeadm adds the proxy variables of its environment to kube-proxy, but does not print them.
 settings_from_environment() {

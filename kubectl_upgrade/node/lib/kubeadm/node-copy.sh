@@ -47,7 +47,8 @@ hash_of_manifests() {
     (cd "$1" && grep -hv -e --emulated-version= etcd.yaml kube-*.yaml 2>/dev/null) | sha256sum | cut -d ' ' -f 1
 }
 
-# write_control_plane_files VERSION PATCHES [kubelet]: write the files of a control plane. With `kubelet`, also write the kubelet's configuration.
+# write_control_plane_files VERSION PATCHES [kubelet]: write the files of a control plane.
+# With `kubelet`, also write the kubelet's configuration.
 write_control_plane_files() {
     local new
     begin_node_copy

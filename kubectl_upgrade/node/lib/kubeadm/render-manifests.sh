@@ -98,7 +98,8 @@ kubeadm_dry_run() {
         done
         [ -e /etc/kubernetes/super-admin.conf ] || ln -sf admin.conf /etc/kubernetes/super-admin.conf
         export GOGC=400 GOMAXPROCS=1 # saves CPU time in such a short run
-        if ! KUBEADM_INIT_DRYRUN_DIR=/tmp/rendered timeout -k 1 "$((20 * SLOWNESS))" "$@" --config /tmp/configuration 2>/tmp/errors </dev/null; then
+        if ! KUBEADM_INIT_DRYRUN_DIR=/tmp/rendered timeout -k 1 "$((20 * SLOWNESS))" \
+            "$@" --config /tmp/configuration 2>/tmp/errors </dev/null; then
             grep -v "To see the stack trace" /tmp/errors | tail -n 3 | grep . >&2 || echo "kubeadm did not finish in time" >&2
             exit 1
         fi

@@ -41,7 +41,8 @@ _places_of_minors() (
     local scratch uris
     make_scratch sources
     printf '%s\n' "$2" | awk '{
-        for (line = ""; match($0, /v1\.[0-9]+/); $0 = substr($0, RSTART + RLENGTH)) line = line substr($0, 1, RSTART + RLENGTH - 1) "_place" (++n) "_"
+        for (line = ""; match($0, /v1\.[0-9]+/); $0 = substr($0, RSTART + RLENGTH))
+            line = line substr($0, 1, RSTART + RLENGTH - 1) "_place" (++n) "_"
         print line $0
     }' >"$scratch/numbered.$1" && uris=$(apt_uris "$scratch/numbered.$1") || exit 1
     printf '%s\n' "$uris" | sed -n "s/' .*//; s/ /%20/g; s#^'\(.*/\)\(v1\.[0-9]*\)_place\([0-9]*\)_/.*#\3 \1 \2#p" | sed 's/_place[0-9]*_//g' | sort -u

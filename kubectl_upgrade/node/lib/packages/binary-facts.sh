@@ -84,7 +84,8 @@ request_patches() {
     print_lines "$kubeadms"
     print_lines "$others"
     request_files "$pattern" $(printf '%s\n' "$kubeadms" "$others" |
-        awk '$1 == "found" { found[$2] } END { for (file in found) if (file !~ /sha256$/ && !((file ".sha256") in found)) print file ".sha512" }')
+        awk '$1 == "found" { found[$2] }
+            END { for (file in found) if (file !~ /sha256$/ && !((file ".sha256") in found)) print file ".sha512" }')
 }
 
 # print_releases MINOR: read the lines of request_patches. Print `offered VERSION`, or `incomplete VERSION MISSING_FILES`.

@@ -33,7 +33,8 @@ rpm_sources() {
             }
             function print_section() {
                 served = ""
-                if ((value["enabled"] ~ / (0|no|false|off)[ \t]*$/) == disabled + 0) print_urls(value["baseurl"] value["mirrorlist"] value["metalink"])
+                if ((value["enabled"] ~ / (0|no|false|off)[ \t]*$/) == disabled + 0)
+                    print_urls(value["baseurl"] value["mirrorlist"] value["metalink"])
                 if (served) print_urls(value["gpgkey"], served)
                 split("", value)
             }

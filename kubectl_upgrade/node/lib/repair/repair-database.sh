@@ -125,7 +125,8 @@ _read_pages() {
             walk(bucket(value_of(buckets["members"])), members)
             for (key in members) {
                 json = text(value_of(members[key]), number(members[key] + 12, 4))
-                result = result "\nmember " key " " (json ~ /"isLearner":true/ ? "true" : "false") " " field(json, "peerURLs") " " field(json, "name")
+                result = result "\nmember " key " " (json ~ /"isLearner":true/ ? "true" : "false") " " \
+                    field(json, "peerURLs") " " field(json, "name")
             }
             if ("members_removed" in buckets) walk(bucket(value_of(buckets["members_removed"])), removed)
             for (key in removed) result = result "\nremoved " key

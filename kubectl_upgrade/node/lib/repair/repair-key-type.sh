@@ -3,7 +3,8 @@
 
 include pem static-pod
 
-# Print the algorithm of the API server's key as kubeadm names it; nothing for the default. The patterns are the DER of each public key's header.
+# Print the algorithm of the API server's key as kubeadm names it; nothing for the default.
+# The patterns are the DER of each public key's header.
 key_algorithm() {
     case $(first_certificate <"$(certificates_directory)/apiserver.crt" | base64 -d | od -An -v -tx1 | tr -d ' \n') in
         *2a8648ce3d020106082a8648ce3d030107*) echo ECDSA-P256 ;;
@@ -13,7 +14,8 @@ key_algorithm() {
     esac
 }
 
-# write_offline_config FILE NODE: write a kubeadm configuration with that algorithm. Returns 1 if kubeadm needs none, or lacks the algorithm.
+# write_offline_config FILE NODE: write a kubeadm configuration with that algorithm.
+# Returns 1 if kubeadm needs none, or lacks the algorithm.
 write_offline_config() {
     local algorithm version api=v1beta4 setting
     algorithm=$(key_algorithm) version=$(kubeadm version -o short </dev/null)

@@ -40,7 +40,8 @@ VOLUMES
                 fail "$1 could not start: $path, which $name names, is missing or not mounted in $manifests/$1.yaml" "$fix_manifest"
         fi
     done <<SETTINGS
-$({ manifest_value "$1" word && manifest_environment "$1" | grep ^ETCD_; } | grep -Ei '^[^=]*(file|config|certificate|authority|key)=/[^$,]*$')
+$({ manifest_value "$1" word && manifest_environment "$1" | grep ^ETCD_; } |
+    grep -Ei '^[^=]*(file|config|certificate|authority|key)=/[^$,]*$')
 SETTINGS
 }
 

@@ -49,15 +49,21 @@ save_old_files() {
     done && sync_directories "$exchange"
 }
 
-# From now on, a kubelet that starts while this action is not running first restores the old files.
-open_exchange() {
-    local boot
-    boot=$(cat /proc/sys/kernel/random/boot_id)
-    { save_old_files && mkdir -p "${restore_drop_in%/*}" && cat >"$restore_drop_in" <<GUARD && flush "$restore_drop_in" "${restore_drop_in%/*}" && systemctl daemon-reload; } ||
+_install_restore_drop_in() {
+    mkdir -p "${restore_drop_in%/*}" || return
+    cat >"$restore_drop_in" <<GUARD || return
 # Written by kubectl upgrade-cp, which removes it again.
 [Service]
 ExecStartPre=+/bin/sh -c '[ ! -e $exchange/put-back.sh ] || exec /bin/sh $exchange/put-back.sh'
 GUARD
+    flush "$restore_drop_in" "${restore_drop_in%/*}" && systemctl daemon-reload
+}
+
+# From now on, a kubelet that starts while this action is not running first restores the old files.
+open_exchange() {
+    local boot
+    boot=$(cat /proc/sys/kernel/random/boot_id)
+    { save_old_files && _install_restore_drop_in; } ||
         fail "cannot save the old files or write $restore_drop_in; nothing was changed" "free some disk space on this node, then apply again"
     echo "$boot $$ $(process_start $$)" | save_state exchange/open || exit 1
 }

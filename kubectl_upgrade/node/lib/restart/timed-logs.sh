@@ -19,7 +19,9 @@ unit_log() {
     since=$(unit_started "$1")
     case $(unit_property "$1" NRestarts) in '' | 0) ;; *) since=$((since - 15)) ;; esac
     timeout "$((5 * SLOWNESS))" journalctl --unit="$1" --boot --lines=2000 --output=short-unix --no-pager </dev/null 2>/dev/null |
-        grep -aEv ' systemd\[1]: (St(art|op)|Failed to start|[^ ]+ (Scheduled|Consumed|Deactivated|Failed with|Main process|Start request|Unit process|Found left|This usually|usually))' |
+        grep -aEv -e ' systemd\[1]: (St(art|op)|Failed to start)' \
+            -e ' systemd\[1]: [^ ]+ (Scheduled|Consumed|Deactivated|Failed with|Main process|Start request|Unit process)' \
+            -e ' systemd\[1]: [^ ]+ (Found left|This usually|usually)' |
         awk -v since="$since" '/^[0-9]/ && $1 + 0 >= since + 0 { sub(/ [^ ]+ [^ ]+/, ""); print }'
 }
 
@@ -39,6 +41,7 @@ container_log() {
 # Keep the last lines on stdin that can be errors: no informational messages, stack traces, or indented text such as a list of flags.
 # The kubelet quotes the spec of a container that fails to start, which is so long that the reason after it would be cut off.
 possible_errors() {
-    grep -aEv '^[^ ]+ ?($|[[:space:]]{2}|I[0-9]{4} |Trace\[|[{]"level":"(info|debug)"|time="[^"]*" level=(info|debug)|Flag --.* deprecated|goroutine |created by |[^ ]+\(.*\)$)' |
+    grep -aEv -e '^[^ ]+ ?($|[[:space:]]{2}|I[0-9]{4} |Trace\[|[{]"level":"(info|debug)"|time="[^"]*" level=(info|debug))' \
+        -e '^[^ ]+ ?(Flag --.* deprecated|goroutine |created by |[^ ]+\(.*\)$)' |
         tail -n 30 | omit_records | sed 's/&Container[{].*[}]/(not shown)/' | cut -c 1-1200
 }

@@ -26,6 +26,7 @@ find_pod_process() {
 kubelet_error() {
     timeout "$((10 * SLOWNESS))" journalctl --unit=kubelet --since="@$(($(date +%s) - $1))" --output=cat --no-pager </dev/null 2>/dev/null |
         grep -F "$pod_uid" | grep -F 'Error syncing pod' | tail -n 1 |
-        sed -E 's/.*err"?[=:]"//; s/"[ ,]"?pod"?[=:].*//; s/\\//g; s/.*rpc error: code = [A-Za-z]+ desc = //; s/ "[0-9a-f]{64}"//; s/([^"])"+$/\1/' |
+        sed -E -e 's/.*err"?[=:]"//; s/"[ ,]"?pod"?[=:].*//; s/\\//g' \
+            -e 's/.*rpc error: code = [A-Za-z]+ desc = //; s/ "[0-9a-f]{64}"//; s/([^"])"+$/\1/' |
         one_line | grep .
 }
