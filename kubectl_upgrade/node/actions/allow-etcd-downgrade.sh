@@ -39,7 +39,7 @@ until [ "$(etcd_minor "$(storage_version)")" = "$1" ]; do
     attempts=$((attempts + 1))
     [ "$attempts" -le "$((60 * SLOWNESS))" ] ||
         fail "etcd's storage version is still $(storage_version), two minutes after the downgrade to $1 was enabled" \
-        "check etcd's log ($etcd_logs), then apply again"
+            "check etcd's log ($etcd_logs), then apply again"
     sleep 2
 done
 info "etcd's storage version is $1 now: members of that minor can replace the running ones"

@@ -12,7 +12,10 @@ cancel_by_gateway() {
 await_member
 case $status in
     # etcd 3.5 carries out the request without ever responding. The answer to a second one confirms it.
-    *'"version":"3.5.'*) cancel_by_gateway >/dev/null; message=$(cancel_by_gateway) ;;
+    *'"version":"3.5.'*)
+        cancel_by_gateway >/dev/null
+        message=$(cancel_by_gateway)
+        ;;
     *) message=$(etcdctl 5 downgrade cancel) && message=cancelled ;;
 esac
 case $message in

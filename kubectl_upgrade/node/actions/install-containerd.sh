@@ -24,7 +24,8 @@ stage_files() {
 keep_old_files() {
     local saved=/var/backups/upgrade-cp-containerd.tar
     [ "$old_version" != "$version" ] || return 0
-    if ! { mkdir -p "${saved%/*}" && sed -n 's,^replaced /,,p' "$exchange/files" | tar --create --file "$saved.new" --directory / --files-from - &&
+    if ! { mkdir -p "${saved%/*}" &&
+        sed -n 's,^replaced /,,p' "$exchange/files" | tar --create --file "$saved.new" --directory / --files-from - &&
         commit_file "$saved.new" "$saved"; }; then
         rm -f "$saved.new"
         warn "the files of containerd $old_version could not be saved in $saved"
@@ -36,7 +37,8 @@ fetch_pause_image() {
     pulls=yes
     cri_pull "$pause" && return
     pulls=
-    cri_has_image "$pause" || fail "this node lacks the pause image $pause, and cannot pull it" "import it, or set sandbox_image, then apply again"
+    cri_has_image "$pause" ||
+        fail "this node lacks the pause image $pause, and cannot pull it" "import it, or set sandbox_image, then apply again"
 }
 
 # Sets `images` and `runs_sandboxes`.
@@ -72,7 +74,8 @@ restart_and_verify() {
 # revert_and_fail WHY
 revert_and_fail() {
     { restore_and_remove_guard && retry_for 60 0.5 cri_is_ready && find_containerd; } ||
-        fail "containerd $version failed ($1), and the previous one has not recovered" "read journalctl -u containerd on this node, and reboot it"
+        fail "containerd $version failed ($1), and the previous one has not recovered" \
+            "read journalctl -u containerd on this node, and reboot it"
     fail "containerd $version failed, so this node went back to $daemon_version: $1" \
         "read journalctl -u containerd on this node; fix the cause and apply again, or run abort"
 }
@@ -83,7 +86,8 @@ install_package_and_keep_config() {
     local config how=added
     config=$(readlink -m "$daemon_config")
     [ ! -e "$config" ] || how=replaced
-    { mkdir -p "${config%/*}" && sed -i 's/^added /replaced /' "$guard/files" && echo "$how $config" >>"$guard/files" && set_restore_point; } ||
+    { mkdir -p "${config%/*}" && sed -i 's/^added /replaced /' "$guard/files" &&
+        echo "$how $config" >>"$guard/files" && set_restore_point; } ||
         fail_to_write "$guard"
     if ! install_package; then
         restore_and_remove_guard
@@ -98,7 +102,8 @@ install_package_and_keep_config() {
     sync_directories "$guard"
     if ! problem=$(restart_and_verify); then
         restore_and_remove_guard
-        fail "containerd $version worked until its package was installed: $problem" "read journalctl -u containerd on this node, then apply again"
+        fail "containerd $version worked until its package was installed: $problem" \
+            "read journalctl -u containerd on this node, then apply again"
     fi
     keep_current_files
 }

@@ -94,17 +94,20 @@ compare_hashes() {
 require_same_data() {
     local differing
     for _ in 1 2; do
-        retry_for "$seconds" 1 compare_hashes || fail "cannot compare the new member's data with $etcd_url: $(last_line "$output")" "check the other members, then apply again"
+        retry_for "$seconds" 1 compare_hashes ||
+            fail "cannot compare the new member's data with $etcd_url: $(last_line "$output")" "check the other members, then apply again"
         [ -n "$differing" ] || return 0
     done
     is_voting_member || etcd_request 10 member remove "$id"
-    fail "the data from etcd's leader differs from that at$differing, so the new member was not promoted" "to find the damaged member, $fix_plan_again"
+    fail "the data from etcd's leader differs from that at$differing, so the new member was not promoted" \
+        "to find the damaged member, $fix_plan_again"
 }
 
 receive_data() {
     local members index pid started received=''
     make_empty_directory "$staging"
-    retry_for 180 0.5 add_learner || fail "cannot add a learner at $etcd_url: $(last_line "$output")" "check the other members, then apply again; or $fix_plan_again"
+    retry_for 180 0.5 add_learner ||
+        fail "cannot add a learner at $etcd_url: $(last_line "$output")" "check the other members, then apply again; or $fix_plan_again"
     members=$(printf '%s\n' "$output" | sed -n 's/^ETCD_INITIAL_CLUSTER="\(.*\)"/\1/p')
     require_etcd 5 endpoint status -w json
     index=$(json_number raftIndex "$output")
@@ -144,10 +147,12 @@ if is_staged; then
 else
     require_stopped
     receive_data || receive_data ||
-        fail "the new member did not receive the data: $(error_summary <"$log")" "see $log, and check that the other members can reach $peer_url; then apply again"
+        fail "the new member did not receive the data: $(error_summary <"$log")" \
+            "see $log, and check that the other members can reach $peer_url; then apply again"
     mark_staged
     start_with_staged_data
 fi
-retry_for "$seconds" 0.2 promote || fail "the learner could not be promoted within $seconds s: $(last_line "$output"). Its log: $(last_error etcd)" \
-    "see journalctl -u kubelet on this node, then apply again; or $fix_plan_again"
+retry_for "$seconds" 0.2 promote ||
+    fail "the learner could not be promoted within $seconds s: $(last_line "$output"). Its log: $(last_error etcd)" \
+        "see journalctl -u kubelet on this node, then apply again; or $fix_plan_again"
 info "$member_name is a voting member with the ID $id"

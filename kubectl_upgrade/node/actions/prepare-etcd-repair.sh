@@ -33,7 +33,10 @@ copy_tools() {
 check_argument PURPOSE "${1-}" 'join|restore'
 case ${UPGRADE_CP_STAGE-} in
     '') exec env UPGRADE_CP_STAGE=unshared unshare --mount --propagation slave /bin/sh "$0" "$@" ;;
-    isolated) try_empty_etcd; exit ;;
+    isolated)
+        try_empty_etcd
+        exit
+        ;;
 esac
 require_replaceable_data
 find_image_mounter || fail "cannot read etcd's image: $unmountable" \

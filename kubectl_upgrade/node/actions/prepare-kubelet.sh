@@ -41,7 +41,8 @@ if is_older "$version" v1.35 && ! is_older "$(node_version)" v1.35; then
     pause=$("$kubeadm" config images list --config "$UPGRADE_CP_KEEP/images.yaml" 2>/dev/null </dev/null | grep '/pause:')
 fi
 # shellcheck disable=SC2016 # the inner shell expands these
-run_in_node_copy /bin/sh -c 'lib=$1 && . "$lib/action.sh" && include kubeadm-flags && restore_runtime_flag && restore_pause_image_flag "$2"' \
+run_in_node_copy /bin/sh \
+    -c 'lib=$1 && . "$lib/action.sh" && include kubeadm-flags && restore_runtime_flag && restore_pause_image_flag "$2"' \
     sh "$lib" "$pause" || exit 1
 add_kubelet "$version" "$family" "$node_copy"
 # with the flags that kubeadm has left in its file; add_kubelet sets `kubelet`

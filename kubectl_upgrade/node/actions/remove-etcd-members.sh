@@ -20,6 +20,7 @@ remove_member() {
 for id; do check_argument ID "$id" '[0-9a-f]{1,16}'; done
 await_quorum
 for id; do
-    retry_for 120 0.5 remove_member "$id" || fail "etcdctl member remove $id: $(last_line "$output")" "check the other members, then apply again"
+    retry_for 120 0.5 remove_member "$id" ||
+        fail "etcdctl member remove $id: $(last_line "$output")" "check the other members, then apply again"
     info "removed the member $id"
 done

@@ -24,10 +24,12 @@ if [ -e "$saved" ]; then
     done
 else
     make_repair_records
-    (cd / && tar --create --dereference --file "$saved.new" "${pki#/}" etc/kubernetes/*.conf && commit_file "$saved.new" "$saved") || fail_to_write "$saved"
+    (cd / && tar --create --dereference --file "$saved.new" "${pki#/}" etc/kubernetes/*.conf && commit_file "$saved.new" "$saved") ||
+        fail_to_write "$saved"
 fi
 settings=--cert-dir=$pki
-if write_offline_config "$scratch/kubeadm.yaml" "$1" && ! call_api admin.conf "$(kubeconfig_value /etc/kubernetes/admin.conf server)$config_maps/kubeadm-config"; then
+if write_offline_config "$scratch/kubeadm.yaml" "$1" &&
+    ! call_api admin.conf "$(kubeconfig_value /etc/kubernetes/admin.conf server)$config_maps/kubeadm-config"; then
     settings=--config=$scratch/kubeadm.yaml
 fi
 output=$(umask 022 && timeout "$((600 * SLOWNESS))" kubeadm certs renew all "$settings" 2>&1 </dev/null) ||

@@ -24,7 +24,9 @@ install_kubelet_certificate "$scratch/pem"
 server=$(kubeconfig_value /etc/kubernetes/kubelet.conf server)
 systemctl restart kubelet || fail "cannot restart the kubelet" "see journalctl -u kubelet on this node, then apply again"
 retry_for 120 1 read_lease "$1" ||
-    fail "the kubelet has a new certificate, but cannot use $server: $(printf '%s' "$answer" | one_line 300)" "check the load balancer, then apply again"
+    fail "the kubelet has a new certificate, but cannot use $server: $(printf '%s' "$answer" | one_line 300)" \
+        "check the load balancer, then apply again"
 before=$renewed
 retry_for 120 0.5 lease_is_renewed "$1" ||
-    fail "the kubelet has a new certificate, but has not renewed its Lease for 120 s" "see journalctl -u kubelet on this node, then apply again"
+    fail "the kubelet has a new certificate, but has not renewed its Lease for 120 s" \
+        "see journalctl -u kubelet on this node, then apply again"

@@ -34,7 +34,8 @@ fi
 message=$("$binary" --version 2>&1)
 [ "$message" = "Kubernetes $1" ] || fail "the kubelet on disk is $message, not $1" \
     "install kubelet ${1#v} on this node as $binary, then apply again"
-command -v curl >/dev/null || fail "curl is not installed on this node, and is needed for the kubelet's health check" "install curl, then apply again"
+command -v curl >/dev/null ||
+    fail "curl is not installed on this node, and is needed for the kubelet's health check" "install curl, then apply again"
 
 restart
 if await_stable_kubelet 3; then

@@ -7,7 +7,10 @@ include repair repair-data repair-database repair-member
 
 # This node's database may be that of an empty cluster, and the snapshot may lack newer members, so both count.
 old_members() {
-    { read_database "$member_dir/snap/db"; read_database "$snapshot"; } | awk '$1 == "removed" { removed[$2] } $1 == "member" && !($2 in removed)'
+    {
+        read_database "$member_dir/snap/db"
+        read_database "$snapshot"
+    } | awk '$1 == "removed" { removed[$2] } $1 == "member" && !($2 in removed)'
 }
 
 check_argument DATA "${1-}" 'current|older'
@@ -15,7 +18,9 @@ check_argument HIGHEST "${2-}" '[1-9][0-9]{0,15}'
 if ! is_staged; then
     require_stopped
     running=$(old_members | listening_peers | sort -u | one_line)
-    [ -z "$running" ] || fail "an old etcd member is running at $running, so a restore could create two clusters" "switch it off and apply again, or $fix_plan_again"
+    [ -z "$running" ] ||
+        fail "an old etcd member is running at $running, so a restore could create two clusters" \
+            "switch it off and apply again, or $fix_plan_again"
     if [ "$1" = current ] && [ "$(database_revision "$member_dir/snap/db" || echo 0)" -gt "$(database_revision "$snapshot")" ]; then
         fail "etcd has accepted writes since its data was copied, and the restore would lose them" "$fix_plan_again"
     fi

@@ -10,7 +10,8 @@ delete_lease() {
 
 # An interrupted attempt may have left its Lease.
 write_lease() {
-    delete_lease && call_api admin.conf --header 'Content-Type: application/json' --data "{\"metadata\":{\"name\":\"$name\"}}" "$leases" && delete_lease
+    delete_lease && call_api admin.conf --header 'Content-Type: application/json' --data "{\"metadata\":{\"name\":\"$name\"}}" "$leases" &&
+        delete_lease
 }
 
 check_argument NODE "${1-}" "$node_name_pattern"

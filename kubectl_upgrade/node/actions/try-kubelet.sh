@@ -63,7 +63,8 @@ drop_rendered_gates() {
 start_isolated_kubelet() {
     # shellcheck disable=SC2016 # the inner shell expands these
     run_on_overlay 'exec unshare --pid --fork --kill-child timeout "$((20 * SLOWNESS))" unshare --net "$@" --root-dir=/var/lib/kubelet \
-        --cert-dir=/tmp/certificates --container-runtime-endpoint=unix:///tmp/nobody.sock' "$kubelet" "$@" --config="$config" 2>&1 </dev/null
+        --cert-dir=/tmp/certificates --container-runtime-endpoint=unix:///tmp/nobody.sock' "$kubelet" "$@" \
+        --config="$config" 2>&1 </dev/null
 }
 
 # source_of_error ERROR: print the file or ConfigMap that has the setting which the kubelet's error names.

@@ -38,7 +38,10 @@ images_with_linked_users() {
 listed_revisions() {
     case $family in
         apt) apt-cache -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= madison "$package" | tr -d ' ' | cut -d '|' -f 2 ;;
-        dnf) dnf --cacheonly --quiet --disableplugin=versionlock '--setopt=disable_excludes=all,*' repoquery --queryformat '%{version}-%{release}\n' "$package" ;;
+        dnf)
+            dnf --cacheonly --quiet --disableplugin=versionlock '--setopt=disable_excludes=all,*' repoquery \
+                --queryformat '%{version}-%{release}\n' "$package"
+            ;;
         zypper) ZYPP_READONLY_HACK=1 ZYPP_LOGFILE=/dev/null zypper --non-interactive --no-refresh --xmlout search --details --match-exact \
             --type package "$package" | sed -n '/repository="(System Packages)"/d; s/^<solvable .* edition="\([^"]*\)".*/\1/p' ;;
     esac 2>/dev/null </dev/null

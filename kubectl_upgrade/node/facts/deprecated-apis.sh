@@ -10,7 +10,8 @@ found=$({
     query_apiserver admin.conf "$server/metrics" 20
     # a truncated response has status 200, too
     printf '\nended %s\n' "$?"
-} | grep -av -e '_bucket{' -e '_sum{' -e '_count{' | sed -n 's/^apiserver_requested_deprecated_apis{\(.*\)} [1-9].*/api \1/p; s/^[0-9][0-9][0-9]$/code &/p; s/^ended /&/p
+} | grep -av -e '_bucket{' -e '_sum{' -e '_count{' |
+    sed -n 's/^apiserver_requested_deprecated_apis{\(.*\)} [1-9].*/api \1/p; s/^[0-9][0-9][0-9]$/code &/p; s/^ended /&/p
     s/^apiserver_\(storage\|resource\)_objects{\(.*k8s\.io".*\)} [1-9].*/stored \2/p
     s/^apiserver_request_total{\(code="2.*k8s\.io",resource="[a-z].*version="v[0-9]*[ab][a-z0-9]*"\)} [1-9].*/requested \1/p')
 code=$(printf '%s\n' "$found" | sed -n 's/^code //p' | tail -n 1)

@@ -28,7 +28,8 @@ if [ "$(configuration_value featureGates/RootlessControlPlane)" = true ]; then
 fi
 # during an upgrade, kubeadm-config may be ahead of this node or behind it
 if running=$(manifest_tag kube-apiserver | grep -Ex 'v[0-9]+\.[0-9]+\.[0-9]+'); then
-    set_configured_version "$running" || die "kubernetesVersion in the ConfigMap kubeadm-config cannot be changed: write it without a YAML anchor"
+    set_configured_version "$running" ||
+        die "kubernetesVersion in the ConfigMap kubeadm-config cannot be changed: write it without a YAML anchor"
 fi
 if ! rendered=$(render_manifests kubeadm "$patches" 2>&1); then
     rendered="kubeadm $kubeadm failed: $(printf '%s' "$rendered" | tr '\n' ' ')"

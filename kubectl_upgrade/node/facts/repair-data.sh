@@ -83,9 +83,11 @@ if opens "$work/copy"; then
     fi
     exit
 fi
-error=$({ grep -aE -m 1 '^(panic|fatal error): |^[{]"level":"(panic|fatal)"' "$work/log" || cat "$work/log"; } | error_summary | sed "s,$work/copy/member,$member_dir,g")
+error=$({ grep -aE -m 1 '^(panic|fatal error): |^[{]"level":"(panic|fatal)"' "$work/log" || cat "$work/log"; } |
+    error_summary | sed "s,$work/copy/member,$member_dir,g")
 # etcd exits with 1 after an error, and with 2 after a panic. Anything else is a signal, such as that of the OOM killer.
-if [ "$code" -gt 2 ] || echo "$error" | grep -Eiq '(out of|allocate) memory|no space|too many open|downgrade|(storage|cluster|schema) version|not supported|v2store'; then
+if [ "$code" -gt 2 ] || echo "$error" |
+    grep -Eiq '(out of|allocate) memory|no space|too many open|downgrade|(storage|cluster|schema) version|not supported|v2store'; then
     die "etcd exited with $code on a copy, for another reason than damage: $error"
 fi
 opens "$work/empty" || die "the etcd of $image does not even start without data: $(error_summary <"$work/log")"

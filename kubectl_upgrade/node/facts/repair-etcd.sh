@@ -4,13 +4,15 @@ include common etcd-member repair-database repair-member static-pod
 
 # Like member_is_empty, but from the file, so that it needs neither a running member nor the API server's manifest.
 database_is_empty() {
-    timeout "$((10 * SLOWNESS))" grep -qaF -e /configmaps/kube-system/kubeadm-config -e /clusterrolebindings/kubeadm:kubelet-bootstrap "$member_dir/snap/db"
+    timeout "$((10 * SLOWNESS))" grep -qaF -e /configmaps/kube-system/kubeadm-config \
+        -e /clusterrolebindings/kubeadm:kubelet-bootstrap "$member_dir/snap/db"
     [ "$?" = 1 ]
 }
 
 print_backup_revisions() {
     local directory revision
-    find /var/backups/upgrade-cp -maxdepth 2 -name etcd.db -printf '%T@ %h\n' 2>/dev/null | sort -rn | head -n 3 | while read -r _ directory; do
+    find /var/backups/upgrade-cp -maxdepth 2 -name etcd.db -printf '%T@ %h\n' 2>/dev/null |
+        sort -rn | head -n 3 | while read -r _ directory; do
         if revision=$(database_revision "$directory/etcd.db"); then
             echo "backup-revision $revision ${directory##*/}"
         fi

@@ -38,7 +38,8 @@ noexec_mount() {
 # subordinate-ids FIRST COUNT: the IDs that the kubelet may give to pods with hostUsers: false
 subordinate_ids() {
     command -v getsubids >/dev/null && id kubelet >/dev/null 2>&1 || return 0
-    timeout "$((5 * SLOWNESS))" getsubids kubelet </dev/null 2>/dev/null | sed -n 's/^0: [^ ]* \([0-9]*\) \([0-9]*\)$/subordinate-ids \1 \2/p'
+    timeout "$((5 * SLOWNESS))" getsubids kubelet </dev/null 2>/dev/null |
+        sed -n 's/^0: [^ ]* \([0-9]*\) \([0-9]*\)$/subordinate-ids \1 \2/p'
 }
 
 # failed UNIT; kubelet-seconds AGE, if the kubelet is running

@@ -14,7 +14,8 @@ die() {
 
 # one_line [LENGTH]: join the lines on stdin for an error message.
 one_line() {
-    LC_ALL=C awk -v most="${1:-600}" 'length(text) < most { text = substr(text $0 " ", 1, most) } END { sub(/ +$/, "", text); if (NR) print text }'
+    LC_ALL=C awk -v most="${1:-600}" \
+        'length(text) < most { text = substr(text $0 " ", 1, most) } END { sub(/ +$/, "", text); if (NR) print text }'
 }
 
 # last_line TEXT

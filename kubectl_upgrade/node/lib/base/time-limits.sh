@@ -19,7 +19,8 @@ measure_slowness() {
     began=$(cut -d ' ' -f 1 /proc/uptime)
     while [ "$rounds" -gt 0 ]; do rounds=$((rounds - 1)); done
     ended=$(cut -d ' ' -f 1 /proc/uptime)
-    SLOWNESS=$(awk -v began="$began" -v ended="$ended" 'BEGIN { n = 1 + int((ended - began) / 0.05); print (n > 10 ? 10 : n) }') || SLOWNESS=1
+    SLOWNESS=$(awk -v began="$began" -v ended="$ended" 'BEGIN { n = 1 + int((ended - began) / 0.05); print (n > 10 ? 10 : n) }') ||
+        SLOWNESS=1
 }
 
 # Tell the client, which multiplies its own limits for this node (world/nodes.py).

@@ -63,8 +63,9 @@ changed_cgroup_driver() {
     local value=false handler
     handler=runtimes.$(setting old cri.default_runtime_name)
     [ "$1" != systemd ] || value=true
-    [ "$1" = "$2" ] || problem_line "the kubelet's cgroup driver would change from $1 to $2, because only containerd 2 overrides cgroupDriver" \
-        "set SystemdCgroup = $value in $handler.options, runtime_type = \"$(setting new "cri.$handler.runtime_type")\" in $handler, and cgroupDriver: $1 for the kubelet"
+    [ "$1" = "$2" ] ||
+        problem_line "the kubelet's cgroup driver would change from $1 to $2, because only containerd 2 overrides cgroupDriver" \
+            "set SystemdCgroup = $value in $handler.options, runtime_type = \"$(setting new "cri.$handler.runtime_type")\" in $handler, and cgroupDriver: $1 for the kubelet"
 }
 
 # Without a `version` line, a fix in the usual sections has no effect. A file that uses the old name plugins.cri is read correctly.

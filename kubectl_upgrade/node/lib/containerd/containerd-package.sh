@@ -30,15 +30,18 @@ download_package() {
     _refresh_index
     offered=$(offered_revisions "$package" | with_upstream_version)
     revision=$(echo "$offered" | awk -v version="$version" '$1 == version { print $2 }')
-    [ -n "$revision" ] || fail "no repository of this node offers $package $version; they offer: $(echo "$offered" | cut -d ' ' -f 1 | sort -urV | one_line 200)" \
-        "plan with one of those versions, or publish this one (a mirror may lag behind)"
+    [ -n "$revision" ] ||
+        fail "no repository of this node offers $package $version; they offer: $(echo "$offered" | cut -d ' ' -f 1 | sort -urV | one_line 200)" \
+            "plan with one of those versions, or publish this one (a mirror may lag behind)"
     if [ "$family" = apt ]; then
         revision=$(echo "$revision" | head -n 1)
         refuse_other_changes "$package=$revision"
-        (cd "$run_sandbox/archives" && apt_get download "$package=$revision") || fail "cannot download $package $revision" "$fix_package_error"
+        (cd "$run_sandbox/archives" && apt_get download "$package=$revision") ||
+            fail "cannot download $package $revision" "$fix_package_error"
         archive=$(find "$run_sandbox/archives" -maxdepth 1 -name '*.deb')
     elif [ "$(installed_upstream_version "$package")" = "$version" ]; then
-        redownload_to "$run_sandbox/packages" "$package=$(installed_revision "$package")" || fail "cannot download $package" "$fix_package_error"
+        redownload_to "$run_sandbox/packages" "$package=$(installed_revision "$package")" ||
+            fail "cannot download $package" "$fix_package_error"
         archive=$(find "$run_sandbox/packages" -name '*.rpm')
     else
         revision=$(echo "$revision" | rpm_newest)

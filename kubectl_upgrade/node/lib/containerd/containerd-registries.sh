@@ -47,7 +47,8 @@ _tls_use() (
         exit
     fi
     export_runtime_proxies
-    if ! headers=$(curl -q --silent --globoff --max-time "$((3 * SLOWNESS))" --output /dev/null --dump-header - "http://$2/v2/" </dev/null); then
+    if ! headers=$(curl -q --silent --globoff --max-time "$((3 * SLOWNESS))" \
+        --output /dev/null --dump-header - "http://$2/v2/" </dev/null); then
         echo unknown
         exit
     fi
@@ -65,7 +66,8 @@ hosts_with_tls_settings() {
 # hosts_file_advice PROBLEM [ALTERNATIVE]: print `PROBLEM<tab>FIX` for the main file, and for each file to write. A finding is too
 # short for all of them.
 hosts_file_advice() {
-    problem_line "$1" "${2:+$2, or }replace all registry.mirrors and registry.configs.*.tls with registry.config_path = \"/etc/containerd/certs.d\" and a hosts.toml for each registry"
+    problem_line "$1" \
+        "${2:+$2, or }replace all registry.mirrors and registry.configs.*.tls with registry.config_path = \"/etc/containerd/certs.d\" and a hosts.toml for each registry"
     # shellcheck disable=SC2016 # awk code
     _with_registries '
         function line(text) { lines = lines (lines ? ", " : "") "`" text "`" }

@@ -58,7 +58,9 @@ _require_known_formats() {
     for file in $(config_files old); do
         format=$(config_format "$file")
         case ${file##*/} in
-            99-nvidia.toml) fix="delete $file without restarting containerd; NVIDIA's GPU Operator writes it again after the reboot (without the operator, run nvidia-ctk then)" ;;
+            99-nvidia.toml)
+                fix="delete $file without restarting containerd; NVIDIA's GPU Operator writes it again after the reboot (without the operator, run nvidia-ctk then)"
+                ;;
             *) fix="rewrite that file in the format \`version = $newest\`" ;;
         esac
         [ "$format" -le "$newest" ] ||

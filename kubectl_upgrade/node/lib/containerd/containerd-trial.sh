@@ -23,7 +23,8 @@ _private_directories() {
 
 # Copy a dump of the configuration without its imports, which it includes, and without the ports of the running daemon.
 _without_listeners() {
-    sed -E "s/^imports = .*/imports = []/; s/^( *(tcp_)?address = )[\"'][^/]*:[0-9]+[\"']/\\1\"\"/; s/^( *stream_server_port = ).*/\\1\"0\"/"
+    sed -E \
+        "s/^imports = .*/imports = []/; s/^( *(tcp_)?address = )[\"'][^/]*:[0-9]+[\"']/\\1\"\"/; s/^( *stream_server_port = ).*/\\1\"0\"/"
 }
 
 # in_trial BINARY NAME NETWORK COMMAND…: run the command while `cri_socket` is that of a second daemon, which has the arguments and
@@ -38,11 +39,13 @@ in_trial() {
         echo "--config=$scratch/trial.toml" >>"$scratch/arguments"
     fi
     shift 3
-    tr '\0' '\n' <"$daemon/environ" | grep -E '^[A-Za-z_][A-Za-z0-9_]*=' | grep -Ev '^(NOTIFY_SOCKET|LISTEN_|WATCHDOG_)' >"$scratch/environment"
+    tr '\0' '\n' <"$daemon/environ" | grep -E '^[A-Za-z_][A-Za-z0-9_]*=' |
+        grep -Ev '^(NOTIFY_SOCKET|LISTEN_|WATCHDOG_)' >"$scratch/environment"
     _private_directories "$name" >"$scratch/directories"
     socket=$(readlink -m "$cri_socket")
     : >"$scratch/trial.log"
-    unshare --mount --pid --fork --kill-child --mount-proc $network env -i "PATH=$PATH" /bin/sh "$lib/containerd-trial.sh" "$scratch" "$binary" $network \
+    unshare --mount --pid --fork --kill-child --mount-proc $network env \
+        -i "PATH=$PATH" /bin/sh "$lib/containerd-trial.sh" "$scratch" "$binary" $network \
         >>"$scratch/trial.log" 2>&1 </dev/null &
     parent=$!
     local cri_socket="/proc/$parent/root$socket"

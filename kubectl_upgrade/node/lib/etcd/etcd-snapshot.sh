@@ -15,7 +15,8 @@ find_etcdutl() {
         fi
         for binary in etcdctl $(cd "$directory" 2>/dev/null && printf '%s\n' etcdctl-3.* | sort -rV); do
             # The etcdctl of 3.6 prints the help of `snapshot` instead, and exits with 0.
-            timeout "$((20 * SLOWNESS))" "$directory/$binary" snapshot restore --help 2>/dev/null </dev/null | grep -q -e --data-dir || continue
+            timeout "$((20 * SLOWNESS))" "$directory/$binary" snapshot restore --help 2>/dev/null </dev/null | grep -q -e --data-dir ||
+                continue
             echo "$directory/$binary"
             return
         done

@@ -88,7 +88,8 @@ with_client_certificate() {
 
 # kubectl_as_kubelet ARGUMENT…: run kubectl with kubelet.conf, however that authenticates.
 kubectl_as_kubelet() {
-    timeout "$((10 * SLOWNESS))" kubectl --kubeconfig=/etc/kubernetes/kubelet.conf --request-timeout="$((8 * SLOWNESS))s" "$@" 2>&1 </dev/null
+    timeout "$((10 * SLOWNESS))" kubectl \
+        --kubeconfig=/etc/kubernetes/kubelet.conf --request-timeout="$((8 * SLOWNESS))s" "$@" 2>&1 </dev/null
 }
 
 # curl_as FILE ARGUMENT…: run curl with the client certificate and CA of a kubeconfig. They are passed through pipes, so that an

@@ -15,7 +15,8 @@ find_backup() {
 # extract_backup PATH…: extract these files into a directory of the run, and set `extracted` to it.
 extract_backup() {
     extracted=$UPGRADE_CP_KEEP/before
-    { rm -rf "$extracted" && (umask 077 && mkdir "$extracted") && tar --extract --file "$backup_dir/kubernetes.tar" --directory "$extracted" "$@"; } ||
+    { rm -rf "$extracted" && (umask 077 && mkdir "$extracted") &&
+        tar --extract --file "$backup_dir/kubernetes.tar" --directory "$extracted" "$@"; } ||
         fail "cannot extract $* from $backup_dir" "$fix_error_above"
     [ ! -e /sys/fs/selinux/enforce ] || _copy_selinux_labels
 }
@@ -43,7 +44,8 @@ _require_same_etcd() {
     fi
     etcd_is_external || fail "an etcd member was added to this node after the backup" "$fix"
     gone=$(etcd_endpoints "$extracted$manifests/kube-apiserver.yaml" | grep -Fxv -e "$(etcd_endpoints "$manifests/kube-apiserver.yaml")")
-    [ -z "$gone" ] || fail "the API server in the backup uses etcd endpoints that the running one does not: $(echo "$gone" | paste -s -d ' ')" "$fix"
+    [ -z "$gone" ] ||
+        fail "the API server in the backup uses etcd endpoints that the running one does not: $(echo "$gone" | paste -s -d ' ')" "$fix"
 }
 
 # extract_control_plane BACKUP PIN PATH…: extract kubeadm's manifests and these files. PIN is empty, or names the tag with which etcd

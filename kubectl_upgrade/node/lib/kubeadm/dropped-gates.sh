@@ -21,7 +21,8 @@ without_dropped_gates() {
 
 # has_dropped_gates VALUE
 has_dropped_gates() {
-    [ -s "$dropped_gates" ] && [ "$(without_dropped_gates "$1")" != "$(printf '%s\n' "$1" | tr -d ' \t' | tr , '\n' | grep . | paste -s -d ,)" ]
+    [ -s "$dropped_gates" ] &&
+        [ "$(without_dropped_gates "$1")" != "$(printf '%s\n' "$1" | tr -d ' \t' | tr , '\n' | grep . | paste -s -d ,)" ]
 }
 
 # json_without_gates GATE…: remove these gates (NodeSwap=true) from the output of yaml_json on stdin.

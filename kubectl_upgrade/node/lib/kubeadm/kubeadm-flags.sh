@@ -48,7 +48,8 @@ with_plain_flags() {
     # an empty file means that kubeadm could not write it
     [ -s "$plain" ] || return "$code"
     after=$(_plain_flags "$plain")
-    set -- "$(print_lines "$before" | grep -Fxv -e "$after" | cut -d = -f 1)" "$(print_lines "$after" | grep -Fxv -e "$before" | sed 's/^/--/')"
+    set -- "$(print_lines "$before" | grep -Fxv -e "$after" | cut -d = -f 1)" \
+        "$(print_lines "$after" | grep -Fxv -e "$before" | sed 's/^/--/')"
     [ -z "$1$2" ] || edit_flags "$file" KUBELET_KUBEADM_ARGS "$1" "$2"
     return "$code"
 }

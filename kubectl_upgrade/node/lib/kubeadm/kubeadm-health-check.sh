@@ -8,7 +8,10 @@ _job_timeouts=0 _job_timed_out=''
 # run_kubeadm COMMAND…: run it, and return its exit code. `should_repeat_kubeadm` then says whether to run it again.
 run_kubeadm() {
     local output="$UPGRADE_CP_KEEP/kubeadm-output" code
-    { code=$({ { "$@" </dev/null 2>&1 3>&- 4>&-; echo "$?" >&3; } | tee "$output" >&4; } 3>&1); } 4>&1
+    { code=$({ {
+        "$@" </dev/null 2>&1 3>&- 4>&-
+        echo "$?" >&3
+    } | tee "$output" >&4; } 3>&1); } 4>&1
     _job_timed_out=''
     if [ "$code" != 0 ] && grep -qs '\[ERROR CreateJob\].*did not complete' "$output"; then _job_timed_out=yes; fi
     rm -f "$output"

@@ -121,7 +121,8 @@ ignored_fields=$ignored_fields'|^spec	replicas	|^data	(Corefile|Corefile-backup|
 # kubeadm adds the proxy variables of its environment to kube-proxy, but does not print them.
 settings_from_environment() {
     [ "$1" != daemonsets/kube-proxy ] ||
-        cached proxy-variables proxy_variables | sed 's/\([^=]*\)=\(.*\)/spec	template	spec	containers	[kube-proxy]	env	[]	{"name": "\1","value": "\2"}/'
+        cached proxy-variables proxy_variables |
+        sed 's/\([^=]*\)=\(.*\)/spec	template	spec	containers	[kube-proxy]	env	[]	{"name": "\1","value": "\2"}/'
 }
 
 # request_object OBJECT [CURL_ARGUMENT…]: see call_api.

@@ -84,7 +84,8 @@ copy_node_files() {
         cp -a "$pki" "$node_copy${pki%/*}/" || return
     fi
     # kubeadm would write to the node's own file through a symbolic link, so copy the content instead
-    find "$node_copy$manifests" "$node_copy$pki" "$node_copy"/etc/kubernetes/*.conf "$node_copy"/var/lib/kubelet/*.yaml "$node_copy"/var/lib/kubelet/*.env \
+    find "$node_copy$manifests" "$node_copy$pki" "$node_copy"/etc/kubernetes/*.conf \
+        "$node_copy"/var/lib/kubelet/*.yaml "$node_copy"/var/lib/kubelet/*.env \
         -type l 2>/dev/null | while IFS= read -r path; do
         rm -f "$path" || exit
         if [ -e "${path#"$node_copy"}" ]; then

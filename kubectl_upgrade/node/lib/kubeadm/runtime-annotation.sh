@@ -10,7 +10,8 @@ restore_runtime_annotation() {
     if ! is_older "$1" v1.34 || [ ! -e /var/lib/kubelet/instance-config.yaml ]; then return 0; fi
     find_runtime
     if find_node_name && [ -n "$endpoint" ] && kubelet_api "/api/v1/nodes/$node" --request PATCH \
-        --header 'Content-Type: application/merge-patch+json' --data "{\"metadata\":{\"annotations\":{\"$annotation\":\"$endpoint\"}}}"; then
+        --header 'Content-Type: application/merge-patch+json' \
+        --data "{\"metadata\":{\"annotations\":{\"$annotation\":\"$endpoint\"}}}"; then
         info "annotated the Node with its container runtime's socket, for kubeadm $1: $endpoint"
         return
     fi

@@ -21,7 +21,7 @@ await_apiserver() {
         attempts=$((attempts + 1))
         [ "$attempts" -le "$((100 * SLOWNESS))" ] ||
             fail "the API server on this node is not ready: $(printf '%s' "$answer $code" | one_line 300)" \
-            "read its log in /var/log/pods/kube-system_kube-apiserver-*/, then apply again"
+                "read its log in /var/log/pods/kube-system_kube-apiserver-*/, then apply again"
         [ "$attempts" -gt 1 ] || info "waiting for the API server on this node"
         sleep 3
     done

@@ -12,7 +12,8 @@ kubelet_healthz() {
     if [ "${port:=10248}" = 0 ]; then
         echo off
     else
-        curl -q --silent --show-error --noproxy '*' --max-time "$((5 * SLOWNESS))" "http://$address:$port/healthz" 2>&1 </dev/null | one_line 300
+        curl -q --silent --show-error --noproxy '*' --max-time "$((5 * SLOWNESS))" "http://$address:$port/healthz" 2>&1 </dev/null |
+            one_line 300
     fi
 }
 

@@ -45,7 +45,8 @@ _places_of_minors() (
             line = line substr($0, 1, RSTART + RLENGTH - 1) "_place" (++n) "_"
         print line $0
     }' >"$scratch/numbered.$1" && uris=$(apt_uris "$scratch/numbered.$1") || exit 1
-    printf '%s\n' "$uris" | sed -n "s/' .*//; s/ /%20/g; s#^'\(.*/\)\(v1\.[0-9]*\)_place\([0-9]*\)_/.*#\3 \1 \2#p" | sed 's/_place[0-9]*_//g' | sort -u
+    printf '%s\n' "$uris" | sed -n "s/' .*//; s/ /%20/g; s#^'\(.*/\)\(v1\.[0-9]*\)_place\([0-9]*\)_/.*#\3 \1 \2#p" |
+        sed 's/_place[0-9]*_//g' | sort -u
 )
 
 # apt_with_minor list|sources URL OLD NEW [only]: copy a source file of this format from stdin to stdout, with the minor NEW instead

@@ -43,5 +43,6 @@ newest_kernel() {
 kernel_bytes() {
     local kernel
     kernel=$(uname -r)
-    stat -c %s "/boot/vmlinuz-$kernel" "/boot/initrd.img-$kernel" "/boot/initramfs-$kernel.img" "/boot/initrd-$kernel" 2>/dev/null | sum_lines
+    stat -c %s "/boot/vmlinuz-$kernel" "/boot/initrd.img-$kernel" "/boot/initramfs-$kernel.img" "/boot/initrd-$kernel" 2>/dev/null |
+        sum_lines
 }

@@ -53,7 +53,10 @@ replace_key_url() {
 # is_imported PACKETS [MORE]: is each of these keys and subkeys in rpm's database, or in the second list of packets?
 is_imported() {
     rpm -q --qf '%{DESCRIPTION}\n' gpg-pubkey >"$scratch/database.asc" 2>/dev/null
-    { read_keyring "$scratch/database.asc" | list_packets; cat "${2-/dev/null}"; } | has_all_keys_of "$1"
+    {
+        read_keyring "$scratch/database.asc" | list_packets
+        cat "${2-/dev/null}"
+    } | has_all_keys_of "$1"
 }
 
 # configured_key_url URL: print what the node's .repo file had in its place before this run. They can differ only in their minor.

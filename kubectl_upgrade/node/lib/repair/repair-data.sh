@@ -64,7 +64,8 @@ restore_snapshot() {
     # copy-etcd-data has verified the hash, unless the file is a member's database, which has none.
     output=$("$tools/etcdutl" snapshot restore "$snapshot" --data-dir "$1" --skip-hash-check --name "$member_name" \
         --initial-cluster "$(own_initial_cluster)" --initial-advertise-peer-urls "$peer_url" \
-        --initial-cluster-token "repair-$(cat /proc/sys/kernel/random/uuid)" --bump-revision "$(($2 - revision))" --mark-compacted 2>&1 </dev/null) ||
+        --initial-cluster-token "repair-$(cat /proc/sys/kernel/random/uuid)" \
+        --bump-revision "$(($2 - revision))" --mark-compacted 2>&1 </dev/null) ||
         fail "etcdutl snapshot restore: $(printf '%s\n' "$output" | error_summary)" "$fix_error_above"
     [ "$(database_revision "$1/member/snap/db" || echo 0)" -ge "$2" ] ||
         fail "the restored data does not have the revision $2" "use an image of etcd 3.5.10 or later, then $fix_plan_again"
@@ -111,6 +112,7 @@ start_with_staged_data() {
         commit_file "$staging/member" "$data_dir/member" || fail "cannot rename $staging/member" "$fix_error_above"
     fi
     [ -d "$data_dir/member/wal" ] || fail "the new data in $data_dir has disappeared, so the kubelet stays stopped" "$fix_plan_again"
-    { flush "$data_dir" && rm -rf "$staging" "$kubelet_hold" && flush "${kubelet_hold%/*}" && systemctl daemon-reload && systemctl start kubelet; } ||
+    { flush "$data_dir" && rm -rf "$staging" "$kubelet_hold" && flush "${kubelet_hold%/*}" &&
+        systemctl daemon-reload && systemctl start kubelet; } ||
         fail "cannot start the kubelet" "see journalctl -u kubelet on this node, then apply again"
 }

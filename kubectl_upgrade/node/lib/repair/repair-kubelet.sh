@@ -33,7 +33,8 @@ install_kubelet_certificate() {
     if lacks_client_certificate "$conf"; then
         return 0
     fi
-    if [ -n "$(kubeconfig_value "$conf" client-certificate-data)" ] || [ "$(kubeconfig_value "$conf" client-certificate)" != "$current" ]; then
+    if [ -n "$(kubeconfig_value "$conf" client-certificate-data)" ] ||
+        [ "$(kubeconfig_value "$conf" client-certificate)" != "$current" ]; then
         with_client_certificate "$conf" "$current" >/dev/null || fail "cannot change the client certificate in $conf" \
             "set client-certificate and client-key of its current user to $current by hand, then apply again"
         cp -p "$conf" "$conf.before-repair-$now" || fail_to_write "$conf.before-repair-$now"

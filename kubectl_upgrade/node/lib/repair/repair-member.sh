@@ -21,7 +21,8 @@ read_etcd_manifest() {
 
 # Print the flags and variables with which etcd would not use new data in its data directory, or would leave its cluster.
 unsupported_settings() {
-    { manifest_value etcd word && manifest_environment etcd; } | grep -Ei '^(--?|ETCD_)(wal.dir|config.file|force.new.cluster)' | grep -v '=false$' | sed 's/=.*//'
+    { manifest_value etcd word && manifest_environment etcd; } |
+        grep -Ei '^(--?|ETCD_)(wal.dir|config.file|force.new.cluster)' | grep -v '=false$' | sed 's/=.*//'
 }
 
 # etcd_request SECONDS ARGUMENT…: run etcdctl, and set `output`.
@@ -77,7 +78,8 @@ member_is_empty() {
 list_members() {
     local output
     output=$(etcdctl 6 member list) || return 1
-    printf '%s\n' "$output" | awk -F ', ' 'NF == 6 && $1 ~ /^[0-9a-f]+$/ { sub(/,.*/, "", $4); print "member", $1, $6, $4, ($3 == "" ? "-" : $3) }'
+    printf '%s\n' "$output" |
+        awk -F ', ' 'NF == 6 && $1 ~ /^[0-9a-f]+$/ { sub(/,.*/, "", $4); print "member", $1, $6, $4, ($3 == "" ? "-" : $3) }'
 }
 
 # Given a member list on stdin, print the peer URLs at which something listens.
@@ -85,7 +87,8 @@ listening_peers() (
     while read -r kind _ _ url _; do
         case $kind:$url in member:http://* | member:https://*) ;; *) continue ;; esac
         {
-            case $(etcd_curl "$url/version" --max-time "$((2 * SLOWNESS))" --output /dev/null --write-out '\n%{time_connect}' | tail -n 1) in
+            case $(etcd_curl "$url/version" --max-time "$((2 * SLOWNESS))" --output /dev/null --write-out '\n%{time_connect}' |
+                tail -n 1) in
                 *[1-9]*) echo "$url" ;;
             esac
         } &

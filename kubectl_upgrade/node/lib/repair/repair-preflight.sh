@@ -8,18 +8,22 @@ fix_manifest="correct that, then $fix_plan_again"
 require_writable() {
     local directory="$1" output
     while [ ! -d "$directory" ]; do directory=$(dirname "$directory"); done
-    output=$(dd if=/dev/zero of="$directory/.upgrade-cp-test" bs=4k count=1 conv=fsync status=none 2>&1) && rm "$directory/.upgrade-cp-test" && return
+    output=$(dd if=/dev/zero of="$directory/.upgrade-cp-test" bs=4k count=1 conv=fsync status=none 2>&1) &&
+        rm "$directory/.upgrade-cp-test" && return
     rm -f "$directory/.upgrade-cp-test" 2>/dev/null
-    fail "cannot write to $directory: ${output##*: }" "check its file system with findmnt -T $directory, df and dmesg; repair it, then apply again"
+    fail "cannot write to $directory: ${output##*: }" \
+        "check its file system with findmnt -T $directory, df and dmesg; repair it, then apply again"
 }
 
 require_replaceable_data() {
     local directory unsupported
     unsupported=$(unsupported_settings | one_line)
-    [ -z "$unsupported" ] || fail "the data of an etcd that runs with $unsupported cannot be replaced" "remove that from $etcd_manifest, then $fix_plan_again"
+    [ -z "$unsupported" ] ||
+        fail "the data of an etcd that runs with $unsupported cannot be replaced" "remove that from $etcd_manifest, then $fix_plan_again"
     for directory in "$data_dir" "$repair_records" "${kubelet_hold%/*}"; do require_writable "$directory"; done
     if [ ! -h "$data_dir/member" ] && mountpoint -q "$data_dir/member"; then
-        fail "$data_dir/member is a mount point, so it cannot be renamed" "mount that disk on $data_dir, with its data in a directory named member; then $fix_plan_again"
+        fail "$data_dir/member is a mount point, so it cannot be renamed" \
+            "mount that disk on $data_dir, with its data in a directory named member; then $fix_plan_again"
     fi
     [ "$(kubelet_property LoadState)" != masked ] ||
         fail "the kubelet is masked, so the repair could not start it" "run systemctl unmask kubelet without starting it, then apply again"
@@ -41,7 +45,7 @@ VOLUMES
         fi
     done <<SETTINGS
 $({ manifest_value "$1" word && manifest_environment "$1" | grep ^ETCD_; } |
-    grep -Ei '^[^=]*(file|config|certificate|authority|key)=/[^$,]*$')
+        grep -Ei '^[^=]*(file|config|certificate|authority|key)=/[^$,]*$')
 SETTINGS
 }
 
@@ -52,7 +56,8 @@ is_in_volume() {
     if [ -n "$path" ]; then
         [ -e "$path" ] || [ -h "$path" ]
     else
-        manifest_value "$1" 'mount [^ ]* r[ow]' | awk -v path="$2/" '{ sub(/\/*$/, "/") } index(path, $0) == 1 { found = 1 } END { exit !found }'
+        manifest_value "$1" 'mount [^ ]* r[ow]' |
+            awk -v path="$2/" '{ sub(/\/*$/, "/") } index(path, $0) == 1 { found = 1 } END { exit !found }'
     fi
 }
 
@@ -66,7 +71,8 @@ $(manifest_value kube-apiserver word | sed '1d; /^--.*=.*[$](/d')
 --version
 WORDS
     output=$(unshare --net chroot "$@" 2>&1 </dev/null) ||
-        fail "kube-apiserver does not accept the flags in $manifests/kube-apiserver.yaml: $(printf '%s\n' "$output" | error_summary)" "$fix_manifest"
+        fail "kube-apiserver does not accept the flags in $manifests/kube-apiserver.yaml: $(printf '%s\n' "$output" | error_summary)" \
+            "$fix_manifest"
 }
 
 # is_free_or_etcd URL
@@ -99,7 +105,8 @@ serves() {
 }
 
 fail_to_serve() {
-    fail "etcd would not be usable at $peer_url and $client_url: $(printf '%s\n' "$output" | head -n 1)" "check the URLs and the certificates in $etcd_manifest, then $fix_plan_again"
+    fail "etcd would not be usable at $peer_url and $client_url: $(printf '%s\n' "$output" | head -n 1)" \
+        "check the URLs and the certificates in $etcd_manifest, then $fix_plan_again"
 }
 
 # Start etcd with its manifest's flags, files and environment, but without data. Call this in a private network, with the output of

@@ -36,7 +36,8 @@ await_quorum() {
     read_etcd_manifest
     seconds=$(database_seconds 300 "$(stat -L -c %s "$member_dir/snap/db" 2>/dev/null)")
     retry_for "$seconds" 0.3 member_is_healthy ||
-        fail "this node's etcd member is not healthy after $seconds s: $why. Its log: $(last_error etcd)" "apply again to keep waiting, or $fix_plan_again"
+        fail "this node's etcd member is not healthy after $seconds s: $why. Its log: $(last_error etcd)" \
+            "apply again to keep waiting, or $fix_plan_again"
 }
 
 # database_seconds SECONDS BYTES: print a time limit for work on a whole database. It allows for a disk or network of 1 MiB/s.
@@ -48,7 +49,8 @@ database_seconds() {
 # after a member has connected.
 require_etcd() {
     retry_for 120 0.5 etcd_request "$@" ||
-        fail "etcdctl $2 ${3-} at $etcd_url: $(last_line "$output")" "check that etcd is healthy there, then apply again; or $fix_plan_again"
+        fail "etcdctl $2 ${3-} at $etcd_url: $(last_line "$output")" \
+            "check that etcd is healthy there, then apply again; or $fix_plan_again"
 }
 
 # admin_request METHOD PATH [CURL_ARGUMENT…]: call this node's API server, and set `answer`. A missing object is not an error.

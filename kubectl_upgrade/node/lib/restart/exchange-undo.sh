@@ -122,6 +122,7 @@ case $0 in
             exit 0
         fi
         if [ ! -e "$directory/open" ] || owner_is_running "$directory"; then exit 0; fi
-        undo_exchange "$directory" && rm "$directory/open" && sync -d "$directory" && echo "restored the files that an interrupted upgrade had replaced"
+        undo_exchange "$directory" && rm "$directory/open" && sync -d "$directory" &&
+            echo "restored the files that an interrupted upgrade had replaced"
         ;;
 esac

@@ -64,7 +64,8 @@ open_exchange() {
     local boot
     boot=$(cat /proc/sys/kernel/random/boot_id)
     { save_old_files && _install_restore_drop_in; } ||
-        fail "cannot save the old files or write $restore_drop_in; nothing was changed" "free some disk space on this node, then apply again"
+        fail "cannot save the old files or write $restore_drop_in; nothing was changed" \
+            "free some disk space on this node, then apply again"
     echo "$boot $$ $(process_start $$)" | save_state exchange/open || exit 1
 }
 

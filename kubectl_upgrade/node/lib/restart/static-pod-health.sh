@@ -27,12 +27,14 @@ responds() {
                 answer=$server
                 return 1
             fi
-            call_api admin.conf --max-time "$((4 * SLOWNESS))" "$server/readyz" || call_api kubelet.conf --max-time "$((4 * SLOWNESS))" "$server/readyz"
+            call_api admin.conf --max-time "$((4 * SLOWNESS))" "$server/readyz" ||
+                call_api kubelet.conf --max-time "$((4 * SLOWNESS))" "$server/readyz"
             ;;
         *)
             server=$(healthz_url "$1" "$(pids_of "$1" | head -n 1)")
             [ -n "$server" ] || return 0
-            answer=$(curl -q --silent --show-error --insecure --noproxy '*' --max-time "$((4 * SLOWNESS))" "$server" 2>&1 </dev/null) || return
+            answer=$(curl -q --silent --show-error --insecure --noproxy '*' --max-time "$((4 * SLOWNESS))" "$server" 2>&1 </dev/null) ||
+                return
             # The cluster may require credentials, so only a failed check counts.
             case $answer in *'[-]'*) return 1 ;; esac
             ;;

@@ -48,7 +48,9 @@ count_other_apiservers() {
     local own server answer code
     own=$(local_apiserver 2>/dev/null) || return 1
     for server in "$own" "$endpoint"; do
-        call_api admin.conf --max-time "$((4 * SLOWNESS))" "$server/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes" || continue
+        call_api admin.conf \
+            --max-time "$((4 * SLOWNESS))" "$server/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes" ||
+            continue
         printf '%s' "$answer" | tr -d ' \n' | grep -o '"addresses":\["[^"]*"' | grep -Fvc "\"$(host_of "$own")\""
         return 0
     done

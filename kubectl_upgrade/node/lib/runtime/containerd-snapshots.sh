@@ -4,7 +4,8 @@
 include common
 
 _ctr() {
-    CONTAINERD_SUPPRESS_DEPRECATION_WARNINGS=true timeout "$((900 * SLOWNESS))" ctr --address "${endpoint#unix://}" --namespace k8s.io "$@" </dev/null
+    CONTAINERD_SUPPRESS_DEPRECATION_WARNINGS=true timeout "$((900 * SLOWNESS))" ctr \
+        --address "${endpoint#unix://}" --namespace k8s.io "$@" </dev/null
 }
 
 # Print `NAME PLATFORM` for each snapshotter that works.
@@ -87,7 +88,8 @@ _create_view() {
 remove_containerd_views() {
     local snapshotter key
     _snapshotters | while read -r snapshotter _; do
-        for key in $(_ctr snapshots --snapshotter "$snapshotter" ls 2>/dev/null | awk '$1 ~ /^upgrade-cp-/ && $3 == "View" { print $1 }'); do
+        for key in $(_ctr snapshots --snapshotter "$snapshotter" ls 2>/dev/null |
+            awk '$1 ~ /^upgrade-cp-/ && $3 == "View" { print $1 }'); do
             _ctr snapshots --snapshotter "$snapshotter" rm "$key" >/dev/null 2>&1
         done
     done

@@ -41,7 +41,8 @@ list_images() {
 used_images() {
     local listed
     if [ "$client" = ctr ]; then
-        listed=$(timeout "$((30 * SLOWNESS))" ctr --address "${endpoint#unix://}" --namespace k8s.io containers ls 2>/dev/null </dev/null) &&
+        listed=$(timeout "$((30 * SLOWNESS))" ctr --address "${endpoint#unix://}" \
+            --namespace k8s.io containers ls 2>/dev/null </dev/null) &&
             printf '%s\n' "$listed" | awk 'NR > 1 { print $2 }'
     else
         listed=$(run_image_client ps --all --output json 2>/dev/null) &&

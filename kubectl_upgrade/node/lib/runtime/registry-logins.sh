@@ -10,7 +10,10 @@ runtime_lacks_login() {
         return 1
     fi
     find_hosts_file "${1%%/*}"
-    ! { containerd_settings; cat "$hosts"; } | grep -Eiq 'authorization|\.auth\]|registry\.auths\.|://[^/]*@'
+    ! {
+        containerd_settings
+        cat "$hosts"
+    } | grep -Eiq 'authorization|\.auth\]|registry\.auths\.|://[^/]*@'
 }
 
 # Print the Docker configuration file that the kubelet reads: the first that exists (pkg/credentialprovider/config.go). systemd sets
@@ -47,7 +50,10 @@ _words_of_credential_providers() {
 # kubelet_has_login FULL_NAME: as in the kubelet, a pattern needs the image's port and a prefix of its path, and `*` does not match a
 # dot (pkg/credentialprovider/keyring.go).
 kubelet_has_login() {
-    { _registries_in_login_file; _words_of_credential_providers; } | awk -v image="$1" '
+    {
+        _registries_in_login_file
+        _words_of_credential_providers
+    } | awk -v image="$1" '
         function host_of(name) { sub(/\/.*/, "", name); return name }
         function path_of(name) { return substr(name, length(host_of(name)) + 1) }
         { sub(/^https?:\/\//, ""); sub(/^index\.docker\.io/, "docker.io") }

@@ -129,7 +129,8 @@ compare_round() {
                 print kind ": the two API servers answered " earlier_code " and " today_code message >>(place "/unknown")
             if (more != "") print kind, $2, $3, collection "?pretty=true&limit=100&continue=" more >(place "/further")
         }
-    ' "$trial_dir/round" || echo "$(cut -d ' ' -f 1 "$trial_dir/round" | paste -s -d ' '): the answers could not be compared" >>"$trial_dir/unknown"
+    ' "$trial_dir/round" ||
+        echo "$(cut -d ' ' -f 1 "$trial_dir/round" | paste -s -d ' '): the answers could not be compared" >>"$trial_dir/unknown"
     # shellcheck disable=SC2086 # two numbers
     wait $senders
 }
@@ -140,7 +141,8 @@ dry_run_differing() {
     awk -v url="$current_url" -v asked="$trial_dir/asked" '
         { printf "upload-file = \"%s/%d-earlier\"\nurl = \"%s%s?dryRun=All&pretty=true\"\n", asked, $1, url, $4 }
     ' "$trial_dir/differ" >"$trial_dir/urls"
-    trial_curl --globoff --header 'Content-Type: application/json' --header Expect: --write-out '\n= %{http_code}\n' --config "$trial_dir/urls" |
+    trial_curl --globoff --header 'Content-Type: application/json' --header Expect: \
+        --write-out '\n= %{http_code}\n' --config "$trial_dir/urls" |
         awk -v place="$trial_dir" "$reader"'
             function read_file(file, object,    line) {
                 begin_object()
@@ -181,9 +183,11 @@ compare_both_forms() {
             target=${4%/*}
         fi
         for form in earlier today; do
-            sed "s/^    \"resourceVersion\": .*/    ${revision:+\"resourceVersion\": \"$revision\",}/" "$trial_dir/asked/$1-$form" >"$trial_dir/body"
+            sed "s/^    \"resourceVersion\": .*/    ${revision:+\"resourceVersion\": \"$revision\",}/" \
+                "$trial_dir/asked/$1-$form" >"$trial_dir/body"
             trial_curl --retry 6 --request "$method" --header 'Content-Type: application/json' --data-binary "@$trial_dir/body" \
-                --output "$trial_dir/answer-$form" --write-out '%{http_code}' "$current_url$target?dryRun=All&pretty=true" >"$trial_dir/code-$form"
+                --output "$trial_dir/answer-$form" \
+                --write-out '%{http_code}' "$current_url$target?dryRun=All&pretty=true" >"$trial_dir/code-$form"
         done
         code=$(cat "$trial_dir/code-earlier" "$trial_dir/code-today" | tr -d '\n')
         case $code in *409*) ;; *) break ;; esac
@@ -192,7 +196,10 @@ compare_both_forms() {
         20[01]20[01]) missing_fields "$3" "$trial_dir/answer-today" "$trial_dir/answer-earlier" ;;
         # the earlier form lacks a part of an immutable field
         42220[01]) missing_fields "$3" "$trial_dir/asked/$1-today" "$trial_dir/asked/$1-earlier" | grep . || echo - ;;
-        *) echo "$2: $5 cannot be written back: $(sed -n 's/^  "message": "\(.*\)",*$/\1/p' "$trial_dir/answer-today" | cut -c 1-200)" >>"$trial_dir/unknown" ;;
+        *)
+            echo "$2: $5 cannot be written back: $(sed -n 's/^  "message": "\(.*\)",*$/\1/p' "$trial_dir/answer-today" | cut -c 1-200)" \
+                >>"$trial_dir/unknown"
+            ;;
     esac | sed "s#^.*#$2 & $5#" >>"$trial_dir/lost"
 }
 
