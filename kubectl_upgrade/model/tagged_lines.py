@@ -15,6 +15,8 @@ class Tag(Enum):
     """What a line starts with."""
 
     WARNING = "Attention: "
+    SLOW_API = "Attention: the live API server took "
+    """the warning that a trial, a forecast or a backup has slowed it down; `prepare` repeats that at its end"""
     FAILED = "Failed: "
     TRIED = "Tried: "
     NOT_TRIED = "Not tried: "

@@ -7,6 +7,7 @@
 #   units/UNIT/start      boot-id ID | started SECONDS | fence RUN EPOCH OWNER | action NAME ARGS, one line each
 #   units/UNIT/output     the action's output
 #   units/UNIT/exit       its exit code, once it has exited
+#   units/UNIT/stop       exists once a client has asked the action to end; only trials and forecasts obey
 #   keep-RUN/             downloads and undo data of actions; the next run takes over keep-000…, which `prepare` fills
 # Backups outlive a run: /var/backups/upgrade-cp/RUN8-VERSION/ (actions/backup-etcd.sh).
 # A verb answers with one line `upgrade-cp: ANSWER` on stdout and exit 0; any other exit is a failure, explained on stderr.
@@ -247,6 +248,7 @@ run() {
     flock 8
     run=$(sed -n 's/^fence \([0-9a-f]*\) .*/\1/p' "$unit_record/start")
     if ! is_repair "$run" && [ ! -e "$base/keep-$run" ] && [ -e "$base/keep-$preparation" ]; then
+        rm -rf "$base/keep-$preparation/trial-snapshot" # that of a killed `prepare` may be days old
         mv "$base/keep-$preparation" "$base/keep-$run"
     fi
     mkdir -p "$base/keep-$run"
@@ -256,7 +258,7 @@ run() {
     # actions write system files, which need the usual modes; facts get the same environment (probe.sh)
     (
         umask 022
-        exec env -i PATH="$PATH" LC_ALL=C HOME=/root SLOWNESS="$SLOWNESS" UPGRADE_CP_KEEP="$base/keep-$run" \
+        exec env -i PATH="$PATH" LC_ALL=C HOME=/root SLOWNESS="$SLOWNESS" UPGRADE_CP_KEEP="$base/keep-$run" UPGRADE_CP_STOP="$unit_record/stop" \
             /bin/sh "$bundle/actions/$action.sh" "$@" </dev/null 8>&-
     )
     code=$?
@@ -266,7 +268,24 @@ run() {
     exit "$code"
 }
 
-# UNIT SECONDS OFFSET → absent | running | exited N | interrupted, then at most 64 KiB of output from that byte on
+# RUN EPOCH OWNER UNIT → asked | absent | held RUN EPOCH OWNER
+# It neither locks nor syncs, because the node's disk may be stalled.
+request_stop() {
+    local held
+    check_fence "$1" "$2" "$3"
+    check_unit "$4"
+    held=$(fence)
+    if [ "$held" != "$1 $2 $3" ]; then
+        answer "held $held"
+    elif [ -d "$base/units/$4" ]; then
+        true >"$base/units/$4/stop" || fail 74 "cannot write $base/units/$4/stop"
+        answer asked
+    else
+        answer absent
+    fi
+}
+
+# UNIT SECONDS OFFSET → absent | running | exited N | interrupted | stopped, then at most 64 KiB of output from that byte on
 await() {
     local unit_record deadline state
     check_unit "$1"
@@ -282,8 +301,35 @@ await() {
     done
     # the client decides after each long wait whether the action is overdue
     if [ "$state" = running ] && [ "$2" = 30 ]; then measure_slowness && report_slowness; fi
+    # it has started, and has ended without an exit code or a reboot: somebody has stopped or killed it
+    if [ "$state" = interrupted ] && [ -e "$unit_record/output" ] &&
+        grep -Fxq "boot-id $(cat /proc/sys/kernel/random/boot_id)" "$unit_record/start"; then
+        state=stopped
+    fi
     answer "$state"
     if [ -e "$unit_record/output" ]; then tail -c "+$(($3 + 1))" "$unit_record/output" | head -c 65536; fi
+}
+
+# remove_leftovers RUN: remove the incomplete backups and the views of images that killed actions have left. A failure only wastes space.
+remove_leftovers() {
+    local keep="$base/keep-$1" directory code action version id found=''
+    shift
+    for directory in "$base"/units/*/; do
+        code=''
+        [ ! -e "$directory/exit" ] || read -r code _ <"$directory/exit"
+        if [ "$code" = 0 ] || [ ! -e "$directory/start" ]; then continue; fi
+        read -r _ action version id _ <<EOF
+$(grep '^action ' "$directory/start")
+EOF
+        case $action in try-control-plane | forecast-drains | backup-etcd) found=yes ;; esac
+        if [ "$action" = backup-etcd ]; then
+            set -- "$@" "$(printf '%.8s' "${id:-${directory##*/upgrade-cp-}}")-$version"
+        fi
+    done
+    if [ -n "$found" ]; then
+        timeout 30 env -i PATH="$PATH" LC_ALL=C UPGRADE_CP_KEEP="$keep" \
+            /bin/sh "$bundle/actions/remove-leftovers.sh" "$@" </dev/null >/dev/null 2>&1 9<&-
+    fi
 }
 
 # RUN EPOCH OWNER → released | held RUN EPOCH OWNER | busy UNIT
@@ -311,6 +357,8 @@ release() {
     unfinished=$base/keep-$1/exchange/put-back.sh
     [ ! -e "$unfinished" ] || /bin/sh "$unfinished" settle ||
         fail 74 "the replacement of this node's components was interrupted, and the kubelet does not restore the old ones: journalctl -u kubelet"
+    remove_leftovers "$1"
+    rm -rf "$base/keep-$preparation/trial-snapshot" || fail 74 "cannot remove the copy of etcd in $base/keep-$preparation"
     # the downloads of `prepare` stay for the next run
     if [ "$1" != "$preparation" ]; then
         rm -rf "$base/keep-$1" || fail 74 "cannot remove records in $base"
@@ -349,6 +397,37 @@ fetch() {
     cat "$file" || fail 74 "cannot read $file"
 }
 
+# Does an action hold its lock? Unlike running_unit, this does not ask systemd.
+action_holds_lock() {
+    local directory
+    for directory in "$base"/units/*/; do
+        if [ ! -e "$directory/exit" ] && ! flock -s -n "$directory/lock" true; then return 0; fi
+    done
+    return 1
+}
+
+# use_pipe RUN COMMAND…: run a command that opens an action's FIFO, and end it when the action has ended, because it would block.
+use_pipe() {
+    local run="$1" transfer watcher code
+    shift
+    # nothing ends a repair's action, and its last reply must not be cut off
+    if is_repair "$run"; then
+        "$@"
+        return
+    fi
+    { "$@" <&3 3<&- & } 3<&0
+    transfer=$!
+    (
+        while sleep 1 && action_holds_lock; do :; done
+        kill "$transfer"
+    ) >/dev/null 2>&1 &
+    watcher=$!
+    wait "$transfer"
+    code=$?
+    kill "$watcher" 2>/dev/null
+    return "$code"
+}
+
 # RUN EPOCH OWNER, and a message on stdin → held RUN EPOCH OWNER | absent | replies, then the reply of the running action
 ask() {
     local held pipes="$base/keep-$1/pipes"
@@ -358,12 +437,12 @@ ask() {
         answer "held $held"
         return
     fi
-    if ! { [ -p "$pipes/in" ] && timeout 20 dd of="$pipes/in" bs=64k conv=nocreat status=none; }; then
+    if ! { [ -p "$pipes/in" ] && use_pipe "$1" timeout 20 dd of="$pipes/in" bs=64k conv=nocreat status=none; }; then
         answer absent
         return
     fi
     answer replies
-    timeout 120 cat "$pipes/out"
+    use_pipe "$1" timeout 120 cat "$pipes/out"
 }
 
 main() {
@@ -379,6 +458,7 @@ main() {
         "start "[6-9] | "start "[1-9][0-9]) shift && start "$@" ;;
         "run "[3-9] | "run "[1-9][0-9]) shift && run "$@" ;;
         "wait 4") await "$2" "$3" "$4" ;;
+        "stop 5") request_stop "$2" "$3" "$4" "$5" ;;
         "ask 4") ask "$2" "$3" "$4" ;;
         "release 4") release "$2" "$3" "$4" ;;
         "fetch 6") fetch "$2" "$3" "$4" "$5" "$6" ;;

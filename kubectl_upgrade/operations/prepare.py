@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import takewhile
 
@@ -10,24 +10,31 @@ from kubectl_upgrade.differences.compare import Comparison, compare, shows_diffe
 from kubectl_upgrade.engine.handlers.forecast import Forecaster, drains_of
 from kubectl_upgrade.engine.handlers.read_once import ObjectsRead
 from kubectl_upgrade.engine.loop.stage import for_each_target
+from kubectl_upgrade.engine.remote.load_guard import LoadGuard
 from kubectl_upgrade.engine.run_state.events import Note, StepBegins, StepEnds, StepSays, Watch
 from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.engine.try_pod.runner import PodTestRunner
 from kubectl_upgrade.engine.try_pod.scheduling import PodScheduling, delete_test_pods
 from kubectl_upgrade.forecast.result import Forecast
-from kubectl_upgrade.model.errors import UpgradeError
+from kubectl_upgrade.model.errors import StoppedError, UpgradeError
+from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
 from kubectl_upgrade.model.tagged_lines import Tag, lines_with_tag
 from kubectl_upgrade.operations.standalone_actions import FENCE, OpenNode, open_node, release_node, require_no_run
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
 from kubectl_upgrade.planfile.targets import node_targets, targets_of
+from kubectl_upgrade.steps.binaries import TryControlPlane
 from kubectl_upgrade.steps.etcd import BackupEtcd
 from kubectl_upgrade.steps.forecast import ForecastDrains
 from kubectl_upgrade.steps.targets import NodeTarget, Target, WholeCluster, machine
 from kubectl_upgrade.steps.try_pod import TakePodBaseline
 from kubectl_upgrade.world import World
+
+
+def _stages_of(hop: Hop) -> list[Stage]:
+    return [stage for stage in takewhile(lambda one: one.is_harmless, hop.stages) if not stage.steps_of(BackupEtcd)]
 
 
 @dataclass(slots=True)
@@ -55,9 +62,10 @@ class Preparation:
     comparisons: dict[str, Comparison] = field(default_factory=dict)
     """id of a trial that has passed → what the upgrade will change on its node"""
     read: ObjectsRead = field(default_factory=ObjectsRead)
+    guard: LoadGuard = field(default_factory=LoadGuard)
 
     async def prepare(self) -> None:
-        """Prepare all nodes, also after one has failed.
+        """Prepare all nodes, also after one has failed, but no further control plane node after one was overloaded.
 
         This takes no lock and sets no label. It fences each node while it works there; an upgrade that starts meanwhile
         replaces the fence. LockedError if an upgrade is running.
@@ -65,16 +73,34 @@ class Preparation:
         await require_no_run(self.world)
         self.stop.finishes_step = True
         for hop in self.plan.hops[:1]:
-            for stage in takewhile(lambda stage: stage.is_harmless, hop.stages):
-                if not stage.steps_of(BackupEtcd):
-                    await for_each_target(partial(self._prepare, hop, stage), stage, targets_of(self.plan, hop, stage))
+            for stage in _stages_of(hop):
+                await for_each_target(partial(self._prepare, hop, stage), stage, targets_of(self.plan, hop, stage))
+        await self._check_last_node()
         await run_limited(self._release, [target for target in node_targets(self.plan) if target.name in self.found])
         await delete_test_pods(
             self.world.cluster, self.world.clock, lambda line: self.watch(Note(line)), PREPARE_RUN_ID[:8]
         )
 
+    async def _check_last_node(self) -> None:
+        """Blame the control plane node that was loaded last, if it has not recovered."""
+        node = self.found.get(self.guard.last_node)
+        if node and node.error is None and not self.stop.reason:
+            try:
+                await self.guard.finish()
+            except UpgradeError as error:
+                node.error = error
+
+    def _forecast_follows(self, hop: Hop, stage: Stage, target: NodeTarget) -> bool:
+        stages = _stages_of(hop)
+        later = stages[stages.index(stage) + 1 :]
+        return any(one.steps_of(ForecastDrains) and target in targets_of(self.plan, hop, one) for one in later)
+
     async def _prepare(self, hop: Hop, stage: Stage, target: Target) -> None:
-        if isinstance(target, WholeCluster) or self.stop.reason:
+        if isinstance(target, WholeCluster):
+            return
+        if self.stop.reason:
+            if unfinished := self.found.get(target.name):
+                unfinished.error = unfinished.error or StoppedError(self.stop.reason)
             return
         node = self.found.setdefault(target.name, Prepared())
         if node.error is None:
@@ -85,12 +111,15 @@ class Preparation:
 
     async def _run_steps(self, hop: Hop, stage: Stage, target: NodeTarget, node: Prepared) -> None:
         clock = self.world.clock
-        opened = await open_node(self.world, machine(target), self.plan.cluster.ca_hash, self.stop.command)
+        guard = self.guard if isinstance(target, ControlPlane) else None
+        opened = await open_node(self.world, machine(target), self.plan.cluster.ca_hash, self.stop, guard)
         for planned in stage.steps:
             step_id = StepId(str(hop.to), stage.stage, target.name, planned.name)
             action = planned.step.action(target, self.plan.cluster_configuration)
             if action is None:
                 continue
+            if isinstance(planned.step, TryControlPlane) and self._forecast_follows(hop, stage, target):
+                action = replace(action, args=(*action.args, "keep-snapshot"))
             began = clock.monotonic()
             self.watch(StepBegins(step_id, planned.step.TITLE))
             progress = partial(self._progress, step_id)
@@ -133,7 +162,8 @@ class Preparation:
         )
 
     def _progress(self, step_id: StepId, line: str) -> None:
-        self.watch(StepSays(step_id, line))
+        warning = Tag.WARNING.text(line)
+        self.watch(StepSays(step_id, line) if warning is None else Note(f"{step_id.target}: {warning}"))
 
     async def _release(self, target: NodeTarget) -> None:
         await release_node(self.world, machine(target), lambda line: self.watch(Note(line)))

@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-import asyncio
 import secrets
-from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager, suppress
-from dataclasses import dataclass, field
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 
 from kubectl_upgrade.engine.handlers.backups import download_backup
+from kubectl_upgrade.engine.remote.load_guard import LoadGuard
+from kubectl_upgrade.engine.remote.member_health import read_member_health
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api, run_limited
 from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.facts.certificates import CA_PATH, ca_hash
@@ -25,14 +26,12 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.operations.standalone_actions import FENCE, OpenNode, open_node, release_node, require_no_run
 from kubectl_upgrade.planfile.ids import StepId
+from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.steps.etcd import on_demand_backup
 from kubectl_upgrade.world import Cluster, Machine, World
 from kubectl_upgrade.world.backup_directory import BackupDirectory
 from kubectl_upgrade.world.backup_rotation import rotated_copy
 from kubectl_upgrade.world.pending import track_wait
-
-# how long a node may delay the backup of the next one
-_TURN_SECONDS = 60
 
 
 @dataclass(slots=True)
@@ -42,6 +41,8 @@ class NodeResult:
     saved: bool = False
     not_saved: list[str] = field(default_factory=list)
     """the parts that the backup lacks"""
+    unwatched: bool = False
+    """its backup was the last resort, which the node does not end; the `error` that led to it is kept"""
     copy: Path | None = None
     error: UpgradeError | None = None
 
@@ -86,10 +87,11 @@ class OnDemandBackup:
     id: str = field(default_factory=lambda: secrets.token_hex(4))
     results: dict[str, NodeResult] = field(default_factory=dict)
     """by control plane"""
-    _turns: list[asyncio.Event] = field(default_factory=list, init=False)
+    _opened: dict[str, OpenNode] = field(default_factory=dict, init=False)
+    _guard: LoadGuard = field(default_factory=LoadGuard, init=False)
 
     async def save(self) -> str:
-        """Back up all control planes, also if some fail, and return the backup's name. LockedError during a run."""
+        """Back up one node at a time, also if some fail, and return the backup's name. LockedError during a run."""
         await require_no_run(self.world)
         source = await retry_api(self.world.clock, partial(_read_source, self.world.cluster), PREFLIGHT_RETRY_SECONDS)
         if not source.control_planes:
@@ -101,51 +103,67 @@ class OnDemandBackup:
         self.stop.finishes_step = True
         self.results.update({node.name: NodeResult() for node in source.control_planes})
         self.notify(f"saving the backup {self._name(source)} on {', '.join(self.results)}")
-        await run_limited(partial(self._save_node, source), source.control_planes)
+        await run_limited(partial(self._open, source), source.control_planes)
+        await self._back_up_all(source)
+        for node, result in self.results.items():
+            if result.saved and self.copy_to is not None:
+                with self._recording_error(node):
+                    result.copy = await self._download(source, self._opened[node], self.copy_to)
+        await run_limited(self._release, self._opened.values())
         return self._name(source)
 
     def _name(self, source: _Source) -> str:
         return f"{self.id}-{source.version}"
 
-    async def _save_node(self, source: _Source, node: NodeObject) -> None:
-        result, opened = self.results[node.name], None
+    @contextmanager
+    def _recording_error(self, node: str) -> Iterator[None]:
         try:
-            opened = await self._open(source, node)
-            async with self._turn():
-                await self._back_up(source, opened, result)
-            if self.copy_to is not None:
-                result.copy = await self._download(source, opened, self.copy_to)
-        except UpgradeError as error:
-            result.error = error
-        if opened is not None and not isinstance(result.error, NodeUnreachableError):
-            await release_node(self.world, opened.machine, self.notify)
-
-    @asynccontextmanager
-    async def _turn(self) -> AsyncIterator[None]:
-        """Load the disk of one etcd member at a time, but do not let a node that hangs hold up the others."""
-        earlier, done = [*self._turns], asyncio.Event()
-        self._turns.append(done)
-        try:
-            for turn in earlier[-1:]:
-                with suppress(TimeoutError):
-                    await asyncio.wait_for(turn.wait(), _TURN_SECONDS * len(earlier))
             yield
-        finally:
-            done.set()
+        except UpgradeError as error:
+            self.results[node].error = error
 
-    async def _open(self, source: _Source, node: NodeObject) -> OpenNode:
-        # validates the node's address, and does not wait minutes for a node that is down
-        host = (await probe_nodes(self.world, [node], ("identity",)))[node.name]
-        if isinstance(host, Unknown):
-            raise NodeUnreachableError(host.reason)
-        return await open_node(self.world, Machine(node.name, node.internal_ip), source.ca_hash, self.stop.command)
+    async def _open(self, source: _Source, node: NodeObject) -> None:
+        with self._recording_error(node.name):
+            # validates the node's address, and does not wait minutes for a node that is down
+            host = (await probe_nodes(self.world, [node], ("identity",)))[node.name]
+            if isinstance(host, Unknown):
+                raise NodeUnreachableError(host.reason)
+            machine = Machine(node.name, node.internal_ip)
+            self._opened[node.name] = await open_node(self.world, machine, source.ca_hash, self.stop, self._guard)
 
-    async def _back_up(self, source: _Source, opened: OpenNode, result: NodeResult) -> None:
-        self._require_no_stop()
-        node, action = opened.machine.name, on_demand_backup(source.version, self.id, self.keep)
-        with track_wait(f"backing up {node}", action.limit_seconds, routine=True):
-            output = await opened.act(StepId("backups", "save", node, self.id), action, partial(self._progress, node))
-        result.saved, result.not_saved = True, Tag.NOT_SAVED.texts(output.splitlines())
+    async def _best_first(self) -> list[OpenNode]:
+        """Unhealthy nodes come last, because their backups may hang. Followers precede etcd's leader."""
+        if len(self._opened) <= 1:
+            return list(self._opened.values())
+        machines = [opened.machine for opened in self._opened.values()]
+        health = await read_member_health(self.world.nodes, self.world.clock, machines)
+
+        def rank(name: str) -> tuple[bool, int, bool, str]:
+            return not health[name].reachable, len(health[name].problems), health[name].is_leader, name
+
+        return [self._opened[name] for name in sorted(health, key=rank)]
+
+    async def _back_up_all(self, source: _Source) -> None:
+        action = on_demand_backup(source.version, self.id, self.keep)
+        for opened in await self._best_first():
+            await self._back_up(opened, action, "save")
+        if self._guard.gave_up and not self.stop.reason and not any(one.saved for one in self.results.values()):
+            opened = replace((await self._best_first())[0], guard=None)
+            self._progress(opened.machine.name, "no node has saved the backup, so taking it even if the API slows down")
+            self.results[opened.machine.name].unwatched = True
+            await self._back_up(opened, replace(action, args=(*action.args, "unwatched")), "save-unwatched")
+
+    async def _back_up(self, opened: OpenNode, action: Action, stage: str) -> None:
+        node = opened.machine.name
+        result = self.results[node]
+        with self._recording_error(node), track_wait(f"backing up {node}", action.limit_seconds, routine=True):
+            self._require_no_stop()
+            output = await opened.act(StepId("backups", stage, node, self.id), action, partial(self._progress, node))
+            result.saved, result.not_saved = True, Tag.NOT_SAVED.texts(output.splitlines())
+
+    async def _release(self, opened: OpenNode) -> None:
+        if not isinstance(self.results[opened.machine.name].error, NodeUnreachableError):
+            await release_node(self.world, opened.machine, self.notify)
 
     async def _download(self, source: _Source, opened: OpenNode, directory: BackupDirectory) -> Path:
         self._require_no_stop()

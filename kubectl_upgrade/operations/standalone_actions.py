@@ -21,8 +21,10 @@ from kubectl_upgrade.engine.remote.actions import (
     unit_stem,
 )
 from kubectl_upgrade.engine.remote.fences import require_identity
+from kubectl_upgrade.engine.remote.load_guard import LoadGuard
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api, retry_ssh
+from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import AccessError, LockedError, NodeBusyError, NodeUnreachableError, UpgradeError
 from kubectl_upgrade.model.facts import HostFacts
@@ -51,8 +53,10 @@ class OpenNode:
 
     world: World
     machine: Machine
-    command: str
-    """the subcommand that is using the node"""
+    stop: Stop
+    """of the command that is using the node"""
+    guard: LoadGuard | None = None
+    """for work that loads a control plane node"""
     before: Maybe[HostFacts]
     """records of earlier actions"""
 
@@ -76,8 +80,12 @@ class OpenNode:
             id=step_id,
             last=self.last_attempt(step_id),
             progress=progress,
-            command=self.command,
+            command=self.stop.command,
+            stop=self.stop,
+            preparatory=True,
         )
+        if guard := self.guard:
+            return await self.fenced(lambda: guard.run(runner(), action, attend))
         return await self.fenced(lambda: runner()(action, attend))
 
     async def fenced(self, call: Callable[[], Awaitable[T]]) -> T:
@@ -103,12 +111,14 @@ async def _fence(world: World, machine: Machine) -> None:
         await retry_ssh(world.clock, attempt)
 
 
-async def open_node(world: World, machine: Machine, ca_hash: str, command: str) -> OpenNode:
+async def open_node(
+    world: World, machine: Machine, ca_hash: str, stop: Stop, guard: LoadGuard | None = None
+) -> OpenNode:
     """Verify the node's identity, then upload our scripts and fence it. Raises LockedError if a run has fenced it."""
     await retry_ssh(world.clock, lambda: require_identity(world, machine, ca_hash))
     await _fence(world, machine)
     before = (await probe_hosts(world.nodes, [machine], ("run",)))[machine.name]
-    return OpenNode(world=world, machine=machine, command=command, before=before)
+    return OpenNode(world=world, machine=machine, stop=stop, guard=guard, before=before)
 
 
 async def release_node(world: World, machine: Machine, notify: Callable[[str], None]) -> None:

@@ -139,7 +139,7 @@ async def delete_backups(
 
     async def delete(node: str) -> None:
         machine = found.machines[node]
-        opened = await open_node(world, machine, found.ca_hash, stop.command)
+        opened = await open_node(world, machine, found.ca_hash, stop)
         try:
             for first in range(0, len(parts[node]), _AT_ONCE):
                 if stop.reason:

@@ -56,6 +56,8 @@ class Action:
         """Mark a part of the action. Faults can fire at its start and at its end."""
         point = Point(node=self.node.name, action=self.unit.action, phase=name)
         await self._apply_faults(point, "before")
+        if delay := self.cluster.faults.delays.get(self.unit.action):
+            await asyncio.sleep(delay)
         yield
         await self._apply_faults(point, "after")
 

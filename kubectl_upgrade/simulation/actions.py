@@ -13,6 +13,7 @@ from functools import cache
 from typing import TypeAlias
 
 from kubectl_upgrade.facts.hosts import RECORDED
+from kubectl_upgrade.model.ended_work import ENDED_ON_REQUEST
 from kubectl_upgrade.model.kept_settings import RESTORABLE
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
@@ -225,6 +226,7 @@ WITHOUT_EFFECT = (
     "keep-open-file-limit",  # simulated containers have no limits
     "keep-settings",  # later actions read its arguments from the node's units; see kept_settings.py
     "refresh-repository-key",  # the simulated package manager verifies no signatures
+    "remove-leftovers",  # only helper.sh runs it
     "try-containerd",  # a trial, which always passes
 )
 
@@ -252,7 +254,7 @@ UNAVAILABLE = (
 
 # action → the pattern of optional arguments at the end
 _OPTIONAL = {
-    "backup-etcd": r"[0-9a-f]{8}|[1-9][0-9]?",
+    "backup-etcd": r"[0-9a-f]{8}|[1-9][0-9]?|unwatched",
     "fetch-containerd": r"sha256:[0-9a-f]{64}",
     **dict.fromkeys(("fetch-updates", "install-updates"), "except-containerd"),
     "pull-images": rf"(etcd|dns)-repository={_REPOSITORY}|dns-tag=[A-Za-z0-9_.-]+|(dns|proxy)=disabled",
@@ -268,7 +270,9 @@ _OPTIONAL = {
     "rewrite-manifests": _SPEED_UPS,
     "take-pod-baseline": r"\S+",
     "try-pod": r"\S+",
-    "try-control-plane": rf"{_BACKUP}|{_EMULATED}|{_MAY_LOSE}|{_NEW_MANIFEST}|add-ons=stay|{_READ_ELSEWHERE}",
+    "try-control-plane": (
+        rf"{_BACKUP}|{_EMULATED}|{_MAY_LOSE}|{_NEW_MANIFEST}|add-ons=stay|keep-snapshot|{_READ_ELSEWHERE}"
+    ),
     **{f"{family}-{action}": "back" for family in _FAMILIES for action in _INSTALLING},
 }
 
@@ -313,7 +317,11 @@ async def run_unit(cluster: ModelCluster, node: Node, unit: Unit, model: Model) 
         code = error.exit_code
         action.log(error.text)
     except asyncio.CancelledError:
-        action.log("Connection to the machine was lost")
+        if unit.asked_to_stop:
+            code = ENDED_ON_REQUEST
+            action.log(Tag.ENDED.line("the client has asked for it"))
+        else:
+            action.log("Connection to the machine was lost")
     finally:
         unit.exit_code = code
         unit.ended.set()

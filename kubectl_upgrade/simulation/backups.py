@@ -8,6 +8,7 @@ from hashlib import sha256
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.simulation import rollback
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
+from kubectl_upgrade.simulation.helper import Unit
 from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.world import BACKUP_PARTS, BACKUP_SUMS
 
@@ -15,7 +16,7 @@ from kubectl_upgrade.world import BACKUP_PARTS, BACKUP_SUMS
 _ETCD_LOOKS, _ETCD_LOOK_SECONDS = 100, 3
 
 
-async def backup_etcd(action: Action, version: str, backup_id: str = "", keep: str = "") -> None:
+async def backup_etcd(action: Action, version: str, backup_id: str = "", keep: str = "", _unwatched: str = "") -> None:
     """Back up etcd and the node's files, unless that backup exists. With an ID, it is an on-demand backup."""
     node, name = action.node, f"{backup_id or action.short_run_id}-{version}"
     rotated = [other for other, rotates in node.on_demand_backups.items() if keep and rotates and other != name]
@@ -32,6 +33,14 @@ async def backup_etcd(action: Action, version: str, backup_id: str = "", keep: s
     action.log(f"saved: /var/backups/upgrade-cp/{name}")
     if keep:
         _delete(action, *[other for other in reversed(rotated) if other in node.backups][int(keep) - 1 :])
+
+
+def remove_partial_backups(node: Node, units: list[Unit]) -> None:
+    """Delete the incomplete backups of these units, as helper.sh does when it releases the node."""
+    for unit in units:
+        if unit.action == "backup-etcd":
+            version, backup_id, *_ = *unit.args, unit.name.split("-")[2]
+            _forget(node, f"{backup_id}-{version}.partial")
 
 
 async def _await_member(node: Node) -> None:

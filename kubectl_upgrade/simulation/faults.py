@@ -106,6 +106,8 @@ class Faults:
         """set a list here to record every point"""
         self.acts: dict[int, Callable[[], None]] = {}
         """functions to call, by the number of the point, starting at 1"""
+        self.delays: dict[str, float] = {}
+        """the additional seconds that each phase of an action takes, by the action's name"""
         self._planned: list[_Planned] = []
         self._draw = Random(f"{seed}/faults")  # noqa: S311 - reproducible, no secret
 

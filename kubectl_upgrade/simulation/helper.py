@@ -9,6 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Literal
 
+from kubectl_upgrade.model.ended_work import DISPOSABLE_ACTIONS
 from kubectl_upgrade.model.errors import LockedError, NodeBusyError
 from kubectl_upgrade.model.names import PREPARE_RUN_ID, REPAIR_RUN_SUFFIX
 from kubectl_upgrade.model.read_proof import without_proof
@@ -34,6 +35,9 @@ class Unit:
     ended: asyncio.Event = field(default_factory=asyncio.Event)
     """set when it exited or was interrupted"""
     task: asyncio.Task[None] | None = None
+    stopped: bool = False
+    """it was interrupted without a reboot"""
+    asked_to_stop: bool = False
 
     @property
     def state(self) -> Literal["running", "exited", "interrupted"]:
@@ -50,7 +54,15 @@ class Unit:
     def belongs_to(self, fence: Fence) -> bool:
         return self.name.startswith(f"upgrade-cp-{fence.run[:8]}-")
 
-    def interrupt(self) -> None:
+    def request_stop(self) -> None:
+        if self.task and self.state == "running" and self.action in DISPOSABLE_ACTIONS:
+            self.asked_to_stop = True
+            self.task.cancel()
+
+    def interrupt(self, *, by_reboot: bool = False) -> None:
+        """End it without an exit code, as `systemctl stop` does."""
+        if self.state == "running":
+            self.stopped = not by_reboot
         self.ended.set()
         if self.task:
             self.task.cancel()
@@ -121,7 +133,9 @@ class NodeWithHelper:
             with suppress(TimeoutError):
                 async with asyncio.timeout(seconds):
                     await unit.ended.wait()
-        return UnitStatus(unit.state, unit.exit_code, unit.output[offset:].decode(), len(unit.output))
+        return UnitStatus(
+            "stopped" if unit.stopped else unit.state, unit.exit_code, unit.output[offset:].decode(), len(unit.output)
+        )
 
     def release(self, fence: Fence) -> bool:
         """Remove the run's fence and units. Returns False if another run holds the node."""

@@ -10,6 +10,7 @@ from pathlib import Path
 from kubectl_upgrade.model.errors import NodeUnreachableError, StepError
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
 from kubectl_upgrade.simulation.actions import model_of, run_unit
+from kubectl_upgrade.simulation.backups import remove_partial_backups
 from kubectl_upgrade.simulation.client import Client
 from kubectl_upgrade.simulation.facts import observe
 from kubectl_upgrade.simulation.faults import Point, UnplannedError
@@ -63,6 +64,13 @@ class SimulatedNodes:
         async with self._session("wait", machine) as node:
             return await node.wait(unit, seconds, offset)
 
+    async def stop(self, machine: Machine, fence: Fence, unit: str) -> None:
+        async with self._session("stop", machine) as node:
+            node.require_fence(fence)
+            self._need_bundle(node, machine, "stop")
+            if unit in node.units:
+                node.units[unit].request_stop()
+
     async def ask(self, machine: Machine, fence: Fence, message: bytes) -> bytes | None:
         """No simulated action listens: only a real scheduler can make a forecast."""
         del message
@@ -82,11 +90,13 @@ class SimulatedNodes:
 
     async def release(self, machine: Machine, fence: Fence) -> None:
         async with self._session("release", machine) as node:
+            units = list(node.units.values())
             if not node.release(fence):
                 return
             self._client.landed(f"release {node.name}")
             if node.fence:  # a suspended run keeps its files
                 return
+            remove_partial_backups(node, units)
             node.kept_manifests.clear()
             if fence.run != PREPARE_RUN_ID:
                 node.fetched.clear()

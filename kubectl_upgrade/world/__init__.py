@@ -56,7 +56,8 @@ class FactOutput:
 class UnitStatus:
     """The state of an action's systemd unit."""
 
-    state: Literal["absent", "running", "exited", "interrupted"]
+    state: Literal["absent", "running", "exited", "interrupted", "stopped"]
+    """without an exit code, it was `interrupted` by a reboot, or `stopped` by something else on the node"""
     exit_code: int | None
     output: str
     """printed since the requested offset, with secrets redacted"""
@@ -104,6 +105,12 @@ class Nodes(Protocol):
 
     async def wait(self, machine: Machine, unit: str, seconds: int, offset: int = 0) -> UnitStatus:
         """Wait on the node until the unit ends, for at most `seconds` (0 to 30), and return its status."""
+
+    async def stop(self, machine: Machine, fence: Fence, unit: str) -> None:
+        """Ask the unit's action to end, without waiting for that. Only trials and forecasts obey.
+
+        LockedError unless this fence holds the node.
+        """
 
     async def ask(self, machine: Machine, fence: Fence, message: bytes) -> bytes | None:
         """Pass a message of text lines to the running action, and return its reply; None if no action listens.

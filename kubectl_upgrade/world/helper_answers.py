@@ -23,7 +23,7 @@ UNIT = re.compile(r"upgrade-cp-[0-9a-f]{8}-[0-9a-f]{12}-[1-9][0-9]{0,3}")
 _HELD = re.compile(r"held (?:none|[0-9a-f]{32} [1-9][0-9]{0,8} [0-9a-f]{16})")
 _BUSY = re.compile(rf"busy {UNIT.pattern}")
 _EXITED = re.compile(r"exited [0-9]{1,3}")
-_State = Literal["absent", "running", "exited", "interrupted"]
+_State = Literal["absent", "running", "exited", "interrupted", "stopped"]
 
 
 def parse_fact(line: bytes) -> tuple[str, FactOutput]:

@@ -129,6 +129,12 @@ class SshNodes(Nodes):
                 slowness = self._slowness[machine.name] if state == "running" else 1
                 return UnitStatus(state, exit_code, text, offset + len(output), slowness)
 
+    async def stop(self, machine: Machine, fence: Fence, unit: str) -> None:
+        doing = f"stopping {unit}"
+        said, _ = await self._helper(machine, doing, "stop", *_fence_words(fence), _unit(unit))
+        if said not in ("asked", "absent"):
+            raise not_holder(machine, doing, said, fence)
+
     async def ask(self, machine: Machine, fence: Fence, message: bytes) -> bytes | None:
         doing = "sending requests to the copy of the cluster"
         words = [self._helper_file, "ask", *_fence_words(fence)]

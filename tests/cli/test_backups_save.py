@@ -100,15 +100,11 @@ async def test_nodes_that_fail_keep_their_backups_and_do_not_affect_the_others(t
         await saved(operator)
 
 
-async def test_nodes_take_turns_but_one_that_hangs_is_passed():
+async def test_a_lost_connection_only_delays_the_backups():
     operator = Operator(sample(3, 0))
     operator.model.faults.add(Fault(kind="ssh-cut", call="nodes.start", seconds=300))
-    saving, nodes = asyncio.create_task(saved(operator)), operator.model.nodes.values()
-    for _ in range(90):
-        await asyncio.sleep(1)
-        assert sum(len(node.partial_backups) for node in nodes) <= 1
-    assert sum(len(node.backups) for node in nodes) == 2
-    await saving
+    await saved(operator)
+    assert all(node.backups for node in operator.model.nodes.values())
 
 
 async def test_only_this_clusters_old_and_abandoned_copies_are_deleted(tmp_path):

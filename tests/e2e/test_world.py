@@ -162,13 +162,13 @@ async def test_an_action_interrupted_by_a_reboot_can_run_again(lab: Lab, worker:
     lab.wait_ready()
 
 
-async def test_a_stopped_unit_counts_as_interrupted(lab: Lab, worker: Machine) -> None:
+async def test_a_stopped_unit_is_not_taken_for_a_reboot(lab: Lab, worker: Machine) -> None:
     async with connected(lab) as nodes:
         await start_action(nodes, worker)
         waiting = asyncio.create_task(nodes.wait(worker, UNIT, 30))
         await asyncio.to_thread(lab.run, worker.name, f"systemctl stop {UNIT}")
         async with asyncio.timeout(10):
-            assert (await waiting).state == "interrupted"
+            assert (await waiting).state == "stopped"
 
 
 async def test_no_action_starts_on_a_full_disk(lab: Lab, worker: Machine) -> None:

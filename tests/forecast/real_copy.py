@@ -64,7 +64,10 @@ class RealCopy:
         keep = self.directory / f"keep-{FENCE[0]}"
         environment = {"PATH": "/usr/sbin:/usr/bin:/bin", "LC_ALL": "C", "UPGRADE_CP_KEEP": str(keep)}
         argv = ["/bin/sh", "-c", _SERVE, "sh", str(self.directory / "bundle"), str(self.directory), self.url]
-        with subprocess.Popen(argv, env=environment) as relay:
+        # as in a unit, the lock shows that the action is running
+        lock = self.directory / "units/forecast/lock"
+        lock.parent.mkdir(parents=True, exist_ok=True)
+        with subprocess.Popen(["flock", str(lock), *argv], env=environment) as relay:
             try:
                 until("the relay listens", 30, lambda: "" if (keep / "pipes/in").exists() else "it does not")
                 yield relay

@@ -57,6 +57,16 @@ def test_all_layers_of_this_platform_are_mounted(node, flags):
     assert node.must(f"{LIBRARY}; binary_directory /seen etcd") == "/opt/etcd/bin\n"
 
 
+def test_views_and_incomplete_backups_of_killed_actions_are_removed(node):
+    load(node, {"linux/amd64": LAYERS})
+    mounted_files(node)
+    backups, kept = "/var/backups/upgrade-cp", ["11111111-v1.35.4", "22222222-v1.35.4.partial"]
+    node.must(f"mkdir -p {backups} && cd {backups} && mkdir {kept[0]}.partial {' '.join(kept)}")
+    assert views(node) == 1
+    assert node.act("remove-leftovers", kept[0]).code == 0
+    assert (views(node), node.must(f"ls {backups}").split()) == (0, kept)
+
+
 def test_an_image_with_one_layer_is_mounted_by_its_digest(node):
     load(node, {"linux/amd64": [{"only": "layer"}]})
     digest = node.must(f"{CTR} images ls").splitlines()[1].split()[2]

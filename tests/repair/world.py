@@ -68,7 +68,7 @@ class Site:
         node = self.cluster.nodes[name]
         node.up = False
         if unit := node.running_unit:
-            unit.interrupt()
+            unit.interrupt(by_reboot=True)
         asyncio.get_running_loop().call_later(30, lambda: self.cluster.change(name, up=True).settle())
 
     def fact(self, node, now, name, *arguments):

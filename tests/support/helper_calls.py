@@ -10,6 +10,7 @@ CALLS = (
     ("start", RUN, "1", OWNER, UNIT, "print", "v1.35.4"),
     ("run", UNIT, "print", "v1.35.4"),
     ("wait", UNIT, "0", "0"),
+    ("stop", RUN, "1", OWNER, UNIT),
     ("release", RUN, "1", OWNER),
     ("fetch", RUN, "1", OWNER, "v1.35.4", "etcd.db"),
 )

@@ -58,7 +58,7 @@ class TracingNodes(Nodes):
     async def wait(self, machine: Machine, unit: str, seconds: int, offset: int = 0) -> UnitStatus:
         status = await self._inner.wait(machine, unit, seconds, offset)
         begun = self._begun.get(unit)
-        if begun is not None and status.state in {"exited", "interrupted"} and begun.before:
+        if begun is not None and status.state in {"exited", "interrupted", "stopped"} and begun.before:
             del self._begun[unit]
             seconds = round(self._clock.monotonic() - begun.at, 1)
             after = await self._look(machine)
@@ -77,6 +77,9 @@ class TracingNodes(Nodes):
                 )
             )
         return status
+
+    async def stop(self, machine: Machine, fence: Fence, unit: str) -> None:
+        await self._inner.stop(machine, fence, unit)
 
     async def ask(self, machine: Machine, fence: Fence, message: bytes) -> bytes | None:
         return await self._inner.ask(machine, fence, message)

@@ -32,6 +32,10 @@ _ACTIONS = {
     "slow": 'echo begun; while [ ! -e "$UPGRADE_CP_KEEP/go" ]; do echo on; sleep 0.05; done; echo over\n',
     "halting": "printf 'ä\\nö'; while [ ! -e \"$UPGRADE_CP_KEEP/go\" ]; do sleep 0.05; done; echo ü\n",
     "environment": 'env | sort; umask; pwd; readlink /proc/self/fd/0\necho kept >"$UPGRADE_CP_KEEP/file"\n',
+    "stoppable": 'until [ -e "$UPGRADE_CP_STOP" ] || [ -e "$UPGRADE_CP_KEEP/go" ]; do sleep 0.05; done; exit 80\n',
+    "deaf": 'cat "$UPGRADE_CP_KEEP/pipes/in"\n',
+    "backup-etcd": "exit 137\n",
+    "remove-leftovers": 'echo "$@" >"${UPGRADE_CP_KEEP%/*/*}/removed"\n',
     "piped": "{ echo enough; sleep 0.2; echo more; } | head -n 1\n",
     "binary": "printf 'a\\377\\000\\303\\244'; yes ä | head -c 131072\n",
 }

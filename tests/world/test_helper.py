@@ -43,6 +43,11 @@ def ended(local_node: LocalNode, unit: str = UNIT) -> tuple[str, bytes]:
     return answer.decode().removeprefix("upgrade-cp: "), output
 
 
+def wait_until_started(local_node: LocalNode) -> None:
+    while not (local_node.base / "units" / UNIT / "output").exists():
+        assert answer(local_node, "wait", UNIT, "0", "0") == "running"
+
+
 def let_action_end(local_node: LocalNode) -> None:
     kept = local_node.base / f"keep-{RUN}"
     kept.mkdir(exist_ok=True)  # the action may not have begun yet
@@ -103,7 +108,7 @@ def test_an_action_gets_a_clean_environment(node: LocalNode) -> None:
     lines = output.decode().splitlines()
     assert state == "exited 0"
     names = [line.split("=")[0] for line in lines[:-3]]
-    assert names == ["HOME", "LC_ALL", "PATH", "PWD", "SLOWNESS", "UPGRADE_CP_KEEP"]
+    assert names == ["HOME", "LC_ALL", "PATH", "PWD", "SLOWNESS", "UPGRADE_CP_KEEP", "UPGRADE_CP_STOP"]
     assert lines[-3:] == ["0022", "/", "/dev/null"]
     assert (node.base / f"keep-{RUN}" / "file").read_text() == "kept\n"
 
@@ -142,11 +147,58 @@ def test_a_wait_that_times_out_says_that_the_action_still_runs(node: LocalNode) 
 def test_a_killed_action_ends_the_wait(node: LocalNode) -> None:
     answer(node, "start", RUN, "1", OWNER, UNIT, "slow")
     with subprocess.Popen(["dash", node.helper, "wait", UNIT, "30", "0"], stdout=subprocess.PIPE) as waiting:
+        wait_until_started(node)
         os.killpg(node.pid(UNIT), signal.SIGKILL)
         out, _ = waiting.communicate(timeout=10)
-    assert out.startswith(b"upgrade-cp: interrupted\n")
+    assert out.startswith(b"upgrade-cp: stopped\n")
     assert answer(node, "start", RUN, "1", OWNER, UNIT, "slow") == "attached"
     assert answer(node, "start", RUN, "1", OWNER, NEXT, "print") == "started"
+
+
+def test_only_the_holder_of_the_fence_may_ask_an_action_to_stop(node: LocalNode) -> None:
+    assert answer(node, "stop", RUN, "1", OWNER, UNIT) == "absent"
+    answer(node, "start", RUN, "1", OWNER, UNIT, "stoppable")
+    assert answer(node, "stop", RUN, "1", RIVAL, UNIT) == f"held {RUN} 1 {OWNER}"
+    assert not (node.base / "units" / UNIT / "stop").exists()
+    assert answer(node, "stop", RUN, "1", OWNER, UNIT) == "asked"
+    assert ended(node)[0] == "exited 80"
+
+
+def test_a_request_does_not_wait_for_an_action_that_has_ended(node: LocalNode) -> None:
+    pipes = node.base / f"keep-{RUN}" / "pipes"
+    pipes.mkdir(parents=True)
+    for name in ("in", "out"):
+        os.mkfifo(pipes / name)
+    answer(node, "start", RUN, "1", OWNER, UNIT, "deaf")
+    wait_until_started(node)
+    ask = ["dash", node.helper, "ask", RUN, "1", OWNER]
+    assert subprocess.check_output(ask, input=b"hello", timeout=60) == b"upgrade-cp: replies\n"
+    assert ended(node) == ("exited 0", b"hello")
+    assert subprocess.check_output(ask, input=b"again", timeout=60) == b"upgrade-cp: absent\n"
+
+
+def test_a_release_removes_what_killed_backups_have_left(node: LocalNode) -> None:
+    for unit, *further in ((UNIT,), (NEXT, "ffffffff", "5")):
+        answer(node, "start", RUN, "1", OWNER, unit, "backup-etcd", "v1.35.4", *further)
+        ended(node, unit)
+    assert answer(node, "release", RUN, "1", OWNER) == "released"
+    assert (node.base.parent / "removed").read_text() == "01234567-v1.35.4 ffffffff-v1.35.4\n"
+
+
+@pytest.mark.parametrize("run", [PREPARE_RUN_ID, RUN], ids=["released", "taken over"])
+def test_the_snapshot_of_a_trial_does_not_outlive_prepare(local_node: LocalNode, run: str) -> None:
+    local_node.install()
+    kept = local_node.base / f"keep-{PREPARE_RUN_ID}"
+    kept.mkdir()
+    for name in ("trial-snapshot", "package.deb"):
+        (kept / name).touch()
+    answer(local_node, "fence", run, "1", OWNER)
+    if run == RUN:
+        answer(local_node, "start", run, "1", OWNER, UNIT, "print")
+        ended(local_node)
+    else:
+        answer(local_node, "release", run, "1", OWNER)
+    assert [file.name for file in local_node.base.glob("keep-*/*")] == ["package.deb"]
 
 
 def reboot(node: LocalNode) -> None:

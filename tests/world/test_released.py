@@ -15,6 +15,8 @@ def test_records_of_a_released_helper_are_understood(local_node, release):
     local_node.install()
     shutil.copytree(release / "node", local_node.base, dirs_exist_ok=True)
     local_node.base.chmod(0o700)
+    start = local_node.base / "units" / CUT_OFF / "start"  # it may have been recorded since this machine's last boot
+    start.write_text(start.read_text().replace("boot-id ", "boot-id earlier-"))
 
     def answer(*words):
         done = local_node.call(*words)

@@ -49,6 +49,7 @@ def abort(
     """End a stopped run and remove what it left on the cluster: cordons, labels, fences and its lock.
 
     Nodes keep their current versions. The output lists them, and the commands to continue or roll back.
+    It also stops a running trial or drain forecast, including one that `prepare` has started.
     """
     del yes
     if file is not None and re.fullmatch(TYPED_RUN_ID, str(file)) and not file.exists():
@@ -67,13 +68,21 @@ def abort(
     async def work() -> None:
         await require_api_soon(world)
         from kubectl_upgrade.cli.terminal.progress import PlainProgress
+        from kubectl_upgrade.engine.cleanup.abort import NoRunError
         from kubectl_upgrade.engine.cleanup.abort import abort as end
         from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
+        from kubectl_upgrade.operations.abort_prepare import abort_prepare
 
         apply_options = ApplyOptions(
             who=who(), tool=full_version(), watch=PlainProgress(world.clock, verbose=False), stop=Stop()
         )
-        await end(world, apply_options, frozenset(without or ()), run=wanted, plan=plan)
+        skipped = frozenset(without or ())
+        try:
+            await end(world, apply_options, skipped, run=wanted, plan=plan)
+        except NoRunError:
+            if not await abort_prepare(world, skipped, notify):
+                raise
+        else:
+            notify("the run has ended")
 
     wait_for(world, work())
-    notify("the run has ended")

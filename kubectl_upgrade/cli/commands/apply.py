@@ -119,8 +119,8 @@ def apply(
 ) -> None:
     """Check the cluster again, then run exactly the steps of the plan. After a stop, run it again to continue.
 
-    Ctrl-C stops after the running step and never kills what runs on a node. Use --take-over to continue a run that was
-    started on another machine, or whose state directory is lost. The previous client can then no longer change
+    Ctrl-C stops after the running step and interrupts only a trial or forecast. Use --take-over to continue a run that
+    was started on another machine, or whose state directory is lost. The previous client can then no longer change
     anything.
 
     For a directory, each plan runs on the context that its file is named after.

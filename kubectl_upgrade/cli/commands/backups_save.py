@@ -43,12 +43,17 @@ def _failure(results: Mapping[str, NodeResult]) -> UpgradeError:
     errors = {node: result.error for node, result in results.items() if result.error}
     kind = next((kind for kind in _FIXES if any(isinstance(error, kind) for error in errors.values())), StepError)
     reasons = "".join(
-        f"\n  {node}{' (saved, but not copied)' if results[node].saved else ''}: "
-        f"{error.message.removeprefix(f'{node}: ')}"
+        f"\n  {node}{_remark(results[node])}: {error.message.removeprefix(f'{node}: ')}"
         for node, error in errors.items()
     )
     message = f"the backup failed on {len(errors)} of {several(len(results), 'control plane')}:{reasons}"
     return kind(message, fix=_FIXES[kind], resumable=False)
+
+
+def _remark(result: NodeResult) -> str:
+    if not result.saved:
+        return ""
+    return " (saved only as a last resort)" if result.unwatched else " (saved, but not copied)"
 
 
 def _data(node: str, result: NodeResult) -> Json:

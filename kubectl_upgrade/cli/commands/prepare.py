@@ -93,6 +93,8 @@ def _prepare_plan(world: World, plan: Plan, *, output: Output, progress: Progres
         notify(_result(name, node))
     for line in _forecast_lines(preparation):
         notify(line)
+    if incidents := preparation.guard.incidents:
+        notify("\n  ".join(["warning: the live API was slow or unavailable while prepare was running:", *incidents]))
     if output is not Output.TEXT:
         write_data({**_as_json(preparation), "differences": asdict(differences)}, output)
     if stop.reason:
@@ -130,6 +132,8 @@ async def _perform(preparation: Preparation) -> None:
 
 
 def _result(name: str, node: Prepared) -> str:
+    if isinstance(node.error, StoppedError):
+        return f"stopped {name}"
     if node.error is not None:
         return f"FAILED  {name}: {node.error.message}\n        -> {node.error.fix}"
     return "\n".join([f"ready   {name}", *(f"        {line}" for line in node.tried)])
@@ -159,4 +163,5 @@ def _as_json(preparation: Preparation) -> dict[str, object]:
         }
         for name, node in preparation.found.items()
     ]
-    return {"nodes": nodes, "forecast": preparation.forecasts[0].as_json() if preparation.forecasts else None}
+    forecast = preparation.forecasts[0].as_json() if preparation.forecasts else None
+    return {"nodes": nodes, "forecast": forecast, "apiIncidents": preparation.guard.incidents}

@@ -38,7 +38,7 @@ def wait_for(world: World, work: Coroutine[Any, Any, T], stop: Stop | None = Non
     """Wait until a coroutine has ended.
 
     With `stop`, Ctrl-C stops after the running step. A second Ctrl-C, SIGTERM or SIGHUP detaches at once, while scripts
-    on nodes continue. Without `stop`, Ctrl-C exits at once with 130.
+    on nodes continue. All of them end a trial or a forecast. Without `stop`, Ctrl-C exits at once with 130.
     """
     return asyncio.run(_wait_for(world, work, stop))
 
@@ -58,7 +58,7 @@ async def _wait_for(world: World, work: Coroutine[Any, Any, T], stop: Stop | Non
             detach(signal.SIGINT)
             return
         stop.ask("stopped on request")
-        notify("stopping after the running step; Ctrl-C again detaches at once (nothing on the nodes is killed)")
+        notify("stopping after the running step, or now if it is a trial or forecast; Ctrl-C again detaches at once")
 
     loop.add_signal_handler(signal.SIGINT, interrupt)
     for number in (signal.SIGTERM, signal.SIGHUP):
@@ -73,7 +73,7 @@ async def _wait_for(world: World, work: Coroutine[Any, Any, T], stop: Stop | Non
             notify("interrupted; nothing was changed")
             sys.exit(TerminatedError.exit_code if terminated else _INTERRUPTED)
         raise (TerminatedError if terminated else StoppedError)(
-            "detached; a step that was running on a node continues there",
+            "detached; a step that was running on a node continues there, unless it is a trial or forecast",
             fix=f"run {stop.command} again to attach to it",
         ) from None
     finally:

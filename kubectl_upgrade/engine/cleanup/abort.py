@@ -26,7 +26,8 @@ from kubectl_upgrade.engine.gates.result import ensure_comparison
 from kubectl_upgrade.engine.handlers.backups import kept_backups
 from kubectl_upgrade.engine.preflight.permissions import require_permissions
 from kubectl_upgrade.engine.preflight.take_over import find_run, require_plan_of_journal, require_plan_of_lock
-from kubectl_upgrade.engine.remote.fences import fence_control_planes, fence_marked_nodes, run_record
+from kubectl_upgrade.engine.remote.fences import fence_control_planes, fence_marked_nodes, fence_node, run_record
+from kubectl_upgrade.engine.remote.stop_requests import end_trial, is_running_trial
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import retry_api, run_limited
@@ -34,11 +35,15 @@ from kubectl_upgrade.engine.run_state.run import ApplyOptions, Run, open_run, ta
 from kubectl_upgrade.model.continuing import where_the_plan_is
 from kubectl_upgrade.model.errors import AccessError, StepError, StoppedError, UpgradeError, UsageError
 from kubectl_upgrade.model.names import NAMESPACE, PLAN_REPAIR
-from kubectl_upgrade.model.records import RunRecord
+from kubectl_upgrade.model.records import RunRecord, UnitRecord
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.read import load_unchecked
-from kubectl_upgrade.steps.targets import NodeTarget
+from kubectl_upgrade.steps.targets import NodeTarget, machine
 from kubectl_upgrade.world import World
+
+
+class NoRunError(UsageError):
+    """Neither this machine nor the cluster has an unfinished run."""
 
 
 async def abort(
@@ -53,7 +58,8 @@ async def abort(
     the package manager changed stays.
 
     `run`: id of a run that another machine started; it needs its `plan`, too. `without`: names of nodes that ssh cannot
-    reach any more. UsageError if there is no such run, StepError while an action still runs on a node.
+    reach any more. UsageError if there is no such run, StepError while an action still runs on a node. A trial or a
+    forecast is stopped instead.
     """
     try:
         if run:
@@ -70,11 +76,12 @@ async def _end_own_run(world: World, apply_options: ApplyOptions, without: froze
     journal = await world.state.resume(namespace["metadata"]["uid"])
     if journal is None:
         held = await retry_api(world.clock, lambda: lock.holder(world.cluster))
+        message = "this machine has no unfinished run for this cluster"
+        if held is None:
+            raise NoRunError(message, fix="no run holds the lock, so there is nothing to abort")
         raise UsageError(
-            "this machine has no unfinished run for this cluster",
-            fix=f"{held} can be aborted on the machine that started it, or with `abort --run {held.run[:8]} PLAN`"
-            if held is not None
-            else "no run holds the lock, so there is nothing to abort",
+            message,
+            fix=f"{held} can be aborted on the machine that started it, or with `abort --run {held.run[:8]} PLAN`",
         )
     try:
         history = await History.load(journal, world.clock)
@@ -180,22 +187,27 @@ async def _require_idle(run: Run, target: NodeTarget) -> None:
         if await may_end_without(run, target):
             return
         raise
+    if running and is_running_trial(running):
+        await fence_node(run, target)
+        if await end_trial(run.world, machine(target), run.fence, running.unit):
+            run.note(f"{target.name}: stopped {running.action[0]}")
+            return
     if running:
-        fix = f"wait for it (on the node: journalctl -fu {running}), then run abort again"
+        fix = f"wait for it (on the node: journalctl -fu {running.unit}), then run abort again"
         if run.campaign is not None and run.campaign.state != "manual":
             fix += f"; until then campaign {run.campaign.name} can continue the run, so suspend its scheduler"
-        raise StepError(f"{running} is still running on {target.name}; nothing was changed", fix)
+        raise StepError(f"{running.unit} is still running on {target.name}; nothing was changed", fix)
 
 
-async def _running_on(run: Run, target: NodeTarget) -> str | None:
-    """Name of this run's unit that is running on the node, or None."""
+async def _running_on(run: Run, target: NodeTarget) -> UnitRecord | None:
+    """The unit that is running on the node, or None."""
     record = await run_record(run, target)
     if not isinstance(record, RunRecord):
         raise StepError(
             f"{target.name}: the state of its actions could not be read: {record.reason}",
             fix=f"run abort again when it is reachable, or `abort --without {target.name}` if it is lost",
         )
-    return next((unit.unit for unit in record.units if unit.state == "running"), None)
+    return next((unit for unit in record.units if unit.state == "running"), None)
 
 
 async def _restore_node(run: Run, without: frozenset[str], target: NodeTarget) -> None:

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 
 from kubectl_upgrade.checks.base import Check
 from kubectl_upgrade.checks.drained_webhooks import drained_webhooks
 from kubectl_upgrade.checks.drains import disruption_budgets
-from kubectl_upgrade.engine.handlers.step_call import StepCall, action_runner
-from kubectl_upgrade.engine.remote.actions import Attend, StillRuns
+from kubectl_upgrade.engine.handlers.step_call import StepCall, action_runner, run_guarded
+from kubectl_upgrade.engine.remote.actions import Attend, StillRuns, WorkEndedError
 from kubectl_upgrade.engine.run_state.retry import retry_ssh
 from kubectl_upgrade.forecast import cluster_copy
 from kubectl_upgrade.forecast.drains import Drains, DrainStage, evaluate_drains
@@ -103,7 +103,7 @@ async def run_forecast(call: StepCall[ForecastDrains]) -> None:
             fence=run.fence,
             progress=runner.progress,
         )
-        forecast = await forecaster.run(partial(runner, action))
+        forecast = await forecaster.run(partial(run_guarded, call, runner, action))
     run.notify_once(forecast.summary())
     require_safe_drains(run.plan, forecast, "apply")
     for line in forecast.lines(_NAMED, _MOST_NAMED):
@@ -135,18 +135,28 @@ class Forecaster:
     fence: Fence
     progress: Callable[[str], None]
     _result: Forecast | None = None
+    _copy_lost: bool = False
+    """the copy was gone before the client had finished with it"""
 
     async def run(self, act: Callable[[Attend], Awaitable[str]]) -> Forecast:
         """`act` runs the action, and returns its output. A deadlock is a result and no error."""
         try:
             output = await act(self._attend)
+        except WorkEndedError as error:
+            return self._cut_short(error.message)
         except StepError:
             if self._result is None or not blocks(self.plan, self._result):
                 raise
             return self._result
         lines = output.splitlines()
         reasons = Tag.NOT_TRIED.texts(lines) + Tag.FAILED.texts(lines)
-        return self._result or Forecast(drains=self.drains.count, incomplete=": ".join(reasons) or "no copy was made")
+        if self._result is None or (self._copy_lost and self._result.incomplete and reasons):
+            return self._cut_short(": ".join(reasons) or "no copy was made")
+        return self._result
+
+    def _cut_short(self, reason: str) -> Forecast:
+        """Whatever was evaluated, with the node's reason for ending the copy."""
+        return replace(self._result or Forecast(drains=self.drains.count), incomplete=reason)
 
     async def _attend(self, still_runs: StillRuns) -> None:
         """Wait until the copy is ready, and evaluate the drains. Returns at once if the action ends before."""
@@ -171,4 +181,4 @@ class Forecaster:
         except AccessError as error:
             self._result = Forecast(drains=self.drains.count, incomplete=error.message)
         passed = not blocks(self.plan, self._result)
-        await retry_ssh(clock, lambda: cluster_copy.end(relay, passed=passed))
+        self._copy_lost = not await retry_ssh(clock, lambda: cluster_copy.end(relay, passed=passed))

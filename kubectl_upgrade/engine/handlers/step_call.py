@@ -8,7 +8,8 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Generic, TypeVar, cast
 
-from kubectl_upgrade.engine.remote.actions import ActionRunner
+from kubectl_upgrade.engine.remote.actions import ActionRunner, Attend
+from kubectl_upgrade.engine.remote.load_guard import LoadGuard
 from kubectl_upgrade.engine.remote.reboots import if_lost
 from kubectl_upgrade.engine.resume.past_actions import PastActions
 from kubectl_upgrade.engine.run_state import lock
@@ -71,12 +72,20 @@ async def run_step(call: StepCall[Step]) -> None:
     run, step = call.run, call.step
     if call.past.action(call.planned) is not None:
         async with action_runner(call) as (runner, action):
-            await step.run(step_context(run, call.target, call.id, partial(runner, action), call.recorded.append))
+            act = partial(run_guarded, call, runner, action)
+            await step.run(step_context(run, call.target, call.id, act, call.recorded.append))
         return
     context = step_context(run, call.target, call.id, record=call.recorded.append)
     call.already = not step.WAITS and await run.api(lambda: step.done(context))
     if not call.already:
         await run.api(lambda: step.run(context))
+
+
+async def run_guarded(call: StepCall[Step], runner: ActionRunner, action: Action, attend: Attend | None = None) -> str:
+    """Run an action and return its output. On a control plane node, it passes through the run's LoadGuard."""
+    if isinstance(call.target, ControlPlane):
+        return await call.run.state(LoadGuard).run(runner, action, attend)
+    return await runner(action, attend)
 
 
 @asynccontextmanager
@@ -99,6 +108,8 @@ async def action_runner(call: StepCall[Step]) -> AsyncIterator[tuple[ActionRunne
         fence=run.fence,
         id=step_id,
         last=call.past.attempt(call.planned),
+        stop=run.stop,
+        preparatory=call.stage_target.stage.is_harmless and not call.stage_target.stage.is_best_effort,
         reboots="machine" in call.planned.step.RESTARTS,
         if_lost=if_lost(run.plan, target),
         may_retry=lambda unit: run.campaign is None or run.campaign.may_retry(unit),

@@ -8,7 +8,7 @@ from itertools import product
 
 from kubectl_upgrade.differences.compare import Comparison, compare, shows_differences
 from kubectl_upgrade.engine.handlers.read_once import ObjectsRead
-from kubectl_upgrade.engine.handlers.step_call import StepCall, action_runner
+from kubectl_upgrade.engine.handlers.step_call import StepCall, action_runner, run_guarded
 from kubectl_upgrade.engine.remote.actions import newest_attempt, unit_stem
 from kubectl_upgrade.engine.run_state.run import Run, step_context
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
@@ -28,7 +28,7 @@ async def run_trial(call: StepCall[Trial]) -> None:
 
         async def act() -> str:
             read = call.run.state(ObjectsRead)
-            output = await runner(read.with_proof(call.step, action))
+            output = await run_guarded(call, runner, read.with_proof(call.step, action))
             read.remember(call.step, output)
             if shows_differences(call.step):
                 comparison = compare(output, call.step.version, runner.machine)

@@ -4,14 +4,18 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Awaitable, Callable
+from contextlib import AbstractAsyncContextManager, nullcontext
 from dataclasses import dataclass, field
 from functools import partial
 from typing import TypeAlias, TypeVar
 
 from kubectl_upgrade.engine.remote.output import Printed
+from kubectl_upgrade.engine.remote.stop_requests import forwarding_stop
 from kubectl_upgrade.engine.run_state.retry import retry_ssh
+from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.model.awaited import Awaited
-from kubectl_upgrade.model.errors import NodeBusyError, NodeUnreachableError, StepError
+from kubectl_upgrade.model.ended_work import DISPOSABLE_ACTIONS, ENDED_BY_NODE, ENDED_ON_REQUEST, STOPPABLE_ACTIONS
+from kubectl_upgrade.model.errors import NodeBusyError, NodeUnreachableError, StepError, StoppedError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
 from kubectl_upgrade.model.records import RunRecord
@@ -39,6 +43,14 @@ class RecordsGoneError(StepError):
     """The node's record of an action was deleted before its result was read."""
 
 
+class WorkEndedError(StepError):
+    """The node has ended an action to protect its live API server. `reason` is in the node's words."""
+
+    def __init__(self, message: str, fix: str, *, reason: str) -> None:
+        super().__init__(message, fix)
+        self.reason = reason
+
+
 @dataclass(slots=True, kw_only=True)
 class ActionRunner:
     """Runs the action of one step. Call it once."""
@@ -52,6 +64,9 @@ class ActionRunner:
     progress: Callable[[str], None]
     command: str = "apply"
     """the subcommand that retries a failed action"""
+    stop: Stop = field(default_factory=Stop)
+    preparatory: bool = False
+    """a download, a backup or a trial: nothing is left half done if it is not restarted"""
     reboots: bool = False
     """the action may reboot the node, so the node may be unreachable for up to its `limit_seconds`"""
     if_lost: str = ""
@@ -68,30 +83,65 @@ class ActionRunner:
         self.printed = Printed(self.progress)
 
     async def __call__(self, action: Action, attend: Attend | None = None) -> str:
-        """Run the action and return its output. Raises StepError unless it exits 0. The action is never killed."""
+        """Run the action and return its output. Raises StepError unless it exits 0.
+
+        A stop request ends only a trial or a forecast. That raises StoppedError, as does preparatory work that somebody
+        stops on the node.
+        """
         end = self.clock.monotonic() + action.limit_seconds
         number = self.last.number if self.last else 1
         if self.last and self.last.state in {"exited", "interrupted"}:
-            failed = self.last.state == "exited" and self.last.exit_code != 0
+            failed = self.last.state == "exited" and self.last.exit_code not in {0, ENDED_BY_NODE, ENDED_ON_REQUEST}
             number += not failed or self.may_retry(f"{unit_stem(self.fence.run, self.id)}-{number}")
         first, rebooting = number, self.reboots and self.last is not None
         while number < first + _ATTEMPTS_PER_APPLY:
             unit = f"{unit_stem(self.fence.run, self.id)}-{number}"
             end += await self._start(unit, action, end if rebooting else None)
             rebooting = self.reboots
-            if attend is not None:
-                await attend(partial(self._still_runs, unit, action, end))
-            status = await self._wait(unit, action, end)
+            async with self._obeying_stop(unit, action):
+                if attend is not None:
+                    await attend(partial(self._still_runs, unit, action, end))
+                status = await self._wait(unit, action, end)
+            if self._was_stopped(status, action):
+                self.stop.ask(f"{action.name} was stopped on {self.machine.name} from outside this command")
+                self.raise_if_stopped()
             if status.state == "exited":
                 self.exited = Attempt(number, status.state, status.exit_code, (action.name, *action.args))
                 return self._output_or_raise(status, action, unit)
-            how = "has rebooted" if self.reboots else "was interrupted by a reboot of the node; starting it again"
-            self.progress(how)
+            if self.preparatory:
+                self.raise_if_stopped()
+            cause = "a signal on" if status.state == "stopped" else "a reboot of"
+            self.progress("has rebooted" if self.reboots else f"was interrupted by {cause} the node; starting it again")
             number += 1
         raise StepError(
             f"{self.id}: {action.name} was interrupted {_ATTEMPTS_PER_APPLY} times on {self.machine.name}",
             fix=f"find out why {self.machine.name} reboots, then run {self.command} again",
         )
+
+    def warn(self, text: str) -> None:
+        """Report a line that is shown even without --verbose."""
+        self.progress(Tag.WARNING.line(text))
+
+    def raise_if_stopped(self) -> None:
+        """Raise StoppedError if a stop was requested."""
+        if self.stop.reason:
+            raise StoppedError(f"{self.id}: {self.stop.reason}", fix=f"run {self.command} again to continue")
+
+    def _obeying_stop(self, unit: str, action: Action) -> AbstractAsyncContextManager[None]:
+        if action.name not in STOPPABLE_ACTIONS:
+            return nullcontext()
+
+        def on_failure(why: str) -> None:
+            if action.name in DISPOSABLE_ACTIONS:
+                self.warn(f"could not stop {action.name}: {why}. On the node, run: systemctl stop {unit}")
+
+        request = partial(self.nodes.stop, self.machine, self.fence, unit)
+        return forwarding_stop(self.stop, lambda: retry_ssh(self.clock, request), on_failure)
+
+    def _was_stopped(self, status: UnitStatus, action: Action) -> bool:
+        if status.state == "stopped":
+            return self.preparatory
+        return status.exit_code == ENDED_ON_REQUEST and action.name in STOPPABLE_ACTIONS
 
     async def _start(self, unit: str, action: Action, deadline: float | None) -> float:
         """Start the unit, after any action from outside a run. Returns the seconds that it has waited for those."""
@@ -104,7 +154,7 @@ class ActionRunner:
                 if not error.unit.startswith(f"upgrade-cp-{PREPARE_RUN_ID[:8]}-") or waited >= _BUSY_SECONDS:
                     raise
                 if not waited:
-                    self.progress(Tag.WARNING.line(f"waiting for an action of `backups` or `prepare`: {error.unit}"))
+                    self.warn(f"waiting for an action of `backups` or `prepare`: {error.unit}")
             else:
                 return waited
             await self.clock.sleep(_POLL_SECONDS)
@@ -126,7 +176,7 @@ class ActionRunner:
             )
             offset = status.offset
             self.printed.add(status.output)
-            if status.state in {"exited", "interrupted"}:
+            if status.state in {"exited", "interrupted", "stopped"}:
                 return status
             if status.state == "absent":
                 raise RecordsGoneError(
@@ -173,6 +223,12 @@ class ActionRunner:
     def _output_or_raise(self, status: UnitStatus, action: Action, unit: str) -> str:
         if status.exit_code == 0:
             return "\n".join([*self.printed.lines, *self.printed.documents])
+        if status.exit_code == ENDED_BY_NODE and (reasons := Tag.ENDED.texts(self.printed.lines)):
+            raise WorkEndedError(
+                f"{self.id}: {action.name} on {self.machine.name} was stopped, because {reasons[-1]}",
+                f"run {self.command} again",
+                reason=reasons[-1],
+            )
         self.on_failure(unit)
         error = StepError(
             f"{self.id}: {action.name} on {self.machine.name} exited {status.exit_code}. Last "

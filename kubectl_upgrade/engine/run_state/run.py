@@ -41,7 +41,7 @@ class Limits:
 
 @dataclass(slots=True)
 class Stop:
-    """A request to stop at the next safe point: between two steps."""
+    """A request to stop at the next safe point: between two steps. A trial or a forecast is ended at once."""
 
     reason: str = ""
     finishes_step: bool = False
@@ -50,10 +50,14 @@ class Stop:
     """the subcommand that continues after a stop"""
     sigterm_exits_143: bool = False
     """in a campaign, SIGTERM has an exit code of its own"""
+    listeners: list[Callable[[], None]] = field(default_factory=list)
+    """called on each request"""
 
     def ask(self, reason: str) -> None:
         """Request a stop. If there are several requests, the first reason is kept."""
         self.reason = self.reason or reason
+        for listener in self.listeners:
+            listener()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
