@@ -81,7 +81,8 @@ all_exchanged() {
 
 # keep_after_power_cut PATH: only an action may restore the old file, because the choice needs more than the kubelet's hook knows.
 keep_after_power_cut() {
-    sed -i "$(grep -Fxn "replaced $1" "$exchange/files" | sed 's/:.*/s,^replaced,stays,/')" "$exchange/files"
+    sed -i "$(grep -Fxn "replaced $1" "$exchange/files" | sed 's/:.*/s,^replaced,stays,/')" "$exchange/files" &&
+        flush "$exchange/files"
 }
 
 # Commit: the files that are in place stay, and the others are removed.

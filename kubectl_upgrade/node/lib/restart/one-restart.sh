@@ -145,7 +145,7 @@ _protect_etcd_data() {
         _storage_version_is "$new_minor" "$status" || _abandon "etcd $new_minor cannot read what $old_etcd_minor has stored" \
             "make a new plan, which has the step allow-etcd-downgrade before this one"
     fi
-    keep_after_power_cut "$path"
+    keep_after_power_cut "$path" || _abandon "cannot write $exchange/files" "$fix_disk_space"
 }
 
 # _storage_version_is MINOR STATUS: etcd before 3.6 reports no storage version, and never changes it.
