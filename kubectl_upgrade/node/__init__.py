@@ -12,8 +12,8 @@ _HERE = files(__name__)
 _INCLUDE = re.compile(r"^include (.+)\n", re.MULTILINE)
 # Actions also include libraries in branches and subshells, and source, run or copy a few by their path.
 _LOADS = re.compile(r"\binclude((?: [a-z0-9-]+)+)|\blib/([a-z0-9-]+)\.sh\b")
-# An action runs another one by its path. `$family` stands for the node's package family.
-_RUNS = re.compile(r'"\$\{0%/\*\}/(\$family-)?([a-z0-9-]+)\.sh"')
+# Actions and helper.sh run further actions by their path. `$family` stands for the node's package family.
+_RUNS = re.compile(r'"(?:\$\{0%/\*\}|\$bundle/actions)/(\$family-)?([a-z0-9-]+)\.sh"')
 _COMMENT = re.compile(r"^\s*#.*", re.MULTILINE)
 _TIME_LIMIT = re.compile(r"^# Time limit: (\d+) s\.$", re.MULTILINE)
 

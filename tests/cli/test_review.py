@@ -203,5 +203,5 @@ def test_show_prints_only_the_scripts_that_a_node_can_load() -> None:
 
     worker = printed("w2")
     assert {"helper.sh", "actions/prepare-kubelet.sh", "lib/action.sh", "lib/include.sh"} <= worker
-    assert not [path for path in worker if path.startswith(("lib/repair", "lib/containerd-", "lib/trial-"))]
+    assert not [path for path in worker if path.startswith(("lib/repair", "lib/containerd-guard", "lib/trial-"))]
     assert {"lib/trial-components.sh", "actions/apt-install-kubelet.sh"} <= printed("cp1")

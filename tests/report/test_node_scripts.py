@@ -62,12 +62,13 @@ def test_every_script_follows_from_the_declaration_of_some_step():
 
 
 def test_an_action_is_only_called_in_the_way_that_show_follows():
+    followed = re.compile(r'"(\$\{0%/\*\}|\$bundle/actions)/(\$family-)?[a-z-]+\.sh"')
     names = "|".join([*ACTIONS, "fetch-packages", "install-kubeadm", "install-kubelet"])
     for path, file in SCRIPTS.items():
         code = re.sub(r"(?m)^\s*#.*", "", file.read_text())
         for word in code.split():
             if ".sh" in word and re.search(rf"\b({names})\.sh", word):
-                assert re.match(r'"\$\{0%/\*\}/(\$family-)?[a-z-]+\.sh"', word), f'{path}: write "${{0%/*}}/NAME.sh"'
+                assert followed.match(word), f'{path}: write "${{0%/*}}/NAME.sh"'
 
 
 @pytest.mark.slow
