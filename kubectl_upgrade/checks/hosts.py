@@ -15,7 +15,7 @@ from kubectl_upgrade.model.etcd import Etcd
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.kubelet_config import CONFIG_MAP, KubeletConfig
 from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.system import BACKUPS_FOLDER, KUBEADM_FOLDER, PACKAGES_FOLDER, Host, System
+from kubectl_upgrade.model.system import BACKUPS_FOLDER, KUBEADM_FOLDER, PACKAGES_FOLDER, FreeSpace, Host, System
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import KUBELET_MAY_LAG
@@ -120,9 +120,11 @@ _MIB = 1 << 20
 def disk_room(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Every node has enough free disk space for the upgrade.
 
-    If a disk fills up while etcd's data is copied, etcd stops. If it fills up while images are pulled, the kubelet
-    evicts pods and deletes images, including those that a rollback needs. kubeadm does not check free space.
-    Later hops reuse the space that the step clean-up frees.
+    If a disk fills up while etcd's data is copied, etcd stops. On the file systems of its own directory and of the
+    images, the kubelet acts earlier, at its eviction threshold: by default, when 15% of a single disk are left. It
+    deletes unused images, and then evicts pods regardless of their PodDisruptionBudgets. Crossing the threshold blocks
+    a new upgrade plan if deleting those images would not be enough, and is otherwise a warning. Each download, backup
+    and trial measures again. Later hops reuse the space that the step clean-up frees.
     """
     hops = max(1, context.target.minors_above(facts.kubeadm_config.kubernetes_version))
     # kubeadm copies etcd's data before each change of its version
@@ -131,7 +133,7 @@ def disk_room(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         if not system.free_space:
             yield Finding(Level.WARN, "could not determine the free disk space: df did not respond", node.name)
         peak = _Peak(images=_image_sets(node, host, hops, context), backups=hops, kubeadm_copies=copies)
-        yield from _full_disks(node, host, system, peak)
+        yield from _full_disks(node, host, system, peak, context)
 
 
 class _Peak(NamedTuple):
@@ -155,26 +157,46 @@ def _image_sets(node: NodeObject, host: HostFacts, hops: int, context: CheckCont
     return hops
 
 
-def _full_disks(node: NodeObject, host: HostFacts, system: System, peak: _Peak) -> Iterator[Finding]:
-    free: dict[str, int] = {}
+def _full_disks(
+    node: NodeObject, host: HostFacts, system: System, peak: _Peak, context: CheckContext
+) -> Iterator[Finding]:
+    free: dict[str, FreeSpace] = {}
     wanted = defaultdict[str, dict[str, int]](dict)
     for room in system.free_space:
-        free[room.mount] = room.mib
+        free[room.mount] = room
         ours = {PACKAGES_FOLDER: _PACKAGES, **dict.fromkeys(system.programs, _PROGRAMS)}.get(room.folder)
         needs = {"packages": ours} if ours else _needs(room.folder, node, host, peak)
         for what, mib in needs.items():
             wanted[room.mount][what] = wanted[room.mount].get(what, 0) + mib
     for mount, needs in wanted.items():
-        needed = sum(needs.values())
-        if free[mount] < needed:
-            parts = ", ".join(f"{what} {mib}" for what, mib in needs.items())
-            yield Finding(
-                Level.BLOCKER,
-                f"the file system {mount} has {free[mount]} MiB free, but the upgrade needs {needed} MiB ({parts})",
-                node.name,
-                "free up space on the node: delete unused container images, logs, and old backups made by kubeadm "
-                "(/etc/kubernetes/tmp) or by this tool (`kubectl upgrade-cp backups prune`)",
-            )
+        space, needed = free[mount], sum(needs.values())
+        if space.mib - needed >= space.threshold_mib:
+            continue
+        parts = ", ".join(f"{what} {mib}" for what, mib in needs.items())
+        level = Level.BLOCKER
+        message = f"the file system {mount} has {space.mib} MiB free, but the upgrade needs {needed} MiB ({parts})"
+        if space.mib >= needed:
+            level, outcome = _disk_pressure(space, needed, context)
+            message += f" above the kubelet's eviction threshold of {space.threshold_mib} MiB: {outcome}"
+        yield Finding(
+            level,
+            message,
+            node.name,
+            "free up space on the node: delete unused container images, logs, and old backups made by kubeadm "
+            "(/etc/kubernetes/tmp) or by this tool (`kubectl upgrade-cp backups prune`)",
+        )
+
+
+def _disk_pressure(space: FreeSpace, needed: int, context: CheckContext) -> tuple[Level, str]:
+    """What follows when the upgrade crosses the eviction threshold."""
+    unused = space.unused_images_mib
+    if unused is None:
+        return Level.WARN, "the kubelet may evict pods; the container runtime did not list its unused images"
+    if space.mib + unused - needed >= space.threshold_mib:
+        return Level.WARN, f"the kubelet may report DiskPressure and delete {unused} MiB of unused images"
+    # The estimate is too high for maintenance, and for a plan whose downloads `prepare` has already made.
+    blocks = context.planning and not context.same_version and not context.rollback
+    return Level.BLOCKER if blocks else Level.WARN, f"the kubelet may evict pods; unused images take only {unused} MiB"
 
 
 def _needs(folder: str, node: NodeObject, host: HostFacts, peak: _Peak) -> dict[str, int]:

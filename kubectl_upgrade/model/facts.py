@@ -203,6 +203,8 @@ class HostFacts:
     reboot: Maybe[Reboot] = NOT_ASKED
     containerd: Maybe[Containerd] = NOT_ASKED
     pod_test: Maybe[PodTest] = NOT_ASKED
+    prepared_images: Maybe[tuple[str, ...]] = NOT_ASKED
+    """those that are missing"""
 
     @property
     def programs(self) -> frozenset[Version]:

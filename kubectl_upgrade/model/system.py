@@ -100,6 +100,10 @@ class FreeSpace:
     mount: str
     """mount point of the file system"""
     mib: int
+    threshold_mib: int = 0
+    """the kubelet's eviction threshold; 0 if it does not watch this file system"""
+    unused_images_mib: int | None = 0
+    """what the kubelet can free there before it evicts pods; None if the container runtime did not answer"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

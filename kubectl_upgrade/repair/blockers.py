@@ -104,14 +104,16 @@ def _cannot_try(survey: Survey, restore: Restore, size: int) -> Iterator[Preflig
         fix = "add --no-trial; the repair then cannot verify in advance that the Secrets can be decrypted"
         yield finding("blocker", "restore-source", node.name, message, fix)
     # the snapshot, and what try-restore.sh asks for
-    needed, spare = size * 21 // 10 // _MIB + 512, node.limits.spare_mib
-    if spare is not None and spare < needed:
-        message = (
-            f"the trial needs {needed} MiB in /var/lib/upgrade-cp, but only {max(spare, 0)} MiB can be used "
-            "before the kubelet starts to remove images"
-        )
-        fix = f"free up {needed - spare} MiB there, or add --no-trial"
+    needed, free, threshold = size * 21 // 10 // _MIB + 512, node.limits.free_mib, node.limits.threshold_mib
+    if free is None or free - needed >= threshold:
+        return
+    message = f"the trial needs {needed} MiB in /var/lib/upgrade-cp, and {free} MiB are free"
+    fix = f"free up {needed + threshold - free} MiB there, or add --no-trial"
+    if free < needed:
         yield finding("blocker", "free-space", node.name, message, fix)
+    else:
+        message += f"; below {threshold} MiB, the kubelet deletes unused images and may evict pods"
+        yield finding("warn", "free-space", node.name, message, fix)
 
 
 def cannot_replace_data(survey: Survey, etcd: EtcdRepair, size: int) -> Iterator[PreflightEntry]:

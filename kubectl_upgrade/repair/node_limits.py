@@ -19,8 +19,10 @@ class NodeLimits:
     """directories"""
     quota: int | None = None
     """of etcd's database, in bytes"""
-    spare_mib: int | None = None
-    """the disk space that a trial may use before the kubelet removes images"""
+    free_mib: int | None = None
+    """in the file system that a trial uses"""
+    threshold_mib: int = 0
+    """the kubelet's eviction threshold there"""
     abstract_sockets: tuple[str, ...] = ()
     """the endpoints of KMS plugins that exist only in the node's network namespace"""
 
@@ -36,6 +38,7 @@ def _limits(lines: Lines) -> NodeLimits:
     return NodeLimits(
         read_only=lines.all("read-only"),
         quota=quota if quota > 0 else None,
-        spare_mib=next(map(int, lines.all("spare-mib")), None),
+        free_mib=next(map(int, lines.all("free-mib")), None),
+        threshold_mib=next(map(int, lines.all("threshold-mib")), 0),
         abstract_sockets=lines.all("abstract-socket"),
     )

@@ -328,6 +328,7 @@ FACTS: dict[str, Callable[..., list[str]]] = {
     "backups": _backups,
     "repair-copies": _repair_copies,
     "saved-config-maps": _saved_config_maps,
+    "prepared-images": packages.prepared_images_fact,
     "pod-test": try_pod.fact,
     "updates": packages.updates_fact,
     "reboot": _reboot,

@@ -257,6 +257,8 @@ class Node(NodeWithHelper):
     """has the kubelet returned to it, and not been upgraded since?"""
     images: set[Version] = field(default_factory=set)
     """Kubernetes versions whose images were pulled"""
+    collected_images: set[str] = field(default_factory=set)
+    """full names of prepared images that the kubelet has deleted"""
     etcd_images: set[str] = field(default_factory=set)
     """etcd tags that were pulled in addition"""
     kept_manifests: dict[str, str] = field(default_factory=dict)

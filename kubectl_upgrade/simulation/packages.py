@@ -53,7 +53,7 @@ async def pull_images(action: Action, version: str, repository: str, etcd: str, 
     async with action.phase("pull"):
         if wanted not in node.fetched and node.packages["kubeadm"] != wanted:
             raise ActionFailedError(REFUSED, f"there is no kubeadm {version} on this node")
-        if wanted in node.images and not missing_etcd_tags:
+        if wanted in node.images and not missing_etcd_tags and not node.collected_images:
             action.log(f"all images of {version} are here")
             return
         if role == "control-plane" and wanted not in node.images:
@@ -63,6 +63,7 @@ async def pull_images(action: Action, version: str, repository: str, etcd: str, 
         if not cluster.registry_up or any(why_refused(node, tag) for tag in missing_etcd_tags):
             raise ActionFailedError(REFUSED, f"pulling the images of {version} from {repository}: connection refused")
         node.images.add(wanted)
+        node.collected_images.clear()
         node.etcd_images |= missing_etcd_tags
         action.log(f"the images of {version} are here")
 
@@ -117,6 +118,12 @@ def images_fact(cluster: ModelCluster, node: Node, *images: str) -> list[str]:
     if not images or not all(":" in image.rpartition("/")[2] for image in images):
         raise UnplannedError(f"images does not take {images}")
     return [_image_line(cluster, node, image) for image in images]
+
+
+def prepared_images_fact(_: ModelCluster, node: Node, version: str, etcd: str) -> list[str]:
+    """The fact's lines, one for each image that the kubelet has deleted since this pull."""
+    pulls = {(unit.args[0], unit.args[2]) for unit in node.units.values() if unit.action == "pull-images"}
+    return [f"missing {image}" for image in sorted(node.collected_images) if (version, etcd) in pulls]
 
 
 def _image_line(cluster: ModelCluster, node: Node, image: str) -> str:

@@ -68,7 +68,7 @@ class FetchPackages(PackageStep):
 )
 class PullImages(Step):
     """Pull the images of the new version: on a control plane all that kubeadm lists, on a worker kube-proxy, CoreDNS
-    and pause.
+    and pause. If the kubelet deletes any of them, they are pulled again before the node is drained.
     """
 
     version: Version

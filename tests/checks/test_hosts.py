@@ -65,6 +65,25 @@ def test_folders_on_one_file_system_add_up() -> None:
     assert found(with_system(facts, "cp1", free_space=just), "disk-room") == []
 
 
+@pytest.mark.parametrize(
+    ("above", "unused", "context", "levels"),
+    [
+        (360, 0, {}, []),
+        (150, 210, {}, ["warn"]),
+        (150, 209, {}, ["blocker"]),
+        (150, None, {}, ["warn"]),
+        (150, 0, {"rollback": True}, ["warn"]),
+        (150, 0, {"same_version": True}, ["warn"]),
+        (150, 0, {"planning": False}, ["warn"]),
+        (-6000, 9000, {"rollback": True}, ["blocker"]),
+    ],
+)
+def test_free_space_ends_at_the_eviction_threshold(above, unused, context, levels):
+    disk = {"mount": "/", "mib": 6144 + above, "threshold_mib": 6144, "unused_images_mib": unused}
+    facts = with_system(sample_facts(), "w1", free_space=tuple(replace(room, **disk) for room in free_space()))
+    assert [one.level.value for one in findings_of(facts, "disk-room", **context)] == levels
+
+
 def test_binaries_need_space_in_their_own_folder() -> None:
     there = tuple(replace(room, folder=room.folder.replace("/usr/bin", "/opt/bin")) for room in free_space(usr=79))
     facts = with_system(sample_facts(), "w1", free_space=there, programs=("/opt/bin",))

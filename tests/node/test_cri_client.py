@@ -4,6 +4,7 @@ import pytest
 
 from tests.support.node import containerd
 from tests.support.node.machine import KEEP
+from tests.support.node.oci import oci_archive
 from tests.support.node.registries import CERTIFICATE, registries
 
 SOCKET = "/run/crio/crio.sock"
@@ -67,5 +68,18 @@ def test_ctr_does_not_pull_what_the_runtime_can(node):
 
 
 def test_the_runtimes_error_is_shown(node):
+    node.program("sleep", "#!/bin/sh\n")
     done = pull(node, "worker")
     assert (done.code, "corp.example/kube-proxy:1" in done.text, "failed to" in done.text) == (1, True, True), done.text
+    assert not node.file("/kubeadm-pulled").exists()
+
+
+def test_the_size_of_unused_images_is_the_runtimes(node):
+    image = "corp.example/large:1"
+    node.file("/image.tar").write_bytes(oci_archive({"linux/amd64": [{"data": bytes(3 << 20)}]}, image))
+    node.must(f"{containerd.debian_binaries()}/ctr --address {SOCKET} --namespace k8s.io images import /image.tar")
+    printed = node.must(
+        f"lib=/srv/lib; . $lib/include.sh; include unused-images; find_runtime; retry_for 10 0.1 has_image {image}; "
+        f"unused_images_kib 20; unused_images_kib 20 {image}"
+    )
+    assert [int(kib) >> 10 for kib in printed.split()] == [3, 0]

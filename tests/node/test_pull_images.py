@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.support import golden
+from tests.support.node.disks import THRESHOLD_MIB, set_free_mib
 from tests.support.node.machine import KEEP, Machine, Result
 
 KUBEADM = f"""\
@@ -38,7 +39,9 @@ CRICTL = """\
 for last; do true; done
 case "$*" in
     *" inspecti -q "*) grep -qx "$last" /images ;;
-    *" pull "*) echo "$last" >>/pulled ;;
+    *" pull "*)
+        echo "$last" >>/pulled
+        [ ! -s /errors ] || { head -n 1 /errors; sed -i 1d /errors; exit 1; } ;;
 esac
 """
 PROXY, DNS = "registry.k8s.io/kube-proxy:v1.35.4", "registry.k8s.io/coredns/coredns:v1.13.1"
@@ -58,6 +61,7 @@ def node(bare: Machine) -> Machine:
     bare.must(f"mkdir -p {KEEP} /var/lib/kubelet /etc/containerd/certs.d && touch /images /pulled")
     bare.write(f"{KEEP}/kubeadm", KUBEADM)
     bare.program("ctr", CTR)
+    bare.program("sleep", '#!/bin/sh\necho "$1" >>/pauses\n')
     flags = 'KUBELET_KUBEADM_ARGS="--container-runtime-endpoint=unix:///run/containerd/containerd.sock --v=2"\n'
     bare.file("/var/lib/kubelet/kubeadm-flags.env").write_text(flags)
     return bare
@@ -210,3 +214,41 @@ def test_images_are_pulled_through_the_kubelets_image_service(node: Machine) -> 
     node.program("crictl", CRICTL.replace('*" pull "*', '*"--image-endpoint unix:///run/shim.sock pull "*'))
     assert pull(node, "control-plane").code == 0
     assert len(pulled(node)) == 5
+
+
+@pytest.mark.parametrize(
+    ("errors", "code", "attempts", "pauses"),
+    [
+        ("429 Too Many Requests\n", 0, 2, ["5"]),
+        ("429 Too Many Requests\n" * 9, 1, 4, ["5", "15", "40"]),
+        ("401 Unauthorized\n", 1, 1, []),
+    ],
+    ids=["once", "always", "login"],
+)
+def test_a_worker_retries_only_the_image_that_has_failed(node, errors, code, attempts, pauses):
+    node.program("crictl", CRICTL)
+    node.write("/errors", errors)
+    done = pull(node, "worker")
+    assert (done.code, pulled(node)) == (code, [PROXY] * attempts + [DNS, PAUSE]), done.text
+    assert node.run("cat /pauses 2>/dev/null").text.split() == pauses
+
+
+def test_a_control_plane_retries_the_images_that_kubeadm_has_not_pulled(node: Machine) -> None:
+    node.must(f"touch /closed; {KEEP}/kubeadm config images list --config {KEEP}/images.yaml | grep -v dns >/images")
+    assert (pull(node, "control-plane").code, pulled(node)) == (0, ["all", DNS])
+
+
+def test_no_image_is_pulled_across_the_eviction_threshold(node: Machine) -> None:
+    set_free_mib(node, THRESHOLD_MIB + 100)
+    done = pull(node, "worker")
+    assert (done.code, pulled(node), "eviction threshold" in done.text) == (1, [], True), done.text
+    node.write("/images", f"{PROXY}\n")
+    assert pull(node, "worker").code == 0
+
+
+def test_a_prepared_image_that_was_deleted_is_reported(node: Machine) -> None:
+    node.write("/var/lib/upgrade-cp/fence", "0123 1\n")
+    assert node.fact("prepared-images", "v1.35.4", "none") == ()
+    assert pull(node, "worker").code == 0
+    node.write("/images", f"{PROXY}\n{PAUSE}\n")
+    assert node.fact("prepared-images", "v1.35.4", "none") == (DNS,)

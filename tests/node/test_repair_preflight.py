@@ -100,13 +100,13 @@ def test_the_plan_knows_the_limits(stopped):
         return node_limits(FactOutput(done.code, done.text))
 
     usual = limits("mount -t tmpfs -o size=101m tmpfs /var/lib/upgrade-cp")
-    assert (usual.read_only, usual.quota, usual.spare_mib) == ((), 2 << 30, 85)
+    assert (usual.read_only, usual.quota, usual.free_mib, usual.threshold_mib) == ((), 2 << 30, 101, 0)
     assert usual.abstract_sockets == ("unix:///@kms",)
     assert limits(READ_ONLY).read_only == ("/var/lib/etcd",)
     assert limits(variable("ETCD_QUOTA_BACKEND_BYTES", 8 << 30)).quota == 8 << 30
 
 
-@pytest.mark.parametrize(("disk", "lacking"), [("550m", f"MiB in {KEEP}"), ("2g", "MiB of memory")])
+@pytest.mark.parametrize(("disk", "lacking"), [("250m", f"{KEEP} has"), ("2g", "MiB of memory")])
 def test_the_trial_needs_capacity(stopped, disk, lacking):
     small = f"mount -t tmpfs -o size={disk} tmpfs {KEEP} && cp {DATABASE} {KEEP}/snapshot.db\n"
     small += "echo 'MemAvailable: 300000 kB' >/meminfo && mount --bind /meminfo /proc/meminfo"

@@ -95,6 +95,7 @@ def test_space_is_measured_where_the_files_are_written(bare):
 
 def test_mounts_of_one_device_share_its_space(bare):
     mounts = ("/dev/vda4 /var", "composefs /", "/dev/vda40 /data", "/dev/vda4 /etc", "/dev/vda40 /backups")
+    mounts += ("/dev/vda4 /var", "/dev/vda40 /data")  # nodefs and imagefs
     bare.program("df", "#!/bin/sh\necho header\n" + "".join(f"echo {m.replace(' ', ' 9 1 8 1% ')}\n" for m in mounts))
     assert [room.mount for room in system(bare).free_space] == ["/var", "/", "/data", "/var", "/data"]
 

@@ -46,7 +46,7 @@ async def test_a_port_that_the_repair_does_not_use_may_be_closed():
     [
         ("quorum", "read-only /var/lib/etcd"),
         ("member", "quota 2097152"),
-        ("quorum", "spare-mib 300"),
+        ("quorum", "free-mib 300"),
         ("quorum", "abstract-socket unix:///@kms"),
     ],
 )
@@ -60,3 +60,11 @@ async def test_a_limit_blocks_new_and_existing_plans(scenario, limit):
         await site.apply(earlier)
     assert site.started == []
     assert bool((await site.plan(trial=False)).stages) == ("--no-trial" in blockers[0])
+
+
+async def test_the_eviction_threshold_only_warns():
+    site = broken("quorum", "cp1 cp2", limits=("free-mib 5000", "threshold-mib 4900"))
+    plan = await site.plan()
+    assert [one.result for one in plan.diagnosis if one.check == "free-space"] == ["warn"]
+    await site.apply(plan)
+    assert site.started

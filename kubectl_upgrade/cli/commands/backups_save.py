@@ -15,7 +15,7 @@ _AFTER_RUN = f"{_AGAIN} when that run has ended; `kubectl upgrade-cp status` sho
 # if nodes fail for different reasons, the first of these determines the exit code
 _FIXES = {
     StepError: f"fix the errors above, then {_AGAIN}",
-    AccessError: f"check that these nodes are up and accept ssh, then {_AGAIN}",
+    AccessError: f"fix the errors above (a node that did not respond must be up and accept ssh), then {_AGAIN}",
     LockedError: _AFTER_RUN,
     StoppedError: _AGAIN,
 }

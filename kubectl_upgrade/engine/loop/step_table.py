@@ -20,6 +20,7 @@ from kubectl_upgrade.engine.handlers.backups import fetch_backups
 from kubectl_upgrade.engine.handlers.forecast import run_forecast
 from kubectl_upgrade.engine.handlers.hooks import has_run, returning_to_service, run_planned_hook
 from kubectl_upgrade.engine.handlers.own_reboot import announce_own_reboot
+from kubectl_upgrade.engine.handlers.prepared_images import confirm_images
 from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.handlers.trials import recover_differences, run_trial
 from kubectl_upgrade.engine.run_state.run import Run
@@ -79,7 +80,7 @@ STEP_TABLE: tuple[Handling[Any], ...] = (
     Handling(Hook, skip=has_run, run=run_planned_hook, diagnostics=False),
     Handling(BeforeDrain, before=require_drain_allowed),
     Handling(DrainNode, around=returning_to_service),
-    Handling(DrainNode, around=turn_to_drain),
+    Handling(DrainNode, before=confirm_images, around=turn_to_drain),
     Handling(UncordonNode, after=end_turn),
     Handling(RebootStep, before=announce_own_reboot),
     Handling(WaitMachine, after=require_health_after_boot),

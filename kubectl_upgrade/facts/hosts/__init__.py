@@ -81,6 +81,7 @@ FACTS: Mapping[str, Fact] = {
     "kubelet-settings": Fact(kubelet.kubelet_settings, on="all", on_demand=True),
     "configured-paths": Fact(kubeadm.configured_paths, on="control-planes", on_demand=True),
     "images": Fact(packages.images, on="control-planes", on_demand=True),
+    "prepared-images": Fact(packages.prepared_images, on="all", on_demand=True),
     "backups": Fact(runs.backups, on="control-planes", on_demand=True),
     "repair-copies": Fact(runs.repair_copies, on="control-planes", on_demand=True),
     "saved-config-maps": Fact(runs.saved_config_maps, on="control-planes", on_demand=True),

@@ -78,7 +78,7 @@ def system(lines: Lines) -> System:
     since = lines.all("kubelet-seconds")
     return System(
         clock=_clock(lines.one("clock")),
-        free_space=tuple(map(_free_space, lines.all("room"))),
+        free_space=tuple(_free_space(line, lines.all("eviction")) for line in lines.all("room")),
         programs=lines.all("programs") or (PROGRAMS_FOLDER,),
         swaps=lines.all("swap"),
         kubelet_seconds=int(since[0]) if since else None,
@@ -102,9 +102,16 @@ def _clock(text: str) -> float:
     return seconds
 
 
-def _free_space(line: str) -> FreeSpace:
+def _free_space(line: str, evictions: tuple[str, ...]) -> FreeSpace:
     folder, kib, mount = line.split(" ", 2)
-    return FreeSpace(folder=folder, mount=mount, mib=int(kib) // _KIB_IN_MIB)
+    threshold, unused = next((one.split(" ")[1:] for one in evictions if one.startswith(f"{folder} ")), ["0", "0"])
+    return FreeSpace(
+        folder=folder,
+        mount=mount,
+        mib=int(kib) // _KIB_IN_MIB,
+        threshold_mib=int(threshold) // _KIB_IN_MIB,
+        unused_images_mib=None if unused == "unknown" else int(unused) // _KIB_IN_MIB,
+    )
 
 
 def _denied(line: str) -> DeniedAccess:

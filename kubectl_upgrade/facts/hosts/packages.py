@@ -124,6 +124,15 @@ def images(lines: Lines) -> dict[str, ImageSeen]:
     return found
 
 
+@parser
+def prepared_images(lines: Lines) -> tuple[str, ...]:
+    """The images that pull-images has prepared, and that the node no longer has."""
+    missing = lines.all("missing")
+    if not all(map(_PLAIN.fullmatch, missing)):
+        raise ValueError("invalid image name")
+    return missing
+
+
 def updates_question(take: str) -> str:
     """The fact's name with its argument, the rule `security` or `all`."""
     return f"updates {take}"

@@ -9,7 +9,7 @@
 
 . "${0%/*}/../lib/action.sh"
 include await-etcd etcd-external etcd-member etcd-snapshot etcd-tools image-files on-demand-backups repair-member saved-objects
-include watch
+include require-space watch
 
 # Everything written here holds Secrets.
 umask 077
@@ -87,7 +87,8 @@ fail_unless_forbidden() {
     fail "$why" "check that etcd at $etcd_url is healthy, then apply again"
 }
 
-# Twice the size of the database is needed, because kubeadm and the trial copy etcd's data too.
+# Twice the size of the database is needed, because kubeadm and the trial copy etcd's data too. Only the backup itself counts
+# against the kubelet's eviction threshold.
 require_backup_space() {
     local size needed free prune="after an abort, \`kubectl upgrade-cp backups prune\` deletes older backups"
     if [ -n "$id" ]; then
@@ -99,6 +100,7 @@ require_backup_space() {
     free=$(($(free_kib "$backups") * 1024))
     [ "$free" -ge "$needed" ] || fail "a backup needs $((needed / 1048576)) MiB in $backups, $((free / 1048576)) are free" \
         "free up space there, then apply again; $prune"
+    has_free_space "$backups" $((needed - size)) "for a backup" || fail "$why" "free up space there, then apply again; $prune"
 }
 
 # A backup that replaces older ones must have the cluster's current data.

@@ -3,7 +3,7 @@
 # kubelet. The installed binaries do not change. The last argument is `back` in a rollback.
 
 . "${0%/*}/../lib/action.sh"
-include binary binary-paths kubelet-flags
+include binary binary-paths kubelet-flags require-space
 
 # fetch_missing NAME VERSION: download the binary, and check that there is space to install it. Returns 1 if it is
 # installed already.
@@ -31,6 +31,7 @@ save_installed_kubelet() {
 
 check_argument VERSION "$1" "$version_pattern"
 check_argument LINE "$2" "v1\\.$number"
+record_direction "${3-}"
 
 if fetch_missing kubeadm "$1"; then
     # pull-images looks for it there

@@ -4,7 +4,7 @@
 # Unusable data is not a failure, because another node may have better data. No revision is reported then.
 
 . "${0%/*}/../lib/action.sh"
-include repair-data repair-snapshot etcd-snapshot etcd-member repair repair-database repair-member
+include repair-data repair-snapshot etcd-snapshot etcd-member repair repair-database repair-member require-space
 
 copy=$UPGRADE_CP_KEEP/member-copy
 member_bytes=$(($(du -skL "$member_dir" 2>/dev/null | sum_lines) * 1024))

@@ -2,7 +2,7 @@
 # Shrink the database of this node's etcd member, which serves no requests meanwhile. Fails if it still fills its quota.
 
 . "${0%/*}/../lib/action.sh"
-include etcd-member repair
+include etcd-member repair require-space
 
 # Each member compacts its own database in the background, and its size in use falls until that is done.
 compaction_is_done() {

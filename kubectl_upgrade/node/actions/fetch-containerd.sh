@@ -3,7 +3,7 @@
 # have one of the checksums in the further arguments. Nothing is installed.
 
 . "${0%/*}/../lib/action.sh"
-include binary-location containerd-package containerd-release containerd-service
+include binary-location containerd-package containerd-release containerd-service require-space
 
 # is_pinned DIGEST
 is_pinned() {

@@ -3,7 +3,7 @@
 # lines of list_updates. Refuses updates that remove a package, change Kubernetes, or change the container runtime's minor.
 
 . "${0%/*}/../lib/action.sh"
-include system-packages kernels packages updates
+include system-packages kernels packages updates require-space
 
 refuse_unsafe_updates() {
     local refused fix="install them by hand on this node, or put these packages on hold, then apply again"

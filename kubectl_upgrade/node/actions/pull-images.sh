@@ -4,7 +4,7 @@
 # etcd-repository=…, dns-repository=…, dns-tag=…, dns=disabled and proxy=disabled.
 
 . "${0%/*}/../lib/action.sh"
-include container-runtime find-kubeadm registry registry-logins
+include container-runtime cri find-kubeadm free-space registry registry-logins require-space
 
 repository='[a-z0-9]([a-z0-9._/:-]{0,198}[a-z0-9])?'
 tag='[A-Za-z0-9_][A-Za-z0-9._-]{0,127}'
@@ -29,6 +29,12 @@ done
 
 config=$UPGRADE_CP_KEEP/images.yaml
 pull_log=$UPGRADE_CP_KEEP/pull.out
+failed_pulls=$UPGRADE_CP_KEEP/failed-pulls.out
+# a low estimate for one image, compressed and unpacked
+image_mib=75
+# Seconds before each retry. All images share them, so that a registry that is down costs only a minute.
+pauses='5 15 40 '
+refusals='unauthorized|access denied|authorization failed|authentication required|auth credentials'
 fix="make sure that the registry has the image and that this node's container runtime can reach it, then apply again"
 
 # Print the kubeadm configuration that determines the images. kubeadm needs no network access with it.
@@ -53,7 +59,69 @@ configuration() {
 
 # Pull through the CRI, with the runtime's own mirrors, proxies and credentials.
 pull_all() {
-    timeout "$((1500 * SLOWNESS))" "$kubeadm" config images pull --config "$config" >"$pull_log" 2>&1 </dev/null
+    timeout "$((1500 * SLOWNESS))" "$kubeadm" config images pull --config "$config" >"$failed_pulls" 2>&1 </dev/null
+}
+
+# Has pulling taken so long that another attempt could exceed the time limit of the step?
+is_out_of_time() {
+    [ $(($(seconds_since_boot) - pulling_since)) -ge $((840 * SLOWNESS)) ]
+}
+
+# pull_with_retries IMAGE: waiting does not help if the image or a login is missing.
+pull_with_retries() {
+    until pull_image "$1"; do
+        if [ -z "$pauses" ] || is_out_of_time || grep -Eiq "$refusals|forbidden|not found|manifest unknown" "$pull_log"; then
+            cat "$pull_log" >>"$failed_pulls"
+            return 1
+        fi
+        info "cannot pull $1, retrying in ${pauses%% *} s: $(tail -n 1 "$pull_log" | one_line 300)"
+        sleep "${pauses%% *}"
+        pauses=${pauses#* }
+    done
+}
+
+# pull_each IMAGE…: returns 1 unless it has pulled all of them.
+pull_each() {
+    local image code=0
+    for image; do
+        if ! pull_with_retries "$image"; then
+            code=1
+            if is_out_of_time; then
+                break
+            fi
+        fi
+    done
+    return "$code"
+}
+
+# shellcheck disable=SC2046,SC2086 # lists of words
+pull_missing() {
+    local pulling_since
+    pulling_since=$(seconds_since_boot)
+    : >"$failed_pulls"
+    if [ "$role" = worker ] || [ "$client" = curl ] || { has_image_service && [ "$client" = crictl ]; }; then
+        pull_each $missing && return
+        if [ "$client" = crictl ] || with_cri "$image_endpoint" 20 call_cri ImageService/ImageFsInfo >/dev/null; then
+            return 1
+        fi
+        # The runtime itself has not tried yet: curl may lack HTTP/2, and ctr lacks the runtime's proxy and credentials.
+        tail -n 3 "$failed_pulls"
+        info "curl cannot call the container runtime, and crictl is not installed: pulling all images of $version with kubeadm instead"
+        require_image_space $(missing_images $(cat "$UPGRADE_CP_KEEP/images-$version"))
+        pull_all
+    elif ! pull_all; then
+        [ "$client" != none ] && ! has_image_service && ! is_out_of_time && pull_each $(missing_images $missing)
+    fi
+}
+
+# require_image_space IMAGE…
+require_image_space() {
+    require_free_space "$(image_directory)" $(($(printf '%s\n' "$@" | grep -vc /pause:) * image_mib << 20)) "to pull images"
+}
+
+# The fact prepared-images confirms these before the node is drained.
+record_prepared() {
+    printf '%s\n' "$images" | save_state "prepared-images-$version-$etcd_tag" || exit 1
 }
 
 # Record which images this version and the installed kubeadm need. Without these records, clean-up removes no image.
@@ -65,10 +133,10 @@ record_images() {
         printf '%s\n' "$listed" >"$UPGRADE_CP_KEEP/images-before-$version"
 }
 
-# why_not_pulled IMAGE: after pull_all has failed, print `login`, `absent` or `unknown`. A registry that refuses anonymous requests
+# why_not_pulled IMAGE: after a pull has failed, print `login`, `absent` or `unknown`. A registry that refuses anonymous requests
 # is the cause only if it has refused the runtime too, which may have a login. `hosts_roots` has the directories of hosts.toml.
 why_not_pulled() {
-    local answer='' message hosts_roots name refusals='unauthorized|access denied|authorization failed|authentication required|auth credentials'
+    local answer='' message hosts_roots name refusals="$refusals"
     name=$(full_image_name "${1%:*}")
     hosts_roots=$(hosts_directories)
     export_runtime_proxies
@@ -80,7 +148,7 @@ why_not_pulled() {
     [ "$answer" != guarded ] || refusals="$refusals|forbidden"
     if [ "$answer" = absent ]; then
         echo absent
-    elif grep -F "${name%%/*}" "$pull_log" | grep -Eiq "$refusals"; then
+    elif grep -F "${name%%/*}" "$failed_pulls" | grep -Eiq "$refusals"; then
         echo login
     else
         echo unknown
@@ -99,7 +167,7 @@ pull_command() {
 # fail_to_pull WHY IMAGES: WHY is the answer of why_not_pulled.
 fail_to_pull() {
     local login
-    tail -n 10 "$pull_log"
+    tail -n 10 "$failed_pulls"
     case $1 in
         login)
             login="configure the login in the container runtime, because kubeadm does not use the kubelet's"
@@ -112,7 +180,7 @@ fail_to_pull() {
     esac
 }
 
-# After pull_all has failed, fail unless the kubelet can pull the images that are still missing. On a control plane kubeadm needs them
+# After a pull has failed, fail unless the kubelet can pull the images that are still missing. On a control plane kubeadm needs them
 # itself, and pulls without the kubelet's login.
 leave_to_kubelet_or_fail() {
     local image absent='' refused='' unknown='' left=''
@@ -157,11 +225,10 @@ record_images
 # CoreDNS may move to any node when kubeadm upgrades it
 [ "$role" = control-plane ] || images=$(printf '%s\n' "$images" | grep -E '/(kube-proxy|coredns|pause):')
 
-missing=
-for image in $images; do
-    has_image "$image" || missing="$missing $image"
-done
+# shellcheck disable=SC2086 # a list of words
+missing=$(missing_images $images)
 if [ -z "$missing" ]; then
+    record_prepared
     info "all images of $version are already on this node"
     exit 0
 fi
@@ -174,17 +241,9 @@ if [ "$role" = worker ] && [ "$client" = none ]; then
     info "no client on this node can pull as the kubelet does: the kubelet pulls$missing when they are needed"
     exit 0
 fi
+# shellcheck disable=SC2086 # a list of words
+require_image_space $missing
 info "pulling$missing"
-if [ "$role" = worker ] || [ "$client" = curl ] || { has_image_service && [ "$client" = crictl ]; }; then
-    for image in $missing; do
-        pull_image "$image" && continue
-        # ctr may lack the runtime's proxy or credentials, and curl may lack HTTP/2
-        tail -n 3 "$pull_log"
-        info "$client cannot pull $image: pulling all images of $version through the container runtime instead"
-        pull_all || leave_to_kubelet_or_fail
-        break
-    done
-elif ! pull_all; then
-    leave_to_kubelet_or_fail
-fi
+pull_missing || leave_to_kubelet_or_fail
+record_prepared
 info "pulled the images of $version"

@@ -3,7 +3,7 @@
 # new pause image where no second daemon can start.
 
 . "${0%/*}/../lib/action.sh"
-include containerd-release containerd-compare containerd-registries containerd-trial containerd-config cri kubelet-config
+include containerd-release containerd-compare containerd-registries containerd-trial containerd-config cri kubelet-config require-space
 
 # refuse LINES: fail if there are any lines `PROBLEM<tab>FIX`. Each fix gets its own line, because the client cuts long ones.
 refuse() {

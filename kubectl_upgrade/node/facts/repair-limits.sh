@@ -12,8 +12,7 @@ fi
     manifest_environment etcd | sed -n 's/^ETCD_QUOTA_BACKEND_BYTES=//p'
     manifest_flag etcd quota-backend-bytes
 } | tail -n 1 | grep -Ex -e '-?[0-9]+' | sed 's/^/quota /'
-find_existing /var/lib/upgrade-cp
-echo "spare-mib $(spare_mib "$existing")"
+measure_disks /var/lib/upgrade-cp | awk '{ print "free-mib", int($1 / 1024); print "threshold-mib", int($2 / 1024) }'
 encryption=$(host_path kube-apiserver "$(manifest_flag kube-apiserver encryption-provider-config)")
 if [ -f "$encryption" ]; then
     sed -n 's,^[^#]*\(unix:///@[A-Za-z0-9._/-]*\).*,abstract-socket \1,p' "$encryption"

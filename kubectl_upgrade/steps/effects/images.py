@@ -14,8 +14,8 @@ def pull_images(version: Version, site: Site, note: str = "") -> Effects:
     through_kubeadm = command("kubeadm config images pull", note or f"those of {version}")
     if site.is_control_plane:
         yield through_kubeadm
-        yield from only("if the kubelet has a separate image service", command("crictl pull *"))
+        yield from only("if kubeadm cannot pull an image", command("{crictl,ctr} [images] pull *"))
     else:
         yield command(f"{{crictl,ctr}} [images] pull */{{kube-proxy:{version},coredns:*,pause:*}}")
-        yield from only("if crictl or ctr cannot pull an image", through_kubeadm)
+        yield from only("if only kubeadm can call the runtime", through_kubeadm)
     yield from only("if crictl is not installed", other("pulls these images through CRI"))

@@ -6,14 +6,6 @@ fail_to_write() {
     fail "cannot write $1" "$fix_disk_space"
 }
 
-# require_free_space DIRECTORY BYTES PURPOSE
-require_free_space() {
-    local free
-    free=$(free_kib "$1")
-    [ $((${free:-0} * 1024)) -ge "$2" ] ||
-        fail "$1 has $((${free:-0} >> 10)) MiB free, and $((($2 >> 20) + 1)) MiB are needed $3" "$fix_disk_space"
-}
-
 # make_empty_directory PATH: its previous content is deleted.
 make_empty_directory() {
     { rm -rf "$1" && mkdir -p "$1"; } || fail_to_write "$1"

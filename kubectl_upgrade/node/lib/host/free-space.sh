@@ -1,6 +1,6 @@
 # The directories that an upgrade writes to, and the free space in their file systems.
 
-include container-runtime crio kubelet-eviction node-binaries
+include container-runtime crio kubelet-config kubelet-eviction node-binaries unused-images
 
 # find_existing DIRECTORY: set `existing` to it, or to its nearest parent that exists.
 find_existing() {
@@ -11,31 +11,68 @@ find_existing() {
     done
 }
 
-# free_space DIRECTORY…: print `room DIRECTORY KIB MOUNT` for each. Bind mounts and btrfs subvolumes share the space of their
+# _file_systems DIRECTORY…: print `FREE_KIB CAPACITY_KIB MOUNT` for each. Bind mounts and btrfs subvolumes share the space of their
 # device, so they all get the first MOUNT of that device.
-free_space() {
-    local paths='' directory device free mount seen=''
+_file_systems() {
+    local directory existing
     for directory; do
         find_existing "$directory"
-        paths="$paths $existing"
+        shift
+        set -- "$@" "$existing"
     done
-    # shellcheck disable=SC2086 # a list of words
-    timeout "$((10 * SLOWNESS))" df -Pk $paths </dev/null | {
-        read -r _
-        for directory; do
-            read -r device _ _ free _ mount || break
-            case $device:$seen in
-                /dev/*"|$device|"*) mount=${seen#*"|$device|"} && mount=${mount%%|*} ;;
-                *) seen="$seen|$device|$mount" ;;
-            esac
-            echo "room $directory $free $mount"
-        done
+    timeout "$((10 * SLOWNESS))" df -Pk "$@" </dev/null | awk 'NR > 1 {
+        mount = substr($0, index($0, " /") + 1)
+        if ($1 !~ /^\/dev\// || !($1 in first)) first[$1] = mount
+        print $4, $2, first[$1]
+    }'
+}
+
+# measure_disks DIRECTORY…: print `FREE_KIB THRESHOLD_KIB HAS_IMAGES MOUNT` for each, or nothing if df fails. The kubelet watches only
+# the file systems of its own directory (nodefs) and of the images (imagefs). If they are the same, both thresholds apply to it.
+measure_disks() {
+    local kubelet_flags root table capacity nodefs imagefs nodefs_kib imagefs_kib
+    load_kubelet_flags
+    root=$(kubelet_flag root-dir) || root=/var/lib/kubelet
+    table=$(_file_systems "$@" "/${root#/}" "$(image_directory)")
+    printf '%s\n' "$table" | tail -n "+$(($# + 1))" | {
+        read -r _ capacity nodefs || return 0
+        nodefs_kib=$(eviction_threshold_kib nodefs.available "$capacity" </dev/null)
+        read -r _ capacity imagefs || return 0
+        imagefs_kib=$(eviction_threshold_kib imagefs.available "$capacity" </dev/null)
+        printf '%s\n' "$table" | head -n "$#" | _with_thresholds "$nodefs" "$nodefs_kib" "$imagefs" "$imagefs_kib"
     }
 }
 
-# spare_mib DIRECTORY: print how much a trial may use. The kubelet removes images when less than 15 % are free, and evicts pods below 10 %.
-spare_mib() {
-    df -Pk "$1" | awk 'NR == 2 { print int(($4 - $2 * 0.15) / 1024) }'
+# _with_thresholds NODEFS KIB IMAGEFS KIB: convert the lines of _file_systems to those of measure_disks.
+_with_thresholds() {
+    local free mount threshold
+    while read -r free _ mount; do
+        threshold=0
+        if [ "$mount" = "$1" ]; then
+            threshold=$2
+        fi
+        if [ "$mount" = "$3" ]; then
+            echo "$free $(($4 > threshold ? $4 : threshold)) yes $mount"
+        else
+            echo "$free $threshold no $mount"
+        fi
+    done
+}
+
+# free_space DIRECTORY…: print `room DIRECTORY KIB MOUNT` for each. If the kubelet watches its file system, also print
+# `eviction DIRECTORY THRESHOLD_KIB UNUSED_IMAGES_KIB`, where the last may be `unknown`.
+free_space() {
+    local directory free threshold has_images mount unused=''
+    measure_disks "$@" | for directory; do
+        read -r free threshold has_images mount || break
+        echo "room $directory $free $mount"
+        [ "$threshold" -gt 0 ] || continue
+        if [ "$has_images" = yes ]; then
+            echo "eviction $directory $threshold ${unused:=$(unused_images_kib 3 </dev/null || echo unknown)}"
+        else
+            echo "eviction $directory $threshold 0"
+        fi
+    done
 }
 
 # Print the directories of the kubelet and kubeadm, with links resolved: /usr/local may be on /var while /usr is read-only.

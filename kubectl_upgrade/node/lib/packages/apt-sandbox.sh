@@ -1,7 +1,7 @@
 # A sandbox for apt in the run's directory: its own lists and archives, and a copy of the system's sources in which Kubernetes
 # has the wanted minor. Downloading there changes nothing on the system, and the packages are installed later without a network.
 
-include apt apt-repository package-family packages
+include apt apt-repository package-family packages require-space
 
 run_sandbox=$UPGRADE_CP_KEEP/apt
 

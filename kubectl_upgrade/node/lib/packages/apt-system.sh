@@ -1,6 +1,6 @@
 # The functions of system-packages.sh for apt, in a sandbox that has the system's own sources.
 
-include apt apt-sandbox apt-updates packages
+include apt apt-sandbox apt-updates packages require-space
 
 run_sandbox=$UPGRADE_CP_KEEP/updates
 scratch=$run_sandbox

@@ -1,6 +1,6 @@
 # Download, verify and install plain binaries of kubeadm, kubelet and kubectl.
 
-include binary-location binary-paths package-owner
+include binary-location binary-paths package-owner require-space
 
 downloads=$UPGRADE_CP_KEEP/binaries
 

@@ -6,7 +6,7 @@
 #   kubelet_file REVISION                print the path of this kubelet's package in the run's directory
 #   download_installed REVISION          download the installed kubelet's package to the current directory
 
-include packages
+include packages require-space
 
 # choose_packages VERSION v1.N: set `wanted` to PACKAGE=REVISION of each package to download.
 choose_packages() {
@@ -70,6 +70,7 @@ fetch_packages() {
     check_argument VERSION "${1-}" "$version_pattern"
     check_argument LINE "${2-}" "v1\\.$number"
     set_direction "${3-}"
+    record_direction "${3-}"
     recover_transaction
     if all_fetched "$1"; then
         info "the packages of $1 are already downloaded"

@@ -1,6 +1,6 @@
 # The functions of system-packages.sh for dnf and zypper.
 
-include packages rpm rpm-repository rpm-updates rpm-versions
+include packages require-space rpm rpm-repository rpm-updates rpm-versions
 
 run_sandbox=$UPGRADE_CP_KEEP/updates
 

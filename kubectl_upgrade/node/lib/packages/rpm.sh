@@ -9,7 +9,7 @@
 #   install_offline FILE…                      also downgrades; all repositories are disabled
 #   accept_keys REPOSITORY…                    refresh the system's index of these repositories, and accept their keys
 
-include packages rpm-key rpm-versions file-locks package-family rpm-repository
+include packages rpm-key rpm-versions file-locks package-family rpm-repository require-space
 
 run_sandbox=$UPGRADE_CP_KEEP/rpm
 sandbox=

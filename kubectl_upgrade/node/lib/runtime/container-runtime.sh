@@ -69,11 +69,12 @@ run_image_client() {
     esac
 }
 
-# _with_image_service SECONDS FUNCTION IMAGE: run a function of cri.sh against the kubelet's image service, and print its error.
-_with_image_service() {
-    local cri_socket="${image_endpoint#unix://}" cri_seconds="$1" cri_error='' scratch code
+# with_cri ENDPOINT SECONDS COMMAND…: run a function of cri.sh against that endpoint, and print its error.
+with_cri() {
+    local cri_socket="${1#unix://}" cri_seconds="$2" cri_error='' scratch code
+    shift 2
     scratch=$(mktemp -d "${PROBE_CACHE:-${UPGRADE_CP_KEEP:-/run}}/cri.XXXXXX") || return
-    "$2" "$3"
+    "$@"
     code=$?
     rm -rf "$scratch"
     print_lines "$cri_error"
@@ -85,9 +86,17 @@ has_image() {
     case $client in
         crictl) run_image_client inspecti -q "$1" >/dev/null 2>&1 ;;
         ctr) set -- "$(full_image_name "$1")" && [ "$(run_image_client ls -q "name==$1" 2>/dev/null)" = "$1" ] ;;
-        curl) _with_image_service 20 cri_has_image "$1" >/dev/null ;;
+        curl) with_cri "$image_endpoint" 20 cri_has_image "$1" >/dev/null ;;
         none) return 1 ;;
     esac
+}
+
+# missing_images IMAGE…: print those that are not known to be on this node, each after a space.
+missing_images() {
+    local image
+    for image; do
+        has_image "$image" || printf ' %s' "$image"
+    done
 }
 
 # pull_image IMAGE: pull it through the CRI if possible. Sets `pull_log` to the file that has the output.
@@ -96,12 +105,12 @@ pull_image() {
     pull_log=$UPGRADE_CP_KEEP/pull.out
     case $client in
         crictl) run_image_client pull "$1" ;;
-        curl) _with_image_service 900 cri_pull "$1" ;;
+        curl) with_cri "$image_endpoint" 900 cri_pull "$1" ;;
         none) echo "the kubelet's runtime endpoint is not a Unix socket, and crictl is not installed" && false ;;
         ctr)
             # ctr takes twice the CPU time, because every layer passes through it. But curl may lack HTTP/2.
             begun=$(seconds_since_boot)
-            _with_image_service 900 cri_pull "$1" && return
+            with_cri "$image_endpoint" 900 cri_pull "$1" && return
             # A registry that stalls would stall ctr too.
             [ $(($(seconds_since_boot) - begun)) -lt $((300 * SLOWNESS)) ] || return 1
             # ctr does not use the CRI plugin's mirrors by itself

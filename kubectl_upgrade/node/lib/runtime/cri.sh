@@ -56,6 +56,33 @@ cri_image_ids() {
     call_cri ImageService/ListImages && grep -aoE 'Gsha256:[0-9a-f]{64}' "$scratch/response" | cut -c 2- | sort -u
 }
 
+# cri_list SERVICE/METHOD FIELDS: print `ITEM FIELD VALUE` for the strings and numbers in the items of a list. FIELDS is a pattern for
+# their numbers.
+cri_list() {
+    call_cri "$1" || return 1
+    od -An -v -j 5 -tu1 "$scratch/response" | LC_ALL=C awk -v wanted="^($2)\$" '
+        function varint(    result, weight) {
+            for (weight = 1; bytes[at] >= 128; weight *= 128) result += (bytes[at++] - 128) * weight
+            return result + bytes[at++] * weight
+        }
+        { for (i = 1; i <= NF; i++) bytes[count++] = $i + 0 }
+        END {
+            for (at = 0; at < count; item++) {
+                varint(); end = varint(); end += at
+                if (end > count) exit 1
+                while (at < end) {
+                    key = varint(); number = varint(); field = int(key / 8); from = at
+                    # after the key of a string or a message, the number is its length
+                    if (key % 8 == 2) at += number
+                    if (at > end) exit 1
+                    if (field !~ wanted) continue
+                    for (text = ""; from < at; from++) text = text sprintf("%c", bytes[from])
+                    print item + 0, field, (key % 8 == 2 ? text : sprintf("%.0f", number))
+                }
+            }
+        }'
+}
+
 # cri_has_image IMAGE: the response for a missing image is an empty message, which has only the five bytes of gRPC's prefix.
 cri_has_image() {
     call_cri ImageService/ImageStatus "$(message_field 1 "$(text_field 1 "$1")")" && [ "$(wc -c <"$scratch/response")" -gt 5 ]

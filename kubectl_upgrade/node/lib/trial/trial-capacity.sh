@@ -2,7 +2,7 @@
 # The action sets `backup` to the name of a rollback's backup or to nothing, and defines:
 #   not_tried WHY  end the action without a trial
 
-include await-etcd etcd-external etcd-member free-space kubelet-eviction watch watchdog
+include await-etcd etcd-external etcd-member kubelet-eviction require-space watch watchdog
 
 # For logs, and for what the trial's components write.
 margin_mib=256
@@ -51,9 +51,8 @@ _reserve_memory() {
 
 # require_disk_and_memory DISK_MIB MEMORY_MIB [RESERVED_MIB]
 require_disk_and_memory() {
-    local free wanted=$(($1 + margin_mib))
-    free=$(spare_mib "$UPGRADE_CP_KEEP")
-    [ "$free" -ge "$wanted" ] || not_tried "a copy of etcd's data needs $wanted MiB in $UPGRADE_CP_KEEP, $free may be used"
+    local wanted=$(($1 + margin_mib))
+    has_free_space "$UPGRADE_CP_KEEP" $((wanted << 20)) "for a copy of etcd's data" || not_tried "$why"
     _require_memory "$2" "${3-}"
 }
 

@@ -1,0 +1,60 @@
+"""Confirms before a drain that the node still has its prepared images: a kubelet deletes unused ones to free space."""
+
+from __future__ import annotations
+
+from kubectl_upgrade.engine.handlers.step_call import StepCall, action_runner
+from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.steps.base import Step
+from kubectl_upgrade.steps.binaries import PullImages
+from kubectl_upgrade.steps.targets import machine
+
+
+async def confirm_images(drain: StepCall[Step]) -> None:
+    """Repeat the hop's pull-images if an image is missing. Raises StepError if one that the node needs stays so."""
+    past = drain.past
+    if any(past.attempt(later) for later in past.actions_after(drain.planned)):
+        return  # an earlier apply has drained the node, and its action may still be running
+    planned = (one for stage in drain.stage_target.hop.stages for one in stage.steps)
+    pull = next((StepCall[PullImages](past, one) for one in planned if isinstance(one.step, PullImages)), None)
+    if pull is None:
+        return
+    missing, last = await _missing_images(pull), past.attempt(pull.planned)
+    if missing:
+        pull.run.note(f"{pull.node.name}: pulling images again that were deleted from the node: {some_of(missing)}")
+    if missing or (last is not None and last.state == "running"):
+        await _pull_again(pull, is_required=_is_required(pull, missing))
+
+
+async def _missing_images(pull: StepCall[PullImages]) -> tuple[str, ...]:
+    run, node = pull.run, pull.node
+    version, _repository, etcd, *_ = pull.step.action(node, run.plan.cluster_configuration).args
+    host = (await probe_hosts(run.world.nodes, [machine(node)], [f"prepared-images {version} {etcd}"]))[node.name]
+    missing = host if isinstance(host, Unknown) else host.prepared_images
+    if isinstance(missing, Unknown):
+        run.note(f"{node.name}: could not confirm that it still has the images of {version}: {missing.reason}")
+        return ()
+    return missing
+
+
+def _is_required(pull: StepCall[PullImages], missing: tuple[str, ...]) -> bool:
+    """kubeadm needs all of its images to upgrade a control plane. Otherwise a node works without that of CoreDNS, and
+    without kubeadm's pause image, which the kubelet does not delete if the container runtime uses it.
+    """
+    if pull.stage_target.stage.has(lambda step: "control-plane" in step.RESTARTS):
+        return True
+    return not all("/coredns:" in image or "/pause:" in image for image in missing)
+
+
+async def _pull_again(pull: StepCall[PullImages], *, is_required: bool) -> None:
+    async with action_runner(pull) as (runner, action):
+        try:
+            await runner(action)
+        except StepError as error:
+            if is_required or runner.exited is None:
+                raise
+            why = next(iter(Tag.FAILED.texts(runner.printed.lines)), error.message)
+            pull.run.note(f"{pull.node.name}: continuing, because its upgrade does not need these images: {why}")

@@ -1,0 +1,85 @@
+"""Free disk space ends at the kubelet's eviction threshold."""
+
+from __future__ import annotations
+
+import pytest
+
+from kubectl_upgrade.model.names import REPAIR_RUN_SUFFIX
+from kubectl_upgrade.model.tagged_lines import Tag
+from tests.support import golden
+from tests.support.node.disks import THRESHOLD_MIB, set_free_mib, set_unused_images
+from tests.support.node.etcd_backup import etcd, node, says
+from tests.support.node.machine import KEEP
+
+__all__ = ["etcd", "node"]
+
+
+def write(machine, mib, keep=KEEP):
+    """Ask twice for that much space. Returns the exit code and the warnings."""
+    require = f"require_free_space {keep} {mib << 20} 'to download'"
+    done = machine.run(
+        f"UPGRADE_CP_KEEP={keep} lib=/srv/lib; . $lib/action.sh; include require-space; {require} && {require}"
+    )
+    return done.code, list(Tag.WARNING.texts(done.text.splitlines()))
+
+
+@pytest.mark.parametrize(
+    ("separate", "expected"),
+    [
+        ("/mnt", [(6144, 500), (6144, 500), (6144, 500)]),
+        ("/var/lib/containerd", [(4096, 0), (6144, 500), (4096, 0)]),
+        ("/var/backups", [(6144, 500), (6144, 500), (0, 0)]),
+    ],
+)
+def test_each_file_system_has_its_own_threshold(node, separate, expected):
+    set_free_mib(node, 7000, separate)
+    set_unused_images(node, 500)
+    downloads, _, images, _, backups = node.fact("system").free_space
+    assert [(one.threshold_mib, one.unused_images_mib) for one in (downloads, images, backups)] == expected
+
+
+def test_nodefs_is_where_the_kubelets_directory_is(node):
+    node.write("/var/lib/kubelet/config.yaml", "evictionHard: {nodefs.available: 1Gi}")
+    set_free_mib(node, 1100, "/data")
+    assert write(node, 100) == (1, [])
+    node.write("/var/lib/kubelet/kubeadm-flags.env", "KUBELET_KUBEADM_ARGS=--root-dir=/data/kubelet\n")
+    assert write(node, 100) == (0, [])
+
+
+def test_a_write_is_refused_only_if_deleting_unused_images_is_not_enough(node):
+    set_free_mib(node, THRESHOLD_MIB + 150)
+    set_unused_images(node, 500)
+    assert write(node, 150) == (0, [])
+    code, (warning,) = write(node, 650)
+    assert code == 0
+    golden.check(warning, "500 MiB", "DiskPressure")
+    assert write(node, 651) == (1, [])
+    node.write(f"{KEEP}/prepared-images-v1.35.4-none", "corp.example/unused:1\n")
+    assert write(node, 151) == (1, [])
+
+
+def test_a_repair_only_needs_the_bytes_to_fit(node):
+    set_free_mib(node, 1000)
+    code, (warning,) = write(node, 1000, KEEP + REPAIR_RUN_SUFFIX)
+    assert (code, "may evict pods" in warning) == (0, True)
+    assert write(node, 1001, KEEP + REPAIR_RUN_SUFFIX) == (1, [])
+
+
+def test_a_rollback_only_warns_in_its_download_and_afterwards(machine):
+    set_free_mib(machine, 1000)
+    assert machine.act("apt-fetch-packages", "1.34.4", "v1.34", "back").code == 0
+    code, (warning,) = write(machine, 100)
+    assert (code, "may evict pods" in warning) == (0, True)
+    upgrade = machine.act("apt-fetch-packages", "1.35.4", "v1.35")
+    assert (upgrade.code, "eviction threshold" in upgrade.text) == (1, True), upgrade.text
+
+
+def test_a_backup_does_not_cause_evictions(etcd):
+    says(etcd, size=2 << 30)
+    set_free_mib(etcd, THRESHOLD_MIB + 150)
+    refused = etcd.act("backup-etcd", "v1.34.4", "1a2b3c4d")
+    assert (refused.code, etcd.must("ls /var/backups/upgrade-cp")) == (1, "")
+    golden.check_lines(refused.text, "Failed: ", "eviction threshold")
+    set_free_mib(etcd, THRESHOLD_MIB + 2200)
+    saved = etcd.act("backup-etcd", "v1.34.4", "1a2b3c4d")
+    assert (saved.code, "threshold" in saved.text) == (0, False), saved.text
