@@ -1,12 +1,14 @@
-"""A small client for the API server, with a new connection for each request."""
+"""A small client for the API server, with a new connection for each request, except in `create_all`."""
 
 import base64
 import http.client
 import json
 import ssl
 import tempfile
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import closing
 from email.message import Message
+from functools import partial
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -51,7 +53,7 @@ class Api:
         self, method: str, path: str, body: bytes | None, headers: Mapping[str, str]
     ) -> tuple[int, Message, bytes]:
         """Send one request unchanged. Returns status code, headers and body of the answer."""
-        connection = http.client.HTTPSConnection(self._host, self._port, context=self._tls, timeout=self._limit)
+        connection = self._connection()
         try:
             connection.request(method, path, body=body, headers={**self._credentials, **headers})
             response = connection.getresponse()
@@ -68,6 +70,26 @@ class Api:
     def must(self, method: str, path: str, body: object = None, kind: str = "application/json") -> None:
         """Make a change that has to succeed."""
         insist(method, path, lambda: self.ask(method, path, body, kind))
+
+    def create_all(self, path: str, objects: Iterable[object]) -> None:
+        """Create many objects over one connection, because a TLS handshake costs more than a small write."""
+        headers = {**self._credentials, "Content-Type": "application/json"}
+
+        def create(body: object) -> tuple[int, bytes]:
+            try:
+                connection.request("POST", path, json.dumps(body), headers)
+                response = connection.getresponse()
+                return response.status, response.read()
+            except (OSError, http.client.HTTPException) as error:
+                connection.close()  # the next request connects again
+                raise LabError(f"{type(error).__name__}: {error}") from error
+
+        with closing(self._connection()) as connection:
+            for body in objects:
+                insist("POST", path, partial(create, body))
+
+    def _connection(self) -> http.client.HTTPSConnection:
+        return http.client.HTTPSConnection(self._host, self._port, context=self._tls, timeout=self._limit)
 
 
 def insist(method: str, path: str, ask: Callable[[], tuple[int, Any]], patience: float = PATIENCE) -> Any:

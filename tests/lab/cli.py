@@ -11,8 +11,9 @@ import threading
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from tests.lab import host_packages, kubeadm_suite, minors, rootfs, second
+from tests.lab import etcd_data, host_packages, kubeadm_suite, minors, rootfs, second
 from tests.lab.errors import LabError
+from tests.lab.hold import refuse_if_held
 from tests.lab.lab import Lab
 from tests.lab.layouts import LAYOUTS
 from tests.lab.packages import FAMILIES
@@ -116,6 +117,18 @@ def _publish(args: argparse.Namespace) -> int:
     return 0
 
 
+def _memory(args: argparse.Namespace) -> int:
+    Lab.current().resize_memory(args.mib)
+    return 0
+
+
+def _fill(args: argparse.Namespace) -> int:
+    lab = Lab.current()
+    refuse_if_held(lab.place.hold, os.environ)
+    etcd_data.fill(lab.api, args.mib, args.objects)
+    return 0
+
+
 def _logs(args: argparse.Namespace) -> int:
     Lab.current().logs(args.folder)
     return 0
@@ -139,6 +152,12 @@ def _spec(args: argparse.Namespace) -> Spec:
     packages = args.packages or LAYOUT_PACKAGES.get(args.layout, "apt")
     more = (args.hardened, packages, args.source, args.virtual_machines)
     nodes = {"debian": args.debian, "like_ubuntu": args.like_ubuntu or args.layout in UBUNTU_LAYOUTS}
+    nodes |= {
+        "small_nodes": tuple(dict.fromkeys(args.small_node or Spec.small_nodes)),
+        "memory_mib": args.memory_mib,
+        "disk_gib": args.disk_gib,
+        "disk_mib_per_second": args.disk_mib_per_second,
+    }
     return Spec(*sizes, balanced, *more, virtual_ip=args.virtual_ip, layout=args.layout, **nodes)
 
 
@@ -176,6 +195,11 @@ def _parser() -> argparse.ArgumentParser:
     space = add("space", _space, "check that the disk has enough free space")
     space.add_argument("nodes", type=int, help="the number of nodes in both labs together")
     add("publish", _publish, "make another version available to the nodes").add_argument("version", type=Version.parse)
+    add("memory", _memory, "change the memory of the running small nodes").add_argument("mib", type=int)
+    fill = add("fill", _fill, "add data to etcd")
+    fill.add_argument("mib", type=int)
+    shapes = "Secrets of 256 KiB, or ConfigMaps of 2 KiB"
+    fill.add_argument("--objects", choices=etcd_data.SHAPES, default="large", help=shapes)
     add("logs", _logs, "collect logs that explain a failure").add_argument("folder", type=Path)
     probe = add("probe", _probe, "measure the availability of the API, and print the results as JSON")
     probe.add_argument("--seconds", type=float, help="default: until Ctrl-C")
@@ -201,3 +225,7 @@ def _add_sizes(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--like-ubuntu", action="store_true", help=ubuntu)
     layout = "the installer whose clusters this one resembles"
     parser.add_argument("--layout", choices=LAYOUTS, default="kubeadm", help=layout)
+    parser.add_argument("--small-node", action="append", help="a node that gets the following limits; default: cp1")
+    parser.add_argument("--memory-mib", type=int, default=0, help="limit the memory of each small node")
+    parser.add_argument("--disk-gib", type=int, default=0, help="give each small node a slow disk of this size")
+    parser.add_argument("--disk-mib-per-second", type=int, default=Spec.disk_mib_per_second, help="that disk's speed")

@@ -1,10 +1,13 @@
 """Faults for test clusters. Each is a context manager that repairs the fault on exit."""
 
-from collections.abc import Iterator
+import shlex
+import subprocess
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from tests.lab import disk, network, services
+from tests.lab import disk, network, services, slow_disk
+from tests.lab.errors import LabError
 from tests.lab.lab import Lab
 from tests.lab.until import until
 
@@ -29,6 +32,13 @@ cp -a "$folder/." /mnt/
 mount --bind /mnt "$folder"
 umount /mnt
 dd if=/dev/zero of="$folder/.full" bs=4k 2>/dev/null || true
+"""
+HOG = """
+import mmap, sys
+blocks = []
+for mib in sys.stdin:
+    blocks.append(mmap.mmap(-1, int(mib) << 20, mmap.MAP_PRIVATE | mmap.MAP_POPULATE))
+    print(flush=True)
 """
 STUCK = "lab-stuck"
 LIMIT = 60
@@ -96,6 +106,36 @@ def no_room(lab: Lab) -> Iterator[None]:
         yield
     finally:
         filler.unlink()
+
+
+@contextmanager
+def disk_stalled(lab: Lab, node: str) -> Iterator[None]:
+    """Let all requests to a node's own disk wait. Whatever uses its files may hang meanwhile, also on this machine."""
+    slow_disk.stall(lab.spec.node(node).name)
+    try:
+        yield
+    finally:
+        slow_disk.release(node)
+
+
+@contextmanager
+def memory_hog(lab: Lab, node: str) -> Iterator[Callable[[int], None]]:
+    """Start a process on a node with a memory limit. Each call of the yielded function grows it by that many MiB."""
+    if node not in lab.spec.with_memory_limit:
+        raise LabError(f"{node} has no memory limit, so the process would take the whole machine's memory")
+    argv = [*lab.ssh.argv(node), shlex.join(["python3", "-c", HOG])]
+    with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as process:
+
+        def allocate(mib: int) -> None:
+            assert process.stdin
+            assert process.stdout
+            process.stdin.write(b"%d\n" % mib)
+            if not process.stdout.readline():
+                raise LabError(f"the process that takes memory on {node} has exited")
+
+        yield allocate
+    if process.returncode:
+        raise LabError(f"the process that takes memory on {node} exited with code {process.returncode}")
 
 
 @contextmanager

@@ -35,10 +35,12 @@ PROGRAMS = {
     "qemu-system-x86_64": "qemu-system-x86",
     "tini": "tini",
     "prometheus": "prometheus",
+    "mkfs.ext4": "e2fsprogs",
 }
 LIBRARIES = {
     Path("/usr/lib/x86_64-linux-gnu/libc.a"): "libc6-dev",
     Path("/usr/lib/x86_64-linux-gnu/libnss_wrapper.so"): "libnss-wrapper",
+    Path("/usr/include/fuse3/fuse.h"): "libfuse3-dev",
 }
 
 

@@ -6,6 +6,7 @@ The worker must not reboot meanwhile, because that replaces its network namespac
 
 import ctypes
 import json
+import math
 import os
 import threading
 import time
@@ -15,8 +16,9 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from http import HTTPStatus
-from itertools import cycle, product
+from itertools import cycle
 from pathlib import Path
+from queue import SimpleQueue
 from tempfile import TemporaryDirectory
 from typing import Self
 
@@ -30,8 +32,6 @@ from tests.lab.probe import Request, report
 from tests.lab.until import until
 
 NAME = "in-cluster-probe"
-# Held writes arrive together. On a single object they would conflict, and delay each other for seconds.
-OBJECT_NAMES = tuple(f"{NAME}-{number}" for number in range(8))
 GROUP = "lab.example"
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
 CUSTOM_RESOURCES = f"/apis/{GROUP}/v1/namespaces/default/probes"
@@ -90,6 +90,30 @@ class Availability:
         )
 
 
+class ObjectPool:
+    """Lends each request in flight its own object. Concurrent writes to one would conflict, and delay each other."""
+
+    def __init__(self, names: Sequence[str]) -> None:
+        self._free: SimpleQueue[str] = SimpleQueue()
+        for name in names:
+            self._free.put(name)
+
+    @contextmanager
+    def borrow(self) -> Iterator[str]:
+        """The object that has been free for the longest time. If all are in use, this waits for one."""
+        name = self._free.get()
+        try:
+            yield name
+        finally:
+            self._free.put(name)
+
+
+def object_names(worker: str, every: float) -> list[str]:
+    """Enough objects for one kind of request, even if all requests time out."""
+    in_flight = math.ceil(TIMEOUT / (every * len(KINDS))) + 1
+    return [f"{NAME}-{worker}-{number}" for number in range(in_flight)]
+
+
 @dataclass
 class InClusterProbe:
     """The requests that have ended. They are complete after the context."""
@@ -107,21 +131,22 @@ class InClusterProbe:
 def probing_in_cluster(lab: Lab, worker: str = "w1", every: float = 0.25) -> Iterator[InClusterProbe]:
     """Start a request every `every` seconds within this context. The four kinds of request take turns."""
     address = lab.api.get("/api/v1/namespaces/default/services/kubernetes")["spec"]["clusterIP"]
+    names = object_names(worker, every)
     with (
         TemporaryDirectory() as directory,
         _rejecting_untranslated(lab, worker, address),
         ThreadPoolExecutor(1, initializer=_enter_network, initargs=(worker,)) as on_worker,
     ):
         probe, ended = InClusterProbe(Path(directory, "kubeconfig")), threading.Event()
-        until("the probe's objects", SETUP_LIMIT, lambda: _create_objects(lab.api))
+        until("the probe's objects", SETUP_LIMIT, lambda: _create_objects(lab.api, names))
         probe.kubeconfig.write_text(_kubeconfig(lab, address))
         api = Api(probe.kubeconfig, TIMEOUT)
         until(
             f"the Service kubernetes on {worker}",
             SETUP_LIMIT,
-            lambda: "".join(on_worker.map(lambda kind: _send(api, OBJECT_NAMES[0], kind).failure, KINDS)),
+            lambda: "".join(on_worker.map(lambda kind: _send(api, names[0], kind).failure, KINDS)),
         )
-        sending = on_worker.submit(_send_until, ended, api, probe, every)
+        sending = on_worker.submit(_send_until, ended, api, probe, names, every)
         try:
             yield probe
         finally:
@@ -151,14 +176,17 @@ def _send(api: Api, name: str, kind: str) -> Request:
     return Request(at, time.monotonic() - began, failure, retries)
 
 
-def _send_until(ended: threading.Event, api: Api, probe: InClusterProbe, every: float) -> None:
-    def record(name: str, kind: str) -> None:
-        probe.requests[kind].append(_send(api, name, kind))
+def _send_until(ended: threading.Event, api: Api, probe: InClusterProbe, names: Sequence[str], every: float) -> None:
+    objects = {kind: ObjectPool(names) for kind in KINDS}
 
-    turns, started = cycle(product(OBJECT_NAMES, KINDS)), []
+    def record(kind: str) -> None:
+        with objects[kind].borrow() as name:
+            probe.requests[kind].append(_send(api, name, kind))
+
+    turns, started = cycle(KINDS), []
     with ThreadPoolExecutor(round(4 * TIMEOUT / every)) as pool:
         while not ended.wait(every):
-            started.append(pool.submit(record, *next(turns)))
+            started.append(pool.submit(record, next(turns)))
     for request in started:
         request.result()
 
@@ -181,7 +209,7 @@ def _rejecting_untranslated(lab: Lab, node: str, address: str) -> Iterator[None]
         lab.run(node, f"iptables -w -D {rule}", check=False)
 
 
-def _create_objects(api: Api) -> str:
+def _create_objects(api: Api, names: Sequence[str]) -> str:
     """Create those that do not exist. Returns the first error: a new custom resource is not served at once."""
     schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
     objects: dict[str, dict[str, object]] = {
@@ -206,7 +234,7 @@ def _create_objects(api: Api) -> str:
         CUSTOM_RESOURCES: {"apiVersion": f"{GROUP}/v1", "kind": "Probe"},
     }
     for path, fields in objects.items():
-        for name in OBJECT_NAMES if path in (CONFIG_MAPS, CUSTOM_RESOURCES) else (NAME,):
+        for name in names if path in (CONFIG_MAPS, CUSTOM_RESOURCES) else (NAME,):
             code, answer = api.ask("POST", path, {"metadata": {"name": name}, **fields})
             if code not in (HTTPStatus.CREATED, HTTPStatus.CONFLICT):
                 return f"{path}: {code}: {answer}"

@@ -6,6 +6,7 @@ import os
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, contextmanager
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TypeVar
@@ -22,12 +23,14 @@ from tests.lab import (
     leftovers,
     logs,
     machine,
+    memory,
     network,
     node_files,
     readiness,
     registry,
     second,
     services,
+    slow_disk,
     snapshots,
     virtual_machine,
 )
@@ -159,7 +162,8 @@ class Lab:
         """Save the disks of all nodes, and the directories `extra`, under a name. The nodes are rebooted."""
         with self._alone(), self.timings.part(f"snapshot {name}"):
             self._power_off()
-            snapshots.save(self.place, name, extra)
+            own_disks = [self.place.slow_disks] if self.spec.with_own_disk else []
+            snapshots.save(self.place, name, [*extra, *own_disks])
             self._power_on()
 
     def restore(self, name: str) -> None:
@@ -179,6 +183,17 @@ class Lab:
         """Boot a node after its power was cut."""
         machine.start(self.place, self.spec, self.spec.node(node))
         machine.wait_ssh(self.spec.node(node))
+
+    def resize_memory(self, mib: int) -> None:
+        """Change the memory of the running small nodes. Their kubelets restart, as they read the capacity only once."""
+        if not self.spec.with_memory_limit or mib <= 0:
+            raise LabError("only a cluster that was created with --memory-mib can be resized, and to a positive size")
+        with self._alone():
+            for node in self.spec.with_memory_limit:
+                memory.limit(node, mib)
+                self.run(node, "systemctl try-restart kubelet")
+            self.spec = replace(self.spec, memory_mib=mib)
+            self.place.spec.write_text(self.spec.to_json())
 
     def wait_ready(self) -> None:
         """Wait until every node is Ready and has reported since its last boot, and every API server is ready."""
@@ -246,9 +261,18 @@ class Lab:
         keys.make(self.place)
         keys.write_ssh_files(self.place, self.spec)
         authority.make(self.place)
+        for node in self.spec.with_memory_limit:
+            memory.serve_meminfo(self.place, self.cache, node)
         disk.make(self.place)
+        for node in self.spec.with_own_disk:
+            slow_disk.create(self.place, node, self.spec.disk_gib)
+        self._attach_own_disks()
         network.make_bridge()
         services.start_all(self.place, self.spec)
+
+    def _attach_own_disks(self) -> None:
+        for node in self.spec.with_own_disk:
+            slow_disk.attach(self.place, self.cache, node, self.spec.disk_mib_per_second)
 
     def _offer(self, version: Version, parts: Parts) -> None:
         for image in parts.images[version]:
@@ -274,9 +298,11 @@ class Lab:
         with self.timings.part("power off"):
             self._each(lambda node: machine.stop(self.place, node))
             self._each(lambda node: machine.unmount(self.place, node))
+            slow_disk.detach_all(self.place)
 
     def _power_on(self) -> None:
         with self.timings.part("power on"):
+            self._attach_own_disks()
             self._each(lambda node: machine.mount(self.place, node))
             self._each(lambda node: machine.start(self.place, self.spec, node))
         self.wait_ready()

@@ -2,7 +2,7 @@
 
 import shutil
 
-from tests.lab import cgroups, disk, keys, network
+from tests.lab import cgroups, disk, keys, network, slow_disk
 from tests.lab.host import run
 from tests.lab.place import Place
 
@@ -26,6 +26,7 @@ def clear(place: Place) -> None:
     cgroups.remove()
     keys.stop_agent(place)
     network.remove()
+    slow_disk.detach_all(place)
     disk.unmount_all(place.root)
     disk.detach_all(place.root)
     if place.lab.exists():

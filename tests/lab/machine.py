@@ -6,7 +6,7 @@ import socket
 import uuid
 from pathlib import Path
 
-from tests.lab import cgroups, disk, network, runc_spec, virtual_machine
+from tests.lab import cgroups, disk, memory, network, runc_spec, virtual_machine
 from tests.lab.host import run
 from tests.lab.place import Place
 from tests.lab.spec import Node, Spec
@@ -56,6 +56,9 @@ def start(place: Place, spec: Spec, node: Node) -> None:
         return
     (root(place, node) / runc_spec.BOOT_ID.lstrip("/")).write_text(f"{uuid.uuid4()}\n")
     binds = {inside: own / name for inside, name in OFF_OVERLAY.items()}
+    if node.name in spec.with_memory_limit:
+        memory.limit(node.name, spec.memory_mib)
+        binds["/proc/meminfo"] = memory.meminfo(place, node.name)
     namespace = network.NAMESPACES / network.namespace(node.name)
     description = runc_spec.spec(node.name, root(place, node), binds, namespace, cgroups.node(node.name))
     (bundle / "config.json").write_text(json.dumps(description, indent=1))

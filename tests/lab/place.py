@@ -64,6 +64,11 @@ class Place:
         return self.lab / "disk"
 
     @property
+    def slow_disks(self) -> Path:
+        """A sparse file for each node that has a disk of its own."""
+        return self.lab / "slow-disks"
+
+    @property
     def nodes(self) -> Path:
         """A directory for each node."""
         return self.disk / "nodes"

@@ -59,8 +59,9 @@ def check_space(first: Place, nodes: int) -> None:
     """Raise an error unless the disk has enough free space for this many nodes in both labs together."""
     used = 0
     for place in (first, place_beside(first)):
-        with suppress(FileNotFoundError):
-            used += place.disk_image.stat().st_blocks * 512
+        for image in (place.disk_image, *place.slow_disks.glob("*")):
+            with suppress(FileNotFoundError):
+                used += image.stat().st_blocks * 512
     needed = max(nodes * NODE_BYTES - used, 0) + SPARE_BYTES
     free = shutil.disk_usage(first.root.parent).free
     if free < needed:

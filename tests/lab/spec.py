@@ -93,6 +93,14 @@ class Spec:
     """the layout typical starts with its workloads; otherwise a test calls `typical.deploy_workloads` later"""
     audit: bool = False
     """the API servers log all writes: tests/lab/audit.py"""
+    small_nodes: tuple[str, ...] = ("cp1",)
+    """the nodes to which `memory_mib` and `disk_gib` apply"""
+    memory_mib: int = 0
+    """the memory of each small node: tests/lab/memory.py; if 0, it shares the machine's"""
+    disk_gib: int = 0
+    """the size of each small node's own disk: tests/lab/slow_disk.py; if 0, it shares the disk of all nodes"""
+    disk_mib_per_second: int = 60
+    """the speed of that disk, for reads and writes together"""
 
     def __post_init__(self) -> None:
         """Reject invalid sizes and combinations."""
@@ -107,6 +115,14 @@ class Spec:
         if self.hardened and not self.load_balancer:
             raise ValueError("a hardened cluster needs the load balancer: its endpoint is a name of it")
         self._check_layout()
+        self._check_small_nodes()
+
+    def _check_small_nodes(self) -> None:
+        if self.memory_mib < 0 or self.disk_gib < 0 or self.disk_mib_per_second <= 0:
+            raise ValueError("a node's memory, and the size and speed of its disk, must be positive")
+        for name in (*self.with_memory_limit, *self.with_own_disk):
+            if self.node(name).virtual:
+                raise ValueError(f"{name} is a virtual machine; only a container can be a small node")
 
     def _check_layout(self) -> None:
         if self.layout == "stock" and len(self.nodes) > 1:
@@ -140,6 +156,14 @@ class Spec:
     @property
     def nodes(self) -> tuple[Node, ...]:
         return self.control_plane_nodes + self.worker_nodes
+
+    @property
+    def with_memory_limit(self) -> tuple[str, ...]:
+        return self.small_nodes if self.memory_mib else ()
+
+    @property
+    def with_own_disk(self) -> tuple[str, ...]:
+        return self.small_nodes if self.disk_gib else ()
 
     @property
     def has_own_cni(self) -> bool:
@@ -197,4 +221,5 @@ class Spec:
         """The spec that `to_json` has written."""
         fields: dict[str, Any] = json.loads(text)
         version, also = Version.parse(fields.pop("version")), fields.pop("also")
+        fields["small_nodes"] = tuple(fields.get("small_nodes", cls.small_nodes))
         return cls(version=version, also=tuple(Version.parse(other) for other in also), **fields)

@@ -2,6 +2,7 @@
 
 import json
 
+from tests.lab.in_cluster_probe import ObjectPool, object_names
 from tests.lab.probe import Request, report
 
 
@@ -22,6 +23,18 @@ def test_a_failure_counts_again_when_the_one_before_failed_too() -> None:
     requests = [Request(number, 0.1, failure) for number, failure in enumerate(failures)]
     assert report("read", requests).failed_again == 2
     assert report("read", requests[:3]).failed_again == 0
+
+
+def test_the_object_of_a_write_in_flight_is_not_used_again() -> None:
+    objects = ObjectPool(["a", "b"])
+    with objects.borrow() as waiting:
+        for _ in range(3):
+            with objects.borrow() as name:
+                assert name != waiting
+
+
+def test_probes_on_two_nodes_share_no_objects() -> None:
+    assert set(object_names("w1", 0.25)).isdisjoint(object_names("cp1", 0.25))
 
 
 def test_no_requests_are_no_failures() -> None:

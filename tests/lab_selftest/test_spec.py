@@ -18,6 +18,20 @@ def test_a_saved_spec_is_loaded_unchanged() -> None:
     assert Spec.from_json(spec.to_json()) == spec
 
 
+def test_only_small_nodes_have_limits() -> None:
+    spec = Spec(small_nodes=("cp2", "w1"), memory_mib=2048)
+    assert (spec.with_memory_limit, spec.with_own_disk) == (("cp2", "w1"), ())
+    assert Spec.from_json(spec.to_json()) == spec
+
+
+@pytest.mark.parametrize(
+    ("node", "gib", "error"), [("w9", 9, "no node w9"), ("m1", 9, "virtual machine"), ("cp1", -1, "positive")]
+)
+def test_impossible_small_nodes_are_refused(node: str, gib: int, error: str) -> None:
+    with pytest.raises(ValueError, match=error):
+        Spec(virtual_machines=1, small_nodes=(node,), disk_gib=gib)
+
+
 def test_the_endpoint_is_the_load_balancer_or_the_only_control_plane() -> None:
     assert Spec(1, 1).endpoint == "10.99.0.1:6443"
     assert Spec(1, 1, load_balancer=False).endpoint == "10.99.0.11:6443"
