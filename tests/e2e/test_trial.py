@@ -282,6 +282,14 @@ def test_events_may_have_an_etcd_of_their_own(lab):
     assert (code, "not read: events, which --etcd-servers-overrides keeps elsewhere" in told) == (0, True), told
 
 
+def test_an_etcd_with_a_quota_below_its_data_is_named(lab):
+    """The running etcd has a higher quota than kubeadm-config, from which kubeadm writes the new manifest."""
+    lower_quota = flag("etcd", "quota-backend-bytes", str(128 * 1024))
+    with config_map(lab, "kubeadm-config", "ClusterConfiguration", lower_quota):
+        code, told = try_control_plane(lab)
+    assert (code, "rejects writes" in told, "database space exceeded" in told) == (1, True, True), told
+
+
 def test_an_object_that_cannot_be_read_is_named(lab):
     key = "/registry/resourcequotas/default/broken"
     lab.run("cp1", f"{ETCDCTL} put {key} 'no object at all'")

@@ -1,146 +1,161 @@
-"""What the trial of a control plane costs it, with the data of a new cluster and with 1 GiB."""
+"""Trials on a control plane node with 11 GiB of memory, a slow disk, and 800 MiB of Secrets.
+
+The tests share one cluster. A trial that has passed is not repeated, so the tests that end one come first.
+"""
 
 from __future__ import annotations
 
-import re
-import threading
-import time
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
-from dataclasses import dataclass
-from pathlib import Path
+from contextlib import contextmanager
 
 import pytest
 
-from tests.e2e.support.actions import FENCE, config_map, one_control_plane, try_control_plane
+from tests.e2e.support.background_client import in_background
+from tests.e2e.support.bystanders import unharmed
+from tests.e2e.support.clusters import DOWNLOADED_HOP, new_cluster
 from tests.e2e.support.figures import figure, show
+from tests.e2e.support.operator import WAIVER, Operator
+from tests.e2e.support.trial_processes import watching_trials
+from tests.lab import etcd_data, faults, memory
+from tests.lab.until import until
+from tests.support.output import lines_with
 
 pytestmark = pytest.mark.before_release
 SCENARIO = {
-    "proves": "During a trial with 1 GiB of data on an idle machine, no request fails and no component restarts.",
-    "nodes": ["1+0"],
-    "versions": "v1.36 to v1.37",
+    "proves": (
+        "During a trial with 800 MiB of Secrets, 11 GiB of memory and a slow disk, no request from a pod fails and "
+        "nothing restarts, even if memory runs out."
+    ),
+    "nodes": ["1+1"],
+    "versions": "v1.33 to v1.34",
     "alone": True,
 }
 
-COMPONENTS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
-MIB = 2**20
-OBJECT = 1_000_000
-# With 2 GiB, the live control plane can leave too little of 24 GiB of memory, and the trial is then skipped.
-DATA = 1024 * MIB
-QUOTA = {"name": "quota-backend-bytes", "value": str(DATA // 2)}
-METRICS = 'curl --silent --fail http://127.0.0.1:2381/metrics | awk \'$1 == "{}" {{ printf "%.0f", $2 }}\''
+SECRETS_MIB = 800
+# Besides etcd's database. This is enough for the node, but not for a trial as well.
+LEFT_MIB = 600
+STEP_MIB = 40
 
 
 @pytest.fixture(scope="module")
 def lab():
-    with one_control_plane("the size of a trial") as cluster:
+    with new_cluster("the size of a trial", 1, 1, memory_mib=11 * 1024, disk_gib=30, **DOWNLOADED_HOP) as cluster:
+        etcd_data.fill(cluster.api, SECRETS_MIB)
+        cluster.wait_ready()
+        cluster.wait_settled()
+        size = database_mib(cluster)
+        figure("etcd's database", size, "MiB", "reported")
+        assert size >= SECRETS_MIB
         yield cluster
 
 
-@dataclass(frozen=True)
-class Cost:
-    """What one trial took, and what happened to the cluster meanwhile."""
-
-    told: str
-    seconds: float
-    memory_mib: int
-    """the most that each new program had, summed"""
-    disk_mib: int
-    requests: int
-    failed: int
-    longest_gap: float
-    restarted: list[str]
+@pytest.fixture(scope="module")
+def operator(lab, tmp_path_factory):
+    return Operator(lab, tmp_path_factory.mktemp("operator") / "state")
 
 
-def metric(lab, name):
-    return int(lab.run("cp1", METRICS.format(name)).out)
+@pytest.fixture(scope="module")
+def plan(operator):
+    return str(operator.plan(operator.state.with_name("p.yaml"), *WAIVER))
 
 
-class Disk(threading.Thread):
-    """Watches how large the private disk of a trial gets."""
-
-    def __init__(self):
-        super().__init__(daemon=True)
-        self.mib = 0
-        self.ended = threading.Event()
-
-    def run(self):
-        while not self.ended.wait(0.2):
-            for file in Path("/sys/block").glob("loop*/loop/backing_file"):
-                # loop devices belong to the machine, and may be detached at any moment
-                with suppress(OSError):
-                    if f"{FENCE.run}/private-disk" in file.read_text():
-                        self.mib = max(self.mib, int((file.parents[1] / "size").read_text()) * 512 // MIB)
+def etcd_metric(lab, prefix):
+    metrics = lab.run("cp1", "curl --silent --fail http://127.0.0.1:2381/metrics").out
+    return sum(int(float(line.split()[-1])) for line in metrics.splitlines() if line.startswith(prefix))
 
 
-def process_ids(lab):
-    """The process of each live component. A trial's own processes are younger."""
-    return {name: lab.run("cp1", f"pgrep -of '^{name} '", check=False).out for name in COMPONENTS}
+def database_mib(lab):
+    return etcd_metric(lab, "etcd_mvcc_db_total_size_in_bytes ") // 2**20
 
 
-def measure(lab):
-    before = process_ids(lab)
-    assert all(before.values()), before
-    disk = Disk()
-    disk.start()
-    with lab.probe() as probe:
-        began = time.monotonic()
-        code, told = try_control_plane(lab)
-        seconds = time.monotonic() - began
-    disk.ended.set()
-    show(probe.read.line())
-    show(probe.write.line())
-    found = re.search(r"Tried: .* (\d+) MiB\)", told)
-    assert (code, bool(found)) == (0, True), told
-    return Cost(
-        told=told,
-        seconds=seconds,
-        memory_mib=int(found.group(1)),
-        disk_mib=disk.mib,
-        requests=probe.read.requests + probe.write.requests,
-        failed=probe.read.failures + probe.write.failures,
-        longest_gap=max(probe.read.longest_gap, probe.write.longest_gap),
-        restarted=[name for name, pid in process_ids(lab).items() if pid != before[name]],
-    )
+def snapshots(lab):
+    return etcd_metric(lab, 'grpc_server_started_total{grpc_method="Snapshot"')
 
 
-def fill(lab):
-    """Write ConfigMaps until etcd's database has the size."""
-    text = "x" * OBJECT
-    path = "/api/v1/namespaces/default/configmaps"
-
-    def write(number):
-        lab.api.must("POST", path, {"metadata": {"name": f"large-{number}"}, "data": {"text": text}})
-
-    with ThreadPoolExecutor(4) as pool:
-        list(pool.map(write, range(DATA // OBJECT + 1)))
-    assert metric(lab, "etcd_mvcc_db_total_size_in_bytes") >= DATA
-
-
-def lower_quota(config):
-    config["etcd"]["local"]["extraArgs"] = [QUOTA]
+@contextmanager
+def observed(operator, case, *words):
+    """Start a command that must run one trial, and harm nobody. Yields the client and the node's trials."""
+    lab = operator.lab
+    # If an earlier test has failed, its trial may have passed.
+    lab.run("cp1", f"rm -f /var/lib/upgrade-cp/keep-*/tried-{max(lab.spec.versions)}")
+    with unharmed(lab, case), watching_trials(lab, "cp1") as trials, in_background(operator, *words) as client:
+        yield client, trials
+        show(f"{case}: the trial used {trials.peak_mib} MiB, and {trials.least_available_mib} MiB stayed available")
+    assert len(trials.units) == 1
 
 
-def test_a_large_database_is_tried_beside_a_healthy_cluster(lab):
-    small = measure(lab)
-    fill(lab)
-    lab.wait_ready()
+@contextmanager
+def out_of_memory(lab, trials):
+    """Take up to 400 MiB a second until the trial ends, but never what the node needs without it."""
+    needed = database_mib(lab) + LEFT_MIB
+    with faults.memory_hog(lab, "cp1") as allocate:
+
+        def grow():
+            if memory.available_mib(lab.place, "cp1") + trials.anonymous_mib() - STEP_MIB >= needed:
+                allocate(STEP_MIB)
+            return trials.running()
+
+        until("the end of the trial", 300, grow, every=0.1)
+        yield
+
+
+def test_sigterm_ends_a_trial_within_seconds(operator, plan):
+    with observed(operator, "SIGTERM", "prepare", plan) as (client, trials):
+        trials.await_process("etcd", client)
+        client.process.terminate()
+        seconds = trials.await_end()
+        code = client.wait()
+    figure("SIGTERM: time until the trial ended", seconds, "s", "10")
+    assert code == 8, client.output
+    assert seconds <= 10
+
+
+def test_the_node_ends_a_trial_without_the_client_when_memory_runs_out(lab, operator, plan):
+    with observed(operator, "no memory and no client", "prepare", plan) as (client, trials):
+        trials.await_process("etcd", client)
+        client.process.kill()
+        with out_of_memory(lab, trials):
+            code, output = trials.result()
+    reasons = lines_with(output, "Not tried:", "memory")
+    show(f"the action exited with {code}: {reasons}")
+    assert (code, bool(reasons)) == (0, True), output
+
+
+def test_prepare_skips_the_trial_with_a_warning_when_memory_runs_out(lab, operator, plan):
+    with observed(operator, "no memory", "prepare", plan) as (client, trials):
+        trials.await_process("etcd", client)
+        with out_of_memory(lab, trials):
+            code = client.wait()
+    assert code == 0, client.output
+    assert lines_with(client.output, "Not tried:", "memory")
+    assert lines_with(client.output, "warning", "skipped a trial on cp1")
+
+
+def test_the_trial_and_the_forecast_pass_with_one_snapshot(lab, operator, plan):
+    before = snapshots(lab)
+    with observed(operator, "a whole trial", "prepare", plan) as (client, trials):
+        code = client.wait()
+    taken = snapshots(lab) - before
+    figure("a whole trial: anonymous memory", trials.peak_mib, "MiB", str(3 * database_mib(lab) + 512))
+    figure("a whole trial: snapshots", taken, "", "1")
+    assert code == 0, client.output
+    assert lines_with(client.output, "Tried:", "API server")
+    assert not lines_with(client.output, "warning: skipped", "forecast")
+    assert taken == 1
+
+
+def test_a_rollback_stops_when_memory_runs_out_during_its_trial(lab, operator, plan, tmp_path):
+    with in_background(operator, "apply", plan, "--yes", "--pause-after", "add-ons") as client:
+        assert client.wait() == 8, client.output
+    operator.run("abort")
     lab.wait_settled()
-    large = measure(lab)
-    for size, cost in (("a new cluster's data", small), ("1 GiB", large)):
-        figure(f"trial with {size}: time", cost.seconds, "s", "")
-        figure(f"trial with {size}: memory", cost.memory_mib, "MiB", "")
-        figure(f"trial with {size}: room on the disk", cost.disk_mib, "MiB", "")
-        figure(f"trial with {size}: API requests that failed, of {cost.requests}", cost.failed, "", "0")
-        figure(f"trial with {size}: longest time without a successful request", cost.longest_gap, "s", "")
-    assert (small.failed, small.restarted) == (0, [])
-    assert (large.failed, large.restarted) == (0, [])
+    rollback = tmp_path / "rollback.yaml"
+    rollback.write_text(operator.run("rollback", *WAIVER).stdout)
 
-
-def test_an_etcd_with_a_quota_below_its_data_is_named(lab):
-    """The running etcd has a higher quota than kubeadm-config, from which kubeadm writes the new manifest."""
-    assert metric(lab, "etcd_mvcc_db_total_size_in_bytes") >= DATA
-    with config_map(lab, "kubeadm-config", "ClusterConfiguration", lower_quota):
-        code, told = try_control_plane(lab)
-    assert (code, "rejects writes" in told, "database space exceeded" in told) == (1, True, True), told
+    with observed(operator, "no memory in a rollback", "apply", str(rollback), "--yes") as (client, trials):
+        trials.await_process("etcd", client)
+        with out_of_memory(lab, trials):
+            code = client.wait()
+    assert code == 5, client.output
+    assert "memory" in client.output
+    assert "--no-trial" in client.output
+    assert lab.api.get("/version")["gitVersion"] == str(max(lab.spec.versions))

@@ -7,7 +7,7 @@ import re
 import shutil
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 
 from tests.e2e.support.operator import FROM, TO
 from tests.effects.recording import recorded
@@ -21,6 +21,8 @@ from tests.lab.versions import Version
 SOURCE = os.environ.get("LAB_SOURCE", Version.parse(TO).minor_name)
 # The `source` of a scenario that needs the real differences between minor versions, such as those of etcd.
 OWN_SOURCES = ""
+# The newest two real releases for which Kubernetes need not be compiled.
+DOWNLOADED_HOP = {"version": Version(1, 33, 4), "also": (Version(1, 34, 3),), "source": OWN_SOURCES}
 
 
 @contextmanager
@@ -28,20 +30,22 @@ def new_cluster(purpose: str, control_planes: int, workers: int, **spec) -> Iter
     """By default it runs FROM, can install TO, and has a load balancer only if it needs one.
 
     At the end, it fails if the plugin has changed anything that `show --node` does not list. A test that replaces the
-    API server's audit flags passes `audit=False`.
+    API server's audit flags passes `audit=False`. A cluster with `disk_gib` is not checked, because the recorder
+    watches only the shared disk, and would make all nodes wait for one that stalls.
     """
     defaults = {
         "version": Version.parse(FROM),
         "also": (Version.parse(TO),),
         "source": SOURCE,
         "load_balancer": control_planes > 1,
-        "audit": spec.get("layout") != "stock",  # the disk of a virtual machine cannot be read while it runs
+        # the disk of a virtual machine cannot be read while it runs
+        "audit": spec.get("layout") != "stock" and not spec.get("disk_gib"),
     }
     lab = Lab(Spec(control_planes, workers, **(defaults | spec)))
     with lab.hold(purpose):
         try:
             lab.up()
-            with recorded(lab, purpose):
+            with nullcontext() if lab.spec.with_own_disk else recorded(lab, purpose):
                 yield lab
         except Exception:
             save_logs(purpose)
