@@ -39,6 +39,7 @@ STEP_MIB = 40
 @pytest.fixture(scope="module")
 def lab():
     with new_cluster("the size of a trial", 1, 1, memory_mib=11 * 1024, disk_gib=30, **DOWNLOADED_HOP) as cluster:
+        etcd_data.keep_cached(cluster)
         etcd_data.fill(cluster.api, SECRETS_MIB)
         cluster.wait_ready()
         cluster.wait_settled()
@@ -144,6 +145,8 @@ def test_the_trial_and_the_forecast_pass_with_one_snapshot(lab, operator, plan):
 
 
 def test_a_rollback_stops_when_memory_runs_out_during_its_trial(lab, operator, plan, tmp_path):
+    # With this much data, a control plane that has just restarted can use 11 GiB by itself.
+    lab.resize_memory(16 * 1024)
     with in_background(operator, "apply", plan, "--yes", "--pause-after", "add-ons") as client:
         assert client.wait() == 8, client.output
     operator.run("abort")

@@ -125,6 +125,7 @@ def _memory(args: argparse.Namespace) -> int:
 def _fill(args: argparse.Namespace) -> int:
     lab = Lab.current()
     refuse_if_held(lab.place.hold, os.environ)
+    etcd_data.keep_cached(lab)
     etcd_data.fill(lab.api, args.mib, args.objects)
     return 0
 

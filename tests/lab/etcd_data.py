@@ -8,8 +8,23 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
 from tests.lab.api import Api
+from tests.lab.lab import Lab
 
 NAMESPACE = "lab-data"
+UNIT = "lab-etcd-cache"
+TOUCH_PAGES = """
+import mmap, pathlib, time
+database, mapped = pathlib.Path("/var/lib/etcd/member/snap/db"), None
+while True:
+    status = database.stat()
+    if mapped != (status.st_ino, status.st_size):
+        with database.open() as file:
+            pages, mapped = mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ), (status.st_ino, status.st_size)
+    available = int(pathlib.Path("/proc/meminfo").read_text().partition("MemAvailable:")[2].split()[0]) * 1024
+    if available > len(pages):
+        pages[:: mmap.PAGESIZE]
+    time.sleep(0.5)
+"""
 
 
 @dataclass(frozen=True)
@@ -32,6 +47,19 @@ def _settings() -> dict[str, str]:
 
 
 SHAPES = {"large": Shape("secrets", 256, _helm_release, 3), "small": Shape("configmaps", 2, _settings, 16)}
+
+
+def keep_cached(lab: Lab) -> None:
+    """Keep etcd's database in the page cache of nodes with a slow disk, as long as it fits, until they reboot.
+
+    Some machines evict idle pages even though they have free memory. Every compaction then reads the database from
+    the disk page by page, and blocks writes for minutes.
+    """
+    start = f"systemd-run --quiet --unit={UNIT} -p Restart=always -p RestartSec=3 python3 /run/{UNIT}.py"
+    script = f"cat >/run/{UNIT}.py <<'END'{TOUCH_PAGES}END\nsystemctl is-active {UNIT} || {start}"
+    for node in lab.spec.control_plane_nodes:
+        if node.name in lab.spec.with_own_disk:
+            lab.run(node.name, script)
 
 
 def fill(api: Api, mib: int, shape: str = "large") -> None:
