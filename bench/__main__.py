@@ -7,7 +7,7 @@ import sys
 
 from bench.figures import log
 
-PARTS = ("start", "scale_plan_file", "scale_apply", "ssh_25", "scale_plan", "forecast")
+PARTS = ("start", "scale_plan_file", "scale_apply", "api_load", "ssh_25", "scale_plan", "forecast")
 
 
 def main(parts: tuple[str, ...] = PARTS) -> int:

@@ -29,16 +29,16 @@ def known_nodes(nodes: Sequence[NodeObject]) -> KnownNodes:
     return KnownNodes(tuple(one for one in roles if roles[one]), tuple(one for one in roles if not roles[one]))
 
 
-async def read_nodes(cluster: Cluster) -> tuple[NodeObject, ...]:
+async def read_nodes(cluster: Cluster, labels: str = "") -> tuple[NodeObject, ...]:
     """All Nodes with a machine behind them, sorted by name. Raises PreflightError if a control plane has no kubelet
     version.
     """
-    return (await read_nodes_apart(cluster))[0]
+    return (await read_nodes_apart(cluster, labels))[0]
 
 
-async def read_nodes_apart(cluster: Cluster) -> tuple[tuple[NodeObject, ...], tuple[str, ...]]:
+async def read_nodes_apart(cluster: Cluster, labels: str = "") -> tuple[tuple[NodeObject, ...], tuple[str, ...]]:
     """Like read_nodes, but also return the names of virtual nodes, which have no real kubelet."""
-    found = await cluster.list_mapped(_PATH, _real_or_name, shape=NodeShape)
+    found = await cluster.list_mapped(_PATH, _real_or_name, shape=NodeShape, labels=labels)
     real = [node for node in found if isinstance(node, NodeObject)]
     virtual = [name for name in found if isinstance(name, str)]
     return tuple(sorted(real, key=lambda node: node.name)), tuple(sorted(virtual))

@@ -169,6 +169,8 @@ class PdbMatcher:
 
     budget: Pdb
     selects: Selector
+    labels: str = ""
+    """a label selector for a list that has at least its pods"""
 
 
 async def read_pdbs(cluster: Cluster, namespace: str = "") -> Maybe[tuple[PdbMatcher, ...]]:
@@ -198,10 +200,16 @@ def pdb_matcher(raw: Json) -> PdbMatcher:
     metadata = raw["metadata"]
     namespace, name = metadata["namespace"], metadata["name"]
     try:
-        return PdbMatcher(_budget(namespace, name, raw), selector(raw["spec"].get("selector")))
+        chosen = raw["spec"].get("selector")
+        return PdbMatcher(_budget(namespace, name, raw), selector(chosen), match_labels(chosen or {}))
     except (KeyError, TypeError, ValueError, AttributeError) as error:
         trouble = f"it cannot be read: {error!r}"
         return PdbMatcher(Pdb(namespace=namespace, name=name, rule="", trouble=trouble), lambda _: False)
+
+
+def match_labels(raw: Json) -> str:
+    """The `matchLabels` of a LabelSelector, for a list request."""
+    return ",".join(f"{key}={value}" for key, value in (raw.get("matchLabels") or {}).items())
 
 
 def selector(raw: Json | None) -> Selector:

@@ -177,6 +177,7 @@ class ReplicaShape(TypedDict, total=False):
 
 
 class _OwnerSpec(TypedDict, total=False):
+    selector: dict[str, Any] | None
     replicas: int
     strategy: dict[str, Any] | None
     updateStrategy: dict[str, Any] | None

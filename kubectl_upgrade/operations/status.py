@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from math import inf
 
 from kubectl_upgrade.engine.preflight.examine import require_planned_cluster
 from kubectl_upgrade.engine.resume.evidence import phase_without_plan
@@ -17,7 +18,7 @@ from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.engine.run_state.retry import retry_api, unanswered
 from kubectl_upgrade.facts.gather import MANY_WORKERS, sample
 from kubectl_upgrade.facts.kubeadm_config import PATH, emulation
-from kubectl_upgrade.facts.nodes import read_nodes
+from kubectl_upgrade.facts.nodes import read_node, read_nodes
 from kubectl_upgrade.facts.pods import read_static_pods
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import AccessError, ApiError
@@ -37,6 +38,7 @@ from kubectl_upgrade.steps.hooks import MOMENTS
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.world import Cluster, KnownRun, Machine, World
 
+_ALL_NODES_SECONDS = 60
 _FACTS = ("run", "last-output")
 
 
@@ -113,7 +115,29 @@ class FirstStep:
     """the upgrade should be made final, or be rolled back, by then"""
 
 
-async def status_of(world: World, plan: Plan | None = None) -> Status:
+@dataclass(slots=True)
+class ShownNodes:
+    """Lets a repeated status read only the Nodes that it shows, because a list of all Nodes is expensive."""
+
+    _names: frozenset[str] = frozenset()
+    _listed_at: float = -inf
+
+    async def read(self, world: World, *, has_run: bool) -> tuple[NodeObject, ...]:
+        """At least the Nodes that have a run's label, and those that were shown last."""
+        now = world.clock.monotonic()
+        if not has_run or now - self._listed_at >= _ALL_NODES_SECONDS:
+            nodes, self._listed_at = await read_nodes(world.cluster), now
+        else:
+            labelled = await read_nodes(world.cluster, RUN_LABEL)
+            others = [
+                await read_node(world.cluster, name) for name in sorted(self._names - {one.name for one in labelled})
+            ]
+            nodes = tuple(sorted((*labelled, *filter(None, others)), key=lambda node: node.name))
+        self._names = frozenset(node.name for node in nodes if _is_relevant(node))
+        return nodes
+
+
+async def status_of(world: World, plan: Plan | None = None, shown: ShownNodes | None = None) -> Status:
     """Ask the API server, then the nodes. If it is down, the nodes come from `plan`, or from this machine's unfinished
     run.
 
@@ -126,7 +150,7 @@ async def status_of(world: World, plan: Plan | None = None) -> Status:
     emulating: FirstStep | None = None
     try:
         held = await retry_api(world.clock, lambda: lock.holder(world.cluster), STATUS_SECONDS)
-        nodes = await read_nodes(world.cluster)
+        nodes = await (shown or ShownNodes()).read(world, has_run=held is not None)
         uid = (await world.cluster.get(NAMESPACE))["metadata"]["uid"]
         if plan is not None:
             require_planned_cluster(plan, uid)

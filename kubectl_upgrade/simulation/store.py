@@ -66,8 +66,8 @@ class Store:
         found = [
             obj
             for obj in self._candidates(at, terms)
-            if all(has_field(obj, field, value) == equal for field, value, equal in terms)
-            and all(test(obj["metadata"].get("labels", {})) for test in tests)
+            if all(test(obj["metadata"].get("labels", {})) for test in tests)
+            and all(has_field(obj, field, value) == equal for field, value, equal in terms)
         ]
         return sorted(found, key=_key)
 
@@ -176,8 +176,8 @@ class Store:
     def _candidates(self, at: Location, terms: list[tuple[str, str, bool]]) -> Iterable[Json]:
         node = next((value for field, value, equal in terms if field == "spec.nodeName" and equal), "")
         name = next((value for field, value, equal in terms if field == "metadata.name" and equal), "")
-        if name and not RESOURCES[at.collection][1]:
-            return filter(None, [self.find(at.collection, name)])
+        if name and (at.namespace or not RESOURCES[at.collection][1]):
+            return filter(None, [self.find(at.collection, name, at.namespace)])
         if at.collection == PODS and node:
             pods = self.pods_on(node)
             return [pod for pod in pods if at.namespace in {"", pod["metadata"]["namespace"]}]

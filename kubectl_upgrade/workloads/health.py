@@ -93,6 +93,8 @@ class Replica(NamedTuple):
     """since when it has been failing, in seconds since 1970; 0 if it is Ready or does not say"""
     of_rollout: bool = False
     """it belongs to an Argo Rollout, which may send all traffic to one of its revisions"""
+    ready_at: float = 0
+    """since when it has been Ready, in seconds since 1970; 0 if it is not, or does not say"""
 
     @property
     def awaited(self) -> AwaitedPod:
@@ -132,6 +134,8 @@ class Owner:
     """its controller has replaced all old pods, which it only does if the new ones become Ready"""
     generation: int = 0
     """of a StatefulSet or DaemonSet"""
+    match_labels: frozenset[tuple[str, str]] = field(default=frozenset(), compare=False)
+    """the labels that its selector requires of the pods of every revision"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

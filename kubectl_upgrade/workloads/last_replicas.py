@@ -22,13 +22,14 @@ from kubectl_upgrade.workloads.holds import Hold, majority, minimum_ready
 from kubectl_upgrade.workloads.read_health import HealthReader
 from kubectl_upgrade.workloads.regressions import why_not_ready
 from kubectl_upgrade.workloads.replicas import replica
+from kubectl_upgrade.workloads.shared_list import SharedSelection
 from kubectl_upgrade.world import Json
 
-# drains within this time share one list of a namespace's pods
+# drains within this time share one list of a workload's pods
 _SHARE_SECONDS = 1.0
 # how long an operator may take to create the replacement of a pod that is gone
 _RECREATE_SECONDS = 30.0
-# A held pod's namespace is listed again after this share of the time that its drain has taken, up to the longest pause.
+# A held pod's workload is listed again after this share of the time that its drain has taken, up to the longest pause.
 _PAUSE_SHARE, _LONGEST_PAUSE = 0.05, 10.0
 # after this, a count no longer allows any eviction
 _OLDEST_COUNT_SECONDS = 300.0
@@ -96,8 +97,12 @@ class LastReplicas:
     """uids of pods that drains may evict"""
     _drains: dict[str, _Drain] = field(default_factory=dict)
     """by node, in the order in which they made their first claims"""
-    _listed: dict[str, tuple[float, Health | None]] = field(default_factory=dict)
+    _listed: dict[Workload, tuple[float, Health | None]] = field(default_factory=dict)
     _one_at_a_time: asyncio.Lock = field(default_factory=asyncio.Lock)
+    _pods: SharedSelection[Workload, Health | None] = field(init=False)
+
+    def __post_init__(self) -> None:
+        self._pods = SharedSelection(self.health.world.clock, self.health.pods_of, every_seconds=0)
 
     def observe(self, health: Health) -> None:
         """Count the replicas in a list of pods."""
@@ -175,7 +180,7 @@ class LastReplicas:
         return pod.uid not in drain.members and count.has_spare(self.health.world.clock.monotonic())
 
     async def _hold(self, pod: Replica, drain: _Drain, *, overdue: bool) -> Hold | None:
-        workload, health = pod.workload, await self._pods_in(pod.workload.namespace)
+        workload, health = pod.workload, await self._pods_of(pod.workload)
         if health is None:
             return None
         count, is_member = self._counts.setdefault(workload, _Count()), pod.uid in drain.members
@@ -277,15 +282,16 @@ class LastReplicas:
             for node in await read_nodes(self.health.world.cluster)
         )
 
-    async def _pods_in(self, namespace: str) -> Health | None:
+    async def _pods_of(self, workload: Workload) -> Health | None:
+        """On a slow API server, this waits for its turn to list. It never falls back on an older list."""
         clock = self.health.world.clock
-        self._listed = {name: one for name, one in self._listed.items() if clock.monotonic() - one[0] < _SHARE_SECONDS}
-        if namespace not in self._listed:
-            health = await self.health.namespace(namespace)
-            self._listed[namespace] = clock.monotonic(), health
+        self._listed = {key: one for key, one in self._listed.items() if clock.monotonic() - one[0] < _SHARE_SECONDS}
+        if workload not in self._listed:
+            health = await self._pods.fresh([workload])
+            self._listed |= dict.fromkeys(health.instances if health else [workload], (clock.monotonic(), health))
             if health is not None:
                 self.observe(health)
-        return self._listed[namespace][1]
+        return self._listed[workload][1]
 
     def _serving(self, workload: Workload, health: Health) -> list[Replica]:
         return [one for one in health.live(workload) if one.ready and one.uid not in self._claimed]

@@ -6,7 +6,7 @@ import asyncio
 from collections import Counter, defaultdict
 from collections.abc import Awaitable, Callable, Collection, Container, Iterable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain
 from operator import itemgetter
@@ -14,12 +14,13 @@ from typing import Any, TypeVar
 
 from kubectl_upgrade.facts.declared_times import probe_seconds, start_seconds
 from kubectl_upgrade.facts.forbidden import FORBIDDEN, if_there
-from kubectl_upgrade.facts.pods import UNFINISHED
+from kubectl_upgrade.facts.pods import UNFINISHED, PdbMatcher, read_pdbs
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.facts.shapes import NodeHealthShape, OwnerShape, ReplicaShape
 from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.errors import ApiError, NotFoundError
 from kubectl_upgrade.model.facts import HostFacts
+from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.workloads.health import (
     API_SERVICE,
     CONDITION,
@@ -41,6 +42,7 @@ from kubectl_upgrade.workloads.health import (
 )
 from kubectl_upgrade.workloads.infrastructure import api_service, csi_drivers, dra_driver, node_health
 from kubectl_upgrade.workloads.node_record import NodeState, has_finished, replaces
+from kubectl_upgrade.workloads.pod_selectors import PodSelectors
 from kubectl_upgrade.workloads.replicas import (
     OWNER_RESOURCES,
     combine_owners,
@@ -50,6 +52,7 @@ from kubectl_upgrade.workloads.replicas import (
     replica,
     with_deployment,
 )
+from kubectl_upgrade.workloads.shared_list import SharedList
 from kubectl_upgrade.world import Json, Machine, World
 
 T = TypeVar("T")
@@ -73,7 +76,7 @@ _NEEDED_FOR = {
 }
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@dataclass(slots=True, kw_only=True)
 class HealthReader:
     """Reads the health of one cluster. Skips resources that RBAC does not let us list, and raises other errors."""
 
@@ -82,6 +85,12 @@ class HealthReader:
     control_planes: Sequence[Machine]
     notify: Callable[[str], None]
     """prints a line, unless it was printed before"""
+    pdbs: SharedList[Maybe[tuple[PdbMatcher, ...]]] = field(init=False)
+    """all PodDisruptionBudgets"""
+    _selectors: PodSelectors = field(default_factory=PodSelectors)
+
+    def __post_init__(self) -> None:
+        self.pdbs = SharedList(self.world.clock, lambda: read_pdbs(self.world.cluster), every_seconds=0)
 
     async def cluster(self, baseline: Baseline | None = None) -> Health:
         """The whole cluster. Owners are read where pods of the baseline are missing."""
@@ -109,6 +118,7 @@ class HealthReader:
             ),
             in_process=frozenset(one.name for one in nodes if one.labelled_by == self.short_run_id),
         )
+        self._selectors.note_namespaces(health)
         return await self.with_owners(health, baseline.served, {one.name for one in nodes}) if baseline else health
 
     async def node(self, name: str, drivers_of: Container[str] = (CSI_DRIVER, DRA_DRIVER)) -> NodeState | None:
@@ -138,17 +148,45 @@ class HealthReader:
         )
         return NodeState(name=name, node=node, pods=pods or (), health=health)
 
-    async def namespaces(self, names: Collection[str]) -> Health | None:
-        """The pods of these namespaces, and possibly of others; None if RBAC does not let us list them."""
-        paths = [f"/api/v1/namespaces/{name}/pods" for name in sorted(names)]
-        paths = paths if len(paths) <= _MOST_NAMESPACES else [_PODS]
-        lists: list[Any] = []
-        for first in range(0, len(paths), _LISTS_AT_ONCE):
-            lists += await _all(*map(self._pods, paths[first : first + _LISTS_AT_ONCE]))
-        return None if None in lists else Health(instances=_grouped(chain.from_iterable(lists)))
+    async def pods_of(self, workloads: Collection[Workload]) -> Health | None:
+        """All pods of these workloads, and possibly all of some others; None if RBAC does not let us list them."""
+        by_namespace: defaultdict[str, list[Workload]] = defaultdict(list)
+        for workload in sorted(workloads):
+            by_namespace[workload.namespace].append(workload)
+        if len(by_namespace) > _MOST_NAMESPACES:
+            lists = [await self._pods(_PODS)]
+        else:
+            unknown = self._selectors.unknown(workloads)
+            unreadable = set(unknown) - (await self.owners(unknown)).keys()
+            self._selectors.note_owners(dict.fromkeys(unreadable, Owner(replicas=0)))
+            lists = await _in_batches([partial(self._pods_in, *one) for one in by_namespace.items()])
+        if None in lists:
+            return None
+        return Health(instances={**dict.fromkeys(workloads, ()), **_grouped(chain.from_iterable(filter(None, lists)))})
+
+    async def _pods_in(self, namespace: str, workloads: Collection[Workload]) -> Sequence[Replica] | None:
+        path = f"/api/v1/namespaces/{namespace}/pods"
+        selected: list[Replica] = []
+        for labels, covered in self._selectors.covering(namespace, workloads).items():
+            selected += [pod for pod in await self._pods(path, labels) or () if pod.workload in covered]
+        # a selector is immutable, but a workload without pods may have been recreated with another one
+        if {pod.workload for pod in selected if not pod.terminating} == set(workloads):
+            return selected
+        return await self._pods(path)
+
+    async def pod(self, unready: Replica) -> Replica | None:
+        """The current state of a pod that was not Ready; None if it is gone. The API server reads a single key."""
+        path, now = f"/api/v1/namespaces/{unready.workload.namespace}/pods", self.world.clock.now().timestamp()
+        fields = f"metadata.name={unready.pod},{UNFINISHED}"
+        found = await self._list(path, partial(replica, now=now), shape=ReplicaShape, fields=fields)
+        return next((one for one in found or () if one.uid == unready.uid), None)
 
     async def with_owners(
-        self, health: Health, served: Mapping[Workload, BaselineEntry], nodes: Iterable[str] = ()
+        self,
+        health: Health,
+        served: Mapping[Workload, BaselineEntry],
+        nodes: Iterable[str] = (),
+        read_owners: Callable[[Collection[Workload]], Awaitable[dict[Workload, Owner]]] | None = None,
     ) -> Health:
         """Add the owners of workloads that may have been scaled down or redeployed, or that cannot create pods."""
         existing = frozenset(nodes)
@@ -163,7 +201,7 @@ class HealthReader:
 
         readable = (one for one in served if one.kind in OWNER_RESOURCES and one.kind not in health.unread)
         needed = [one for one in readable if needs_owner(one, served[one])]
-        owners = await self.owners(needed)
+        owners = await (read_owners or self.owners)(needed)
         for workload in needed:
             tally = health.tally(workload)
             # without the permission to list ReplicaSets, the pods stand for them
@@ -210,10 +248,6 @@ class HealthReader:
         specs = await self._list(path, itemgetter("spec"), fields=f"metadata.name={name}") if resource else None
         return start_seconds(max(pods or (0,)), specs[0] if specs else {})
 
-    async def namespace(self, name: str) -> Health | None:
-        """The pods of one namespace; None if RBAC does not let us list them."""
-        return await self.namespaces([name])
-
     async def owners(self, workloads: Collection[Workload]) -> dict[Workload, Owner]:
         """The desired state of these workloads, for built-in kinds that we are allowed to list."""
         found: dict[Workload, Owner] = {}
@@ -221,19 +255,21 @@ class HealthReader:
             parts: dict[Workload, list[Owner]] = {w: [] for w in workloads if OWNER_RESOURCES.get(w.kind) == resource}
             namespaces = {workload.namespace for workload in parts}
             scopes = [f"namespaces/{name}/" for name in sorted(namespaces)]
-            if len(scopes) > _LISTS_AT_ONCE:
+            if len(scopes) > _MOST_NAMESPACES:
                 scopes = [""]  # one list for all namespaces
             paths = [f"/apis/apps/v1/{scope}{resource}" for scope in scopes]
-            lists = await _all(*(self._list(path, partial(owner_of, resource), shape=OwnerShape) for path in paths))
+            read = partial(self._list, keep=partial(owner_of, resource), shape=OwnerShape)
+            lists = await _in_batches([partial(read, path) for path in paths])
             if None not in lists:
                 for workload, owner in chain.from_iterable(lists):
-                    parts.get(workload, []).append(owner)
+                    parts.setdefault(workload, []).append(owner)
                 found |= {workload: combine_owners(owners) for workload, owners in parts.items()}
-        return found
+        self._selectors.note_owners(found)
+        return {one: found[one] for one in workloads if one in found}
 
-    async def _pods(self, path: str) -> tuple[Replica, ...] | None:
+    async def _pods(self, path: str, labels: str = "") -> tuple[Replica, ...] | None:
         keep = partial(replica, now=self.world.clock.now().timestamp())
-        return await self._list(path, keep, shape=ReplicaShape, fields=UNFINISHED)
+        return await self._list(path, keep, shape=ReplicaShape, labels=labels, fields=UNFINISHED)
 
     async def deleted_namespaces(self, workloads: Iterable[Workload]) -> set[str]:
         """Those namespaces of these workloads that are being deleted."""
@@ -252,10 +288,16 @@ class HealthReader:
         return ()
 
     async def _list(
-        self, path: str, keep: Callable[[Json], T | None], *, shape: type[Any] = dict, fields: str = ""
+        self,
+        path: str,
+        keep: Callable[[Json], T | None],
+        *,
+        shape: type[Any] = dict,
+        labels: str = "",
+        fields: str = "",
     ) -> tuple[T, ...] | None:
         try:
-            return await self.world.cluster.list_mapped(path, keep, shape=shape, fields=fields)
+            return await self.world.cluster.list_mapped(path, keep, shape=shape, labels=labels, fields=fields)
         except ApiError as error:
             if error.status != FORBIDDEN or error.starting:
                 raise
@@ -283,6 +325,13 @@ async def _all(*requests: Awaitable[Any]) -> list[Any]:
     for answer in answers:
         if isinstance(answer, BaseException):
             raise answer
+    return answers
+
+
+async def _in_batches(requests: Sequence[Callable[[], Awaitable[Any]]]) -> list[Any]:
+    answers = []
+    for first in range(0, len(requests), _LISTS_AT_ONCE):
+        answers += await _all(*(send() for send in requests[first : first + _LISTS_AT_ONCE]))
     return answers
 
 

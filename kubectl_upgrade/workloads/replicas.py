@@ -124,6 +124,7 @@ def instance(pod: Json, now: float) -> Replica | None:
         created=created_at(pod),
         failed_at=0 if ready else _failed_at(pod, crashes),
         of_rollout=_ROLLOUT_HASH in (metadata.get("labels") or {}),
+        ready_at=transition_time(_condition(pod, "Ready")) if ready else 0,
     )
 
 
@@ -242,16 +243,21 @@ def owner_of(resource: str, obj: Json) -> tuple[Workload, Owner]:
         rolled_out = status.get("updatedNumberScheduled") == desired > max(_max_unavailable(obj, desired, 1), 1)
         return Workload(DAEMON_SET, name), Owner(replicas=lacking, rolled_out=rolled_out, generation=generation)
     replicas = 0 if metadata.get("deletionTimestamp") else obj["spec"].get("replicas", 1)
+    required = (obj["spec"].get("selector") or {}).get("matchLabels") or {}
+    labels = frozenset((key, value) for key, value in required.items() if value and key not in _TEMPLATE_HASHES)
     if resource == "statefulsets":
         update = status.get("updateRevision", "")
         rolled_out = status.get("currentRevision") == update
         return Workload(STATEFUL_SET, name), Owner(
-            replicas=replicas, update_revision=update, rolled_out=rolled_out, generation=generation
+            replicas=replicas, update_revision=update, rolled_out=rolled_out, generation=generation, match_labels=labels
         )
     workload, revision = _of_replica_set(metadata["namespace"], metadata["name"], metadata.get("labels") or {})
     revisions = frozenset({revision} if replicas and revision and workload not in ADD_ONS else ())
     return workload, Owner(
-        replicas=replicas, revisions=revisions, failure=reason_and_message(_condition(obj, "ReplicaFailure"))
+        replicas=replicas,
+        revisions=revisions,
+        failure=reason_and_message(_condition(obj, "ReplicaFailure")),
+        match_labels=labels,
     )
 
 
@@ -266,6 +272,7 @@ def combine_owners(owners: Iterable[Owner]) -> Owner:
         by_revision={revision: part.replicas for part in parts for revision in part.revisions},
         rolled_out=any(part.rolled_out for part in parts),
         generation=max((part.generation for part in parts), default=0),
+        match_labels=frozenset.intersection(*(part.match_labels for part in parts)) if parts else frozenset(),
     )
 
 

@@ -37,9 +37,9 @@ _LOG = logging.getLogger(__name__)
 _Parse: TypeAlias = "Callable[[BaseHTTPResponse], Any]"
 _Keep: TypeAlias = "Callable[[Json], T | None]"
 
-# Items per page. Small pages are slow: 5,000 Nodes in pages of 500 take three times as long as in one. The limit still
-# bounds how much the API server holds in memory.
-_PAGE = "5000"
+# Items per page. From v1.31, the first page comes from the watch cache, so most lists should fit into it. Before v1.34,
+# later pages come from etcd, which holds each response in memory. They are as small as kubectl's.
+_PAGE, _LATER_PAGE = "5000", "500"
 _RETRY_AFTER = re.compile(r"[0-9]{1,6}")
 _MERGE_PATCH = "application/merge-patch+json"
 # how often to retry a GET that a busy server has refused; client-go does it as often
@@ -107,7 +107,7 @@ class KubernetesCluster(Cluster):
         try:
             page = await self._page(path, query, shape)
             while page.token:
-                following = self._page(path, {**query, "continue": page.token}, shape)
+                following = self._page(path, {**query, "limit": _LATER_PAGE, "continue": page.token}, shape)
                 page, made = await asyncio.gather(following, self._apply(page, keep))
                 kept += made
             return kept + await self._apply(page, keep)

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from bench import __main__ as program
-from bench import scale_apply
+from bench import api_load, scale_apply
 from bench.figures import median_seconds, print_figure, run_measured
 from bench.scale.fill import collection_path, furnish_node, furnish_pod
 from kubectl_upgrade.simulation import objects
@@ -67,6 +67,14 @@ def test_a_small_apply_has_every_figure(capsys: pytest.CaptureFixture[str]) -> N
     # removal
     assert figures["apply-4-steps"] > 4 * 9
     assert figures["apply-4-virtual-workers"] < figures["apply-4-virtual"]
+
+
+@pytest.mark.slow
+def test_the_load_of_a_small_cluster_is_counted(capsys: pytest.CaptureFixture[str]) -> None:
+    api_load.main(["--workers", "3"])
+    figures = {line["name"]: line["value"] for line in map(json.loads, capsys.readouterr().out.splitlines())}
+    assert figures["api-load-3-pods"] > 1
+    assert figures["api-load-3-requests-per-worker"] > 28  # one for each eviction
 
 
 def test_objects_are_as_large_as_real_ones() -> None:

@@ -62,12 +62,12 @@ def status(
 async def _show(world: World, plan: Plan | None, repair: RepairPlan | None, output: Output, *, watch: bool) -> None:
     if plan is None and repair is None:
         await require_api_or_run(world)
-    from kubectl_upgrade.operations.status import status_from_fences, status_of
+    from kubectl_upgrade.operations.status import ShownNodes, status_from_fences, status_of
 
-    shown = ""
+    shown, nodes = "", ShownNodes()
     while True:
         if repair is None:
-            found = await status_of(world, plan)
+            found = await status_of(world, plan, nodes)
         else:
             found = await status_from_fences(world, [node.machine for node in repair.nodes.values()])
         text = _printed(found, output)

@@ -14,7 +14,8 @@ from kubectl_upgrade.cli.waves.flags import require_no_single_cluster
 from kubectl_upgrade.cli.waves.survey import survey
 from kubectl_upgrade.cli.waves.table import wave_data, wave_table
 
-_POLL_SECONDS = 5.0
+# each poll lists all Nodes to count their versions, so large clusters are polled less often
+_POLL_SECONDS, _NODES_PER_SECOND, _LONGEST_PAUSE = 5.0, 20, 60.0
 
 
 def wave_status(directory: Path, connection: Connection, output: Output, *, watch: bool) -> None:
@@ -38,4 +39,5 @@ def wave_status(directory: Path, connection: Connection, output: Output, *, watc
         if not watch or not (running or was_running):
             return
         shown, was_running = text, running
-        select.select([], [], [], _POLL_SECONDS)
+        nodes = max(found.nodes or 0 for found in states.values())
+        select.select([], [], [], min(max(_POLL_SECONDS, nodes / _NODES_PER_SECOND), _LONGEST_PAUSE))

@@ -9,7 +9,7 @@ from typing import TypeAlias
 
 from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.facts.pods import must_move, read_pdbs
+from kubectl_upgrade.facts.pods import must_move
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.model.nodes import Pdb
 from kubectl_upgrade.model.text import several
@@ -82,7 +82,7 @@ class DrainTurns:
 
     async def _read_needs(self, run: Run, name: str) -> Needs:
         """Empty if PDBs cannot be read, which is safe because the Eviction API enforces them anyway."""
-        matchers = await run.api(lambda: read_pdbs(run.world.cluster))
+        matchers = await run.api(run.health.pdbs.fresh)
         if isinstance(matchers, Unknown) or not matchers:
             return {}
         if self._inherited is None and any(one.budget.owner or one.budget.needs_all for one in matchers):

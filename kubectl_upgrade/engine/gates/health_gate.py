@@ -12,11 +12,12 @@ from kubectl_upgrade.engine.gates.departures import require_no_lost_workers
 from kubectl_upgrade.engine.gates.excused import note_failures, report_excuse, scope_of
 from kubectl_upgrade.engine.gates.heartbeats import wait_for_heartbeats
 from kubectl_upgrade.engine.gates.leaving import watch_health
-from kubectl_upgrade.engine.gates.node_gate import is_changing_workers, require_nodes_recovered
-from kubectl_upgrade.engine.gates.node_records import NodeRecords, load_records
+from kubectl_upgrade.engine.gates.node_gate import require_nodes_recovered
+from kubectl_upgrade.engine.gates.node_records import NodeRecords, is_changing_workers, load_records
 from kubectl_upgrade.engine.gates.observation import LONGEST_OBSERVATION_SECONDS, wait_for_effects
 from kubectl_upgrade.engine.gates.recovery import Key, Recovery
 from kubectl_upgrade.engine.gates.result import record_comparison, snapshot_before
+from kubectl_upgrade.engine.gates.shared_reads import shared_reads
 from kubectl_upgrade.engine.resume.evidence import prepared_among
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import AccessError
@@ -265,8 +266,9 @@ class _Comparison:
 
     async def regressions(self) -> list[Regression]:
         """Read the cluster once, update the baseline, and return the regressions that have no excuse."""
-        run = self.run
+        run, requested_at = self.run, self.run.world.clock.monotonic()
         health = self.health = await run.health.cluster(await ensure_baseline(run))
+        shared_reads(run).remember(health, requested_at)
         run.replicas.observe(health)
         watch_health(run, health)
         before = await ensure_baseline(run)

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from itertools import chain
 
 from kubectl_upgrade.engine.gates.departures import require_harmless_departure
 from kubectl_upgrade.engine.gates.excused import note_excuses, report_excuse, scope_of
 from kubectl_upgrade.engine.gates.kubelet_access import lost_kubelet_access
-from kubectl_upgrade.engine.gates.node_records import NodeRecords, remove_record
+from kubectl_upgrade.engine.gates.moved_pods import MovedPods
+from kubectl_upgrade.engine.gates.node_records import NodeRecords, is_changing_workers, remove_record
 from kubectl_upgrade.engine.gates.recovery import Key, Recovery
-from kubectl_upgrade.engine.gates.shared_reads import other_owners, pods_of
+from kubectl_upgrade.engine.gates.shared_reads import shared_reads
 from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import StepError
@@ -53,6 +55,7 @@ class _NodeComparison:
     _awaited_pods: dict[Workload, frozenset[str]] = field(default_factory=dict)
     _synced: bool = False
     _first_compared: float = float("inf")
+    moved_pods: MovedPods = field(init=False)
 
     async def _state(self) -> NodeState | None:
         state = await self.run.health.node(self.name, {one.kind for one in self.record.baseline.served})
@@ -66,6 +69,8 @@ class _NodeComparison:
     async def everything(self, awaited: Collection[Key] | None) -> list[Regression]:
         """Also what the scheduler needs of the node, access to kubelets, and the workloads that had pods on it."""
         run, record = self.run, self.record
+        if awaited is None:
+            self.moved_pods = MovedPods(run, self._awaited_pods)
         state = await self._state()
         if state and not self._synced and record.uncounted_pods.keys() & _running(state):
             await run.world.clock.sleep(_STATUS_SYNC_SECONDS)
@@ -111,14 +116,19 @@ class _NodeComparison:
 
     async def _moved(self, workloads: Sequence[Workload]) -> list[Regression]:
         run, before, records = self.run, self.record.baseline, self.run.state(NodeRecords)
-        health = await pods_of(run, workloads)
+        if await self.moved_pods.are_still_missing(workloads):
+            return [one for one in self.moved_pods.losses if one.workload in workloads]
+        health = await self.moved_pods.read(workloads)
         if health is None:
             return []
-        health = await run.health.with_owners(health, {one: before.served[one] for one in workloads})
+        served = {one: before.served[one] for one in workloads}
+        health = await run.health.with_owners(health, served, read_owners=shared_reads(run).owners)
         health = replace(health, owners={**health.owners, **await self._custom_owners(workloads, health)})
         scope, others = scope_of(run), records.unfinished.keys() - records.recovering - {self.name}
         losses = (lost_replicas(one, before.served[one], health, scope, others & run.failed) for one in workloads)
-        return [one for one in losses if one and (one.excuse or self._is_awaited(one, health))]
+        found = [one for one in losses if one and (one.excuse or self._is_awaited(one, health))]
+        self.moved_pods.losses = found
+        return found
 
     async def _custom_owners(self, workloads: Iterable[Workload], health: Health) -> dict[Workload, Owner]:
         """The desired state of the operators' workloads that lack pods."""
@@ -129,7 +139,7 @@ class _NodeComparison:
             if owner is None or live >= before:
                 continue
             if owner.generation is not None:
-                wanted = await other_owners(self.run).replicas_wanted(workload, owner, before)
+                wanted = await shared_reads(self.run).other_owners.replicas_wanted(workload, owner, before)
                 found[workload] = Owner(replicas=max(wanted, live))
             elif live or waited < _RECREATE_SECONDS:  # an owner that still has other pods has not been deleted
                 found[workload] = Owner(replicas=before)
@@ -144,13 +154,13 @@ class _NodeComparison:
         Their work may have ended, so only a Job can lack a pod. A pod that waits for a node is in a batch queue.
         """
         found = []
-        pods = {name: await self.run.health.unfinished_pods(name) for name in sorted({one.namespace for one in owners})}
+        pods = await shared_reads(self.run).unfinished_pods.fresh({one.namespace for one in owners}) if owners else {}
         for owner in owners:
             if (health := pods[owner.namespace]) is None or health.tally(owner).ready:
                 continue
             live, state = health.live(owner), f"has not replaced its pod from {self.name}"
             pod = next((one for one in live if one.node), None)
-            job = await other_owners(self.run).job_state(owner) if not live and owner.kind == JOB else ""
+            job = await shared_reads(self.run).other_owners.job_state(owner) if not live and owner.kind == JOB else ""
             if job in {"failed", "unreadable"}:
                 await note_excuses(self.run, unreplaced_job(owner, is_readable=job == "failed"))
             elif pod or job == "active":
@@ -169,6 +179,11 @@ class _NodeComparison:
             awaited = lost.suspects
         self._awaited_pods[lost.workload] = awaited
         return bool(awaited & lost.suspects)
+
+
+def _expire_samples(nodes: Iterable[_NodeComparison]) -> None:
+    for node in nodes:
+        node.moved_pods.expire()
 
 
 def _running(state: NodeState) -> set[str]:
@@ -201,7 +216,9 @@ async def require_nodes_recovered(
 
     for _ in range(_WAITS):
         consequence = f"cannot finish {some_of([node.name for node in nodes])}"
-        recovery = Recovery(run, compare, consequence, is_delayed, meanwhile=meanwhile)
+        recovery = Recovery(
+            run, compare, consequence, is_delayed, meanwhile=meanwhile, expire=partial(_expire_samples, nodes)
+        )
         await recovery.wait()
         if not any(one.node for one in recovery.found):
             break
@@ -210,11 +227,6 @@ async def require_nodes_recovered(
     for node in nodes:
         if node.is_gone:
             await require_harmless_departure(run, node.name, replaced=False, has_recovered=node.has_recovered)
-
-
-def is_changing_workers(run: Run) -> bool:
-    """Whether the steps of some worker are in progress."""
-    return not run.working_on <= run.state(NodeRecords).recovering
 
 
 async def require_health_after_boot(call: StepCall[WaitMachine]) -> None:
@@ -230,7 +242,7 @@ async def require_health_after_boot(call: StepCall[WaitMachine]) -> None:
     try:
         await recovery.wait(WaitLimit(first, first))
     except StepError:
-        health = await run.api(lambda: pods_of(run, record.local))
+        health = await run.api(lambda: shared_reads(run).pods(record.local))
         if health and any(pod.unschedulable for one in record.local for pod in health.tally(one).unready):
             run.note(f"uncordoning {name} early, because its own pods may depend on pods that are pending until then")
             return

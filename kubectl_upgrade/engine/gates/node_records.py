@@ -152,3 +152,8 @@ async def _annotate(run: Run, name: str, text: str | None) -> None:
                     raise
             else:
                 return
+
+
+def is_changing_workers(run: Run) -> bool:
+    """Whether the steps of some worker are in progress."""
+    return not run.working_on <= run.state(NodeRecords).recovering

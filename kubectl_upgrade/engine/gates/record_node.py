@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
 from functools import partial
+from math import inf
 
 from kubectl_upgrade.engine.gates import baseline_store
 from kubectl_upgrade.engine.gates.excused import scope_of
 from kubectl_upgrade.engine.gates.kubelet_access import reached_kubelets
 from kubectl_upgrade.engine.gates.node_records import NodeRecords, save_record
-from kubectl_upgrade.engine.gates.shared_reads import other_owners, pods_of
+from kubectl_upgrade.engine.gates.shared_reads import shared_reads
 from kubectl_upgrade.engine.resume.phase import Phase
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.inventory import ControlPlane
@@ -57,9 +58,9 @@ async def record_node(run: Run, stage_target: StageTarget, phase: Phase) -> None
     now = run.world.clock.now().timestamp()
     here = {one: entry for one, entry in Baseline.of(state.health, now).served.items() if entry.was_healthy}
     replicated = [workload for workload in state.health.instances if not workload.is_per_node]
-    health = await run.api(lambda: pods_of(run, replicated)) or Health(instances={})
+    health = await run.api(lambda: _pods_of(run, state, replicated)) or Health(instances={})
     stateful_sets = [workload for workload in replicated if workload.kind == STATEFUL_SET]
-    health = replace(health, owners=await run.api(lambda: run.health.owners(stateful_sets)))
+    health = replace(health, owners=await run.api(lambda: shared_reads(run).owners(stateful_sets)))
 
     # a run of an earlier release has changed the node without a record
     untouched = phase <= Phase.PREPARED and not (earlier or name in records.touched)
@@ -84,10 +85,25 @@ async def record_node(run: Run, stage_target: StageTarget, phase: Phase) -> None
     await save_record(run, name, earlier.extended(record) if earlier else record)
 
 
+async def _pods_of(run: Run, state: NodeState, workloads: Collection[Workload]) -> Health | None:
+    """The gate before this node has often just listed them. That list is used where it agrees with the node's own."""
+    reads, began = shared_reads(run), run.world.clock.monotonic()
+    health = await reads.pods(workloads, began - reads.share_seconds(workloads))
+    if health is None:
+        return None
+    reused = (one for one in workloads if reads.listed_at(one) < began)
+    await reads.pods(
+        [one for one in reused if any(pod not in health.instances[one] for pod in state.health.instances[one])]
+    )
+    return await reads.pods(workloads, -inf)
+
+
 async def _custom_owners(run: Run, state: NodeState, workloads: Iterable[Workload]) -> dict[Workload, CustomOwner]:
     custom = [one for one in workloads if one.kind not in OWNER_RESOURCES]
     versions = state.api_versions() if custom else {}
-    found = {one: await run.api(partial(other_owners(run).record, one, versions.get(one, ""))) for one in custom}
+    found = {
+        one: await run.api(partial(shared_reads(run).other_owners.record, one, versions.get(one, ""))) for one in custom
+    }
     return {workload: owner for workload, owner in found.items() if owner}
 
 

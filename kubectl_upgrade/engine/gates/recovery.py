@@ -29,7 +29,7 @@ _CRASH_LOOP_SECONDS = 360
 _ROUND_SECONDS = 30
 # shorter waits are not worth a line
 _QUIET_SECONDS = 2.0
-# list for at most a quarter of the time: the API server has other clients
+# compare for at most a third of the time: the API server has other clients
 _PAUSE_FACTOR = 3
 # the pause between two comparisons grows to this share of the wait, up to the longest pause
 _PAUSE_SHARE, _LONGEST_PAUSE = 0.1, 15.0
@@ -63,6 +63,8 @@ class Recovery:
     """the node that stays cordoned during this wait. It only waits for nodes that were cordoned before it"""
     meanwhile: Callable[[], Awaitable[None]] | None = None
     """called after each round of the wait"""
+    expire: Callable[[], None] = lambda: None
+    """called before a round's last comparison, which must not rely on a sample: the run may stop for its result"""
     found: Sequence[Regression] = ()
     """the regressions of the last comparison"""
     _awaited: frozenset[Key] | None = None
@@ -71,25 +73,28 @@ class Recovery:
     _answered: bool = False
     """the API responded during the last comparison"""
     _start_seconds: dict[Workload, int] = field(default_factory=dict)
+    _round_ends_at: float = 0
+    _compared_at: float = 0
+    _took: tuple[float, float] = (0, 0)
+    """the durations of the last two comparisons. A single long one may only have waited for a shared list"""
 
     async def wait(self, limit: WaitLimit | None = None) -> None:
         """Raise StepError if regressions persist without progress. `limit` replaces that of the health gate."""
         run, clock = self.run, self.run.world.clock
-        began = clock.monotonic()
-        self._since = min(self._since, began)
-        self.found = await run.api(lambda: self.compare(None))
+        self._since = min(self._since, clock.monotonic())
+        self.found = await run.api(lambda: self._timed_comparison(None))
         self._awaited = frozenset(one.key for one in self.found)
         if not self._awaited:
             return
-        shortest_pause = max(1.0, _PAUSE_FACTOR * (clock.monotonic() - began))
         condition = self._condition(quiet_until=clock.monotonic() + _QUIET_SECONDS)
         # counted in rounds, so the time for which this machine sleeps does not count
         limit = limit or WaitLimit(_RECOVERY_SECONDS, run.plan.recovery_limit_seconds, renews_cap=True)
         limit.count(0, self._missing())
         unanswered, pods, cordoned = 0, self._pods(), set(takewhile(lambda name: name != self.node, run.out_of_service))
         while True:
-            pause = max(shortest_pause, min(_PAUSE_SHARE * limit.waited, _LONGEST_PAUSE))
-            seconds = max(_ROUND_SECONDS, int(pause))
+            pause = max(1.0, min(_PAUSE_SHARE * limit.waited, _LONGEST_PAUSE))
+            seconds = max(_ROUND_SECONDS, int(self._shortest_pause()))
+            self._round_ends_at = clock.monotonic() + seconds
             try:
                 await until(clock, "workloads to recover", seconds, condition, every_seconds=pause)
             except StepError:
@@ -119,13 +124,29 @@ class Recovery:
                 await note_failures(run, left)
                 raise await self._error(clock.monotonic() - self._since, at_ceiling=at_ceiling)
 
+    async def _timed_comparison(self, awaited: Collection[Key] | None) -> Sequence[Regression]:
+        clock = self.run.world.clock
+        self._compared_at = clock.monotonic()
+        found = await self.compare(awaited)
+        self._took = self._took[1], clock.monotonic() - self._compared_at
+        return found
+
+    def _shortest_pause(self) -> float:
+        """Between the starts of two comparisons. It follows the API server as that becomes slower or recovers."""
+        return _PAUSE_FACTOR * min(self._took)
+
     def _condition(self, quiet_until: float) -> Callable[[], Awaitable[str | None]]:
         async def problem() -> str | None:
             nonlocal quiet_until
+            clock, due = self.run.world.clock, self._compared_at + self._shortest_pause()
+            while clock.monotonic() < due and not self.run.stop.reason:
+                await clock.sleep(min(due - clock.monotonic(), 1.0))
             if self.run.stop.reason:
                 return None
+            if clock.monotonic() + self._took[1] >= self._round_ends_at:
+                self.expire()
             self._answered = False
-            self.found = await self.compare(self._awaited)
+            self.found = await self._timed_comparison(self._awaited)
             self._answered = True
             left = self._left()
             if left and self.run.world.clock.monotonic() >= quiet_until:

@@ -2,38 +2,82 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterable
-from dataclasses import dataclass, field
+from collections.abc import Collection, Iterable
+from dataclasses import dataclass
+from math import inf
 
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.engine.run_state.shared_list import SharedList
-from kubectl_upgrade.workloads.health import Health, Workload
+from kubectl_upgrade.workloads.health import Health, Owner, Workload
 from kubectl_upgrade.workloads.other_owners import OtherOwners
+from kubectl_upgrade.workloads.read_health import HealthReader
+from kubectl_upgrade.workloads.shared_list import SharedSelection
+
+# A gate accepts a list that is a second old for this many pods that it would have to list again, up to the limit.
+_PODS_PER_SECOND, _RECENT_SECONDS = 100, 5
+
+
+class SharedReads:
+    """The gates' lists of pods and owners. Drains do not use them."""
+
+    def __init__(self, reader: HealthReader) -> None:
+        self._reader, self._clock = reader, reader.world.clock
+        self._latest: dict[Workload, tuple[float, Health]] = {}
+        """when each workload's pods were last requested, and only those pods"""
+        self._pods = SharedSelection(self._clock, self._list_pods)
+        self._owners = SharedSelection(self._clock, reader.owners, every_seconds=0)
+        self.unfinished_pods = SharedSelection(self._clock, self._list_unfinished, every_seconds=0)
+        self.other_owners = OtherOwners(reader.world.cluster)
+
+    async def pods(self, workloads: Collection[Workload], since: float = inf) -> Health | None:
+        """The pods of these workloads. None if there are none to read, or RBAC forbids it.
+
+        They were requested after this call, or after `since` by the monotonic clock.
+        """
+        outdated = [one for one in workloads if self.listed_at(one) <= since]
+        if not workloads or (outdated and await self._pods.fresh(outdated) is None):
+            return None
+        return Health(
+            instances={one: self._latest[one][1].instances[one] for one in workloads},
+            tallies={one: self._latest[one][1].tally(one) for one in workloads},
+        )
+
+    async def owners(self, workloads: Collection[Workload]) -> dict[Workload, Owner]:
+        """Like `HealthReader.owners`."""
+        found = await self._owners.fresh(workloads) if workloads else {}
+        return {one: found[one] for one in workloads if one in found}
+
+    def listed_at(self, workload: Workload) -> float:
+        return self._latest[workload][0] if workload in self._latest else -inf
+
+    def share_seconds(self, workloads: Iterable[Workload]) -> int:
+        """For how long gates share a list of these workloads. 0 for a short one."""
+        pods = sum(len(self._latest[one][1].instances[one]) for one in workloads if one in self._latest)
+        return min(pods // _PODS_PER_SECOND, _RECENT_SECONDS)
+
+    def remember(self, health: Health, requested_at: float) -> None:
+        """Keep the pods of a list, unless a later one has overtaken it."""
+        for workload, pods in health.instances.items():
+            if not workload.is_per_node and requested_at >= self.listed_at(workload):
+                self._latest[workload] = requested_at, Health(instances={workload: pods})
+
+    async def _list_pods(self, workloads: Collection[Workload]) -> Health | None:
+        requested_at = self._clock.monotonic()
+        health = await self._reader.pods_of(workloads)
+        if health is not None:
+            self.remember(health, requested_at)
+        return health
+
+    async def _list_unfinished(self, namespaces: Collection[str]) -> dict[str, Health | None]:
+        return {name: await self._reader.unfinished_pods(name) for name in sorted(namespaces)}
 
 
 @dataclass(slots=True)
-class _Reads:
-    namespaces: Counter[str] = field(default_factory=Counter)
-    pods: SharedList[Health | None] | None = None
-    owners: OtherOwners | None = None
+class _State:
+    reads: SharedReads | None = None
 
 
-def other_owners(run: Run) -> OtherOwners:
-    """The reader of Jobs and custom resources, which remembers the APIs that it has discovered."""
-    reads = run.state(_Reads)
-    reads.owners = reads.owners or OtherOwners(run.world.cluster)
-    return reads.owners
-
-
-async def pods_of(run: Run, workloads: Iterable[Workload]) -> Health | None:
-    """The pods in the namespaces of these workloads. None if there are none to read, or RBAC forbids it."""
-    reads, names = run.state(_Reads), Counter({workload.namespace for workload in workloads})
-    if not names:
-        return None
-    reads.pods = reads.pods or SharedList(run.world.clock, lambda: run.health.namespaces(list(reads.namespaces)))
-    reads.namespaces += names
-    try:
-        return await reads.pods.fresh()
-    finally:
-        reads.namespaces -= names
+def shared_reads(run: Run) -> SharedReads:
+    """The same object for all nodes of an apply."""
+    state = run.state(_State)
+    state.reads = state.reads or SharedReads(run.health)
+    return state.reads

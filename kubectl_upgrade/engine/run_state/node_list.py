@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from kubectl_upgrade.engine.run_state.shared_list import SharedList
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model.nodes import NodeObject
+from kubectl_upgrade.workloads.shared_list import SharedList
 from kubectl_upgrade.world import World
 
 

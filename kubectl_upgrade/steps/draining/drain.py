@@ -15,7 +15,6 @@ from kubectl_upgrade.facts.pods import (
     moving_pod,
     must_move,
     pod_name,
-    read_pdbs,
 )
 from kubectl_upgrade.model.errors import NodeSkippedError, StepError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
@@ -135,7 +134,7 @@ class DrainNode(Step):
         pods = [pod for pod in found if must_move(pod) and not pod["metadata"].get("deletionTimestamp")]
         self._refuse([pod for pod in pods if not self._may_finish_first(pod)])
         evicted = [pod for pod in pods if not surged_deployment(context, pod)]
-        matchers = await read_pdbs(context.cluster)
+        matchers = await context.replicas.health.pdbs.fresh()
         for line in expected_delays(evicted, matchers, self.cap_seconds):
             context.notify(f"this will delay the drain: {line}")
         return by_namespace(matchers)

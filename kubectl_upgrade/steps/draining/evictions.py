@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
+from functools import partial
 
 from kubectl_upgrade.facts.declared_times import stop_seconds
 from kubectl_upgrade.facts.pods import must_move, pod_name
@@ -20,6 +21,7 @@ from kubectl_upgrade.steps.draining.waiting import wait_for
 from kubectl_upgrade.workloads.health import Workload
 from kubectl_upgrade.workloads.holds import Hold
 from kubectl_upgrade.workloads.replicas import identity
+from kubectl_upgrade.workloads.shared_list import SharedList
 from kubectl_upgrade.world import Json
 
 _FORBIDDEN = 403
@@ -52,6 +54,7 @@ class Evictions:
     """evict the only pod of a Deployment if its rolling restart fails"""
     _refusals: Refusals = field(init=False)
     _surge: Surge = field(init=False)
+    _on_node: SharedList[list[Json]] = field(init=False)
     _next: dict[str, float] = field(default_factory=dict)
     """pod's uid → when its eviction may be tried again"""
     _pauses: dict[str, float] = field(default_factory=dict)
@@ -70,13 +73,15 @@ class Evictions:
     def __post_init__(self) -> None:
         self._refusals = Refusals(self.context)
         self._surge = Surge(self.context, falls_back=self.falls_back)
+        # before v1.31, the API server reads all pods of the cluster from etcd for this list
+        read = partial(self.context.cluster.list, "/api/v1/pods", fields=f"spec.nodeName={self.context.node.name}")
+        self._on_node = SharedList(self.context.clock, read, every_seconds=0)
 
     async def remaining(self) -> list[Json]:
         """The pods that still have to leave. The first call records them, because a replacement that tolerates the
         cordon would come back after every eviction.
         """
-        found = await self.context.cluster.list("/api/v1/pods", fields=f"spec.nodeName={self.context.node.name}")
-        pods = [pod for pod in found if must_move(pod)]
+        pods = [pod for pod in await self._on_node.fresh() if must_move(pod)]
         if self._to_evict is None:
             self._to_evict = frozenset(pod["metadata"]["uid"] for pod in pods)
         left = [pod for pod in pods if pod["metadata"]["uid"] in self._to_evict]

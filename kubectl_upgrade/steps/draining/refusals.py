@@ -77,7 +77,8 @@ class Refusals:
             return (f"{pod_name(pod)} ({_state(pod)})", AwaitedPod.of(pod)) if mine and not is_ready(pod) else None
 
         path = f"/api/v1/namespaces/{namespace}/pods"
-        found = await unless_forbidden(self.context.cluster.list_mapped(path, describe), f"list pods in {namespace}")
+        listed = self.context.cluster.list_mapped(path, describe, labels=matcher.labels)
+        found = await unless_forbidden(listed, f"list pods in {namespace}")
         not_ready = [] if isinstance(found, Unknown) else sorted(found)
         awaited += (pod for _, pod in not_ready)
         return [text for text, _ in not_ready]

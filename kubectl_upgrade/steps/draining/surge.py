@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 from http import HTTPStatus
 
-from kubectl_upgrade.facts.pods import is_ready
+from kubectl_upgrade.facts.pods import is_ready, match_labels
 from kubectl_upgrade.model.awaited import AwaitedPod
 from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError
 from kubectl_upgrade.model.names import SURGE_ANNOTATION
@@ -113,7 +113,7 @@ class Surge:
 
     async def _await_rollout(self, name: str, deployment: Json, pod: Json) -> Hold | None:
         """Say what the Deployment's rollout is waiting for, or give up if it is waiting for the old pod to stop."""
-        labels = ",".join(f"{k}={v}" for k, v in (deployment["spec"]["selector"].get("matchLabels") or {}).items())
+        labels = match_labels(deployment["spec"]["selector"])
         path = collection("/api/v1", "pods", deployment["metadata"]["namespace"])
         new = [
             one

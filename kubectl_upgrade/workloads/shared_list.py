@@ -3,23 +3,30 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections import Counter
+from collections.abc import Awaitable, Callable, Collection
 from typing import Generic, TypeVar
 
 from kubectl_upgrade.world import Clock
 
 T = TypeVar("T")
+K = TypeVar("K")
 # callers within this time share one list
 _SHARE_SECONDS = 1.0
 # list for at most a quarter of the time: the API server has other clients
 _PAUSE_FACTOR = 4
+# a list that is this quick has spent its time in the network
+_QUICK_SECONDS = 0.1
+# a list also seems slow if the client was suspended meanwhile
+_LONGEST_PAUSE = 60
 
 
 class SharedList(Generic[T]):
     """Shares the result of `read` between callers. The list is never older than the call."""
 
-    def __init__(self, clock: Clock, read: Callable[[], Awaitable[T]]) -> None:
-        self._clock, self._read = clock, read
+    def __init__(self, clock: Clock, read: Callable[[], Awaitable[T]], every_seconds: float = _SHARE_SECONDS) -> None:
+        """`every_seconds`: the shortest time between the starts of two lists. Slow lists are further apart."""
+        self._clock, self._read, self._every_seconds = clock, read, every_seconds
         self._one_at_a_time = asyncio.Lock()
         self._open_list: asyncio.Future[tuple[T] | None] | None = None
         self._not_before = float("-inf")
@@ -66,9 +73,28 @@ class SharedList(Generic[T]):
             return await self._read()
         finally:
             took = clock.monotonic() - began
-            self._not_before = began + max(_SHARE_SECONDS, _PAUSE_FACTOR * took)
+            paced = min(_PAUSE_FACTOR * took, took + _LONGEST_PAUSE) if took > _QUICK_SECONDS else 0
+            self._not_before = began + max(self._every_seconds, paced)
 
     def _close(self, shared_list: asyncio.Future[tuple[T] | None]) -> None:
         """The request starts: later callers have to wait for the next list."""
         if self._open_list is shared_list:
             self._open_list = None
+
+
+class SharedSelection(Generic[K, T]):
+    """A SharedList of only what its current callers ask for."""
+
+    def __init__(
+        self, clock: Clock, read: Callable[[Collection[K]], Awaitable[T]], every_seconds: float = _SHARE_SECONDS
+    ) -> None:
+        self._wanted: Counter[K] = Counter()
+        self._list = SharedList(clock, lambda: read(list(self._wanted)), every_seconds)
+
+    async def fresh(self, keys: Collection[K]) -> T:
+        """A list that was requested after this call, and covers at least these keys."""
+        self._wanted.update(iter(keys))
+        try:
+            return await self._list.fresh()
+        finally:
+            self._wanted -= Counter(iter(keys))

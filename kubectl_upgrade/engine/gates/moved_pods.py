@@ -1,0 +1,119 @@
+"""Decides when a node that waits for its moved pods has to list their workloads again.
+
+The wait cannot end while one of those pods is not Ready, so in between it polls only that pod. That can prolong a wait,
+but never ends one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field
+from math import inf
+
+from kubectl_upgrade.engine.gates.node_records import is_changing_workers
+from kubectl_upgrade.engine.gates.shared_reads import shared_reads
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.workloads.health import Health, Replica, Workload
+from kubectl_upgrade.workloads.regressions import Regression
+
+# In any case, the workloads are listed again after a second for this many of their pods, up to the longest pause.
+_PODS_PER_SECOND, _LONGEST_PAUSE = 15, 45
+# A pod that exits right after its start is Ready for a moment. Timestamps are rounded down to seconds.
+_STEADY_SECONDS = 3
+# the successes in a row that end a wait take less than this
+_CONFIRMATION_SECONDS = 5
+
+
+@dataclass(slots=True)
+class MovedPods:
+    """The last list of one wait, and what was wrong in it."""
+
+    run: Run
+    awaited: Mapping[Workload, frozenset[str]]
+    """uids of the pods for which the node waits"""
+    losses: Sequence[Regression] = ()
+    """the caller updates this and `awaited` after each `read`"""
+    _health: Health | None = None
+    _read_at: float = -inf
+    _sample_until: float = -inf
+    _unready_at: float = -inf
+    _listed_at: dict[Workload, float] = field(default_factory=dict)
+
+    async def read(self, workloads: Collection[Workload]) -> Health | None:
+        """The pods of these workloads. The first call gets a list that was requested after it."""
+        reads, clock = shared_reads(self.run), self.run.world.clock
+        if self._health is None:
+            since = clock.monotonic()
+            await self._let_others_join(workloads)
+        elif any(one.is_ours for one in self.losses):
+            since = max(self._read_at, clock.monotonic() - reads.share_seconds(workloads))
+        else:
+            since = clock.monotonic() - min(_pause(self._health), _CONFIRMATION_SECONDS)
+            await reads.pods([one for one in workloads if reads.listed_at(one) <= since or not self._is_steady(one)])
+            since = -inf
+        self._health, self._read_at = await reads.pods(workloads, since), clock.monotonic()
+        self._listed_at = {one: reads.listed_at(one) for one in workloads}
+        self._unready_at = self._read_at
+        self._sample_until = self._read_at + (_pause(self._health) if self._health else 0)
+        return self._health
+
+    async def are_still_missing(self, workloads: Collection[Workload]) -> bool:
+        """Whether a sample shows that one of the losses persists."""
+        health, now = self._health, self.run.world.clock.monotonic()
+        ours = [one for one in self.losses if one.is_ours and one.workload in workloads]
+        if health is None or now >= self._sample_until:
+            return False
+        if lacking := [one.workload for one in ours if one.lacks_pods]:
+            # a controller that is behind works in the order of the evictions, which is that of the names
+            last = max(lacking)
+            count = len(health.live(last))
+            found = await shared_reads(self.run).pods([last], now - min(count / _PODS_PER_SECOND, _LONGEST_PAUSE))
+            return found is not None and len(found.live(last)) <= count
+        unready = [
+            pod
+            for one in ours
+            for pod in health.tally(one.workload).unready
+            if pod.uid in self.awaited.get(one.workload, ())
+        ]
+        if not unready:
+            return False
+        newest = max(unready, key=lambda pod: (pod.created, pod.workload))
+        pod = await self.run.health.pod(newest)
+        if pod is None or pod.terminating:
+            return False
+        if not pod.ready:
+            self._unready_at = now
+        # by both clocks, which may differ
+        return now - self._unready_at < _STEADY_SECONDS or 0 <= self._ready_seconds(pod, now) < _STEADY_SECONDS
+
+    def expire(self) -> None:
+        """Let the next comparison see all pods."""
+        self._sample_until = -inf
+
+    async def _let_others_join(self, workloads: Collection[Workload]) -> None:
+        """Workers that have started together end within seconds of each other, and can share a long list."""
+        reads, clock = shared_reads(self.run), self.run.world.clock
+        began = clock.monotonic()
+        for _ in range(reads.share_seconds(workloads)):
+            if not is_changing_workers(self.run) or all(reads.listed_at(one) > began for one in workloads):
+                return
+            await clock.sleep(1)
+
+    def _is_steady(self, workload: Workload) -> bool:
+        """Whether its awaited pods had been Ready for as long as two more lists would prove."""
+        if self._health is None or workload not in self._health.instances:
+            return False
+        tally, awaited = self._health.tally(workload), self.awaited.get(workload)
+        if not awaited or not awaited <= tally.uids:
+            awaited = tally.uids
+        ready = (pod for pod in tally.live if pod.ready and pod.uid in awaited)
+        return all(self._ready_seconds(pod, self._listed_at[workload]) >= _STEADY_SECONDS for pod in ready)
+
+    def _ready_seconds(self, pod: Replica, at: float) -> float:
+        """How long it had been Ready at this time of the monotonic clock. Negative if it does not say."""
+        clock = self.run.world.clock
+        return clock.now().timestamp() - (clock.monotonic() - at) - (pod.ready_at or inf)
+
+
+def _pause(health: Health) -> int:
+    return min(sum(map(len, health.instances.values())) // _PODS_PER_SECOND, _LONGEST_PAUSE)

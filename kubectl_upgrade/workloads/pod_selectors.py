@@ -1,0 +1,56 @@
+"""Chooses the label selectors with which the pods of some workloads are listed, instead of their whole namespace."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field
+
+from kubectl_upgrade.workloads.health import Health, Owner, Workload
+
+# a namespace with so few pods is not worth the request for its owners
+_FEW_PODS = 30
+# The API server has no index of labels, so it scans the namespace for each selector.
+_MOST_SELECTORS = 2
+# proxies commonly reject a request line above 8 kB, and URL encoding adds to this
+_LONGEST_SELECTOR = 3000
+
+
+@dataclass(slots=True)
+class PodSelectors:
+    """What earlier lists have shown about the size of namespaces, and the `spec.selector` of their workloads."""
+
+    _pods: dict[str, int] = field(default_factory=dict)
+    _labels: dict[Workload, Mapping[str, str]] = field(default_factory=dict)
+
+    def note_namespaces(self, health: Health) -> None:
+        """`health` has all pods of its namespaces."""
+        pods: Counter[str] = Counter()
+        for workload, instances in health.instances.items():
+            pods[workload.namespace] += len(instances)
+        self._pods.update(pods)
+
+    def note_owners(self, owners: Mapping[Workload, Owner]) -> None:
+        self._labels.update({workload: dict(owner.match_labels) for workload, owner in owners.items()})
+
+    def unknown(self, workloads: Collection[Workload]) -> list[Workload]:
+        """Those whose owners are worth reading."""
+        return [one for one in workloads if one not in self._labels and self._is_large(one.namespace)]
+
+    def covering(self, namespace: str, workloads: Collection[Workload]) -> dict[str, list[Workload]]:
+        """Selectors, each with the workloads all of whose pods it matches. Empty if the namespace has to be listed."""
+        by_keys: defaultdict[tuple[str, ...], list[Workload]] = defaultdict(list)
+        labels = {one: self._labels.get(one, {}) for one in workloads}
+        common = set.intersection(*map(set, labels.values()))
+        for workload in workloads:
+            by_keys[tuple(sorted(common or labels[workload]))].append(workload)
+        if not self._is_large(namespace) or () in by_keys or len(by_keys) > _MOST_SELECTORS:
+            return {}
+        found = {
+            ",".join(f"{key} in ({','.join(sorted({labels[one][key] for one in group}))})" for key in keys): group
+            for keys, group in by_keys.items()
+        }
+        return found if max(map(len, found)) <= _LONGEST_SELECTOR else {}
+
+    def _is_large(self, namespace: str) -> bool:
+        return self._pods.get(namespace, 0) > _FEW_PODS
