@@ -137,12 +137,9 @@ async def begin(relay: Relay) -> frozenset[str] | None:
     return frozenset(name.decode(errors="replace") for name in _SCHEDULER_NAME.findall(reply))
 
 
-async def end(relay: Relay, *, passed: bool) -> bool:
-    """Delete the copy. Unless the forecast `passed` the action fails, so that the next `apply` repeats the step.
-
-    Returns False if the copy was already gone.
-    """
-    return await relay(b"PASS\n" if passed else b"FAIL\n") is not None
+async def end(relay: Relay, *, passed: bool) -> None:
+    """Delete the copy. Unless the forecast `passed` the action fails, so that the next `apply` repeats the step."""
+    await relay(b"PASS\n" if passed else b"FAIL\n")
 
 
 def deletion(pod: Json) -> list[Request]:

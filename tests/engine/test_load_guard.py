@@ -99,6 +99,7 @@ async def test_prepare_tries_no_other_node_after_one_has_hung(operator):
     golden.check([errors_of(preparation)[name].message for name in ("cp2", "cp3")], "cp1")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("seconds", "failed"), [(60, []), (3600, ["cp1"])])
 async def test_prepare_examines_its_last_node(operator, seconds, failed):
     preparation = await preparation_for(operator)
@@ -108,6 +109,7 @@ async def test_prepare_examines_its_last_node(operator, seconds, failed):
     assert (list(errors_of(preparation)), len(preparation.guard.incidents)) == (failed, 1)
 
 
+@pytest.mark.slow
 async def test_a_member_that_was_already_down_holds_up_nothing(operator):
     preparation = await preparation_for(operator)
     stop_etcd(operator.model, "cp2", 3600)
@@ -153,6 +155,7 @@ class SlowNodes:
         return await self.nodes.probe(machine, facts)
 
 
+@pytest.mark.repeated
 @pytest.mark.parametrize(("always", "tried"), [(False, ["cp1"]), (True, ["cp1", "cp1", "cp2", "cp3"])])
 async def test_a_retry_needs_the_earlier_speed_of_the_node(operator, always, tried):
     model, world = operator.model, operator.world()

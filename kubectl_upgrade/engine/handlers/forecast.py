@@ -135,8 +135,6 @@ class Forecaster:
     fence: Fence
     progress: Callable[[str], None]
     _result: Forecast | None = None
-    _copy_lost: bool = False
-    """the copy was gone before the client had finished with it"""
 
     async def run(self, act: Callable[[Attend], Awaitable[str]]) -> Forecast:
         """`act` runs the action, and returns its output. A deadlock is a result and no error."""
@@ -150,13 +148,14 @@ class Forecaster:
             return self._result
         lines = output.splitlines()
         reasons = Tag.NOT_TRIED.texts(lines) + Tag.FAILED.texts(lines)
-        if self._result is None or (self._copy_lost and self._result.incomplete and reasons):
+        if self._result is None or (self._result.incomplete and reasons):
             return self._cut_short(": ".join(reasons) or "no copy was made")
         return self._result
 
     def _cut_short(self, reason: str) -> Forecast:
         """Whatever was evaluated, with the node's reason for ending the copy."""
-        return replace(self._result or Forecast(drains=self.drains.count), incomplete=reason)
+        result = self._result or Forecast(drains=self.drains.count)
+        return replace(result, incomplete="; ".join(filter(None, (result.incomplete, reason))))
 
     async def _attend(self, still_runs: StillRuns) -> None:
         """Wait until the copy is ready, and evaluate the drains. Returns at once if the action ends before."""
@@ -181,4 +180,4 @@ class Forecaster:
         except AccessError as error:
             self._result = Forecast(drains=self.drains.count, incomplete=error.message)
         passed = not blocks(self.plan, self._result)
-        self._copy_lost = not await retry_ssh(clock, lambda: cluster_copy.end(relay, passed=passed))
+        await retry_ssh(clock, lambda: cluster_copy.end(relay, passed=passed))
