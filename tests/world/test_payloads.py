@@ -29,6 +29,8 @@ def test_no_word_of_the_helper_is_run(local_node: LocalNode, tmp_path: Path) -> 
         done = local_node.call(*call[:at], text, *call[at + 1 :])
         refused += done.returncode == 64
         assert not canary.exists(), (call, at, text)
+        if done.stdout == b"upgrade-cp: released\n":  # the payload was a valid epoch
+            local_node.install()
     assert refused > 500
     assert sorted(path.name for path in local_node.base.iterdir() if not path.name.startswith("bundle-")) == []
 
