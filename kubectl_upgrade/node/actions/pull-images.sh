@@ -4,7 +4,7 @@
 # etcd-repository=…, dns-repository=…, dns-tag=…, dns=disabled and proxy=disabled.
 
 . "${0%/*}/../lib/action.sh"
-include container-runtime cri find-kubeadm free-space registry registry-logins require-space
+include container-runtime find-kubeadm free-space registry registry-logins require-space
 
 repository='[a-z0-9]([a-z0-9._/:-]{0,198}[a-z0-9])?'
 tag='[A-Za-z0-9_][A-Za-z0-9._-]{0,127}'
@@ -101,7 +101,7 @@ pull_missing() {
     : >"$failed_pulls"
     if [ "$role" = worker ] || [ "$client" = curl ] || { has_image_service && [ "$client" = crictl ]; }; then
         pull_each $missing && return
-        if [ "$client" = crictl ] || with_cri "$image_endpoint" 20 call_cri ImageService/ImageFsInfo >/dev/null; then
+        if [ "$client" = crictl ] || curl_reaches_runtime; then
             return 1
         fi
         # The runtime itself has not tried yet: curl may lack HTTP/2, and ctr lacks the runtime's proxy and credentials.

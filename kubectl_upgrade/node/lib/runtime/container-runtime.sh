@@ -99,9 +99,14 @@ missing_images() {
     done
 }
 
+# Does the kubelet's image service respond to curl, which may lack HTTP/2?
+curl_reaches_runtime() {
+    with_cri "$image_endpoint" 20 call_cri ImageService/ImageFsInfo >/dev/null
+}
+
 # pull_image IMAGE: pull it through the CRI if possible. Sets `pull_log` to the file that has the output.
 pull_image() {
-    local hosts begun
+    local hosts begun output
     pull_log=$UPGRADE_CP_KEEP/pull.out
     case $client in
         crictl) run_image_client pull "$1" ;;
@@ -115,7 +120,10 @@ pull_image() {
             [ $(($(seconds_since_boot) - begun)) -lt $((300 * SLOWNESS)) ] || return 1
             # ctr does not use the CRI plugin's mirrors by itself
             hosts=$(hosts_directories | while read -r hosts; do [ ! -d "$hosts" ] || echo "$hosts"; done | head -n 1)
-            run_image_client pull ${hosts:+--hosts-dir "$hosts"} "$(full_image_name "$1")"
+            output=$(run_image_client pull ${hosts:+--hosts-dir "$hosts"} "$(full_image_name "$1")" 2>&1) && return
+            # ctr lacks the runtime's login, so its error would hide the real cause.
+            curl_reaches_runtime || print_lines "$output"
+            false
             ;;
     esac >"$pull_log" 2>&1
 }
