@@ -18,7 +18,8 @@ from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.workloads.health import DEPLOYMENT, Workload
 from kubectl_upgrade.workloads.last_replicas import LastReplicas
 from kubectl_upgrade.workloads.read_health import HealthReader
-from tests.support.health_gate import pods_of
+from tests.support import harm
+from tests.support.health_gate import place, pods_of
 
 APP0, APP1 = (Workload(DEPLOYMENT, f"team0/app{number}") for number in range(2))
 
@@ -160,3 +161,14 @@ async def test_a_repeated_status_lists_only_the_nodes_in_progress():
     await world.clock.sleep(60)
     assert len(await shown.read(world, has_run=True)) == 7
     assert len(await shown.read(world, has_run=False)) == 7
+
+
+@pytest.mark.slow
+async def test_the_cluster_is_not_listed_again_because_a_node_has_finished_during_the_list():
+    model = sample(1, 6, pods_per_worker=0)
+    harm.deploy(model, "search", "w3")
+    place(model, pods_of(model, "search")[0]["metadata"]["ownerReferences"][0]["name"], lambda: "w1")
+    harm.start_slowly(model, {"search": 60})
+    # only a comparison of the whole cluster lists APIServices, and it is repeated if it finds a regression
+    load = await load_of_workers(model, "2", lambda path: 100 * path.endswith("apiservices"))
+    assert sum(one.path.endswith("apiservices") for one in load.lists) <= 3

@@ -225,6 +225,8 @@ class _Comparison:
     health: Health = field(default_factory=lambda: Health(instances={}))
     excuses: set[Excuse] = field(default_factory=set)
     """for the regressions in `health` that do not stop the run"""
+    _moving_at_request: set[Workload] = field(default_factory=set)
+    """a node may finish during a long list, which then still shows its moved pods starting"""
 
     async def wait(self, consequence: str) -> Sequence[Regression]:
         """Wait for the nodes that an earlier apply left unfinished, then for the cluster. Returns newer regressions."""
@@ -253,7 +255,7 @@ class _Comparison:
             now=self.began,
             only_prepared=prepared_among(run, health.in_process, recorded),
             in_progress=in_progress,
-            moving={one for name in in_progress & records.unfinished.keys() for one in records.unfinished[name].local},
+            moving=_moved_from(run, in_progress) | self._moving_at_request,
             may_be_down=frozenset(workers),
             between_nodes=self.between_nodes,
         )
@@ -267,6 +269,8 @@ class _Comparison:
     async def regressions(self) -> list[Regression]:
         """Read the cluster once, update the baseline, and return the regressions that have no excuse."""
         run, requested_at = self.run, self.run.world.clock.monotonic()
+        if self.between_nodes:
+            self._moving_at_request = _moved_from(run, run.working_on)
         health = self.health = await run.health.cluster(await ensure_baseline(run))
         shared_reads(run).remember(health, requested_at)
         run.replicas.observe(health)
@@ -287,6 +291,12 @@ class _Comparison:
             await baseline_store.save(run, await ensure_baseline(run))
         ours = [*(one for one in found if one.is_ours), *widespread]
         return [one for one in ours if one.node or not self.only_nodes]
+
+
+def _moved_from(run: Run, nodes: Collection[str]) -> set[Workload]:
+    """The workloads that had pods on these nodes, unless the nodes are finished."""
+    records = run.state(NodeRecords).unfinished
+    return {workload for name in nodes if name in records for workload in records[name].local}
 
 
 def _unrelated(found: Sequence[Regression], scope: Scope) -> list[Regression]:
