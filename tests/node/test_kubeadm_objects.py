@@ -238,6 +238,15 @@ def test_a_taken_dns_address_is_named(node):
     assert found == (Difference(what="services/kube-dns/absent", now=None, later="10.0.0.10"),)
 
 
+def test_abort_restores_a_setting_that_an_interrupted_kubeadm_has_overwritten(node):
+    change(node, f"{CORE}/configmaps/coredns", "merge-patch", {"data": {"zones.db": "own"}})
+    assert node.machine.act("keep-settings", "configmaps/coredns/data.zones.db").code == 0
+    change(node, f"{CORE}/configmaps/coredns", "merge-patch", {"data": {"zones.db": None}})
+    done = node.machine.act("give-settings-back")
+    assert done.code == 0, done.text
+    assert node.data("coredns")["zones.db"] == "own"
+
+
 def test_kube_proxy_restarts_after_its_api_server_address_is_restored(node):
     change(node, f"{CORE}/configmaps/kube-proxy", "merge-patch", {"data": {"kubeconfig.conf": "server: localhost"}})
     assert node.machine.act("keep-settings", "configmaps/kube-proxy/data.kubeconfig.conf").code == 0
