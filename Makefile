@@ -10,7 +10,7 @@ PYTEST := $(BIN)/pytest -n auto --dist worksteal
 .DEFAULT_GOAL := help
 
 ##@ Daily work
-.PHONY: help product dev demo test lint test-slow test-cases test-faults
+.PHONY: help product dev demo test lint format test-slow test-cases test-faults
 
 help:  ## List the targets
 	@awk -F ':[^#]*## ' '/^##@ / { print gap substr($$0, 5) ":"; gap = "\n" } /^[a-z0-9-]+:.*## / { printf "  %-15s%s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -36,6 +36,10 @@ lint: dev  ## Run ruff, mypy, import-linter and shellcheck
 	$(BIN)/python tools/lint_shell.py
 	$(BIN)/shellcheck --shell=sh $$(git ls-files '*.sh' ':!kubectl_upgrade/node')
 	$(BIN)/shellcheck .ci/run .ci/as-user
+
+format: dev  ## Format the Python code and the scripts for nodes
+	$(BIN)/ruff format
+	$(BIN)/python -m tools.shell_format
 
 test-slow: test-cases test-faults  ## Run the other tests that need neither root nor a cluster
 
