@@ -155,7 +155,10 @@ raise_fence() {
     lock
     held=$(fence)
     if ! may_replace "$held" "$1" "$2" "$3"; then
-        if ! is_repair "$1" || is_repair "${held%% *}"; then answer "held $held"; return; fi
+        if ! is_repair "$1" || is_repair "${held%% *}"; then
+            answer "held $held"
+            return
+        fi
         record "$base/fence.suspended" "$held" || fail 74 "cannot write $base/fence.suspended"
     fi
     [ "$held" = "$1 $2 $3" ] || record "$base/fence" "$1 $2 $3" || fail 74 "cannot write $base/fence"
@@ -223,7 +226,8 @@ action $*"
     [ -z "$(systemctl show --property=DefaultOOMPolicy --value </dev/null 2>/dev/null 9<&-)" ] || oom_policy="continue"
     # The unit has normal CPU priority. A low one slows it down beside a busy API server, which loses as much throughput either way.
     # `grep -q` and `head` close pipes early; a shell that ignores SIGPIPE prints an I/O error then
-    if ! message=$(systemd-run --quiet --collect --property=IgnoreSIGPIPE=no ${oom_policy:+"--property=OOMPolicy=$oom_policy"} --unit="$unit" \
+    if ! message=$(systemd-run --quiet --collect --property=IgnoreSIGPIPE=no \
+        ${oom_policy:+"--property=OOMPolicy=$oom_policy"} --unit="$unit" \
         /bin/sh "$bundle/helper.sh" run "$unit" "$@" </dev/null 2>&1 9<&-); then
         state=$(state_of "$unit") || exit "$?"
         if [ "$state" = interrupted ]; then # it never started: remove the record, so that it can be retried
@@ -258,7 +262,8 @@ run() {
     # actions write system files, which need the usual modes; facts get the same environment (probe.sh)
     (
         umask 022
-        exec env -i PATH="$PATH" LC_ALL=C HOME=/root SLOWNESS="$SLOWNESS" UPGRADE_CP_KEEP="$base/keep-$run" UPGRADE_CP_STOP="$unit_record/stop" \
+        exec env -i PATH="$PATH" LC_ALL=C HOME=/root SLOWNESS="$SLOWNESS" \
+            UPGRADE_CP_KEEP="$base/keep-$run" UPGRADE_CP_STOP="$unit_record/stop" \
             /bin/sh "$bundle/actions/$action.sh" "$@" </dev/null 8>&-
     )
     code=$?
@@ -356,7 +361,8 @@ release() {
     fi
     unfinished=$base/keep-$1/exchange/put-back.sh
     [ ! -e "$unfinished" ] || /bin/sh "$unfinished" settle ||
-        fail 74 "the replacement of this node's components was interrupted, and the kubelet does not restore the old ones: journalctl -u kubelet"
+        fail 74 \
+            "the replacement of this node's components was interrupted, and the kubelet does not restore the old ones: journalctl -u kubelet"
     remove_leftovers "$1"
     rm -rf "$base/keep-$preparation/trial-snapshot" || fail 74 "cannot remove the copy of etcd in $base/keep-$preparation"
     # the downloads of `prepare` stay for the next run

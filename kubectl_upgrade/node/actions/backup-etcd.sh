@@ -137,7 +137,8 @@ save_snapshot() {
         return 0
     fi
     output=$("$etcdutl" snapshot status "$partial/etcd.db" -w json </dev/null 2>&1) ||
-        fail "${etcdutl##*/} snapshot status: $(printf '%s\n' "$output" | error_summary)" "apply again to take a new snapshot; if that fails too, this member's database is damaged"
+        fail "${etcdutl##*/} snapshot status: $(printf '%s\n' "$output" | error_summary)" \
+            "apply again to take a new snapshot; if that fails too, this member's database is damaged"
     expected=$(json_number revision "$status") revision=$(json_number revision "$output") keys=$(json_number totalKey "$output")
     if [ "${revision:-0}" -lt "${expected:-1}" ] || [ "${keys:-0}" -eq 0 ]; then
         fail "the snapshot is empty or older than etcd's revision $expected: $output" "apply again to take a new snapshot"
@@ -185,7 +186,8 @@ save_files() {
         # No rollback uses this backup, so do not wait for an API server that is down.
         save_objects "$partial/objects" 1 || report_not_saved "a separate copy of kubeadm's ConfigMaps and add-ons: $why"
     else
-        save_objects "$partial/objects" || report_not_saved "kubeadm's ConfigMaps and add-ons: $why. A rollback needs them from at least one control plane"
+        save_objects "$partial/objects" ||
+            report_not_saved "kubeadm's ConfigMaps and add-ons: $why. A rollback needs them from at least one control plane"
     fi
     tar --create --file "$partial/kubernetes.tar" --directory / --numeric-owner --exclude=etc/kubernetes/tmp "$@" \
         --directory "$partial/objects" . || fail "cannot archive $*" "$fix_error_above"
@@ -197,7 +199,9 @@ save_files() {
         fi
         why="because a directory in its path is a symbolic link"
         # Only a rollback depends on these files.
-        [ -n "$id" ] || fail "${file#/} is not in the backup, $why" "replace the link by the directory or a bind mount, or remove backup-etcd from the plan"
+        [ -n "$id" ] ||
+            fail "${file#/} is not in the backup, $why" \
+                "replace the link by the directory or a bind mount, or remove backup-etcd from the plan"
         report_not_saved "$file, $why"
     done
 }

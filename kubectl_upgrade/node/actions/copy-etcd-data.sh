@@ -19,7 +19,8 @@ unusable() {
 
 # require_not_killed PROGRAM EXIT_CODE: a signal, such as that of the OOM killer, says nothing about the data.
 require_not_killed() {
-    [ "$2" -le 128 ] || fail "$1 was killed by signal $(($2 - 128)) while it read the copy" "check this node's free memory and dmesg, then apply again"
+    [ "$2" -le 128 ] ||
+        fail "$1 was killed by signal $(($2 - 128)) while it read the copy" "check this node's free memory and dmesg, then apply again"
     return "$2"
 }
 

@@ -212,7 +212,8 @@ leave_to_kubelet_or_fail() {
 find_kubeadm "$version"
 find_runtime
 # kubeadm v1.30 refuses v1beta4, and later ones drop old versions
-api=$("$kubeadm" config print init-defaults 2>/dev/null </dev/null | sed -n 's/^apiVersion: *\(kubeadm\.k8s\.io\/v[0-9a-z]*\)$/\1/p' | head -n 1)
+api=$("$kubeadm" config print init-defaults 2>/dev/null </dev/null |
+    sed -n 's/^apiVersion: *\(kubeadm\.k8s\.io\/v[0-9a-z]*\)$/\1/p' | head -n 1)
 [ -n "$api" ] || fail "kubeadm $version does not report the API version of its configuration" \
     "run '$kubeadm config print init-defaults' on this node, fix the error that it reports, then apply again"
 configuration | save_state images.yaml || exit 1

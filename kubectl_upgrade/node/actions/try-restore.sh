@@ -28,7 +28,8 @@ is_up() {
     shift
     component_runs "$component" || fail "$component does not start on the restored data: $(error_summary <"$trial_dir/$component/log")" \
         "correct $manifests/$component.yaml or choose other data, then $fix_plan_again. Nothing was stopped"
-    error=$(grep -aE -m 1 'unable to transform key|corrupt object|failed to list \*core\.Secret' "$trial_dir/$component/log" | strip_klog_header | cut -c 1-400)
+    error=$(grep -aE -m 1 'unable to transform key|corrupt object|failed to list \*core\.Secret' "$trial_dir/$component/log" |
+        strip_klog_header | cut -c 1-400)
     [ -z "$error" ] || fail_to_decrypt "$error"
     "$@" >/dev/null 2>&1
 }
@@ -47,18 +48,22 @@ lasting_keys() {
 prepare_copy() {
     local component
     echo 1000 >/proc/self/oom_score_adj
-    mount_private_disk "$UPGRADE_CP_DISK" "$trial_dir" || not_tried "it cannot mount a file of $UPGRADE_CP_DISK MiB in $UPGRADE_CP_KEEP as a disk"
+    mount_private_disk "$UPGRADE_CP_DISK" "$trial_dir" ||
+        not_tried "it cannot mount a file of $UPGRADE_CP_DISK MiB in $UPGRADE_CP_KEEP as a disk"
     restore_snapshot "$trial_dir/data" $(($(database_revision "$snapshot") + 1))
     for component in $components; do
         add_pod "$component" "$manifests/$component.yaml"
-        build_pod_root "$component" "$(manifest_image "$component")" || not_tried "the image of $component cannot be mounted: $(tail -n 1 "$trial_dir/$component/log")"
+        build_pod_root "$component" "$(manifest_image "$component")" ||
+            not_tried "the image of $component cannot be mounted: $(tail -n 1 "$trial_dir/$component/log")"
         [ -z "$missing" ] || not_tried "$missing, which the manifest of $component mounts, does not exist"
         close_sockets "$component"
     done
-    { mkdir "$trial_dir/etcd/root/restored" && mount --bind "$trial_dir/data" "$trial_dir/etcd/root/restored"; } || not_tried "cannot mount the restored data"
+    { mkdir "$trial_dir/etcd/root/restored" && mount --bind "$trial_dir/data" "$trial_dir/etcd/root/restored"; } ||
+        not_tried "cannot mount the restored data"
     # A full database can be restored, and then compacted.
     printf 'word %s\n' --data-dir=/restored --quota-backend-bytes=-1 >>"$trial_dir/etcd/pod"
-    if [ "$1" = older ] && member_answers && etcd_request "$max_seconds" get --consistency s --prefix --keys-only "$(registry_prefix)/"; then
+    if [ "$1" = older ] && member_answers &&
+        etcd_request "$max_seconds" get --consistency s --prefix --keys-only "$(registry_prefix)/"; then
         printf '%s\n' "$output" | lasting_keys >"$trial_dir/current-keys"
     fi
     ip -o address show | awk '{ sub(/\/.*/, "", $4); print $4 }' >"$trial_dir/addresses"
@@ -70,7 +75,8 @@ list_names() {
     local next='' code
     : >"$trial_dir/$1"
     while :; do
-        code=$(trial_curl --retry 6 --header "$as_table" --output "$trial_dir/page" --write-out '%{http_code}' "$url/api/v1/$1?limit=500&includeObject=None&continue=$next")
+        code=$(trial_curl --retry 6 --header "$as_table" --output "$trial_dir/page" \
+            --write-out '%{http_code}' "$url/api/v1/$1?limit=500&includeObject=None&continue=$next")
         [ "$code" != 500 ] || fail_to_decrypt "$(one_line 400 <"$trial_dir/page")"
         [ "$code" = 200 ] || not_tried "listing $1 failed with HTTP status $code"
         grep -o '"cells":\["[^"]*' "$trial_dir/page" | cut -d '"' -f 4 >>"$trial_dir/$1"
@@ -83,7 +89,8 @@ require_this_cluster() {
     pem_certificates <"$(certificates_directory)/ca.crt" >"$trial_dir/ca"
     if ! trial_etcdctl get --prefix --keys-only "$(registry_prefix)/clusterrolebindings/kubeadm:" | grep -q . ||
         ! trial_curl --retry 6 "$url$config_maps/kube-root-ca.crt" | sed 's/\\[rn]//g' | grep -Fqf "$trial_dir/ca"; then
-        fail "the data is not from this cluster: it has another CA, or none of the objects that kubeadm creates" "choose another snapshot with plan --repair --restore. Nothing was stopped"
+        fail "the data is not from this cluster: it has another CA, or none of the objects that kubeadm creates" \
+            "choose another snapshot with plan --repair --restore. Nothing was stopped"
     fi
 }
 

@@ -82,7 +82,8 @@ binary_directories() {
 
 # path_setting KEY: print the last absolute path that the TOML or JSON on stdin has for this key.
 path_setting() {
-    sed -n "s#^\([^\#]*[{,]\)\{0,1\}[[:space:]]*\"\{0,1\}$1\"\{0,1\}[[:space:]]*[=:][[:space:]]*[\"']\(/[A-Za-z0-9._/-]*\)[\"'].*#\2#p" | tail -n 1
+    sed -n "s#^\([^\#]*[{,]\)\{0,1\}[[:space:]]*\"\{0,1\}$1\"\{0,1\}[[:space:]]*[=:][[:space:]]*[\"']\(/[A-Za-z0-9._/-]*\)[\"'].*#\2#p" |
+        tail -n 1
 }
 
 # Print the directory in which the kubelet's container runtime stores images.

@@ -43,7 +43,8 @@ install_updates() {
     # apt considers a package installed if dpkg was interrupted while unpacking it
     for package in $(broken_packages); do
         new=$(printf '%s\n' "$1" | sed -n "s/^update $package [^ ]* //p" | sed 's/:/%3a/')
-        dpkg --force-confold --unpack "$run_sandbox/archives/${package}_${new}_"*.deb </dev/null || fail "dpkg --unpack failed" "$fix_package_error"
+        dpkg --force-confold --unpack "$run_sandbox/archives/${package}_${new}_"*.deb </dev/null ||
+            fail "dpkg --unpack failed" "$fix_package_error"
     done
     printf '%s\n' "$1" | cut -d ' ' -f 2 | save_state transaction || exit 1
     apt_install --no-download || fail "apt-get upgrade failed" "$fix_package_error"
