@@ -1,4 +1,4 @@
-"""Check the layers, interfaces and branches of the scripts for nodes, and run shellcheck on each with its libraries.
+"""Check the layers, interfaces, branches and format of the node scripts, and run shellcheck on each with its libraries.
 
 shellcheck cannot follow `include`, so it reads a copy in which these lines source the files directly, with the same
 line numbers. Arguments select the actions and facts whose path contains one of them. A script that has passed is
@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from os import cpu_count, environ
 from pathlib import Path
 
-from tools import shell_branches, shell_interfaces, shell_layers
+from tools import shell_branches, shell_format, shell_interfaces, shell_layers
 from tools.shell_files import NODE, scripts_in, with_source_paths
 
 SCRIPTS = scripts_in(NODE)
@@ -85,7 +85,8 @@ def main(wanted: list[str]) -> int:
     unused = [path for path, file in SCRIPTS.items() if path.startswith("lib/") and file.stem not in used]
     findings.update(f"{path}: no script includes it" for path in unused)
     findings = set(with_source_paths(list(findings), NODE))
-    findings.update(shell_layers.problems(NODE), shell_interfaces.problems(NODE), shell_branches.problems(NODE))
+    for rules in (shell_layers, shell_interfaces, shell_branches, shell_format):
+        findings.update(rules.problems(NODE))
     sys.stdout.writelines(f"{line}\n" for line in sorted(findings))
     return 1 if findings else 0
 

@@ -55,7 +55,10 @@ run_components() {
 }
 
 case ${UPGRADE_CP_STAGE-} in
-    copy) prepare_manifests; copy_and_isolate "$@" ;;
+    copy)
+        prepare_manifests
+        copy_and_isolate "$@"
+        ;;
     start) run_components ;;
     *)
         command -v gzip >/dev/null || not_tried "gzip is not installed on this node"

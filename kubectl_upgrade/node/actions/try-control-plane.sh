@@ -129,7 +129,10 @@ run_components() {
     if [ -n "$rewritten" ]; then
         mv "$documents.new" "$documents" 2>/dev/null || rm -f "$documents"
     fi
-    { cat "$trial_dir/settings" "$trial_dir/hash" 2>/dev/null; echo "seconds $seconds"; } | save_state "tried-$version${emulated:+-as-$emulated}"
+    {
+        cat "$trial_dir/settings" "$trial_dir/hash" 2>/dev/null
+        echo "seconds $seconds"
+    } | save_state "tried-$version${emulated:+-as-$emulated}"
 }
 
 # The watch cache would load all objects at once, which takes several times the size of the database.

@@ -5,7 +5,10 @@
 # is not dropped when memory is short. Call it in a new mount namespace, and then start a new shell.
 keep_in_memory() {
     local libraries file copy
-    libraries=$({ LD_TRACE_LOADED_OBJECTS=1 /bin/sh -c :; LD_TRACE_LOADED_OBJECTS=1 /bin/sleep 0; } | grep -o '/[^ ]*' | sort -u)
+    libraries=$({
+        LD_TRACE_LOADED_OBJECTS=1 /bin/sh -c :
+        LD_TRACE_LOADED_OBJECTS=1 /bin/sleep 0
+    } | grep -o '/[^ ]*' | sort -u)
     mount -t tmpfs -o mode=700 tmpfs "$1" || return 1
     for file in /bin/sh /bin/sleep /etc/ld.so.cache $libraries; do
         copy=$1/${file##*/}

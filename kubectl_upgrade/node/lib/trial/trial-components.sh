@@ -182,7 +182,8 @@ trial_etcdctl() {
             --cert "$certificates/healthcheck-client.crt" --key "$certificates/healthcheck-client.key" "$@"
     fi
     set -- --dial-timeout "$((2 * SLOWNESS))s" --command-timeout "$((5 * SLOWNESS))s" "$@"
-    timeout "$((60 * SLOWNESS))" env -i "PATH=$(pod_search_path "$from")" chroot "$trial_dir/$from/root" etcdctl "$@" <"${value_file:-/dev/null}"
+    timeout "$((60 * SLOWNESS))" env \
+        -i "PATH=$(pod_search_path "$from")" chroot "$trial_dir/$from/root" etcdctl "$@" <"${value_file:-/dev/null}"
 }
 
 # Print the key below which the API server stores everything.
@@ -205,7 +206,8 @@ remove_webhooks() {
     local key value_file
     remove_from_copy mutatingwebhookconfigurations validatingwebhookconfigurations
     mkdir -p "$trial_dir/definitions"
-    trial_etcdctl get --prefix "$(storage_prefix)/apiextensions.k8s.io/customresourcedefinitions/" | awk -v folder="$trial_dir/definitions" '
+    trial_etcdctl get --prefix "$(storage_prefix)/apiextensions.k8s.io/customresourcedefinitions/" |
+        awk -v folder="$trial_dir/definitions" '
         /^\// { key = $0 }
         sub(/"conversion":{"strategy":"Webhook"/, "\"conversion\":{\"strategy\":\"None\"") {
             file = folder "/" ++count

@@ -85,7 +85,8 @@ settings_hash() {
     log=${log##*/}
     {
         cat "$trial_dir"/*/manifest
-        awk '$1 == "volume" && $2 !~ /^(ca-certs|etc-ca-certificates|usr-.*-ca-certificates|k8s-certs|etcd-certs|etcd-data|kubeconfig|flexvolume-dir)$/ {
+        awk '$1 == "volume" &&
+            $2 !~ /^(ca-certs|etc-ca-certificates|usr-.*-ca-certificates|k8s-certs|etcd-certs|etcd-data|kubeconfig|flexvolume-dir)$/ {
             sub(/^[^ ]+ [^ ]+ [^ ]+ /, ""); print
         }' "$trial_dir"/*/pod | sort -u | while IFS= read -r path; do
             find "$path" -type f -size -1024k ! -name "${log:--}" ! -name "${log%.*}-[0-9][0-9][0-9][0-9]-??-??T*" \
@@ -108,8 +109,9 @@ copy_data() {
     local snapshot output peer name etcdutl new_bin
     find_member || fail "$why" "check that etcd runs on this node, then apply again"
     new_bin=$trial_dir/etcd/image$(cat "$trial_dir/etcd/binaries")
-    [ -x "$new_bin/etcdctl" ] || fail "the image $(cat "$trial_dir/etcd/image-name") has no etcdctl, which is needed to check etcd's health" \
-        "use an image that has etcdctl next to etcd, then apply again; nothing was changed"
+    [ -x "$new_bin/etcdctl" ] ||
+        fail "the image $(cat "$trial_dir/etcd/image-name") has no etcdctl, which is needed to check etcd's health" \
+            "use an image that has etcdctl next to etcd, then apply again; nothing was changed"
     etcdutl=$(find_etcdutl "$etcd_bin" "$new_bin") ||
         not_tried "etcd's images have no binary that restores a snapshot; install etcdutl in /usr/local/bin on this node"
     snapshot=/var/backups/upgrade-cp/$(printf '%.8s' "${UPGRADE_CP_KEEP##*/keep-}")-$version/etcd.db

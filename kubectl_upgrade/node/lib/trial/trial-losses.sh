@@ -13,7 +13,8 @@ current_port=16443
 start_current_apiserver() {
     local inside plugins
     inside=$trial_dir/kube-apiserver-today
-    plugins=$(env -i "PATH=$(pod_search_path kube-apiserver-today)" chroot "$inside/root" "$(sed -n 's/^word //p' "$inside/pod" | head -n 1)" --help </dev/null |
+    plugins=$(env -i "PATH=$(pod_search_path kube-apiserver-today)" chroot "$inside/root" \
+        "$(sed -n 's/^word //p' "$inside/pod" | head -n 1)" --help </dev/null |
         tr '\n' ' ' | sed -n 's/.*although they are in the default enabled plugins list (\([^)]*\)).*/\1/p' | tr -d ' ')
     sed -i '/^word --\(secure-port\|watch-cache\|\(enable\|disable\)-admission-plugins\)=/d' "$inside/pod"
     printf 'word --%s\n' "secure-port=$current_port" watch-cache=false "disable-admission-plugins=$plugins" >>"$inside/pod"
@@ -56,7 +57,10 @@ find_losses() {
         mkdir "$trial_dir/asked"
         head -n 50 "$trial_dir/pages" >"$trial_dir/round"
         compare_round
-        { tail -n +51 "$trial_dir/pages"; cat "$trial_dir/further" 2>/dev/null; } >"$trial_dir/later"
+        {
+            tail -n +51 "$trial_dir/pages"
+            cat "$trial_dir/further" 2>/dev/null
+        } >"$trial_dir/later"
         mv "$trial_dir/later" "$trial_dir/pages"
         [ -s "$trial_dir/differ" ] || continue
         dry_run_differing
@@ -66,6 +70,13 @@ find_losses() {
             [ "$(cat "$trial_dir/lost" "$trial_dir/unknown" | wc -l)" -lt 200 ] || return
         done <"$trial_dir/changed"
     done
+}
+
+_advice_to_accept_losses() {
+    local kind
+    kind=$(cat "$trial_dir/lost" "$trial_dir/unknown" | head -n 1 | sed 's/[: ].*//')
+    printf '%s\n' \
+        "Or let them go: 'kubectl upgrade-cp abort', then 'kubectl upgrade-cp rollback --may-lose KIND -o FILE', with a KIND such as $kind"
 }
 
 # check_losses REVISION: fail if the earlier API server would lose something of the data at this revision of the copy.
@@ -86,5 +97,5 @@ check_losses() {
         return
     fi
     fail "${lost:+the API server of $version would not keep: $lost}${unknown:+${lost:+. }nobody can say whether the API server of $version keeps: $unknown}" \
-        "change or delete these objects, then apply again; no control plane was changed. Or let them go: 'kubectl upgrade-cp abort', then 'kubectl upgrade-cp rollback --may-lose KIND -o FILE', with a KIND such as $(cat "$trial_dir/lost" "$trial_dir/unknown" | head -n 1 | sed 's/[: ].*//')"
+        "change or delete these objects, then apply again; no control plane was changed. $(_advice_to_accept_losses)"
 }

@@ -10,7 +10,8 @@ kinds_of() {
     set_deadline 60
     while :; do
         for root in api apis; do
-            trial_curl --header "Accept: $(printf 'application/json;g=apidiscovery.k8s.io;v=%s;as=APIGroupDiscoveryList,' v2 v2beta1)application/json" \
+            trial_curl --header \
+                "Accept: $(printf 'application/json;g=apidiscovery.k8s.io;v=%s;as=APIGroupDiscoveryList,' v2 v2beta1)application/json" \
                 "$1/$root?pretty=true"
         done | parse_discovery >"$trial_dir/kinds"
         trial_curl "$1/apis/apiregistration.k8s.io/v1/apiservices?pretty=true" | aggregated_apis >"$trial_dir/elsewhere"

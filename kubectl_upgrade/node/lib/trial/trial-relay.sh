@@ -19,8 +19,14 @@ serve_client() {
     mkdir -p "$pipes" "$trial_dir/bodies" && mkfifo "$pipes/out" "$pipes/in" || return 2
     while timeout 120 head -c 16777216 "$pipes/in" >"$trial_dir/message"; do
         case $(head -c 6 "$trial_dir/message") in
-            PASS) reply </dev/null; return 0 ;;
-            FAIL) reply </dev/null; return 1 ;;
+            PASS)
+                reply </dev/null
+                return 0
+                ;;
+            FAIL)
+                reply </dev/null
+                return 1
+                ;;
             BEGIN)
                 if [ -n "$begun" ]; then
                     rm "$pipes/in"
@@ -28,7 +34,10 @@ serve_client() {
                     return 75
                 fi
                 begun=yes
-                trial_curl --insecure "$(component_url kube-scheduler)/configz" | grep -io '"schedulerName":"[^"]*"' | { cat; echo; } | reply
+                trial_curl --insecure "$(component_url kube-scheduler)/configz" | grep -io '"schedulerName":"[^"]*"' | {
+                    cat
+                    echo
+                } | reply
                 ;;
             *) relay_requests | gzip -1 | reply ;;
         esac

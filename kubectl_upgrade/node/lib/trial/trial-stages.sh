@@ -46,8 +46,9 @@ copy_and_isolate() {
     for component in $components; do
         build_pod_root "$component" "$(cat "$trial_dir/$component/image-name")" ||
             not_tried "the image $(cat "$trial_dir/$component/image-name") cannot be mounted: $(tail -n 1 "$trial_dir/$component/log")"
-        [ -z "$missing" ] || fail "$(component_title "$component") would not start: $missing, which its manifest mounts, is not on this node" \
-            "create it, or remove that volume from kubeadm-config (kubectl -n kube-system edit cm kubeadm-config)"
+        [ -z "$missing" ] ||
+            fail "$(component_title "$component") would not start: $missing, which its manifest mounts, is not on this node" \
+                "create it, or remove that volume from kubeadm-config (kubectl -n kube-system edit cm kubeadm-config)"
         close_sockets "$component"
     done
     if etcd_is_external; then copy_external_data; else copy_data; fi
