@@ -136,6 +136,11 @@ CONTROL_PLANE = {
         {},
         ("kube-apiserver", AUDIT, "is not on this node"),
     ),
+    "invalid sizes of the watch cache": (
+        flag("apiServer", "watch-cache-sizes", "pods=100"),
+        {},
+        ("kube-apiserver", "pods=100"),
+    ),
     "a value that no release knows": (
         flag("apiServer", "authorization-mode", "Node,RBAC,Magic"),
         {},

@@ -141,6 +141,7 @@ def test_the_trial_and_the_forecast_pass_with_one_snapshot(lab, operator, plan):
     assert code == 0, client.output
     assert lines_with(client.output, "Tried:", "API server")
     assert not lines_with(client.output, "warning: skipped", "forecast")
+    assert not lines_with(client.output, "Not shown: ConfigMap")
     assert taken == 1
 
 

@@ -142,7 +142,8 @@ start_apiserver() {
 }
 
 start_apiserver_on_less_data() {
-    remove_from_copy secrets pods replicasets controllerrevisions jobs endpointslices
+    remove_from_copy secrets replicasets controllerrevisions jobs endpointslices
+    remove_application_pods
     start_apiserver
 }
 

@@ -24,6 +24,7 @@ require_capacity() {
     [ -z "${UPGRADE_CP_SNAPSHOT-}" ] || disk=$((database_mib * 5 / 4 + margin_mib))
     [ "${UPGRADE_CP_SNAPSHOT-}" != keep ] || outside=$database_mib
     _reserve_memory
+    info "etcd's database has $database_mib MiB, so the copy may need $(_trial_mib) MiB of memory"
     require_disk_and_memory "$((disk + outside))" "$(_trial_mib)" "$reserved_mib"
 }
 

@@ -200,6 +200,14 @@ remove_from_copy() {
     for resource; do trial_etcdctl del --prefix "$(storage_prefix)/$resource/" >/dev/null 2>&1; done
 }
 
+# Delete the pods outside kube-system. kubeadm needs the mirror pods there. In etcd's order of keys, 0 follows the slash.
+remove_application_pods() {
+    local pods
+    pods=$(storage_prefix)/pods
+    trial_etcdctl del "$pods/" "$pods/kube-system/" >/dev/null 2>&1
+    trial_etcdctl del "$pods/kube-system0" "${pods}0" >/dev/null 2>&1
+}
+
 # Webhooks are unreachable in a trial. With failurePolicy Fail they would reject the API server's own writes, so they are deleted from
 # the copy. Conversion webhooks are turned off, or their custom resources could not be read.
 remove_webhooks() {
