@@ -157,7 +157,7 @@ fuzz: dev  ## Fuzz the plan parser with a million inputs and 10,000 malicious ed
 	$(BIN)/python -m tests.hostile $(ARGS)
 
 ##@ Benchmarks
-.PHONY: bench bench-plan bench-prepare bench-upgrade bench-wave
+.PHONY: bench bench-plan bench-prepare bench-trial bench-upgrade bench-wave
 
 bench: dev  ## Run the benchmarks that need no lab cluster (root and Go for three of the six; see docs/reference/benchmarks.md)
 	$(BIN)/python -m bench
@@ -167,6 +167,9 @@ bench-plan: dev  ## Compare `plan` with kubectl and kubeadm on a real cluster (r
 
 bench-prepare: dev  ## Measure `prepare` beside a saturated API server, with normal and low priority (root, Debian 12, Go)
 	$(BIN)/python -m bench.prepare_priority $(ARGS)
+
+bench-trial: dev  ## Compare the memory of a trial with its estimate (root, Debian 12, Go)
+	$(BIN)/python -m bench.trial_memory $(ARGS)
 
 bench-upgrade: dev  ## Compare real upgrades by hand, with Ansible and with this tool (root, Debian 12, Go; over three hours)
 	$(BIN)/python -m bench.upgrade $(ARGS)

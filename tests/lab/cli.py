@@ -199,7 +199,7 @@ def _parser() -> argparse.ArgumentParser:
     add("memory", _memory, "change the memory of the running small nodes").add_argument("mib", type=int)
     fill = add("fill", _fill, "add data to etcd")
     fill.add_argument("mib", type=int)
-    shapes = "Secrets of 256 KiB, or ConfigMaps of 2 KiB"
+    shapes = "Secrets of 256 KiB, or pods of 4 KiB"
     fill.add_argument("--objects", choices=etcd_data.SHAPES, default="large", help=shapes)
     add("logs", _logs, "collect logs that explain a failure").add_argument("folder", type=Path)
     probe = add("probe", _probe, "measure the availability of the API, and print the results as JSON")

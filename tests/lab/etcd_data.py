@@ -34,19 +34,21 @@ class Shape:
     resource: str
     kib: int
     """the size of an object's data; its metadata and etcd's pages add to that"""
-    data: Callable[[], dict[str, str]]
+    fields: Callable[[], dict[str, object]]
     writers: int
 
 
-def _helm_release() -> dict[str, str]:
-    return {"release": base64.b64encode(os.urandom(256 * 1024)).decode()}
+def _helm_release() -> dict[str, object]:
+    return {"data": {"release": base64.b64encode(os.urandom(256 * 1024)).decode()}}
 
 
-def _settings() -> dict[str, str]:
-    return {f"setting-{number:04}": secrets.token_hex(26) for number in range(32)}
+def _pending_pod() -> dict[str, object]:
+    """Three components keep every pod in memory, so pods cost more than other small objects."""
+    env = [{"name": f"SETTING_{number}", "value": secrets.token_hex(20)} for number in range(28)]
+    return {"spec": {"schedulerName": "nobody", "containers": [{"name": "app", "image": "app", "env": env}]}}
 
 
-SHAPES = {"large": Shape("secrets", 256, _helm_release, 3), "small": Shape("configmaps", 2, _settings, 16)}
+SHAPES = {"large": Shape("secrets", 256, _helm_release, 3), "small": Shape("pods", 4, _pending_pod, 16)}
 
 
 def keep_cached(lab: Lab) -> None:
@@ -70,7 +72,7 @@ def fill(api: Api, mib: int, shape: str = "large") -> None:
 
     def write(first: int) -> None:
         numbers = range(first, mib * 1024 // objects.kib, objects.writers)
-        bodies = ({"metadata": {"name": f"{prefix}-{number}"}, "data": objects.data()} for number in numbers)
+        bodies = ({"metadata": {"name": f"{prefix}-{number}"}, **objects.fields()} for number in numbers)
         api.create_all(f"/api/v1/namespaces/{NAMESPACE}/{objects.resource}", bodies)
 
     with ThreadPoolExecutor(objects.writers) as pool:

@@ -1,0 +1,50 @@
+"""Compare the memory of a trial with the node's estimate, on a new control plane node for each kind of data."""
+
+from __future__ import annotations
+
+import argparse
+import re
+import sys
+from collections.abc import Sequence
+from contextlib import redirect_stdout
+
+from bench.figures import exit_on_sigterm, log, print_figure
+from bench.upgrade.figures import REPORTED
+from tests.e2e.support.actions import one_control_plane, try_control_plane
+from tests.e2e.support.trial_processes import watching_trials
+from tests.lab import etcd_data
+from tests.lab.errors import LabError
+from tests.lab.lab import Lab
+
+
+def main(words: Sequence[str]) -> None:
+    """Measure an empty cluster, and then each kind of data."""
+    parser = argparse.ArgumentParser(prog="python -m bench.trial_memory", description=__doc__)
+    parser.add_argument("--pods", type=int, default=60, metavar="MIB", help="data in pods of 4 KiB; 0 skips them")
+    parser.add_argument("--secrets", type=int, default=400, metavar="MIB", help="the same for Secrets of 256 KiB")
+    args = parser.parse_args(words)
+    cases = [(shape, mib) for shape, mib in (("small", args.pods), ("large", args.secrets)) if mib]
+    for number, (shape, mib) in enumerate(cases):
+        resource = etcd_data.SHAPES[shape].resource
+        with one_control_plane("the memory of a trial") as lab:
+            if number == 0:
+                measure(lab, "empty")
+            log(f"creating {mib} MiB of {resource}")
+            etcd_data.fill(lab.api, mib, shape)
+            measure(lab, resource)
+
+
+def measure(lab: Lab, name: str) -> None:
+    """Run one trial, and sample the anonymous memory of its processes from outside the node."""
+    with watching_trials(lab, "cp1") as trials, redirect_stdout(sys.stderr):
+        code, output = try_control_plane(lab)
+    estimate = re.search(r"database has (\d+) MiB, .* need (\d+) MiB", output)
+    if code != 0 or estimate is None or "Tried: " not in output:
+        raise LabError(f"the trial with {name} data did not pass: {output}")
+    print_figure(f"database-{name}", int(estimate[1]), "MiB", REPORTED)
+    print_figure(f"trial-memory-{name}", trials.peak_mib, "MiB", f"at most the estimate of {estimate[2]}")
+
+
+if __name__ == "__main__":
+    exit_on_sigterm()
+    main(sys.argv[1:])
