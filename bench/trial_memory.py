@@ -10,7 +10,8 @@ from contextlib import redirect_stdout
 
 from bench.figures import exit_on_sigterm, log, print_figure
 from bench.upgrade.figures import REPORTED
-from tests.e2e.support.actions import one_control_plane, try_control_plane
+from tests.e2e.support.actions import FENCE, act, one_control_plane
+from tests.e2e.support.operator import FROM, TO
 from tests.e2e.support.trial_processes import watching_trials
 from tests.lab import etcd_data
 from tests.lab.errors import LabError
@@ -28,16 +29,21 @@ def main(words: Sequence[str]) -> None:
         resource = etcd_data.SHAPES[shape].resource
         with one_control_plane("the memory of a trial") as lab:
             if number == 0:
-                measure(lab, "empty")
+                measure(lab, "empty", TO)
             log(f"creating {mib} MiB of {resource}")
             etcd_data.fill(lab.api, mib, shape)
-            measure(lab, resource)
+            measure(lab, resource, TO)
+            # A rollback's trial runs two API servers. Here both have the current version, which saves an upgrade.
+            with redirect_stdout(sys.stderr):
+                act(lab, "backup-etcd", TO)
+            measure(lab, f"{resource}-rollback", FROM, f"{FENCE.run[:8]}-{TO}")
 
 
-def measure(lab: Lab, name: str) -> None:
+def measure(lab: Lab, name: str, *arguments: str) -> None:
     """Run one trial, and sample the anonymous memory of its processes from outside the node."""
+    lab.run("cp1", "rm -f /var/lib/upgrade-cp/keep-*/tried-*")
     with watching_trials(lab, "cp1") as trials, redirect_stdout(sys.stderr):
-        code, output = try_control_plane(lab)
+        code, output = act(lab, "try-control-plane", *arguments)
     estimate = re.search(r"database has (\d+) MiB, .* need (\d+) MiB", output)
     if code != 0 or estimate is None or "Tried: " not in output:
         raise LabError(f"the trial with {name} data did not pass: {output}")

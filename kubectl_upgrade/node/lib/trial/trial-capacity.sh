@@ -34,7 +34,7 @@ _trial_mib() {
         echo "$((3 * database_mib + 512))"
     else
         # A rollback's trial also runs the current API server.
-        echo "$((5 * database_mib + 768))"
+        echo "$((5 * database_mib + 512))"
     fi
 }
 
