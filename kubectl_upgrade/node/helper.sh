@@ -252,7 +252,7 @@ run() {
     flock 8
     run=$(sed -n 's/^fence \([0-9a-f]*\) .*/\1/p' "$unit_record/start")
     if ! is_repair "$run" && [ ! -e "$base/keep-$run" ] && [ -e "$base/keep-$preparation" ]; then
-        rm -rf "$base/keep-$preparation/trial-snapshot" # that of a killed `prepare` may be days old
+        rm -rf "$base/keep-$preparation/trial-snapshot"* # that of a killed `prepare` may be days old
         mv "$base/keep-$preparation" "$base/keep-$run"
     fi
     mkdir -p "$base/keep-$run"
@@ -364,7 +364,7 @@ release() {
         fail 74 \
             "the replacement of this node's components was interrupted, and the kubelet does not restore the old ones: journalctl -u kubelet"
     remove_leftovers "$1"
-    rm -rf "$base/keep-$preparation/trial-snapshot" || fail 74 "cannot remove the copy of etcd in $base/keep-$preparation"
+    rm -rf "$base/keep-$preparation/trial-snapshot"* || fail 74 "cannot remove the copy of etcd in $base/keep-$preparation"
     # the downloads of `prepare` stay for the next run
     if [ "$1" != "$preparation" ]; then
         rm -rf "$base/keep-$1" || fail 74 "cannot remove records in $base"

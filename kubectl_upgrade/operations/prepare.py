@@ -120,6 +120,8 @@ class Preparation:
                 continue
             if isinstance(planned.step, TryControlPlane) and self._forecast_follows(hop, stage, target):
                 action = replace(action, args=(*action.args, "keep-snapshot"))
+            if guard:
+                guard.raise_if_given_up(action, opened.machine, self.stop.command)
             began = clock.monotonic()
             self.watch(StepBegins(step_id, planned.step.TITLE))
             progress = partial(self._progress, step_id)

@@ -87,14 +87,18 @@ class LoadGuard:
         if self._last:
             await self._wait_for_recovery(self._last)
 
-    async def _admit(self, runner: ActionRunner, action: Action) -> MemberHealth:
-        """Wait until the action may start, and return the health that its node has to regain."""
-        last, machine = self._last, runner.machine
+    def raise_if_given_up(self, action: Action, machine: Machine, command: str) -> None:
+        """Raise StepError if this command starts no more preparatory work."""
         if self.gave_up:
             raise StepError(
                 f"{action.name} was not started on {machine.name}, because {self.gave_up}",
-                fix=f"resolve that first, then run {runner.command} again",
+                fix=f"resolve that first, then run {command} again",
             )
+
+    async def _admit(self, runner: ActionRunner, action: Action) -> MemberHealth:
+        """Wait until the action may start, and return the health that its node has to regain."""
+        last, machine = self._last, runner.machine
+        self.raise_if_given_up(action, machine, runner.command)
         if last is None:
             return (await read_member_health(runner.nodes, runner.clock, [machine]))[machine.name]
         if (last.runner.machine, last.runner.id.stage) == (machine, runner.id.stage):

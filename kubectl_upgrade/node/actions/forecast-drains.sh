@@ -68,8 +68,7 @@ case ${UPGRADE_CP_STAGE-} in
             (use_shared_snapshot && run_in_namespaces "$@")
             code=$?
         done
-        close_pipes
-        rm -f "$shared_snapshot"
+        rm -rf "$pipes" "$shared_snapshot"
         case $code in
             0 | "$exit_api_slow" | "$exit_stopped") exit "$code" ;;
             "$deadlock") fail "a drain would deadlock" "see the forecast" ;;

@@ -34,6 +34,11 @@ number='(0|[1-9][0-9]{0,3})'
 # shellcheck disable=SC2034 # actions use it
 version_pattern="$number\\.$number\\.$number(-[0-9A-Za-z.-]{1,64})?"
 
+# Does this action belong to a repair? Its run ID has a fixed suffix (model/names.py).
+in_repair() {
+    case $UPGRADE_CP_KEEP in *726570616972) ;; *) return 1 ;; esac
+}
+
 # is_older VERSION OTHER: is the first Kubernetes version lower than the second? False if one of them is empty.
 is_older() {
     [ -n "$1" ] && [ -n "$2" ] && [ "$1" != "$2" ] && [ "$(printf '%s\n%s\n' "$1" "$2" | sort -V | head -n 1)" = "$1" ]

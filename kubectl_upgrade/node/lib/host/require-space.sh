@@ -14,9 +14,9 @@ record_direction() {
     fi
 }
 
-# Is this a rollback or a repair? The ID of a repair ends with that word in hexadecimal.
+# Is this a rollback or a repair?
 _is_recovery() {
-    case $UPGRADE_CP_KEEP in *726570616972) ;; *) [ -e "$UPGRADE_CP_KEEP/rollback" ] ;; esac
+    in_repair || [ -e "$UPGRADE_CP_KEEP/rollback" ]
 }
 
 # require_free_space DIRECTORY BYTES PURPOSE

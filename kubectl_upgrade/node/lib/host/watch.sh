@@ -27,7 +27,7 @@ run_watched() {
     local available_limit="$1" kubelet_limit="$2" stop_file="$3" live_server usual=0 silence_limit=0 work helpers='' guard work_code
     shift 3
     memory_shortage=''
-    if _is_repair; then
+    if in_repair; then
         run_isolated "$@"
         return
     fi
@@ -69,11 +69,6 @@ exit_if_stopped() {
 
 _report_stop() {
     report_ended "it was stopped on request"
-}
-
-# The ID of a repair has a fixed suffix (model/names.py).
-_is_repair() {
-    case $UPGRADE_CP_KEEP in *726570616972) ;; *) return 1 ;; esac
 }
 
 # _api_responds SECONDS: /readyz includes a quorum read from etcd, and is exempt from API Priority and Fairness.

@@ -45,15 +45,6 @@ serve_client() {
     return 2
 }
 
-# Remove the FIFOs. Opening them first wakes up a client that still waits for a copy that has been killed.
-close_pipes() {
-    if [ -p "$pipes/in" ] && [ -p "$pipes/out" ]; then
-        rm -rf "$pipes" 3<>"$pipes/in" 4<>"$pipes/out"
-    else
-        rm -rf "$pipes"
-    fi
-}
-
 reply() {
     timeout 120 dd of="$pipes/out" bs=64k conv=nocreat status=none
 }
