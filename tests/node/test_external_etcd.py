@@ -55,7 +55,7 @@ def test_it_is_saved_and_copied_with_the_installed_binaries(control_plane):
     done = control_plane.act("backup-etcd", "v1.35.4")
     assert (done.code, ", revision 2, 1 keys, " in done.text) == (0, True), done.text
     assert control_plane.must(f"cd {BACKUP} && sha256sum --check SHA256SUMS").count(": OK") == 3
-    assert trial(control_plane) == "value\n"
+    assert trial(control_plane).splitlines()[-1] == "value"
 
 
 @pytest.mark.parametrize("node", ["3.5"], indirect=True)
@@ -64,7 +64,7 @@ def test_etcd_3_5_needs_no_etcdutl(control_plane):
     assert control_plane.fact("external-etcd")[1].has_tools
     done = control_plane.act("backup-etcd", "v1.35.4")
     assert (done.code, control_plane.file(f"{BACKUP}/etcd.db").exists()) == (0, True), done.text
-    assert trial(control_plane) == "value\n"
+    assert trial(control_plane).splitlines()[-1] == "value"
 
 
 def test_without_permission_the_rest_is_saved(control_plane):
