@@ -29,6 +29,7 @@ def denied(node):
 
 
 def test_unconfined_binaries_pass_and_leave_nothing(node):
+    node.must("mount -t tmpfs tmpfs /run")  # hides the files of other tests, which run probes on this machine
     listing = "find /var/lib /var/backups /run -maxdepth 2 -name '*upgrade-cp*'"
     before = node.must(listing)
     assert denied(node) == set()

@@ -45,7 +45,9 @@ def watched(node, work, limits="1000 200", keep=KEEP):
     node.write("/job", f"{STUBBORN}\n{work}\n")
     done = node.run(
         f"""UPGRADE_CP_KEEP={keep}; lib=/srv/lib; . $lib/action.sh; include watch
-        run_watched {limits} /stop sh /job >/output 2>&1; code=$?; cat /output; echo "$memory_shortage"; exit $code"""
+        run_watched {limits} /stop sh /job >/output 2>&1; code=$?
+        pkill -fx 'sleep 60' # unlike curl, its stand-in has no timeout
+        cat /output; echo "$memory_shortage"; exit $code"""
     )
     assert node.run("pgrep -fx 'sleep 77'; ls /run | grep upgrade-cp").text == ""
     return done
