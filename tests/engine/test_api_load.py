@@ -172,3 +172,10 @@ async def test_the_cluster_is_not_listed_again_because_a_node_has_finished_durin
     # only a comparison of the whole cluster lists APIServices, and it is repeated if it finds a regression
     load = await load_of_workers(model, "2", lambda path: 100 * path.endswith("apiservices"))
     assert sum(one.path.endswith("apiservices") for one in load.lists) <= 3
+
+
+@pytest.mark.slow
+async def test_the_cluster_is_listed_once_for_each_batch_while_kube_proxy_rolls_out():
+    model = sample(1, 120, pods_per_worker=0)
+    load = await load_of_workers(model, "30", lambda path: 10 * path.endswith("apiservices"))
+    assert sum(one.path.endswith("apiservices") for one in load.lists) <= 5

@@ -39,6 +39,8 @@ _LAST_ROUNDS = 5
 _CLEAN_ROUNDS = 2
 # the additional comparisons of upgraded nodes list all pods, so they pause this long, and take a twentieth of the time
 _SHORTEST_PAUSE, _PAUSE_FACTOR = 60, 20
+# up to this many DaemonSet pods are confirmed on their nodes, instead of listing the cluster again
+_FEW_PODS = 10
 
 
 @dataclass(slots=True)
@@ -227,6 +229,7 @@ class _Comparison:
     """for the regressions in `health` that do not stop the run"""
     _moving_at_request: set[Workload] = field(default_factory=set)
     """a node may finish during a long list, which then still shows its moved pods starting"""
+    _is_first_round: bool = True
 
     async def wait(self, consequence: str) -> Sequence[Regression]:
         """Wait for the nodes that an earlier apply left unfinished, then for the cluster. Returns newer regressions."""
@@ -234,7 +237,7 @@ class _Comparison:
         self.began = run.world.clock.now().timestamp()
         await ensure_baseline(run)
         await require_nodes_recovered(run, sorted(run.state(NodeRecords).inherited))
-        recovery = Recovery(run, self._compare, consequence, lambda _: is_changing_workers(run))
+        recovery = Recovery(run, self._compare, consequence, lambda _: is_changing_workers(run), expire=self._end_round)
         await recovery.wait()
         await require_no_lost_workers(run, self.health, self._scope(self.health))
         # this also stores which workloads the run has moved since the last comparison
@@ -260,7 +263,13 @@ class _Comparison:
             between_nodes=self.between_nodes,
         )
 
-    async def _compare(self, _: Collection[Key] | None) -> list[Regression]:
+    def _end_round(self) -> None:
+        self._is_first_round = False
+
+    async def _compare(self, awaited: Collection[Key] | None) -> list[Regression]:
+        is_short_wait_between_workers = self.workers_may_be_down and self._is_first_round
+        if awaited and is_short_wait_between_workers and await _are_ready_daemon_pods(self.run, awaited):
+            return []
         began = self.run.world.clock.monotonic()
         found = await self.regressions()
         self.run.state(HealthGate).rested_at = _rested_at(self.run, began)
@@ -291,6 +300,21 @@ class _Comparison:
             await baseline_store.save(run, await ensure_baseline(run))
         ours = [*(one for one in found if one.is_ours), *widespread]
         return [one for one in ours if one.node or not self.only_nodes]
+
+
+async def _are_ready_daemon_pods(run: Run, awaited: Collection[Key]) -> bool:
+    """Whether these are a few DaemonSet pods, all of which are Ready now.
+
+    On a large cluster, the rolling update of kube-proxy outlasts many batches, so each comparison finds one of its pods
+    being replaced.
+    """
+    if len(awaited) > _FEW_PODS or any(workload.kind != DAEMON_SET for workload, _ in awaited):
+        return False
+    for workload, name in sorted(awaited):
+        node = await run.health.node(name, drivers_of=())
+        if node is None or not any(pod.ready for pod in node.health.live(workload)):
+            return False
+    return True
 
 
 def _moved_from(run: Run, nodes: Collection[str]) -> set[Workload]:
