@@ -5,6 +5,6 @@ that an unknown cause is named too. `known.py` adds the fix for common causes. `
 events instead.
 """
 
-from kubectl_upgrade.causes.chain import Cause, first_cause
+from kubectl_upgrade.causes.chain import Cause, first_cause, rejected_request
 
-__all__ = ["Cause", "first_cause"]
+__all__ = ["Cause", "first_cause", "rejected_request"]

@@ -66,6 +66,14 @@ def first_cause(node: str, health: Health) -> Cause | None:
     return Cause(failure.link, failure.state, visible(message), visible(fix))
 
 
+def rejected_request(node: str, health: Health) -> str:
+    """Why the kubelet may be unable to start or report pods although every link works; empty if nothing is known."""
+    if health.rejection is None:
+        return ""
+    when, response = duration(health.rejection.age), visible(summarize_log_line(health.rejection.text))
+    return f"the API server rejected a request of the kubelet on {node}, {when} ago: {response}"
+
+
 def _error(failure: Failure) -> LogLine | None:
     """If the kubelet cannot start a container, only the kubelet knows why, and the log is an earlier container's."""
     own = None if failure.state in {"unparsable", "out-of-memory"} else last_error(failure.log)

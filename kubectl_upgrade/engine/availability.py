@@ -14,8 +14,16 @@ from kubectl_upgrade.engine.run_state.measurements import DELAY_SECONDS, Kind
 from kubectl_upgrade.engine.run_state.retry import unanswered
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.errors import AccessError, ApiError, ConflictError, ConnectTimeoutError, UpgradeError
+from kubectl_upgrade.model.errors import (
+    AccessError,
+    ApiError,
+    ConflictError,
+    ConnectTimeoutError,
+    StepError,
+    UpgradeError,
+)
 from kubectl_upgrade.model.names import LOCK_COLLECTION, PROBE_NAME, PROBE_PATH
+from kubectl_upgrade.model.text import visible
 from kubectl_upgrade.world import Clock, Cluster, Json
 
 # how long creating the probe's Lease may delay the run
@@ -46,6 +54,8 @@ class RequestCounts:
     """each with `since` (the last response before it), `seconds` and `failed` requests. The last may still grow"""
     pending_since: datetime | None = None
     """when the request was sent whose result is unknown"""
+    rejection: str = ""
+    """the error with which the API server has responded to the latest request"""
     _recorded: int = 0
     """how many outages the journal has with their final length"""
 
@@ -139,6 +149,7 @@ class Probe:
                     if isinstance(error, ApiError) and not error.starting and not unanswered(error):
                         self.refused = self.refused or error.message
                         return
+                    counts.rejection = error.message if isinstance(error, ApiError) and error.status else ""
                     counts.failed += 1
                     failing += 1
                     counts.twice = counts.twice or failing > 1
@@ -146,7 +157,7 @@ class Probe:
                     counts.note_outage(answered_at, self._clock.monotonic() - answered, failing)
                     self._watch(ApiAsked(kind, answered=False, silent=self._clock.monotonic() - answered))
                 else:
-                    now = self._clock.monotonic()
+                    now, counts.rejection = self._clock.monotonic(), ""
                     self._watch(ApiAsked(kind, answered=True, silent=now - answered))
                     counts.delayed += now - began > DELAY_SECONDS
                     self.news += bool(failing) or now - began > DELAY_SECONDS
@@ -194,6 +205,10 @@ async def measure_availability(run: Run, run_began: str) -> AsyncIterator[None]:
     try:
         yield
         stopped = False
+    except StepError as error:
+        if rejection := probe.writes.rejection or probe.reads.rejection:
+            error.add_note(f"the API server rejects the requests of the availability probe: {visible(rejection)}")
+        raise
     finally:
         task.cancel()
         recorder.cancel()

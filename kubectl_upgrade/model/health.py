@@ -73,6 +73,8 @@ class Health:
 
     failures: tuple[Failure, ...] = ()
     """in the order of the chain"""
+    rejection: LogLine | None = None
+    """the API server's response to the last request of the kubelet that it has rejected, if that was recent"""
     runtime: str = ""
     """its systemd unit, if that is known"""
     cri_disabled: bool = False

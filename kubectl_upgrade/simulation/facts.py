@@ -140,6 +140,8 @@ def _kubelet(_: ModelCluster, node: Node) -> list[str]:
 def _health(cluster: ModelCluster, node: Node) -> list[str]:
     """Of all links, only the kubelet's failures are modeled."""
     now, kubelet = int(cluster.epoch.timestamp() + cluster.now), node.kubelet
+    if kubelet.active and kubelet.rejection:
+        return [f"rejected {now} {kubelet.rejection}", f"now {now}"]
     if kubelet.active:
         return [f"now {now}"]
     flags = ((flag.lstrip("-").partition("=")[0], file) for file, flags in kubelet.files().items() for flag in flags)

@@ -85,6 +85,8 @@ class Kubelet:
     former_settings: str = ""
     """its config.yaml, if kubelet-config was changed since kubeadm wrote that"""
     log: tuple[str, ...] = ()
+    rejection: str = ""
+    """the error with which the API server responds to its requests"""
     conf_via_endpoint: bool = False
     """does kubelet.conf name the cluster's endpoint? Since 1.33, kubeadm writes the node's own API server there"""
     via_endpoint: bool = False

@@ -22,6 +22,7 @@ from tests.support.harm import deploy
 from tests.support.health_gate import pods_of, stop
 from tests.support.operator import Operator, assert_upgraded, leftovers, when_noted, when_step_begins, when_step_ends
 from tests.support.output import lines_with
+from tests.support.webhooks import NAME, add_webhook, follow
 
 CNI = 'failed to find plugin "flannel" in path [/opt/cni/bin]'
 PANIC = "panic: could not restore state from checkpoint \x1b[2J"
@@ -199,4 +200,31 @@ async def test_a_setting_that_kubeadm_has_given_up_on_is_corrected_as_advised(no
     assert [entry for entry in plan.preflight if entry.result == "blocker"] == []
     await operator.apply(plan)
     assert_upgraded(model)
+    assert await leftovers(model) == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("witness", ["kubelet", "availability probe"])
+async def test_a_webhook_that_fails_after_a_reboot_is_named_with_a_way_out(witness):
+    operator = Operator(sample(1, 1))
+    model, node = operator.model, operator.model.nodes["cp1"]
+    options = Options(
+        availability_probe=witness != "kubelet", same_version=True, maintenance=Maintenance(reboot="always")
+    )
+    plan = await operator.plan("v1.34.4", options)
+
+    def deadlock():
+        add_webhook(model, NAME, "Lease Pod")
+        node.health.clock_ahead = 3600  # a symptom that says nothing about the webhook
+        if witness == "kubelet":
+            node.kubelet.rejection = f'failed calling webhook "{NAME}": connection refused'
+
+    when_step_begins(operator, "cp1", "wait-machine", deadlock)
+    error = await stop(operator, plan)
+    assert NAME not in error.message
+    assert lines_with(str(error), witness, NAME)
+    assert error.fix.startswith(f'the required webhook "{NAME}"')
+    follow(model, error.fix, "Ignore")
+    node.health.clock_ahead = 0
+    await operator.apply(plan)
     assert await leftovers(model) == []

@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from kubectl_upgrade.causes import first_cause
+from kubectl_upgrade.causes import first_cause, rejected_request
 from tests.node.manifests import manifest
 from tests.support.node import containerd, kubelet_unit
 
@@ -59,3 +59,27 @@ def test_an_error_is_found_before_a_long_stack_trace_and_has_its_age(node):
     message = cause(node).message
     assert "3 d ago and before its manifest" in message
     assert message.endswith("never heard of")
+
+
+WEBHOOK = (
+    'failed calling webhook "guard.example.org": failed to call webhook: no endpoints available for service "guard"'
+)
+ESCAPED = WEBHOOK.replace('"', r"\"")
+TOKEN = f"E0101 00:00:00.0 8 projected.go:196] failed to fetch token: Internal error occurred: {WEBHOOK}"
+STATUS = (
+    'I0101 00:00:00.0 8 status_manager.go:919] "Failed to update status for pod" '
+    f'err="failed to patch status {"x" * 3000}: Internal error occurred: {ESCAPED}" pod="kube-system/kube-proxy-x7k2p"'
+)
+ROUTINE = (
+    'E0101 00:00:00.0 8 reflector.go:200] pods "web" is forbidden: User "system:node:cp1" cannot get resource "pods"'
+)
+
+
+def test_a_recent_rejection_of_the_kubelet_is_quoted_but_breaks_no_link(node):
+    node.program("systemctl", SYSTEMCTL)
+    for line, age, quoted in ((TOKEN, 60, WEBHOOK), (STATUS, 5, WEBHOOK), (TOKEN, 200, "")):
+        logged = int(node.must("date +%s")) - age
+        node.write("/journal", "".join(f"{logged}.000000 cp1 kubelet[8]: {one}\n" for one in (line, ROUTINE)))
+        health = node.fact("health")
+        assert rejected_request("cp1", health).partition(" ago: ")[2] == quoted
+        assert first_cause("cp1", health) is None

@@ -6,15 +6,16 @@ import json
 import shlex
 from collections.abc import Sequence
 
+from kubectl_upgrade.engine.run_state.retry import GENERAL_FIX
 from kubectl_upgrade.facts.admission import failed_webhook, read_required_webhooks
-from kubectl_upgrade.facts.webhook_rules import Webhook
+from kubectl_upgrade.facts.webhook_rules import Request, Webhook
 from kubectl_upgrade.model.errors import AccessError, ApiError, StepError, UpgradeError
 from kubectl_upgrade.world import Cluster
 
 
 async def add_way_out(cluster: Cluster, error: UpgradeError, command: str) -> None:
-    """Extend the error's advice if a webhook could not be called. `command`: `apply` or `abort`."""
-    name = failed_webhook(error.message)
+    """Extend the error's advice if it, or a cause in its notes, is a failed webhook. `command`: `apply` or `abort`."""
+    name = failed_webhook(str(error))
     if not name or not isinstance(error, ApiError | StepError):
         return
     try:
@@ -23,20 +24,30 @@ async def add_way_out(cluster: Cluster, error: UpgradeError, command: str) -> No
         required = ()
     services = {one.service for one in required if one.name == name} - {""}
     # the others of its Service would refuse the next request
-    down = [one for one in required if one.name == name or (one.service in services and one.concerns_drains)]
+    down = [one for one in required if one.name == name or (one.service in services and _is_needed(one))]
     advice = (
-        f'the required webhook "{name}" is unavailable. Repair its server, then run {command} again. If its pods need '
-        "a cordoned node, or the webhook itself, to start (it may refuse `kubectl uncordon`, too), "
+        f'the required webhook "{name}" is unavailable. Repair its server, then run {command} again. It cannot recover '
+        "if its pods need a cordoned node (it may refuse `kubectl uncordon`, too), or if it has to admit its own pods, "
+        "or kube-proxy or the CNI plugin after a reboot. In that case, "
     )
     if down:
         advice += (
             f"let the API server skip it:\n{_patches(down, 'Ignore')}\n"
-            f"Then run {command} again. When the webhook's pods are Ready, restore it:\n{_patches(down, 'Fail')}\n"
+            f"Kubelets retry within about two minutes. Then run {command} again. When that has finished and the "
+            f"webhook's pods are Ready, restore it:\n{_patches(down, 'Fail')}\n"
             "If an operator or a GitOps controller manages the webhook, make the change there."
         )
     else:
         advice += f"set its failurePolicy to Ignore until {command} has finished"
-    error.fix = advice if isinstance(error, ApiError) or not error.fix else f"{error.fix}. Note that {advice}"
+    if isinstance(error, ApiError) or error.fix in {"", GENERAL_FIX}:
+        error.fix = advice
+    else:
+        error.fix += f". Note that {advice}"
+
+
+def _is_needed(webhook: Webhook) -> bool:
+    """Whether a drain, or the start of a pod after a reboot, depends on it."""
+    return webhook.concerns_drains or webhook.has_rule_for(Request("CREATE", "serviceaccounts", "token"))
 
 
 def _patches(webhooks: Sequence[Webhook], policy: str) -> str:

@@ -12,8 +12,9 @@ import asyncio
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
+from itertools import chain
 
-from kubectl_upgrade.causes import first_cause
+from kubectl_upgrade.causes import first_cause, rejected_request
 from kubectl_upgrade.causes.last_warning import last_warnings, selected_pods
 from kubectl_upgrade.engine.run_state.events import Note, Watch
 from kubectl_upgrade.engine.run_state.history import History
@@ -89,20 +90,23 @@ class FailureCauses:
         """Returns the nodes that have a broken link."""
         broken: set[Machine] = set()
 
-        async def explain(node: Machine) -> str:
+        async def explain(node: Machine) -> list[str]:
+            notes = []
             async with self._attempt(f"ask {node.name} for the cause", _NODE_SECONDS):
                 host = (await probe_hosts(self.world.nodes, [node], ("health",)))[node.name]
                 health = host.health if isinstance(host, HostFacts) else host
                 if isinstance(health, Unknown):
-                    return f"{node.name} could not be examined: {visible(health.reason)}"
+                    return [f"{node.name} could not be examined: {visible(health.reason)}"]
                 if cause := first_cause(node.name, health):
                     broken.add(node)
-                    return f"cause on {node.name}: {cause.message}\n  to fix it: {cause.fix}"
-            return ""
+                    notes.append(f"cause on {node.name}: {cause.message}\n  to fix it: {cause.fix}")
+                if rejected := rejected_request(node.name, health):
+                    notes.append(rejected)
+            return notes
 
         if nodes:
             self.watch(Note(f"looking for the cause on {some_of([node.name for node in nodes])}"))
-        for note in filter(None, await asyncio.gather(*map(explain, nodes))):
+        for note in chain.from_iterable(await asyncio.gather(*map(explain, nodes))):
             error.add_note(note)
         return [node for node in nodes if node in broken]
 

@@ -36,6 +36,8 @@ NODE_PATIENCE_SECONDS = 120
 _SERVER_ERRORS = 500
 # from API Priority and Fairness, when a restarted API server is under load: clients should retry
 _TOO_MANY_REQUESTS = 429
+# whoever finds the cause of a timeout replaces this
+GENERAL_FIX = "fix this problem, then run apply again to continue"
 
 
 async def until(  # noqa: PLR0913 - the condition, and how to poll it
@@ -78,7 +80,7 @@ async def until(  # noqa: PLR0913 - the condition, and how to poll it
             if answered >= end + suspended:
                 raise StepError(
                     f"timed out after {limit_seconds:g} s waiting for {what}: {last}",
-                    fix="fix this problem, then run apply again to continue",
+                    fix=GENERAL_FIX,
                 ).with_awaited(Awaited())
         if not good:
             await clock.sleep(max(every_seconds / 2, asked + every_seconds - clock.monotonic()))

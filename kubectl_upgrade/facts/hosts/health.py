@@ -19,6 +19,7 @@ def health(lines: Lines) -> Health:
     now = int(lines.one("now"))
     return Health(
         failures=tuple(_failure(lines, link, now) for link in CHAIN if _about(lines, "down", link)),
+        rejection=next(_log(lines.all("rejected"), now), None),
         runtime="".join(lines.all("runtime")),
         cri_disabled=bool(lines.all("cri-disabled")),
         no_etcd_data=bool(lines.all("no-etcd-data")),

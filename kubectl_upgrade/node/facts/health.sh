@@ -3,6 +3,7 @@
 #   blocked LINK TEXT            what its process is blocked on
 #   log LINK TIME TEXT           from the link's own log
 #   kubelet-log LINK TIME TEXT   what the kubelet has logged about it
+#   rejected TIME TEXT           the API server's last rejection of a request of the kubelet, which alone breaks no link
 # The other lines describe the machine, and are printed only if something is down. A fact has 30 s, so links are tested in parallel.
 
 include timed-logs container-runtime cri local-apiserver kubelet-api repair-member common component-processes
@@ -112,6 +113,19 @@ test_sandboxes() {
     printf '%s\n' "$failures" | print_log kubelet-log cni
 }
 
+# The kubelet repeats a request for a pod's token after 122 s at the latest. Only the response is printed, because the request can be
+# a whole object. Authorization errors are left out: they are routine while an API server starts, and for pods that were deleted.
+print_rejection() {
+    awk -v since=$((now - 135)) '
+        $1 + 0 < since || /cannot [a-z]+ resource|no relationship found|is being terminated/ { next }
+        match($0, /failed calling webhook |admission webhook |[a-z.0-9]+ [^ ]+ is forbidden: |etcdserver: mvcc: /) {
+            response = substr($0, RSTART)
+            if (index($0, " err=\"") && match(response, /[^\\]"/)) response = substr(response, 1, RSTART)
+            last = $1 " " substr(response, 1, 1200)
+        }
+        END { if (last) print "rejected", last }' "$scratch/journal"
+}
+
 # containerd 2 tells the kubelet its cgroup driver, so only 1.x can differ from it.
 print_cgroup_drivers() {
     local driver=cgroupfs
@@ -161,4 +175,5 @@ wait
 if grep -ah . "$scratch"/*.out; then
     describe_machine
 fi
+print_rejection
 echo "now $(date +%s)"
