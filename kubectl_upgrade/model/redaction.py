@@ -37,7 +37,27 @@ _PUBLIC_FIELDS = frozenset({"key", "authorization"})
 
 # backslashes are part of a value, unless they escape the quote that ends it
 _BACKSLASHES = r"\\++(?![\"'])"
-_VALUE = rf"(?!(?:true|false)\b|=|\*\*\*)(?:[^\s\"'\\]|{_BACKSLASHES})+"
+_UNLESS_PUBLIC = r"(?!(?:true|false|null)\b|=|\*\*\*)"
+_BARE = rf"{_UNLESS_PUBLIC}(?!\$')(?:[^\s\"'\\]|{_BACKSLASHES})+"
+_UP_TO_QUOTE = rf"(?:[^\r\n\"'\\]|{_BACKSLASHES})+"
+# In JSON, a quote that is followed by one of these ends a string, so it neither begins a value nor belongs to one.
+_AFTER_STRING = r"(?:[,:]\s?[\"\[{0-9tfn-]|[,}\]]++(?:[\s\"{]|$)|\s|$)"
+# a shell writes a quote within quotes as '\'' or '"'"', YAML as '', and Python as \'
+_IN_SINGLE_QUOTES = (
+    rf"(?!\*\*\*)(?:[^\n\"'\\]|'\\{{1,8}}''|'\\?\"'\\?\"'|''|\\\\|\\\"|\\'(?!\s|$)|\\|\"(?!{_AFTER_STRING}))+"
+)
+# Each time that a text is quoted again, its backslashes double, and its quotes get one more.
+_IN_DOUBLE_QUOTES = r"(?!\*\*\*)(?:[^\n\"\\]|(?P=escape){2}\\[\"\\]|\\++(?!\"))+"
+_DOUBLE_QUOTE = r"(?P<escape>\\{0,7})\""
+_ANY_QUOTE = r"(?:\\{0,7}\"|')"
+
+_NAME = rf"(?:{_CREDENTIAL}|_pass|_pwd|(?-i:SECRET))(?<!NOPASSWD)"
+_NAME_ENDS = ("password", "passwd", "passphrase", "_pass", "_pwd", "token", "secret", "key")
+_FIELD_HINTS = tuple(f"{end}: " for end in _NAME_ENDS)
+_FLAG_NAME = r"--(?:[a-z]{1,20}-){0,3}(?:token|password|passphrase|client-secret|(?:api|access|secret|certificate)-key)"
+# where the name of a field or header begins, unlike a word in a sentence. curl -v marks its headers with < and >
+_FIELD = r"(?:^|[\"'{,]|\\n)[ \t<>+-]{0,40}+[\w.-]{0,60}"
+_SCHEME = r"(?:bearer|basic|token|digest|negotiate|ntlm|api-?key|oauth) "
 # the base64 of an ssh fingerprint may begin with two slashes
 _URL = re.compile(
     rf"://(?<!SHA256://)(?P<location>(?:(?!://)[^\s\"<>?\\]|{_BACKSLASHES})*)"
@@ -117,6 +137,21 @@ class _Form(NamedTuple):
     replacement: str | Callable[[re.Match[str]], str] = rf"\g<before>{MASK}"
 
 
+def _after(hints: tuple[str, ...], before: str, value: str) -> _Form:
+    return _Form(hints, re.compile(f"(?P<before>{before}){value}", re.IGNORECASE | re.MULTILINE))
+
+
+def _quoted(hints: tuple[str, ...], outside: str, inside: str = "") -> tuple[_Form, _Form]:
+    """The forms of a value in quotes. `outside` precedes the opening quote, and `inside` follows it."""
+    return (
+        _after(hints, rf"{outside}\$?'(?!\s){inside}", _IN_SINGLE_QUOTES),
+        _after(hints, rf"{outside}{_DOUBLE_QUOTE}(?!{_AFTER_STRING}){inside}", _IN_DOUBLE_QUOTES),
+    )
+
+
+_USER_FLAG, _USER = r" (?:-[a-z]{0,8}u ?|--(?:proxy-)?user[ =])", r"[\w.@\\-]{0,100}:"
+_LOGINS = (*_quoted((":",), _USER_FLAG, _USER), _after((":",), _USER_FLAG + _USER, _BARE))
+
 _FORMS = (
     # If a key was cut off, the lines after its base64 are kept.
     _Form(
@@ -153,29 +188,38 @@ _FORMS = (
         ("bearer ", "basic "),
         re.compile(r"(?P<before>\b(?i:bearer|basic) )(?![A-Z]?[a-z]++\.?(?![\w.~+/=-]))[\w.~+/=-]{8,}"),
     ),
-    _Form(
-        ("passw", "passphrase", "token", "secret", "key"),
-        re.compile(
-            rf"(?P<before>(?:{_CREDENTIAL})="
-            rf"|--(?:[a-z]{{1,20}}-){{0,3}}(?:token|password|certificate-key) (?!or |and )){_VALUE}",
-            re.IGNORECASE,
-        ),
+    # for kubectl, `--user oidc:ann` is only a name
+    _Form(("curl ", "etcdctl "), re.compile(r"\b(?:curl|etcdctl) [^\n]*+"), lambda line: _hide(_LOGINS, line[0])),
+    _after(
+        ("authorization", "cookie"),
+        rf"(?:{_FIELD}(?:authorization|cookie)|(?-i:Authorization|Cookie)|authorization(?=: {_SCHEME}))"
+        rf"(?:{_ANY_QUOTE}?: ?{_ANY_QUOTE}(?!{_AFTER_STRING})|: ?+)(?:{_SCHEME})?",
+        rf"(?!{_SCHEME}|[\s\\{{\[]){_UNLESS_PUBLIC}{_UP_TO_QUOTE}",
     ),
-    _Form(
-        ("passw", "passphrase", "token", "secret", "key"),
-        re.compile(
-            rf"(?P<before>(?:{_CREDENTIAL})(?:=|\\{{0,7}}\": ?)\\{{0,7}}\")"
-            rf"(?![,}}\s]|\*\*\*)(?:[^\n\"\\]|{_BACKSLASHES})+",
-            re.IGNORECASE,
-        ),
+    *_quoted(_NAME_ENDS, rf"(?:{_NAME}(?:=| = |{_ANY_QUOTE}?: ?)|{_FLAG_NAME}(?: |{_ANY_QUOTE}, ?))"),
+    # bash -x quotes a whole argument
+    _after(_NAME_ENDS, rf" \$?'[\w.-]{{0,60}}{_NAME}(?:=|: )", _UNLESS_PUBLIC + _IN_SINGLE_QUOTES),
+    _after(_NAME_ENDS, rf"{_NAME}(?:=| = )|{_FLAG_NAME} (?!or |and )", _BARE),
+    # Errors have the form `name: value` too, as in "failed to fetch token: connection refused". So the name has to be
+    # that of a field, or the value has to mix letters and digits.
+    _after(_FIELD_HINTS, r"^[ \t+-]{0,40}+[\w.-]{0,60}pass(?:word|phrase): ++", rf"{_UNLESS_PUBLIC}(?![\"'])[^\r\n]+"),
+    _after(_FIELD_HINTS, rf"{_FIELD}{_NAME}: ++", rf"(?=[^\s\"'\\]++(?:[\r\"'\\]|$|(?<=[,}}])| #)){_BARE}"),
+    _after(
+        _FIELD_HINTS,
+        rf"{_NAME}: ++",
+        rf"(?=[^\s\"':]{{6,}}+(?!:))(?=[^\s\"'0-9]*+[0-9])(?=[^\s\"'a-z]*+[a-z])(?!/){_BARE}",
     ),
 )
 
 
 def redacted(text: str) -> str:
     """Hide every secret in a log or an error that can be recognized by its form."""
+    return _hide(_FORMS, text)
+
+
+def _hide(forms: tuple[_Form, ...], text: str) -> str:
     lower = text.lower()
-    for hints, pattern, replacement in _FORMS:
+    for hints, pattern, replacement in forms:
         if any(hint in lower for hint in hints):
             text = pattern.sub(replacement, text)
     return text

@@ -2,7 +2,11 @@
 
 import base64
 import json
+import shlex
+import subprocess
+from itertools import product
 from pathlib import Path
+from random import Random
 
 import pytest
 
@@ -29,6 +33,10 @@ CAUSE = "} start failed in pod api_shop(0b7d): ErrImagePull: not found"
         ("-----BEGIN PRIVATE KEY-----\ncanary\nFailed: no disk", "-----BEGIN PRIVATE KEY-----***\nFailed: no disk"),
         ("token eyJhbGciOiJS.eyJpc3MiOiJrdWJl.canary-9 x", "token *** x"),
         ("Authorization: Bearer canary-canary", "Authorization: Bearer ***"),
+        ("lbctl --password 'can ary' disable w1", "lbctl --password '***' disable w1"),
+        ("curl -su ann:canary -H 'Authorization: Token canary' x", "curl -su ann:*** -H 'Authorization: Token ***' x"),
+        ("db:\n  password: can ary\n  token: canary\n  port: 1", "db:\n  password: ***\n  token: ***\n  port: 1"),
+        ("login with password: canary7 failed", "login with password: *** failed"),
         ("kubeadm join --token canary --discovery-token=canary x", "kubeadm join --token *** --discovery-token=*** x"),
         (f"{SPEC}Command:[sh -c a\nlog canary\nlog b],{CAUSE}", f"{SPEC}***{CAUSE}"),
         (f"{SPEC}Args:[canary\nstate active", f"{SPEC}***\nstate active"),
@@ -50,6 +58,14 @@ def test_secrets_are_recognized_by_their_form(text, left):
         "docker://etcd:latest@sha256:0123 containerd://2.1.4 unix:///run/containerd/containerd.sock",
         'failed to fetch anonymous token: 401; basic authentication failed; secret="shop/database" not found',
         "--kubelet-client-key=/etc/kubernetes/pki/client.key --feature-gates=ServiceAccountToken=true",
+        'failed to fetch token: Post "https://a:6443": EOF; failed to get token: x509: unknown authority',
+        'MountVolume failed for "db-secret": not found; Secret shop/db-secret: forbidden; invalid token: expired',
+        "failed authorization: access denied",
+        "ann ALL=(root) NOPASSWD: /usr/bin/python3",
+        "automountServiceAccountToken: false\nauthorization:\n  mode: Webhook",
+        '{"authorization": {"mode": "Webhook"}, "token": "", "password": null, "a": ["--token ", "password="]}',
+        "kubectl --user oidc:ann get pods; date -u +%H:%M",
+        "+ password: ***(new)\n- Authorization: '***(old)'",
         "host-key SHA256://oonvZTqRKQLA/4hX9qPz0LmW7cY2eRt5uB8nKd1s",
         "use --token or --client-certificate with https://HOST:PORT",
         "- https://***(old)@host/***(old)/?sig=***(old) --password=***(new)",
@@ -80,6 +96,63 @@ def test_json_stays_valid(line):
     assert secret not in parsed["message"]
 
 
+NAMES = ("password", "DB_PASSWORD", "MYSQL_PWD", "apiKey", "client_secret", "X-Vault-Token")
+ASSIGNMENTS = (
+    *(name + separator for name, separator in product(NAMES, ("=", " = ", ": "))),
+    *(f"{{{quote}{name}{quote}: " for name, quote in product(NAMES, "'\"")),
+    *(flag + separator for flag, separator in product(("--token", "--db-password", "--api-key"), " =")),
+)
+HEADERS = ("Authorization: ", "authorization: Token ", "Proxy-Authorization: Basic ", "Cookie: id=", "PRIVATE-TOKEN: ")
+SPECIAL = " !$&;#,:}='\"\\"
+
+
+def assert_hidden(line, *parts):
+    """Also within JSON, which stays valid. The text after the secret stays, and a second pass changes nothing."""
+    text = f"{line}\nthe cause"
+    shown = redacted(text)
+    for result in (shown, json.loads(redacted(json.dumps({"log": text, "it's": 1})))["log"]):
+        assert not any(part in result for part in parts), (line, result)
+    assert shown.endswith("\nthe cause"), line
+    assert redacted(shown) == shown, line
+
+
+@pytest.mark.parametrize("quote", [shlex.quote, json.dumps, repr])
+def test_a_value_is_hidden_in_any_syntax(quote):
+    random = Random(quote.__name__)  # noqa: S311 - reproducible
+    for assignment, special in product(ASSIGNMENTS, ("", *SPECIAL)):
+        first, second = made_up_secret(random.random()), made_up_secret(random.random())
+        value = quote(first + special + second)
+        if not assignment.startswith("{") or value[0] in "'\"":
+            assert_hidden(random.choice(("", "  ", "+ ", "- ")) + assignment + value, first, second)
+
+
+def test_a_header_is_hidden_in_any_syntax():
+    for header, form in product(HEADERS, ("{}", "> {}\r", "curl -H '{}' x", 'wget --header="{}" x')):
+        secret = made_up_secret((header, form))
+        assert_hidden(form.format(header + secret), secret)
+
+
+def test_the_trace_of_a_hook_has_no_secret():
+    first, second = made_up_secret(1), made_up_secret(2)
+    commands = ("DB_PASSWORD=", "export TOKEN=", ": lbctl --password ", ": lbctl --password=", ": curl -u admin:")
+    script = "\n".join(
+        command + shlex.quote(first + one + second) for command, one in product(commands, SPECIAL + "\1")
+    )
+    trace = subprocess.run(["bash", "-xc", script], capture_output=True, text=True, check=True).stderr
+    assert first in trace
+    for line in trace.splitlines():
+        assert_hidden(line, first, second)
+
+
+def test_json_stays_valid_with_any_fragments_of_secrets():
+    random = Random(0)  # noqa: S311 - reproducible
+    pieces = (*ASSIGNMENTS[::4], *HEADERS, *SPECIAL, *"''\"\"\n", "curl -u a:", "canary7", "token", "--token")
+    for _ in range(500):
+        a, b, c, d = ("".join(random.choices(pieces, k=random.randint(0, 5))) for _ in range(4))
+        text = json.dumps({"a": [a, b], "b": {"c": c}, "d": d}, separators=random.choice((None, (",", ":"))))
+        assert list(json.loads(redacted(text))) == ["a", "b", "d"], text
+
+
 def test_a_document_in_base64_is_not_changed():
     documents = [base64.b64encode(line.encode()).decode() for line in (*LOG_LINES, '{"token": "a"}')]
     text = "".join(f"manifest etcd {one} /path\n" for one in (*documents, "AAAtoken=", "Atoken==", "password="))
@@ -91,6 +164,7 @@ def test_a_document_in_base64_is_not_changed():
     "piece",
     [
         *("://", "://a:", "://a/b?", "\\", "@", "eyJaaaaaaaa", "eyJaaaaaaaa.", "key", "token=", 'token="', "--a-"),
+        *("token='", "token: ", "token: a", "'token: ", "curl -u ", "curl -u 'a:", "Cookie: ", '"key', " 'token="),
         *("&Container{", "&Container{\n", "EnvVar{Name:", "-----BEGIN PRIVATE KEY-----\n", "basic a", "/lists/", "."),
     ],
 )

@@ -30,6 +30,9 @@ LOG_LINES = (
     'FLAG: --oidc-client-secret="SECRET"',
     "--api-key=SECRET DB_PASSWORD=SECRET",
     'response: {"access_token": "SECRET"}',
+    "+ DB_PASSWORD='SECRET!'",
+    "+ curl -u admin:SECRET -H 'Authorization: Token SECRET' -H 'X-Vault-Token: SECRET'",
+    "password: SECRET",
     "-----BEGIN PRIVATE KEY-----\nSECRET\n-----END PRIVATE KEY-----",
 )
 
