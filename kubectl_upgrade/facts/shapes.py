@@ -140,6 +140,7 @@ class NodeHealthShape(TypedDict, total=False):
 class _Period(TypedDict, total=False):
     startedAt: str | None
     finishedAt: str | None
+    exitCode: int
 
 
 class _State(TypedDict, total=False):
@@ -176,6 +177,23 @@ class ReplicaShape(TypedDict, total=False):
     status: _ReplicaStatus
 
 
+class _SnapshotPodSpec(_ReplicaSpec, total=False):
+    containers: list[_Probes] | None
+    initContainers: list[_Probes] | None
+
+
+class _SnapshotPodStatus(_ReplicaStatus, total=False):
+    startTime: str | None
+
+
+class SnapshotPodShape(TypedDict, total=False):
+    """The fields of a pod that the result of a run depends on."""
+
+    metadata: _Metadata
+    spec: _SnapshotPodSpec
+    status: _SnapshotPodStatus
+
+
 class _OwnerSpec(TypedDict, total=False):
     selector: dict[str, Any] | None
     replicas: int
@@ -206,10 +224,14 @@ class _JobSpec(TypedDict, total=False):
     backoffLimitPerIndex: int
     podFailurePolicy: dict[str, Any] | None
     podReplacementPolicy: str
+    parallelism: int
+    suspend: bool
+    managedBy: str
 
 
 class _JobStatus(TypedDict, total=False):
     active: int
+    succeeded: int
     failed: int
     terminating: int
     startTime: str | None

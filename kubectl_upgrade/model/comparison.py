@@ -24,7 +24,9 @@ class Problem:
     problem: str
     """such as `has 1 of 4 pods Ready`"""
     down: bool = False
-    """it wants pods, and none is Ready"""
+    """it should have pods, and none is Ready"""
+    not_ready_nodes: tuple[str, ...] = ()
+    """the Nodes that account for the whole problem. A summary names it only with them"""
 
     @property
     def subject(self) -> str:
@@ -32,17 +34,22 @@ class Problem:
 
     def as_stored(self) -> StoredProblem:
         """The form in the journal and in `report -o json`."""
-        return {"kind": self.kind, "name": self.name, "problem": self.problem, "down": self.down}
+        stored: StoredProblem = {"kind": self.kind, "name": self.name, "problem": self.problem, "down": self.down}
+        if self.not_ready_nodes:
+            stored["notReadyNodes"] = list(self.not_ready_nodes)
+        return stored
 
     @classmethod
     def of(cls, stored: StoredProblem) -> Problem:
         """The reverse of `as_stored`."""
-        return cls(stored["kind"], stored["name"], stored["problem"], stored["down"])
+        return cls(
+            stored["kind"], stored["name"], stored["problem"], stored["down"], tuple(stored.get("notReadyNodes", ()))
+        )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Comparison:
-    """It says nothing about causes. In each list, workloads without any Ready pod come first."""
+    """It says nothing about causes. In each list, the worst comes first."""
 
     compared: int
     """how many workloads want pods"""
@@ -50,10 +57,19 @@ class Comparison:
     still_unhealthy: tuple[Problem, ...] = ()
     unread: tuple[str, ...] = ()
     """what could not be compared, and why"""
+    recovered: tuple[Problem, ...] = ()
+    starting: tuple[Problem, ...] = ()
+    one_off_failures: tuple[Problem, ...] = ()
+    """pods without a controller, such as tests, that were created during the run and exited with an error"""
+
+    @property
+    def not_worse(self) -> tuple[Problem, ...]:
+        """What is worth mentioning, although it is not broken."""
+        return (*self.starting, *self.one_off_failures, *self.recovered)
 
     @property
     def verdict(self) -> str:
-        """One sentence. It speaks of all workloads only if there is nothing else to say."""
+        """One sentence. It speaks of all workloads only if all are known to be healthy now."""
         count = f"({self.compared} compared)"
         if self.worse:
             return f"Worse than before: {_names(self.worse)} {count}."
@@ -63,6 +79,8 @@ class Comparison:
             return f"The comparison is incomplete, but found nothing worse than before {count}."
         if self.still_unhealthy:
             return f"Nothing is worse than before {count}, but still unhealthy: {_names(self.still_unhealthy)}."
+        if self.starting or self.one_off_failures:
+            return f"Nothing is worse than before {count}."
         return f"{ALL_HEALTHY} {count}."
 
     def as_stored(self) -> StoredComparison:
@@ -72,6 +90,9 @@ class Comparison:
             "worse": [one.as_stored() for one in self.worse],
             "stillUnhealthy": [one.as_stored() for one in self.still_unhealthy],
             "unread": list(self.unread),
+            "recovered": [one.as_stored() for one in self.recovered],
+            "starting": [one.as_stored() for one in self.starting],
+            "oneOffFailures": [one.as_stored() for one in self.one_off_failures],
         }
 
     @classmethod
@@ -82,8 +103,11 @@ class Comparison:
             worse=tuple(map(Problem.of, stored["worse"])),
             still_unhealthy=tuple(map(Problem.of, stored["stillUnhealthy"])),
             unread=tuple(stored["unread"]),
+            recovered=tuple(map(Problem.of, stored.get("recovered", ()))),
+            starting=tuple(map(Problem.of, stored.get("starting", ()))),
+            one_off_failures=tuple(map(Problem.of, stored.get("oneOffFailures", ()))),
         )
 
 
 def _names(problems: tuple[Problem, ...]) -> str:
-    return some_of([one.subject for one in problems], _NAMED)
+    return some_of([one.subject for one in problems if not one.not_ready_nodes], _NAMED)

@@ -202,6 +202,7 @@ class StoredProblem(TypedDict):
     name: str
     problem: str
     down: bool
+    notReadyNodes: NotRequired[list[str]]
 
 
 class StoredComparison(TypedDict):
@@ -211,6 +212,9 @@ class StoredComparison(TypedDict):
     worse: list[StoredProblem]
     stillUnhealthy: list[StoredProblem]
     unread: list[str]
+    recovered: NotRequired[list[StoredProblem]]
+    starting: NotRequired[list[StoredProblem]]
+    oneOffFailures: NotRequired[list[StoredProblem]]
 
 
 @_event("health")

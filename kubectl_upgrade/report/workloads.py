@@ -13,6 +13,7 @@ if TYPE_CHECKING:
     from kubectl_upgrade.model import journal_event
     from kubectl_upgrade.report.skipped_trials import SkippedTrial
 
+_NAMED = 4
 # earlier releases recorded each excuse as `workload (reason)`
 _RELEASED_REASONS = {
     "ignored": Kind.IGNORED,
@@ -53,7 +54,8 @@ def all_excuses(health: journal_event.Health | None, skipped: Iterable[SkippedTr
     excuses = gate_excuses(health)
     named = {one.subject for one in excuses if one.kind is not Kind.SCALED_DOWN}
     comparison = comparison_of(health) or Comparison(compared=0)
-    for kind, problems in ((Kind.NOT_COMPARED, comparison.worse), (Kind.UNSTABLE, comparison.still_unhealthy)):
+    changed = (*comparison.worse, *comparison.not_worse)
+    for kind, problems in ((Kind.NOT_COMPARED, changed), (Kind.UNSTABLE, comparison.still_unhealthy)):
         excuses += (Excuse(kind, one.subject, f"it {one.problem}") for one in problems if one.subject not in named)
     for text in comparison.unread:
         subject, _, why = text.partition(": ")
@@ -64,18 +66,39 @@ def all_excuses(health: journal_event.Health | None, skipped: Iterable[SkippedTr
 
 
 def workload_sections(health: journal_event.Health | None, most: int | None = None) -> dict[str, list[str]]:
-    """The details of the verdict, as lines under their headings. `most` limits the lines of each section."""
+    """The details of the verdict, as lines under their headings. `most` limits the lines of each section.
+
+    With that limit, what is not worse is left to `not_worse_line`.
+    """
     comparison, excuses = comparison_of(health) or Comparison(compared=0), gate_excuses(health)
     if comparison_of(health):  # nothing is wrong with these, and autoscalers cause many
         excuses = [one for one in excuses if one.kind is not Kind.SCALED_DOWN]
     listed = {one.subject for one in (*comparison.worse, *comparison.still_unhealthy)}
     sections = {
-        "Worse than before": _problem_lines(comparison.worse, excuses),
-        "Still unhealthy, as before the run": _problem_lines(comparison.still_unhealthy, excuses),
+        "Worse than before": _problem_lines(comparison.worse, excuses, most),
+        "Still unhealthy, as before the run": _problem_lines(comparison.still_unhealthy, excuses, most),
         "Not compared": list(comparison.unread),
         "Did not stop the run": list(_excuse_lines((one for one in excuses if one.subject not in listed), most)),
     }
+    if most is None:
+        for label, problems in _not_worse(comparison).items():
+            sections[label] = _problem_lines(problems, (), most)
     return {heading: _first(lines, most) for heading, lines in sections.items() if lines}
+
+
+def not_worse_line(health: journal_event.Health | None) -> str:
+    """The summary's line about what has recovered or is still starting. Empty if there is nothing to say."""
+    groups = _not_worse(comparison_of(health) or Comparison(compared=0))
+    names = {label: [one.subject for one in problems] for label, problems in groups.items() if problems}
+    return visible(" ".join(f"{label}: {some_of(subjects, _NAMED)}." for label, subjects in names.items()))
+
+
+def _not_worse(comparison: Comparison) -> dict[str, tuple[Problem, ...]]:
+    return {
+        "Still starting": comparison.starting,
+        "One-off pods that failed": comparison.one_off_failures,
+        "Failed and recovered": comparison.recovered,
+    }
 
 
 def _first(lines: Sequence[str], most: int | None) -> list[str]:
@@ -85,9 +108,20 @@ def _first(lines: Sequence[str], most: int | None) -> list[str]:
     return shown
 
 
-def _problem_lines(problems: Iterable[Problem], excuses: Iterable[Excuse]) -> list[str]:
+def _problem_lines(problems: Sequence[Problem], excuses: Iterable[Excuse], most: int | None) -> list[str]:
+    """With a limit, a Node that is not Ready stands for the workloads that lack only its pods."""
     beside = {one.subject: f"; {one.kind}: {one.evidence}" for one in excuses}
-    return [f"{one.subject} {one.problem}{beside.get(one.subject, '')}" for one in problems]
+    lines = []
+    for one in problems:
+        line = f"{one.subject} {one.problem}"
+        if most and one.not_ready_nodes:
+            continue
+        if most and one.kind == "Node":
+            affected = [other.subject for other in problems if one.name in other.not_ready_nodes]
+            if affected:
+                line += f", which affects {some_of(affected, most)}"
+        lines.append(line + beside.get(one.subject, ""))
+    return lines
 
 
 def _excuse_lines(excuses: Iterable[Excuse], most: int | None) -> Iterator[str]:

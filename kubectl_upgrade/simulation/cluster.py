@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
 import yaml
@@ -208,6 +208,7 @@ class ModelCluster:
     def show_static_pod(self, node: Node, component: str) -> None:
         """Replace the mirror pod in the API after its static pod changed."""
         obj = objects.mirror_pod(node, component)
+        obj["metadata"]["creationTimestamp"] = f"{self.epoch + timedelta(seconds=self.now):%Y-%m-%dT%H:%M:%SZ}"
         self.store.add(PODS, obj)
         self.settle(node)
 

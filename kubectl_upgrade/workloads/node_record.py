@@ -41,16 +41,11 @@ class NodeState:
 
     def taints(self) -> dict[str, str]:
         """The effect of each taint that keeps pods off the node."""
-        taints = self.node.get("spec", {}).get("taints") or ()
-        return {
-            one["key"]: one["effect"]
-            for one in taints
-            if one["effect"] != "PreferNoSchedule" and one["key"] not in HARMLESS_TAINTS
-        }
+        return blocking_taints(self.node)
 
     def allocatable(self) -> dict[str, float]:
         """The amount of each resource that the node offers to pods."""
-        return dict(_amounts(self.node.get("status", {}).get("allocatable")))
+        return allocatable_of(self.node)
 
     def required_resources(self) -> dict[str, float]:
         """How much of the node's allocatable resources its pods request."""
@@ -139,6 +134,21 @@ class NodeRecord:
         left = {pod["metadata"]["uid"] for pod in state.pods} if state else set()
         owners = (owner for uid, owner in self.uncounted_pods.items() if uid not in left)
         return {owner for owner in owners if owner.kind != "Pod" and owner not in self.local}
+
+
+def blocking_taints(node: Json) -> dict[str, str]:
+    """The effect of each taint that keeps pods off a Node."""
+    taints = node.get("spec", {}).get("taints") or ()
+    return {
+        one["key"]: one["effect"]
+        for one in taints
+        if one["effect"] != "PreferNoSchedule" and one["key"] not in HARMLESS_TAINTS
+    }
+
+
+def allocatable_of(node: Json) -> dict[str, float]:
+    """The amount of each resource that a Node offers to pods."""
+    return dict(_amounts(node.get("status", {}).get("allocatable")))
 
 
 def _was_killed(status: Json) -> bool:

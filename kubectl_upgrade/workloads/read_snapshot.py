@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
+import re
+from bisect import bisect_right
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from itertools import chain
+from math import inf
 from typing import Any, NamedTuple, TypeVar
-from zlib import crc32
 
 from kubectl_upgrade.facts.forbidden import FORBIDDEN
-from kubectl_upgrade.facts.pods import controller, is_ready
-from kubectl_upgrade.facts.shapes import JobShape, NodeHealthShape, OwnerShape, ReplicaShape
+from kubectl_upgrade.facts.shapes import JobShape, NodeHealthShape, OwnerShape, SnapshotPodShape
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.workloads import JOB
@@ -22,6 +23,7 @@ from kubectl_upgrade.workloads.health import (
     CSI_DRIVER,
     DAEMON_SET,
     DEPLOYMENT,
+    DEVICE,
     DRA_DRIVER,
     NODE,
     POD,
@@ -31,50 +33,42 @@ from kubectl_upgrade.workloads.health import (
     Workload,
 )
 from kubectl_upgrade.workloads.infrastructure import api_service, csi_drivers, node_health
+from kubectl_upgrade.workloads.node_record import allocatable_of, blocking_taints
 from kubectl_upgrade.workloads.other_owners import OtherOwners, stated_replicas
 from kubectl_upgrade.workloads.read_health import API_SERVICES, CSI_NODES, HealthReader
 from kubectl_upgrade.workloads.replicas import (
     OWNER_RESOURCES,
     created_at,
-    instance,
-    is_between_crashes,
     owner_of,
-    runs_to_completion,
     transition_time,
 )
-from kubectl_upgrade.workloads.snapshot import PODS, Restarted, Snapshot, State, Subject
+from kubectl_upgrade.workloads.snapshot import (
+    PODS,
+    REPEATED,
+    STABLE_SECONDS,
+    Placement,
+    Restarted,
+    Snapshot,
+    State,
+    Subject,
+)
+from kubectl_upgrade.workloads.snapshot_jobs import CRON_JOB, Job, cron_job_states, failures, not_started, read_job
+from kubectl_upgrade.workloads.snapshot_pods import Pod, checksum, count_starting, read_pod
 from kubectl_upgrade.world import Json
 
 T = TypeVar("T")
-_CRON_JOB = "CronJob"
-# kubeadm runs this Job before it upgrades a control plane, and deletes it
-_KUBEADM_JOB = "kube-system/upgrade-health-check"
+K = TypeVar("K")
 # how long a new Node and its DaemonSet pods may take to become Ready
 _JOIN_SECONDS = 300
 # after a boot, containers may crash until the node's network works
 _BOOT_SECONDS = 120
-# a pod counts as starting, and a restart as recent, for this long
-_STARTING_SECONDS, _RECENT_SECONDS = 60, 600
-
-
-class _Pod(NamedTuple):
-    replica: Replica
-    phase: str
-    completes: bool
-    was_disrupted: bool
-    """it was evicted, preempted, rejected or stopped by a shutdown"""
-    api_version: str
-    restarts: dict[int, int]
-
-
-class _Job(NamedTuple):
-    job: Workload
-    workload: Workload
-    """its CronJob, or itself"""
-    checksum: int
-    created: float
-    result: str
-    """`Complete`, `Failed`, or empty"""
+# a client may exit this long before or after an API server or etcd is started again
+_OUTAGE_SECONDS = 120
+_API_PODS = frozenset(Workload(STATIC_POD, f"kube-system/{name}") for name in ("kube-apiserver", "etcd"))
+# schedulers that overcommit nodes publish the unused capacity as extended resources
+_FOLLOWS_LOAD = re.compile(r"/.*(cpu|memory|storage|bandwidth)")
+# these taints repeat a Node's conditions, which are compared themselves
+_CONDITION_TAINTS = "node.kubernetes.io/"
 
 
 class _Node(NamedTuple):
@@ -83,6 +77,8 @@ class _Node(NamedTuple):
     created: float
     ready_since: float
     instances: tuple[Replica, ...]
+    taints: tuple[str, ...]
+    devices: dict[str, float]
 
 
 async def read_snapshot(health: HealthReader, before: Snapshot | None = None) -> Snapshot:
@@ -95,42 +91,56 @@ class _Reader:
     health: HealthReader
     now: float
     states: dict[Subject, State] = field(default_factory=dict)
+    placements: dict[Subject, Placement] = field(default_factory=dict)
     unread: dict[str, str] = field(default_factory=dict)
 
     async def read(self, before: Snapshot) -> Snapshot:
         nodes = await self.health.world.cluster.list_mapped("/api/v1/nodes", _node, shape=NodeHealthShape)
-        pods = await self._list("/api/v1/pods", partial(_pod, self.now), ReplicaShape, PODS)
-        jobs = await self._list("/apis/batch/v1/jobs", _job, JobShape, JOB, _CRON_JOB)
-        serving = [one for one in pods if not (one.completes or one.phase in {"Succeeded", "Failed"})]
+        pods = await self._list("/api/v1/pods", partial(read_pod, self.now), SnapshotPodShape, PODS)
+        jobs = await self._list("/apis/batch/v1/jobs", read_job, JobShape, JOB, CRON_JOB)
+        serving = [one for one in pods if not (one.completes or one.has_finished)]
         joining = {one.name for one in nodes if self.now - one.created < _JOIN_SECONDS} - before.boots.keys()
         if not before.boots:
             joining = set()
 
         await self._count_pods([one for one in serving if not one.replica.workload.is_per_node], before)
-        await self._count_daemon_sets([one.replica for one in serving], joining)
+        await self._count_daemon_sets(serving, joining)
         await self._forget_deleted_namespaces()
+        ready = {subject: state.ready for subject, state in self.states.items() if state.ready}
         services = await self._list(API_SERVICES, api_service, dict, API_SERVICE)
         own = [one for node in nodes if node.name not in joining for one in node.instances]
         for one in (*services, *(one for one in own if one.workload.kind == NODE)):
             self.states[one.workload] = State(wanted=1, ready=int(one.ready), reason=one.reason)
-        self._note_failing_cron_jobs(jobs)
+        self.states |= cron_job_states(jobs)
+        failed = list(failures(pods, jobs, before.taken or inf, self.now))
+        stuck, slow = not_started(pods, jobs, self.now)
 
         static = [one.replica for one in serving if one.replica.workload.kind == STATIC_POD]
         on_nodes = [one for one in (*own, *static, *await self._drivers()) if one.workload.kind != NODE]
         return Snapshot(
+            taken=self.now,
             states=self.states,
+            ready=ready,
             boots={one.name: one.boot for one in nodes if one.name not in joining},
             present=_nodes_of(one for one in on_nodes if one.ready and one.workload.kind != CONDITION),
             faulty=_nodes_of(one for one in on_nodes if not one.ready),
-            restarts={key: count for one in pods for key, count in one.restarts.items()},
-            restarted=_restarted(pods, jobs, nodes),
-            failures=_failures(pods, jobs),
+            restarts={one.key: one.restarts for pod in pods for one in pod.exits},
+            restarted=_restarted(pods, jobs, nodes, before),
+            failures=_grouped((one.workload, one.checksum) for one in failed),
+            outcomes={one.checksum: one.outcome for one in failed},
+            evictions=_evictions(pods, self.now),
+            stuck=stuck,
+            slow=slow,
+            placements=self.placements,
+            devices=_devices(nodes),
+            untainted=frozenset(one.name for one in nodes if not one.taints),
+            taints=_grouped((key, one.name) for one in nodes for key in one.taints),
             unread=self.unread,
         )
 
-    async def _count_pods(self, pods: Sequence[_Pod], before: Snapshot) -> None:
+    async def _count_pods(self, pods: Sequence[Pod], before: Snapshot) -> None:
         """All workloads whose replicas may run anywhere."""
-        live = _by_workload(one.replica for one in pods)
+        live = _by_workload(pods)
         versions = {one.replica.workload: one.api_version for one in pods}
         wanted = await self._wanted_replicas()
         for workload in wanted.keys() | live.keys():
@@ -139,6 +149,8 @@ class _Reader:
             else:
                 state = self._state(len(live[workload]), live[workload])
                 self.states[workload] = state._replace(api_version=versions[workload])
+            if workload.kind == POD:
+                self.placements[workload] = Placement(0, frozenset(one.replica.node for one in live[workload]))
         owners = OtherOwners(self.health.world.cluster)
         for subject, earlier in before.states.items():
             if earlier.api_version and self.states.get(subject, State()).wanted < earlier.wanted:
@@ -168,11 +180,16 @@ class _Reader:
         else:
             self.states[workload] = self.states.get(workload, State())._replace(wanted=replicas)
 
-    async def _count_daemon_sets(self, pods: Iterable[Replica], joining: set[str]) -> None:
-        live = _by_workload(one for one in pods if one.workload.kind == DAEMON_SET)
-        for workload, desired in await self._list("/apis/apps/v1/daemonsets", _daemon_set, OwnerShape, DAEMON_SET):
-            too_new = sum(one.node in joining and not (one.ready or one.crash_looping) for one in live[workload])
-            self.states[workload] = self._state(desired - too_new, live[workload])
+    async def _count_daemon_sets(self, pods: Iterable[Pod], joining: set[str]) -> None:
+        live = _by_workload(one for one in pods if one.replica.workload.kind == DAEMON_SET)
+        daemon_sets = await self._list("/apis/apps/v1/daemonsets", _daemon_set, OwnerShape, DAEMON_SET)
+        for workload, desired, revision in daemon_sets:
+            own = live[workload]
+            due = [
+                one for one in own if one.replica.node not in joining or one.replica.ready or one.replica.crash_looping
+            ]
+            self.states[workload] = self._state(desired - (len(own) - len(due)), due)
+            self.placements[workload] = Placement(revision, frozenset(one.replica.node for one in own))
 
     async def _forget_deleted_namespaces(self) -> None:
         """A namespace that is being deleted loses its pods first, and their controllers later."""
@@ -182,23 +199,20 @@ class _Reader:
             if workload.namespace in deleted:
                 del self.states[workload]
 
-    def _note_failing_cron_jobs(self, jobs: Iterable[_Job]) -> None:
-        finished = (one for one in jobs if one.result and one.workload.kind == _CRON_JOB)
-        for one in sorted(finished, key=lambda one: one.created):
-            if one.result == "Failed":
-                self.states[one.workload] = self.states.get(one.workload, State())._replace(failing=True)
-            else:
-                self.states[one.workload] = State(last_success=one.checksum)
-
-    def _state(self, wanted: int, live: Sequence[Replica]) -> State:
-        unready = [one for one in live if not one.ready]
+    def _state(self, wanted: int, live: Sequence[Pod]) -> State:
+        unready = [one.replica for one in live if not one.replica.ready]
         return State(
             wanted=wanted,
             ready=len(live) - len(unready),
-            restarting=sum(_is_crashing(one) or self.now - one.crashed_at < _RECENT_SECONDS for one in live),
+            restarting=sum(map(self._keeps_restarting, live)),
             reason=min((one.reason for one in unready), default=""),
-            starting=sum(not one.crash_looping and self.now - one.created < _STARTING_SECONDS for one in unready),
+            starting=count_starting(live, self.now) if unready else 0,
+            unready_on=tuple(one.node for one in unready),
         )
+
+    def _keeps_restarting(self, pod: Pod) -> bool:
+        is_recent = self.now - pod.replica.crashed_at < STABLE_SECONDS
+        return pod.is_crashing or is_recent or any(one.last_at and one.may_recur(one.restarts) for one in pod.exits)
 
     async def _drivers(self) -> list[Replica]:
         csi = await self._list(CSI_NODES, csi_drivers, dict, CSI_DRIVER)
@@ -218,86 +232,78 @@ class _Reader:
             return ()
 
 
-def _is_crashing(pod: Replica) -> bool:
-    """Also true for a crash loop that has only just begun."""
-    return pod.crash_looping or pod.reason.startswith("CrashLoopBackOff")
-
-
-def _restarted(pods: Iterable[_Pod], jobs: Iterable[_Job], nodes: Iterable[_Node]) -> list[Restarted]:
+def _restarted(pods: Sequence[Pod], jobs: Iterable[Job], nodes: Iterable[_Node], before: Snapshot) -> list[Restarted]:
     cron_jobs = {one.job: one.workload for one in jobs}
     booted = {one.name: one.ready_since + _BOOT_SECONDS for one in nodes}
+    outages = list(_api_starts(pods, before))
     found = []
     for pod in pods:
         replica = pod.replica
-        if not pod.restarts or replica.terminating or pod.phase in {"Succeeded", "Failed"}:
+        if not pod.exits or replica.terminating or pod.has_finished:
             continue
-        # the control plane's static pods exit each time that etcd or an API server restarts
-        if replica.workload.kind == STATIC_POD and not replica.crash_looping:
+        last_exit = max(one.last_at for one in pod.exits)
+        # Static pods exit each time that etcd or an API server restarts. They count once they have exited twice since.
+        previous_exit = max(one.last_at - (one.ran_seconds or 0) for one in pod.exits)
+        is_expected = previous_exit < max([replica.created, *outages]) + _OUTAGE_SECONDS
+        if replica.workload.kind == STATIC_POD and is_expected and not replica.crash_looping:
             continue
-        only_at_boot = replica.ready and 0 < replica.crashed_at < booted.get(replica.node, 0)
-        workload = cron_jobs.get(replica.workload, replica.workload)
-        found.append(Restarted(workload, replica.node, pod.restarts, only_at_boot, _is_crashing(replica)))
+        restarted = Restarted(
+            subject=cron_jobs.get(replica.workload, replica.workload),
+            node=replica.node,
+            containers=pod.exits,
+            only_at_boot=replica.ready and 0 < replica.crashed_at < booted.get(replica.node, 0),
+            with_control_plane=any(abs(last_exit - at) < _OUTAGE_SECONDS for at in outages),
+            crash_looping=pod.is_crashing,
+        )
+        found.append(restarted)
     return found
 
 
-def _failures(pods: Sequence[_Pod], jobs: Sequence[_Job]) -> dict[Subject, frozenset[int]]:
-    """Failed Jobs, and failed pods that are not made up for. The Ready replicas show that for most controllers."""
-    found: defaultdict[Subject, set[int]] = defaultdict(set)
-    for job in jobs:
-        if job.result == "Failed":
-            found[job.workload].add(job.checksum)
-    unfinished = {one.job: one.workload for one in jobs if not one.result}
-    replaced = {one.replica.workload for one in pods if one.phase != "Failed"}
+def _api_starts(pods: Iterable[Pod], before: Snapshot) -> Iterator[float]:
+    """When API servers and etcd members were last replaced or restarted, unless they keep exiting themselves."""
     for pod in pods:
-        workload = pod.replica.workload
-        if pod.phase != "Failed" or pod.replica.terminating:
-            continue
-        if workload.kind == JOB:
-            if workload in unfinished and not pod.was_disrupted:
-                found[unfinished[workload]].add(_checksum(pod.replica.uid))
-        elif workload.kind == POD or (pod.completes and not (pod.was_disrupted and workload in replaced)):
-            found[workload].add(_checksum(pod.replica.uid))
-    return {subject: frozenset(checksums) for subject, checksums in found.items()}
+        if pod.replica.workload in _API_PODS:
+            yield pod.replica.created
+            for one in pod.exits:
+                if one.last_at and one.restarts - before.restarts.get(one.key, 0) < REPEATED:
+                    yield one.last_at
 
 
-def _pod(now: float, raw: Json) -> _Pod | None:
-    replica = instance(raw, now)
-    if replica is None or replica.workload.name.startswith(_KUBEADM_JOB):
-        return None
-    # the health gate waits until a suspicion is settled. A snapshot cannot, and would hide a later outage behind it
-    if not replica.ready and is_ready(raw) and not is_between_crashes(raw, now):
-        replica = replica._replace(ready=True, reason="", crash_looping=False)
-    status, owner = raw.get("status", {}), controller(raw)
-    containers = chain(status.get("containerStatuses") or (), status.get("initContainerStatuses") or ())
-    counts = enumerate(one.get("restartCount", 0) for one in containers)
-    is_target = any(one["type"] == "DisruptionTarget" for one in status.get("conditions") or ())
-    return _Pod(
-        replica=replica,
-        phase=status.get("phase", ""),
-        completes=runs_to_completion(raw),
-        was_disrupted=is_target or status.get("reason", "") not in {"", "DeadlineExceeded"},
-        api_version=owner.get("apiVersion", "") if owner and replica.workload.kind not in OWNER_RESOURCES else "",
-        restarts={_checksum(f"{replica.uid}/{position}"): count for position, count in counts if count},
-    )
+def _evictions(pods: Sequence[Pod], now: float) -> dict[Subject, list[float]]:
+    """If a pod does not say when it was evicted, the creation of the workload's next pod does."""
+    affected = {one.replica.workload for one in pods if one.was_evicted}
+    found: dict[Subject, list[float]] = {}
+    for workload, own in _by_workload(one for one in pods if one.replica.workload in affected).items():
+        created = sorted(one.replica.created for one in own)
+        following = [*created, now]
+        evicted = (one for one in own if one.was_evicted and not one.completes)
+        found[workload] = sorted(one.ended or following[bisect_right(created, one.replica.created)] for one in evicted)
+    return found
 
 
-def _job(raw: Json) -> _Job | None:
-    metadata, owner = raw["metadata"], controller(raw)
-    job = workload = Workload(JOB, f"{metadata['namespace']}/{metadata['name']}")
-    if job.name.startswith(_KUBEADM_JOB):
-        return None
-    if owner and owner["kind"] == _CRON_JOB:
-        workload = Workload(_CRON_JOB, f"{metadata['namespace']}/{owner['name']}")
-    true = {one["type"] for one in raw.get("status", {}).get("conditions") or () if one["status"] == "True"}
-    result = next((one for one in ("Complete", "Failed") if one in true), "")
-    return _Job(job, workload, _checksum(metadata["uid"]), created_at(raw), result)
+def _devices(nodes: Iterable[_Node]) -> dict[str, dict[str, float]]:
+    found: dict[str, dict[str, float]] = {}
+    for node in nodes:
+        for device, amount in node.devices.items():
+            found.setdefault(device, {})[node.name] = amount
+    return found
 
 
 def _node(raw: Json) -> _Node:
     status = raw.get("status", {})
     ready: Json = next((one for one in status.get("conditions") or () if one["type"] == "Ready"), {})
-    boot = status.get("nodeInfo", {}).get("bootID", "")[:4]
-    return _Node(raw["metadata"]["name"], boot, created_at(raw), transition_time(ready), node_health(raw).instances)
+    instances = node_health(raw).instances
+    devices = {one.workload.name for one in instances if one.workload.kind == DEVICE}
+    amounts = allocatable_of(raw).items()
+    return _Node(
+        name=raw["metadata"]["name"],
+        boot=status.get("nodeInfo", {}).get("bootID", "")[:4],
+        created=created_at(raw),
+        ready_since=transition_time(ready),
+        instances=instances,
+        taints=tuple(key for key in blocking_taints(raw) if not key.startswith(_CONDITION_TAINTS)),
+        devices={name: amount for name, amount in amounts if name in devices and not _FOLLOWS_LOAD.search(name)},
+    )
 
 
 def _owner(resource: str, raw: Json) -> tuple[Workload, int, bool] | None:
@@ -313,24 +319,30 @@ def _deployment(raw: Json) -> tuple[Workload, int]:
     return Workload(DEPLOYMENT, f"{metadata['namespace']}/{metadata['name']}"), replicas
 
 
-def _daemon_set(raw: Json) -> tuple[Workload, int] | None:
-    if raw["metadata"].get("deletionTimestamp"):
+def _daemon_set(raw: Json) -> tuple[Workload, int, int] | None:
+    """The workload, how many pods it wants, and the `revision` of its placement."""
+    metadata = raw["metadata"]
+    if metadata.get("deletionTimestamp"):
         return None
-    return owner_of("daemonsets", raw)[0], raw.get("status", {}).get("desiredNumberScheduled", 0)
+    revision = checksum(f"{metadata['uid']}/{metadata.get('generation')}")
+    return owner_of("daemonsets", raw)[0], raw.get("status", {}).get("desiredNumberScheduled", 0), revision
 
 
-def _by_workload(pods: Iterable[Replica]) -> defaultdict[Workload, list[Replica]]:
+def _by_workload(pods: Iterable[Pod]) -> defaultdict[Workload, list[Pod]]:
     """Without the pods that are being deleted."""
     found = defaultdict(list)
     for one in pods:
-        if not one.terminating:
-            found[one.workload].append(one)
+        if not one.replica.terminating:
+            found[one.replica.workload].append(one)
     return found
 
 
 def _nodes_of(instances: Iterable[Replica]) -> dict[Subject, frozenset[str]]:
-    return {workload: frozenset(one.node for one in found) for workload, found in _by_workload(instances).items()}
+    return _grouped((one.workload, one.node) for one in instances if not one.terminating)
 
 
-def _checksum(text: str) -> int:
-    return crc32(text.encode())
+def _grouped(pairs: Iterable[tuple[K, T]]) -> dict[K, frozenset[T]]:
+    found = defaultdict(set)
+    for key, value in pairs:
+        found[key].add(value)
+    return {key: frozenset(values) for key, values in found.items()}

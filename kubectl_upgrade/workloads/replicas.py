@@ -120,7 +120,7 @@ def instance(pod: Json, now: float) -> Replica | None:
         crashed_at=max((crash.at for crash in crashes), default=0),
         crash_looping=not ready and _is_crash_looping(pod, crashes, now),
         proof_seconds=max((crash.proof_seconds for crash in crashes), default=0),
-        terminates_at=_seconds(metadata.get("deletionTimestamp")),
+        terminates_at=epoch_seconds(metadata.get("deletionTimestamp")),
         created=created_at(pod),
         failed_at=0 if ready else _failed_at(pod, crashes),
         of_rollout=_ROLLOUT_HASH in (metadata.get("labels") or {}),
@@ -141,15 +141,16 @@ def _failed_at(pod: Json, crashes: Iterable[_Crash]) -> float:
 
 def created_at(pod: Json) -> float:
     """When the pod was created, in seconds since 1970."""
-    return _seconds(pod["metadata"].get("creationTimestamp"))
+    return epoch_seconds(pod["metadata"].get("creationTimestamp"))
 
 
 def transition_time(condition: Json) -> float:
     """When a condition last changed its status, in seconds since 1970; 0 if it does not say."""
-    return _seconds(condition.get("lastTransitionTime"))
+    return epoch_seconds(condition.get("lastTransitionTime"))
 
 
-def _seconds(timestamp: str | None) -> float:
+def epoch_seconds(timestamp: str | None) -> float:
+    """A timestamp of the API in seconds since 1970; 0 if there is none."""
     return datetime.fromisoformat(timestamp).timestamp() if timestamp else 0
 
 
@@ -157,7 +158,7 @@ def _is_crash_looping(pod: Json, crashes: Iterable[_Crash], now: float) -> bool:
     return any(crash.may_recur(now) for crash in crashes) or any(
         one.get("restartCount", 0) >= _RESTARTS
         and one.get("state", {}).get("waiting", {}).get("reason") == "CrashLoopBackOff"
-        for one in _containers(pod)
+        for one in container_statuses(pod)
     )
 
 
@@ -190,7 +191,7 @@ def reason_of(pod: Json) -> str:
     """Why a pod is not Ready, as its status says."""
     if pod["metadata"].get("deletionTimestamp"):
         return "Terminating"
-    waiting = [found for one in _containers(pod) if (found := one.get("state", {}).get("waiting"))]
+    waiting = [found for one in container_statuses(pod) if (found := one.get("state", {}).get("waiting"))]
     # containers that wait for a failing init container say less than that one
     causes = (*waiting, _condition(pod, "PodScheduled"), _condition(pod, "Ready"))
     return next(filter(None, map(reason_and_message, causes)), pod.get("status", {}).get("phase", "Pending"))
@@ -202,7 +203,8 @@ def reason_and_message(status: Json) -> str:
     return visible(redacted(text))[:_LONGEST_REASON]
 
 
-def _containers(pod: Json) -> list[Json]:
+def container_statuses(pod: Json) -> list[Json]:
+    """Those of init containers come first."""
     status = pod.get("status", {})
     return [*(status.get("initContainerStatuses") or []), *(status.get("containerStatuses") or [])]
 
@@ -220,7 +222,7 @@ def _is_starting_component(pod: Json) -> bool:
 
 def _crashes(pod: Json) -> Iterator[_Crash]:
     """The last crash of each container that has restarted several times, if that ended a short run."""
-    for container in _containers(pod):
+    for container in container_statuses(pod):
         last = container.get("lastState", {}).get("terminated") or {}
         if container.get("restartCount", 0) < _RESTARTS or not (last.get("startedAt") and last.get("finishedAt")):
             continue

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from enum import IntEnum, auto
 from typing import NamedTuple, TypeAlias
 
 # a kind, and `namespace/name` or a name
@@ -13,6 +14,17 @@ Subject: TypeAlias = tuple[str, str]
 PODS = "pods"
 RESTARTS = "container restarts"
 FAILURES = "failed pods and Jobs"
+PLACEMENTS = "what each node ran and offered"
+
+# A controller exits when it loses its leader election, which happens once or twice while API servers restart.
+REPEATED = 3
+# the kubelet forgets a container's back-off after a run of this length
+STABLE_SECONDS = 600
+# With the kubelet's back-off, this many restarts take over five minutes, so one short outage does not explain them.
+_MANY_RESTARTS = 6
+_SHORTEST_RECOVERY_SECONDS = 30
+# some applications restart every night
+_ROUTINE_SECONDS = 12 * 3600
 
 
 class State(NamedTuple):
@@ -21,7 +33,7 @@ class State(NamedTuple):
     wanted: int = 0
     ready: int = 0
     restarting: int = 0
-    """how many of its pods are crash-looping, or have recently restarted after a short run"""
+    """how many of its pods are crash-looping, or keep restarting"""
     failing: bool = False
     """its newest Job has failed"""
     api_version: str = ""
@@ -31,11 +43,38 @@ class State(NamedTuple):
     reason: str = ""
     """why a replica is not Ready, in Kubernetes' own words"""
     starting: int = 0
-    """how many of its pods are new, and have neither become Ready nor crashed"""
+    """how many of its pods are within their usual time to start, and have neither become Ready nor failed"""
+    unready_on: tuple[str, ...] = ()
+    """the node of each pod that is not Ready"""
 
     @property
     def missing(self) -> int:
         return max(self.wanted - self.ready, 0)
+
+
+class Exits(NamedTuple):
+    """A container that has restarted."""
+
+    key: int
+    """a checksum of the pod's uid and the container's position"""
+    restarts: int
+    last_at: float
+    """in seconds since 1970; 0 if the pod does not say"""
+    ran_seconds: float | None
+    """before its last exit"""
+    up_seconds: float
+    """since its last restart; 0 if it is not running"""
+    has_completed: bool
+    """it has succeeded in the end, as an init container does"""
+
+    def may_recur(self, restarts: int) -> bool:
+        """Whether it has yet to stay up for long enough to count as recovered from this many restarts."""
+        if self.has_completed or restarts < REPEATED:
+            return False
+        if self.ran_seconds is None:
+            return self.up_seconds < STABLE_SECONDS
+        least = STABLE_SECONDS if restarts >= _MANY_RESTARTS else _SHORTEST_RECOVERY_SECONDS
+        return self.ran_seconds < _ROUTINE_SECONDS and self.up_seconds < max(2 * self.ran_seconds, least)
 
 
 class Restarted(NamedTuple):
@@ -43,18 +82,40 @@ class Restarted(NamedTuple):
 
     subject: Subject
     node: str
-    counts: Mapping[int, int]
-    """a checksum of the pod's uid and the container's position → its restartCount"""
+    containers: Sequence[Exits]
     only_at_boot: bool
     """it is Ready, and has not restarted since its node finished starting"""
+    with_control_plane: bool
+    """its last exit coincided with a restart of an API server or of etcd"""
     crash_looping: bool
+
+
+class Outcome(IntEnum):
+    """What has followed the failure of a Job or pod. The worst comes first."""
+
+    FAILED = auto()
+    RETRYING = auto()
+    ONE_OFF = auto()
+    RECOVERED = auto()
+
+
+class Placement(NamedTuple):
+    """Where a DaemonSet or a pod without a controller runs."""
+
+    revision: int
+    """changes when a DaemonSet is edited or created again"""
+    nodes: frozenset[str]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Snapshot:
     """A subject that is absent lacks nothing, so a stored snapshot leaves out most healthy ones."""
 
+    taken: float = 0
+    """in seconds since 1970; 0 if an earlier release has stored it"""
     states: Mapping[Subject, State] = field(default_factory=dict)
+    ready: Mapping[Subject, int] | None = None
+    """the Ready pods of every workload; None if they were not stored"""
     boots: Mapping[str, str] = field(default_factory=dict)
     """node → the beginning of its boot ID"""
     present: Mapping[Subject, frozenset[str]] = field(default_factory=dict)
@@ -62,17 +123,32 @@ class Snapshot:
     faulty: Mapping[Subject, frozenset[str]] = field(default_factory=dict)
     """static pod or pressure condition → the nodes on which it is not Ready, or true"""
     restarts: Mapping[int, int] = field(default_factory=dict)
-    """the `counts` of all restarted pods"""
+    """the `key` of each restarted container → its restartCount"""
     restarted: Sequence[Restarted] = ()
-    """these pods, which are not stored"""
+    """their pods, which are not stored"""
     failures: Mapping[Subject, frozenset[int]] = field(default_factory=dict)
     """workload → checksums of the uids of its failed Jobs and pods"""
+    outcomes: Mapping[int, Outcome] = field(default_factory=dict)
+    """by those checksums; not stored"""
+    evictions: Mapping[Subject, Sequence[float]] = field(default_factory=dict)
+    """workload → when kubelets have evicted its pods, oldest first; not stored"""
+    stuck: Mapping[Subject, str] = field(default_factory=dict)
+    """workload → why one of its Jobs, or of its pods that run to completion, cannot start. Reasons are not stored"""
+    slow: Mapping[Subject, str] = field(default_factory=dict)
+    """the same for those that may still start; not stored"""
+    placements: Mapping[Subject, Placement] = field(default_factory=dict)
+    devices: Mapping[str, Mapping[str, float]] = field(default_factory=dict)
+    """device → node → the allocatable amount"""
+    untainted: frozenset[str] = frozenset()
+    """the nodes that accept pods without tolerations"""
+    taints: Mapping[str, frozenset[str]] = field(default_factory=dict)
+    """the key of a taint → its nodes; not stored"""
     unread: Mapping[str, str] = field(default_factory=dict)
     """a part, a kind, or `kind name` → why it is missing"""
 
     def covers(self, subject: Subject) -> bool:
         """Whether the snapshot has the state of this subject."""
         kind, name = subject
-        if PODS in self.unread and "/" in name and kind != "device":
+        if PODS in self.unread and "/" in name and kind not in {"device", "taint"}:
             return False
         return kind not in self.unread and f"{kind} {name}" not in self.unread

@@ -18,10 +18,7 @@ from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.node import new_node
 from kubectl_upgrade.simulation.objects import set_unschedulable
 from kubectl_upgrade.simulation.restarts import join, leave
-from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.workloads.comparison import compare
-from kubectl_upgrade.workloads.read_health import HealthReader
-from kubectl_upgrade.workloads.read_snapshot import read_snapshot
 from kubectl_upgrade.workloads.snapshot import Snapshot, State
 from tests.support import harm
 from tests.support.apps import App, fail, timestamp
@@ -29,22 +26,8 @@ from tests.support.drains import options, small
 from tests.support.health_gate import crash, finish, pods_of, stop
 from tests.support.operator import when_step_ends
 from tests.support.rollback import rollback_plan
-from tests.support.workloads import add_job, add_pod
-
-
-async def snapshot_of(model, before=None):
-    reader = HealthReader(world=simulated_world(model), short_run_id="run", control_planes=(), notify=lambda _: None)
-    return await read_snapshot(reader, before)
-
-
-async def compare_around(model, change):
-    before = decode_snapshot(encode_snapshot(await snapshot_of(model)))
-    change()
-    return compare(before, await snapshot_of(model, before))
-
-
-def names(problems):
-    return [one.subject for one in problems]
+from tests.support.snapshots import compare_around, end_job, names, snapshot_of
+from tests.support.workloads import add_pod
 
 
 def restart(pod, times):
@@ -53,22 +36,13 @@ def restart(pod, times):
     pod["status"] = {**pod["status"], "containerStatuses": [counted]}
 
 
-def end_job(model, name, result, cron_job=""):
-    job = add_job(model, name)
-    job["metadata"]["creationTimestamp"] = timestamp(model)
-    job["status"]["conditions"] = [{"type": result, "status": "True"}]
-    if cron_job:
-        job["metadata"]["ownerReferences"] = [{"kind": "CronJob", "name": cron_job, "controller": True}]
-    return job
-
-
 async def test_a_workload_without_any_ready_pod_comes_first_also_if_it_is_new():
     model = small().model
     cart = App(model, "cart", "w1", "w2", space="shop")
 
     def change():
         fail(model, cart.pods[0], crashes=False)
-        fail(model, App(model, "search", "w1", space="shop").pods[0], crashes=False)
+        fail(model, App(model, "search", "w1", space="shop").pods[0])
 
     result = await compare_around(model, change)
     assert [(one.name, one.down) for one in result.worse] == [("shop/search", True), ("shop/cart", False)]
@@ -256,7 +230,15 @@ async def test_the_json_report_has_the_comparison():
     await finish(operator, plan)
     (stored,) = model.folder.runs[plan.cluster.uid]
     report = json.loads(json_of(run_report_of(stored.run, [*map(json.loads, stored.entries)])))
-    assert list(report["comparison"]) == ["compared", "worse", "stillUnhealthy", "unread"]
+    assert list(report["comparison"]) == [
+        "compared",
+        "worse",
+        "stillUnhealthy",
+        "unread",
+        "recovered",
+        "starting",
+        "oneOffFailures",
+    ]
     assert [(one["kind"], one["name"]) for one in report["comparison"]["worse"]] == [("Job", "shop/import")]
     assert "Job shop/import" in [one["subject"] for one in report["excuses"]]
 

@@ -25,6 +25,18 @@ def fail(model, pod, *, crashes=True):
     pod["status"] = {**pod["status"], "conditions": [condition]}
 
 
+def set_waiting(pod, reason):
+    """The pod's container cannot be created."""
+    pod["status"] = {"phase": "Pending", "containerStatuses": [{"state": {"waiting": {"reason": reason}}}]}
+
+
+def evict_by_kubelet(model, pod):
+    """The pod stays in the API, and its ReplicaSet starts another one on the same node."""
+    if model.store.holds(PODS, pod):
+        pod["status"] = {"phase": "Failed", "reason": "Evicted"}
+        model.workloads.start(model.workloads.controller(pod), pod["spec"]["nodeName"])
+
+
 def restart_forever(model, pod, run_seconds, restarts=0, last_run=None):
     """The container is Ready for `run_seconds`, and exits. The back-off doubles from 10 s up to 300 s."""
     started = timestamp(model)

@@ -79,7 +79,7 @@ def print_result(plan: Plan, history: History, *, rehearsal: bool = False) -> No
 def result_lines(plan: Plan, history: History, *, rehearsal: bool = False) -> Iterator[str]:
     """The end of a summary: skipped trials, workloads, and the outcome. The last line refers to the first two."""
     from kubectl_upgrade.report.skipped_trials import in_rehearsal, skipped_trials
-    from kubectl_upgrade.report.workloads import health_verdict, workload_sections
+    from kubectl_upgrade.report.workloads import health_verdict, not_worse_line, workload_sections
 
     skipped = skipped_trials(history.not_tried)
     if rehearsal:
@@ -88,6 +88,8 @@ def result_lines(plan: Plan, history: History, *, rehearsal: bool = False) -> It
     for heading, lines in workload_sections(history.health, _LISTED_WORKLOADS).items():
         yield f"{heading}:"
         yield from (f"  {line}" for line in lines)
+    if not_worse := not_worse_line(history.health):
+        yield not_worse
     steps = ", ".join(dict.fromkeys(one.step for one in skipped))
     outcome = f"{_work_done(plan, history)} {health_verdict(history.health)}"
     yield f"{outcome} Skipped: {steps} (see above)." if skipped else outcome

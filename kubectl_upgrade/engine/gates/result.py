@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 
 from kubectl_upgrade.engine.gates import baseline_store, snapshot_store
 from kubectl_upgrade.engine.gates.kubelet_access import ignored_kubelet_access
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.excuse import Excuse
+from kubectl_upgrade.model.comparison import Comparison, Problem
+from kubectl_upgrade.model.excuse import Excuse, Kind
 from kubectl_upgrade.workloads.comparison import compare
-from kubectl_upgrade.workloads.health import Baseline
+from kubectl_upgrade.workloads.health import POD, Baseline
 from kubectl_upgrade.workloads.read_snapshot import read_snapshot
 
 _PAUSE_SECONDS = 5
@@ -33,18 +34,29 @@ async def record_comparison(
     while True:
         after = await run.api(lambda: read_snapshot(run.health, before))
         result = compare(before, after)
-        states = (after.states.get((one.kind, one.name)) for one in result.worse)
+        states = (after.states.get((one.kind, one.name)) for one in (*result.worse, *result.starting))
         starting = any(state and state.starting for state in states)
         if not starting or run.stop.reason or clock.monotonic() + _PAUSE_SECONDS > deadline:
             break
         run.notify_once("waiting for new pods to become Ready before the last comparison")
         await clock.sleep(_PAUSE_SECONDS)
     stale = (f"Node {name}: its kubelet has not renewed its Lease, so its status may be stale" for name in silent)
-    result = replace(result, worse=(*result.worse, *ignored_kubelet_access(excuses)), unread=(*result.unread, *stale))
+    # the operator has accepted these, so they come last
+    accepted = (*ignored_kubelet_access(excuses), *_evicted_pods(excuses, result))
+    result = replace(result, worse=(*result.worse, *accepted), unread=(*result.unread, *stale))
     stored = [one.as_stored() for one in sorted(excuses)]
     await run.history.record(
         journal_event.Health(workloads=result.compared, excuses=stored, comparison=result.as_stored())
     )
+
+
+def _evicted_pods(excuses: Iterable[Excuse], result: Comparison) -> Iterator[Problem]:
+    """Pods without a controller that a drain has evicted. In a snapshot, they look as if their owners deleted them."""
+    named = {one.subject for one in result.worse}
+    for subject in sorted({one.subject for one in excuses if one.kind is Kind.EVICTED} - named):
+        kind, _, name = subject.partition(" ")
+        if kind == POD:
+            yield Problem(kind, name, "no longer exists", down=True)
 
 
 async def ensure_comparison(run: Run) -> None:

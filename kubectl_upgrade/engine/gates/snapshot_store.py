@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import zlib
 from base64 import b64decode, b64encode
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import lru_cache
 from itertools import accumulate, pairwise
@@ -11,7 +12,7 @@ from itertools import accumulate, pairwise
 import msgspec
 
 from kubectl_upgrade.model.text import visible
-from kubectl_upgrade.workloads.snapshot import FAILURES, RESTARTS, Snapshot, State, Subject
+from kubectl_upgrade.workloads.snapshot import FAILURES, PLACEMENTS, RESTARTS, Placement, Snapshot, State, Subject
 
 # limits decompression: anyone who can write the Lease could otherwise store data that expands a thousandfold
 _LONGEST_UNPACKED = 32 * 2**20
@@ -27,6 +28,14 @@ class _Stored(msgspec.Struct):
     restarts: dict[int, int]
     failures: list[tuple[Subject, list[int]]]
     unread: dict[str, str]
+    # earlier releases did not store the following
+    taken: float = 0
+    ready: list[tuple[Subject, int]] | None = None
+    stuck: tuple[Subject, ...] = ()
+    placements: tuple[tuple[Subject, int, list[int]], ...] = ()
+    devices: tuple[tuple[str, list[float]], ...] = ()
+    """with an amount for each node in `boots`"""
+    untainted: tuple[int, ...] = ()
 
 
 def pack(stored: msgspec.Struct) -> str:
@@ -60,6 +69,12 @@ def encode_snapshot(snapshot: Snapshot) -> str:
         restarts=dict(snapshot.restarts),
         failures=[(subject, sorted(checksums)) for subject, checksums in sorted(snapshot.failures.items())],
         unread=dict(snapshot.unread),
+        taken=snapshot.taken,
+        ready=None if snapshot.ready is None else sorted(snapshot.ready.items()),
+        stuck=tuple(sorted(snapshot.stuck)),
+        placements=tuple((one, at.revision, distances(at.nodes)) for one, at in sorted(snapshot.placements.items())),
+        devices=tuple((one, [on.get(node, 0) for node in position]) for one, on in sorted(snapshot.devices.items())),
+        untainted=tuple(distances(snapshot.untainted)),
     )
     return pack(stored)
 
@@ -69,7 +84,12 @@ def decode_snapshot(text: str) -> Snapshot | None:
     try:
         stored = msgspec.json.decode(unpack(text), type=_Stored)
         nodes = [visible(name) for name in stored.boots]
-        present = {_safe(one): frozenset(nodes[at] for at in accumulate(steps)) for one, steps in stored.present}
+        present = {_safe(one): _nodes_at(steps, nodes) for one, steps in stored.present}
+        placements = {
+            _safe(one): Placement(revision, _nodes_at(steps, nodes)) for one, revision, steps in stored.placements
+        }
+        devices = {one: dict(zip(nodes, amounts, strict=True)) for one, amounts in stored.devices}
+        untainted = _nodes_at(stored.untainted, nodes)
     except (ValueError, IndexError, zlib.error, msgspec.MsgspecError):
         return None
     return Snapshot(
@@ -80,19 +100,41 @@ def decode_snapshot(text: str) -> Snapshot | None:
         restarts=stored.restarts,
         failures={subject: frozenset(checksums) for subject, checksums in stored.failures},
         unread={visible(part): visible(why) for part, why in stored.unread.items()},
+        taken=stored.taken,
+        ready=None if stored.ready is None else dict(stored.ready),
+        stuck=dict.fromkeys(stored.stuck, ""),
+        placements=placements,
+        devices=devices,
+        untainted=untainted,
     )
 
 
 @lru_cache(maxsize=1)
 def shorten_snapshot(text: str, longest: int) -> str:
-    """The snapshot without its restarts, and then its failures, until it fits. Empty if it never does."""
+    """The snapshot without its restarts, failures and placements, in this order, until it fits. Empty if it never does.
+
+    The numbers of Ready pods are always left out, because the health gate's baseline needs the space more. A pod that
+    is starting then counts as missing.
+    """
     snapshot = decode_snapshot(text)
-    if snapshot and len(text) > longest and snapshot.restarts:
+    if snapshot is None:
+        return ""
+    snapshot = replace(snapshot, ready=None)
+    text = encode_snapshot(snapshot)
+    if len(text) > longest and snapshot.restarts:
         snapshot = replace(snapshot, restarts={}, unread={**snapshot.unread, RESTARTS: _TOO_LARGE})
         text = encode_snapshot(snapshot)
-    if snapshot and len(text) > longest:
-        text = encode_snapshot(replace(snapshot, failures={}, unread={**snapshot.unread, FAILURES: _TOO_LARGE}))
+    if len(text) > longest and snapshot.failures:
+        snapshot = replace(snapshot, failures={}, unread={**snapshot.unread, FAILURES: _TOO_LARGE})
+        text = encode_snapshot(snapshot)
+    if len(text) > longest:
+        snapshot = replace(snapshot, placements={}, devices={}, unread={**snapshot.unread, PLACEMENTS: _TOO_LARGE})
+        text = encode_snapshot(snapshot)
     return text if len(text) <= longest else ""
+
+
+def _nodes_at(distances: Iterable[int], nodes: Sequence[str]) -> frozenset[str]:
+    return frozenset(nodes[at] for at in accumulate(distances))
 
 
 def _safe(subject: Subject) -> Subject:

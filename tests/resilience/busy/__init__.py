@@ -18,9 +18,18 @@ from bench.figures import print_error, print_figure
 from kubectl_upgrade.simulation import loop
 from tests.resilience.busy import judge
 from tests.resilience.busy.cluster import Setup
-from tests.resilience.busy.one_run import one_run
+from tests.resilience.busy.one_run import harm_of, one_run
 
-_FAULTS = ("false-success", "false-claim", "inexact-result", "unexplained-stop", "spread", "lost-work", "needless-stop")
+_FAULTS = (
+    "false-success",
+    "false-claim",
+    "inexact-result",
+    "unnamed-harm",
+    "unexplained-stop",
+    "spread",
+    "lost-work",
+    "needless-stop",
+)
 
 
 def run_seed(seed, setup):
@@ -32,6 +41,8 @@ def run_seed(seed, setup):
         if "inexact-result" in outcome.faults and outcome.comparison:
             omitted, invented = judge.mistakes(outcome.truth, outcome.comparison)
             print_error(f"  the result omits {omitted}, and wrongly names {invented}")
+    elif outcome.truth.nothing_is_broken and "Worse than before" in outcome.output:
+        print_error(f"seed {seed}: false alarm: {outcome.comparison['worse']}")
     return outcome
 
 
@@ -47,6 +58,8 @@ def report(outcomes):
     harmed = [one for one in outcomes if one.truth.damage]
     exact = [bool(one.comparison) and not any(judge.mistakes(one.truth, one.comparison)) for one in finished]
     _print_share("busy-exact-results", exact, "= 100")
+    alarms = ["Worse than before" in one.output for one in finished if one.truth.nothing_is_broken]
+    _print_share("busy-false-alarms", alarms, "<= 1")
     print_figure("busy-worse-workloads", sum(len(one.truth.worse.certain) for one in finished), "workloads", "")
     print_figure("busy-borderline-workloads", sum(len(one.truth.worse.borderline) for one in finished), "workloads", "")
     _print_share("busy-harmless-without-a-person", ["needless-stop" not in one.faults for one in harmless], ">= 99")
@@ -58,7 +71,7 @@ def report(outcomes):
     allowed = dict.fromkeys(_FAULTS, 0) | {"needless-stop": len(harmless) // 100}
     for fault, most in allowed.items():
         print_figure(f"busy-wrong-{fault}", counts[fault], "seeds", f"<= {most}")
-    return all(counts[fault] <= most for fault, most in allowed.items())
+    return sum(alarms) <= len(alarms) // 100 and all(counts[fault] <= most for fault, most in allowed.items())
 
 
 def main(words):
@@ -66,11 +79,14 @@ def main(words):
     parser.add_argument("--seeds", type=int, default=200)
     parser.add_argument("--first", type=int, default=0)
     parser.add_argument("--only", choices=("healthy", "harmed"), help="only the even or the odd seeds")
+    parser.add_argument("--harms", nargs="+", metavar="FUNCTION", help="only the seeds with these kinds of harm")
     parser.add_argument("--workers", type=int, default=6, help="at least 6")
     parser.add_argument("--add-ons", action="store_true", help="install the add-ons, and reboot every node")
     args = parser.parse_args(words)
     seeds = range(args.first, args.first + args.seeds)
     chosen = [seed for seed in seeds if args.only in {None, "harmed" if seed % 2 else "healthy"}]
+    if args.harms:
+        chosen = [seed for seed in chosen if seed % 2 and harm_of(seed).__name__ in args.harms]
     # the workers need not search the imported modules for garbage
     with ProcessPoolExecutor(os.cpu_count(), initializer=gc.freeze) as pool:
         return 0 if report(list(pool.map(partial(run_seed, setup=Setup(args.workers, args.add_ons)), chosen))) else 1

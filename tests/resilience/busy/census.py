@@ -34,7 +34,9 @@ _HIDDEN_WITHOUT = {
 class Observer:
     """Takes a census when a run begins and ends, and when a client lists all pods, because a cluster never rests."""
 
-    def __init__(self, model):
+    def __init__(self, model, is_failing):
+        self.is_failing = is_failing
+        """whether a pod will crash once it has started"""
         self.model, self.beginnings, self.has_begun = model, [], False
         self.last_listed = None
         """the census at the last list of all pods, unless a node's turn has ended since"""
@@ -44,7 +46,13 @@ class Observer:
         """by the label k8s-app. Their containers are Ready for a while each time, but always exit again"""
         self.job_results = {}
         """by the name of the CronJob: whether each of its Jobs has succeeded"""
-        self._first_nodes = set(model.nodes)
+        self.broken = set()
+        """the subjects that the generator has broken for good, although they lack no Ready pod"""
+        self.harmless_failures = set()
+        """uids of pods whose work a retry has done, or nobody depends on"""
+        self.daemon_nodes = {}
+        """by the name of a DaemonSet that is meant for only some nodes"""
+        self._first_nodes, self._bare_pods = set(model.nodes), set()
         self._drivers, self._operator_pods = defaultdict(set), Counter()
 
     def watch(self):
@@ -67,7 +75,13 @@ class Observer:
         self.has_begun = True
 
     def worse(self):
-        return judge.worse(self.beginnings, [one for one in (self.last_listed, self.census()) if one])
+        return judge.worse(self.beginnings, self._ends())
+
+    def noteworthy(self):
+        return judge.noteworthy(self.beginnings, self._ends())
+
+    def _ends(self):
+        return [one for one in (self.last_listed, self.census()) if one]
 
     def hidden(self, subjects):
         kinds = {kind for permission, kind in _HIDDEN_WITHOUT.items() if permission in self.model.denied}
@@ -79,6 +93,11 @@ class Observer:
         self._count_drivers_and_devices(found)
         self._count_wanted(found)
         self._count_pods(found)
+        for one in self.broken:
+            found[one].is_broken = True
+        # their owners never delete these
+        for one in self._bare_pods:
+            found[one].wanted = 1
         for service in self.model.store.within(API_SERVICES):
             is_available = _has_condition(service, "Available")
             found["APIService", service["metadata"]["name"]] = State(1, int(is_available))
@@ -114,7 +133,8 @@ class Observer:
             for owner in store.within(collection):
                 found[owner["kind"], _name(owner)].wanted = owner["spec"]["replicas"]
         for owner in store.within(DAEMON_SETS):
-            found["DaemonSet", _name(owner)].wanted = len(self.model.nodes)
+            nodes = self.model.nodes.keys() & self.daemon_nodes.get(_name(owner), self.model.nodes)
+            found["DaemonSet", _name(owner)] = State(len(nodes), is_per_node=True)
         for job in store.within(JOBS):
             if _has_condition(job, "Failed"):
                 found[self._workload_of(job)].failed.add(job["metadata"]["uid"])
@@ -136,16 +156,20 @@ class Observer:
                 continue
             state, node = found[self._workload_of(pod)], model.nodes.get(pod["spec"].get("nodeName"))
             if "ownerReferences" not in metadata and "restartPolicy" not in pod["spec"]:
-                state.wanted = 1
+                self._bare_pods.add(self._workload_of(pod))
             is_ready = bool(node and model.ready(node) and objects.is_ready(pod))
             state.ready += is_ready
             if self._is_joining(pod):
                 state.wanted -= 1
+            elif status["phase"] == "Pending" and node and model.ready(node):
+                state.starting += 1
+                state.will_fail |= self.is_failing(pod)
             if metadata["labels"]["k8s-app"] in self.exiting_apps or _is_backing_off(pod):
                 state.crash_looping.add(metadata["uid"])
                 state.between_crashes += is_ready
             if status["phase"] == "Failed":
-                state.failed.add(metadata["uid"])
+                failures = state.harmless_failures if metadata["uid"] in self.harmless_failures else state.failed
+                failures.add(metadata["uid"])
             for container in status.get("containerStatuses", ()):
                 restarts = container.get("restartCount", 0) - self.reboot_restarts[metadata["uid"]]
                 state.restarts[metadata["uid"]] = max(restarts, 0)

@@ -55,7 +55,7 @@ class BusyCluster:
         self.random = random.Random(seed)  # noqa: S311 - reproducible, no secret
         version = {"version": rollback.FROM} if kind == ROLLBACK else {}
         self.model = sample(3 if self.chance(0.1) else 1, len(self.workers), seed=seed, pods_per_worker=1, **version)
-        self.observer = Observer(self.model)
+        self.observer = Observer(self.model, self.is_failing)
         self.max_unavailable = max(self.random.choice((1, 2, 2)), setup.workers // 10)
         self.max_failures = int(self.chance(0.2))
         self.drains, self.excluded = setup.add_ons or self.chance(0.9), ()
@@ -204,6 +204,7 @@ class BusyCluster:
         early = (one for one in self.harms if one.before_finish and one.node not in self.removed)
         damaged = {one.node for one in early if one.node not in self.model.nodes or one.lasts()}
         worse = self.observer.worse()
+        noteworthy = self.observer.noteworthy()
         worse = Worse(worse.certain | self.inevitable, worse.borderline - self.inevitable)
         return Truth(
             harmless=not self.harms,
@@ -212,7 +213,8 @@ class BusyCluster:
             causes=tuple(filter(None, (name for one in self.harms for name in (one.name, one.node)))),
             bystanders=tuple(self.bystanders),
             worse=worse,
-            hidden=self.observer.hidden(worse.certain),
+            noteworthy=noteworthy,
+            hidden=self.observer.hidden(worse.certain | noteworthy),
             damaged_nodes=len(damaged),
             vanished_nodes=len(damaged - self.model.nodes.keys()),
             limit=self.max_unavailable + self.max_failures,

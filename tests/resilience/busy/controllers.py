@@ -8,7 +8,7 @@ from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import JOBS, PODS
 from tests.support import harm
 from tests.support.add_ons import is_cordoned, repeat
-from tests.support.apps import fail, live, timestamp
+from tests.support.apps import fail, set_waiting, timestamp
 from tests.support.workloads import add_job
 
 # the defaults of successfulJobsHistoryLimit and failedJobsHistoryLimit
@@ -55,19 +55,30 @@ def _set_restart_count(pod, restarts):
     pod["status"] = {**pod["status"], "containerStatuses": [{**container, "restartCount": restarts}]}
 
 
-def cron_job(busy, name, every_seconds, fails):
-    """The Jobs of a CronJob in `shop`. Each takes two seconds, and fails if `fails` says so."""
+def cron_job(busy, name, every_seconds, fails, obstacle=lambda: ""):
+    """The Jobs of a CronJob in `shop`. Each takes two seconds, and fails if `fails` says so.
+
+    `obstacle` returns the reason why a Job cannot start, if any. That Job blocks all later ones.
+    """
     model, results = busy.model, busy.observer.job_results.setdefault(f"shop/{name}", [])
     numbers, history = count(), {"Complete": [], "Failed": []}
     owner = {"apiVersion": "batch/v1", "kind": "CronJob", "name": name, "uid": name, "controller": True}
 
     def start():
         workers = [one.name for one in model.nodes.values() if not one.control_plane and one.kubelet.active]
-        if node := next((one for one in workers if not is_cordoned(model, one)), None):
-            job = add_job(model, f"{name}-{next(numbers)}", node, backoffLimit=0)
-            job["metadata"] |= {"ownerReferences": [owner], "creationTimestamp": timestamp(model)}
-            (pod,) = live(model, job["metadata"]["name"])
+        node = next((one for one in workers if not is_cordoned(model, one)), None)
+        if node is None:
+            return False
+        label, reason = f"{name}-{next(numbers)}", obstacle()
+        job = add_job(model, label, backoffLimit=20 if reason else 0)
+        job["metadata"] |= {"ownerReferences": [owner], "creationTimestamp": timestamp(model)}
+        if not reason:
+            pod = model.workloads.start(job, node, at_once=True)
             model.later(2, lambda: finish(job, pod))
+        elif reason != "FailedCreate":
+            busy.on_pod_start[label] = lambda pod: set_waiting(pod, reason)
+            model.workloads.start(job, node)
+        return bool(reason)
 
     def finish(job, pod):
         result = "Failed" if fails() else "Complete"

@@ -10,6 +10,7 @@ from itertools import product
 FINISHED, FAILED, PAUSED = 0, 5, 8
 # Kubernetes has no name for other kinds, such as a driver, so those are matched by their own name alone
 _KINDS = ("Deployment", "StatefulSet", "DaemonSet", "CronJob", "Job", "Node", "APIService")
+_LISTS = ("worse", "stillUnhealthy", "recovered", "starting", "oneOffFailures")
 
 
 @dataclass(frozen=True)
@@ -37,6 +38,15 @@ class State:
     """uids of the pods that will keep crashing"""
     between_crashes: int = 0
     """how many of those are Ready at the moment"""
+    starting: int = 0
+    """how many of its pods are about to start on a working node"""
+    will_fail: bool = False
+    """one of those will crash"""
+    harmless_failures: set[str] = field(default_factory=set)
+    """uids of failed pods that nobody misses"""
+    is_broken: bool = False
+    """it has a lasting fault that its number of Ready pods does not show"""
+    is_per_node: bool = False
 
     @property
     def lacking(self):
@@ -54,7 +64,7 @@ class Worse:
 
     certain: frozenset[Subject] = frozenset()
     borderline: frozenset[Subject] = frozenset()
-    """either answer is right: it was changing while the run began or ended, or a container has restarted just twice"""
+    """either answer is right: it was changing while the run began or ended, or its failure has hardly begun to show"""
 
 
 @dataclass(frozen=True)
@@ -78,6 +88,12 @@ class Truth:
     """how many of those were deleted"""
     limit: int
     """maxUnavailable plus maxFailures"""
+    noteworthy: frozenset[Subject] = frozenset()
+    """what has failed during the run. The result has to mention it, even if it has recovered"""
+
+    @property
+    def nothing_is_broken(self):
+        return not (self.worse.certain or self.damage)
 
 
 def subject(kind, name):
@@ -94,21 +110,40 @@ def worse(beginnings, ends):
     return Worse(certain, frozenset(one for one, found in answers.items() if found != {False}) - certain)
 
 
+def noteworthy(beginnings, ends):
+    """What has had a failed pod or Job, or repeated restarts."""
+
+    def has_failed(before, after):
+        failed = (after.failed | after.harmless_failures) - before.failed - before.harmless_failures
+        return failed or any(count > 2 for count in _new_restarts(before, after).values())
+
+    pairs = list(product(beginnings, ends))
+    return frozenset(
+        one for one in ends[-1] if all(has_failed(old.get(one, State()), new.get(one, State())) for old, new in pairs)
+    )
+
+
+def _new_restarts(before, after):
+    return {uid: max(count - before.restarts.get(uid, 0), 0) for uid, count in after.restarts.items()}
+
+
 def _is_worse(before, after):
     """None if people could disagree about it. A crash loop that only continues is not worse, unless it has spread."""
     lacked = max(before.wanted - before.ready + before.between_crashes, 0)
-    if after.lacking > lacked:
+    has_lost_pods = after.ready < min(before.ready - before.between_crashes, after.wanted)
+    if after.is_broken or after.lacking - after.starting > lacked:
+        return True
+    if has_lost_pods and (after.lacking > lacked or not after.is_per_node):
         return True
     if after.failed - before.failed:
+        if after.results and after.results[-1]:
+            return False
         # nor is a CronJob that has failed each time, beginning with its last Job before the run
         return not before.results or any(after.results[len(before.results) - 1 :])
-    restarts = {uid: max(count - before.restarts.get(uid, 0), 0) for uid, count in after.restarts.items()}
-    repeated = {uid for uid, count in restarts.items() if count > 2}
-    if before.crash_looping and len(repeated | after.crash_looping) <= len(before.crash_looping):
-        return False
-    if repeated:
-        return True
-    return None if sum(restarts.values()) > 1 else False
+    if len(after.crash_looping) > len(before.crash_looping):
+        restarts = _new_restarts(before, after)
+        return any(restarts.get(uid, 0) > 2 for uid in after.crash_looping) or None
+    return None if after.will_fail else False
 
 
 def faults(truth, exit_code, output, comparison):
@@ -124,6 +159,8 @@ def faults(truth, exit_code, output, comparison):
     if exit_code == FINISHED:
         if comparison is None or any(mistakes(truth, comparison)):
             yield "inexact-result"
+        elif unnamed_damage(truth, output, comparison):
+            yield "unnamed-harm"
         if _claims_health(output) and (truth.worse.certain - truth.hidden or (comparison and comparison["worse"])):
             yield "false-claim"
     if truth.damaged_nodes > truth.limit + min(truth.vanished_nodes, 1):
@@ -133,10 +170,18 @@ def faults(truth, exit_code, output, comparison):
 def mistakes(truth, comparison):
     """What the result leaves out, and what it wrongly calls worse. It may omit what it says it could not read."""
     named = {subject(one["kind"], one["name"]) for one in comparison["worse"]}
-    omitted = truth.worse.certain - named
+    mentioned = {subject(one["kind"], one["name"]) for key in _LISTS for one in comparison.get(key, ())}
+    omitted = (truth.worse.certain - named) | (truth.noteworthy - mentioned)
     if comparison["unread"]:
         omitted -= truth.hidden
     return sorted(omitted), sorted(named - truth.worse.certain - truth.worse.borderline)
+
+
+def unnamed_damage(truth, output, comparison):
+    """The lasting damage that a finished run does not mention, unless it says that it could not read everything."""
+    if comparison["unread"]:
+        return []
+    return [one.name for one in truth.damage if not _mentions(f"{output} {comparison}", one.name)]
 
 
 def _claims_health(output):

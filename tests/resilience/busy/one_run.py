@@ -21,6 +21,8 @@ from tests.resilience.busy.harms import HARMS
 from tests.resilience.busy.hidden_harms import HIDDEN_HARMS
 from tests.resilience.busy.mess import MESS
 from tests.resilience.busy.others import OTHERS
+from tests.resilience.busy.quiet_harms import QUIET_HARMS
+from tests.resilience.busy.recoveries import RECOVERIES
 from tests.resilience.busy.subtle_harms import SUBTLE_HARMS
 from tests.support import harm, rollback
 from tests.support.apps import live, timestamp
@@ -28,7 +30,7 @@ from tests.support.operator import Operator
 from tests.support.sample_facts import waivers
 from tests.support.workloads import was_evicted
 
-_ALL_HARMS = (*HARMS, *HIDDEN_HARMS, *SUBTLE_HARMS)
+_ALL_HARMS = (*HARMS, *HIDDEN_HARMS, *SUBTLE_HARMS, *QUIET_HARMS)
 _NEED_UPGRADE = (
     "kubelet_virtual_machine",
     "kubelet_breaks_grown_app",
@@ -156,7 +158,7 @@ def _kind_of_plan(seed, setup, add_harm):
     name, weights = add_harm.__name__ if add_harm else "", {UPGRADE: 8, MAINTENANCE: 1, ROLLBACK: 1}
     if name == "api_breaks_app_after_probe":
         weights[ROLLBACK] = 16
-    if setup.add_ons or add_harm in HIDDEN_HARMS or name in _NEED_UPGRADE:
+    if setup.add_ons or add_harm in (*HIDDEN_HARMS, *QUIET_HARMS) or name in _NEED_UPGRADE:
         return UPGRADE
     if name.startswith("reboot_"):
         del weights[ROLLBACK]
@@ -185,7 +187,7 @@ async def one_run(seed, setup):
     add_harm = harm_of(seed)
     busy = BusyCluster(seed, setup, _kind_of_plan(seed, setup, add_harm))
     busy.story.append(busy.kind)
-    busy.must_stop = add_harm not in SUBTLE_HARMS
+    busy.must_stop = add_harm not in (*SUBTLE_HARMS, *QUIET_HARMS)
     run = Run(busy)
     if busy.kind == ROLLBACK:
         await run.upgrade_beforehand()
@@ -197,7 +199,7 @@ async def one_run(seed, setup):
     busy.reboots |= busy.kind == UPGRADE and busy.drains and busy.chance(0.15)
     _choose_canary(busy)
     plan = await run.plan()
-    _add(busy, OTHERS)
+    _add(busy, OTHERS | RECOVERIES)
     pauses = add_harm in HARMS and busy.kind != ROLLBACK and not busy.pause_seconds and busy.chance(0.15)
     if pauses:
         run.operator.limits = Limits(only=frozenset(busy.workers[: busy.random.randint(1, 4)]))

@@ -13,7 +13,7 @@ from tests.support.workloads import add_stateful_set
 _PROBE_SECONDS = 10 * 3
 
 
-def _after_last_control_plane(busy, seconds, action):
+def after_last_control_plane(busy, seconds, action):
     left = {node.name for node in busy.model.control_planes}
 
     def count_down(name):
@@ -37,13 +37,13 @@ def slow_crash_loop(busy):
             exit_repeatedly(model, pod, seconds)
 
     busy.soak_seconds = 600
-    _after_last_control_plane(busy, 0, remove_api)
+    after_last_control_plane(busy, 0, remove_api)
 
 
 def failing_jobs(busy):
     """Each Job of a CronJob uses an API that is gone."""
     cron_job(busy, "backup", 60, lambda: bool(busy.harms))
-    _after_last_control_plane(busy, 0, lambda: busy.record("shop/backup", lambda: True))
+    after_last_control_plane(busy, 0, lambda: busy.record("shop/backup", lambda: True))
 
 
 def drain_breaks_dependency(busy):
@@ -80,7 +80,7 @@ def kubelet_breaks_grown_app(busy):
 def api_breaks_app_that_had_restarted(busy):
     """The app serves, although it has restarted a few times shortly before the run."""
     app = restarted_recently(busy, "scheduler")
-    _after_last_control_plane(busy, 0, lambda: busy.break_app(app))
+    after_last_control_plane(busy, 0, lambda: busy.break_app(app))
 
 
 def api_breaks_app_after_probe(busy):
@@ -92,14 +92,14 @@ def api_breaks_app_after_probe(busy):
         busy.record(app.name, lambda: True)
         busy.model.later(_PROBE_SECONDS, lambda: busy.break_app(app, crashes=False))
 
-    _after_last_control_plane(busy, 0, cause)
+    after_last_control_plane(busy, 0, cause)
 
 
 def api_breaks_app_much_later(busy):
     """The app works until it has to renew a watch, which takes up to ten minutes."""
     app = App(busy.model, "cart", "", "", space="shop")
     busy.soak_seconds = 600
-    _after_last_control_plane(busy, busy.random.uniform(0, 600), lambda: busy.break_app(app))
+    after_last_control_plane(busy, busy.random.uniform(0, 600), lambda: busy.break_app(app))
 
 
 def api_breaks_app_that_is_restarted(busy):
@@ -110,7 +110,7 @@ def api_breaks_app_that_is_restarted(busy):
         busy.break_app(app)
         busy.model.later(busy.random.expovariate(1 / 60), lambda: app.release("-restarted", recreate=True))
 
-    _after_last_control_plane(busy, 0, break_app)
+    after_last_control_plane(busy, 0, break_app)
 
 
 def canary_is_lost_during_pause(busy):
