@@ -31,7 +31,7 @@ UNIT
 
 # Make the files that are now in place the ones to restore.
 set_restore_point() {
-    save_old_files && : >"$guard/armed" && flush "$guard/files" "$guard"
+    save_old_files && true >"$guard/armed" && flush "$guard/files" "$guard"
 }
 
 # Discard the restore point, so that the guard no longer changes any file.

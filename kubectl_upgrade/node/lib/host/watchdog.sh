@@ -52,7 +52,7 @@ watchdog() {
     read_centiseconds
     responded=$centiseconds
     while [ "$verdict" = finished ] && kill -0 "$1" 2>/dev/null; do
-        [ "$4" = 0 ] || read_memory
+        [ "$4 $5" = "0 0" ] || read_memory
         read_centiseconds
         [ "$((centiseconds - responded))" -le "$longest" ] || longest=$((centiseconds - responded))
         while read -r _; do responded=$centiseconds; done

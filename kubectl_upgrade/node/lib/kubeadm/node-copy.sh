@@ -94,7 +94,7 @@ copy_node_files() {
     done || return
     # leftovers of an interrupted exchange
     find "$node_copy" -name '.upgrade-cp-*' -delete
-    : >"$node_copy/etc/kubernetes/tmp/copied" && find "$node_copy" -type f -exec touch -d @0 {} +
+    true >"$node_copy/etc/kubernetes/tmp/copied" && find "$node_copy" -type f -exec touch -d @0 {} +
 }
 
 # Leave only the files that were written since begin_node_copy. The node's own may have changed meanwhile, such as an audit log.

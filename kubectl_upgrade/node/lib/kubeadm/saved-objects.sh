@@ -31,7 +31,7 @@ await_apiserver() {
 # read, set `why` and return 1.
 save_objects() {
     local saved="$1/$objects_file" server failures=0 path answer code
-    mkdir -p "${saved%/*}" && : >"$saved" || return 1
+    mkdir -p "${saved%/*}" && true >"$saved" || return 1
     why=$(local_apiserver 2>&1) || return 1
     server=$why why="no /etc/kubernetes/admin.conf on this node"
     [ -e /etc/kubernetes/admin.conf ] || return 1

@@ -8,7 +8,7 @@ exchange=$UPGRADE_CP_KEEP/exchange
 # prepare_exchange DIRECTORY: stage each file of DIRECTORY, which is laid out like /, that differs from the node's.
 prepare_exchange() {
     remove_exchange "$exchange"
-    if ! { mkdir "$exchange" && : >"$exchange/files" && cp "$lib/exchange-undo.sh" "$exchange/put-back.sh"; } ||
+    if ! { mkdir "$exchange" && true >"$exchange/files" && cp "$lib/exchange-undo.sh" "$exchange/put-back.sh"; } ||
         ! (cd "$1" && find . -type f -o -type l) | _stage_files "$1"; then
         remove_exchange "$exchange"
         fail "cannot write the new files; nothing was changed" "free some disk space on this node, then apply again"
@@ -31,20 +31,20 @@ _stage_files() {
             echo "replaced $path" >>"$exchange/files"
         else
             echo "added $path" >>"$exchange/files"
-        fi
+        fi || return
         cp -a "$1${found#.}" "$new" || return
     done
     # One call for all files: each call waits for the disk.
     exchanged_paths | while IFS= read -r path; do staged_path "$path"; done | tr '\n' '\0' | xargs -r0 sync -d &&
-        flush "$exchange/files" && sync_directories "$exchange"
+        flush "$exchange/files" "$exchange/put-back.sh" "${exchange%/*}" && sync_directories "$exchange"
 }
 
 save_old_files() {
     local path
     exchanged_paths | while IFS= read -r path; do
         rm -f "$(saved_path "$path")"
-        if [ -e "$path" ]; then
-            ln -P "$path" "$(saved_path "$path")" || cp -a "$path" "$(saved_path "$path")" || exit
+        if [ -e "$path" ] && ! ln -P "$path" "$(saved_path "$path")"; then
+            cp -a "$path" "$(saved_path "$path")" && flush "$(saved_path "$path")" || exit
         fi
     done && sync_directories "$exchange"
 }

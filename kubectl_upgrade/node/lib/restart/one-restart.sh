@@ -26,7 +26,7 @@ recover_exchange() {
     resume_hold
     if ! { all_exchanged && await_components 30; }; then
         restarting=$(local_components)
-        _restart_with_old_files keep-new-etcd
+        _restart_with_old_files keep-new-etcd || _fail_to_restore "an earlier attempt was interrupted"
         _await_old_components || fail "$why" "fix the cause on this node, then apply again"
     fi
     release_connections
@@ -173,7 +173,7 @@ _stop_etcd_and_start_after() {
 }
 
 _start_kubelet() {
-    : >"$exchange/started"
+    true >"$exchange/started"
     systemctl reset-failed kubelet 2>/dev/null
     systemctl start kubelet || info "the kubelet does not start"
 }
@@ -207,6 +207,12 @@ _restart_with_old_files() {
     _stop_etcd_and_start_after undo_exchange "$exchange" "$@"
 }
 
+# _fail_to_restore FAILURE: the exchange stays open, because closing it would delete the old files.
+_fail_to_restore() {
+    fail "$1. The old files could not be restored" \
+        "move each .upgrade-cp-old-* file over the file beside it (see $exchange/files), then restart the kubelet"
+}
+
 _await_old_components() {
     local failed=0
     await_components 300 || failed=1
@@ -225,8 +231,7 @@ _revert() {
     if find_member && ! { status=$(etcdctl 5 endpoint status -w json) && _storage_version_is "$old_etcd_minor" "$status"; }; then
         etcd=keep-new-etcd
     fi
-    _restart_with_old_files "$etcd" || fail "$1. The old files could not be restored" \
-        "move each .upgrade-cp-old-* file over the file beside it (see $exchange/files), then restart the kubelet"
+    _restart_with_old_files "$etcd" || _fail_to_restore "$1"
     _await_old_components || fail "$1. The files of $2 are restored, but $why" \
         "read the logs in /var/log/pods and journalctl -u kubelet, fix the cause, then apply again"
     close_exchange

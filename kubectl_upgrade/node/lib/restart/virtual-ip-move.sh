@@ -91,7 +91,7 @@ UNIT
 
 _suspend_managers() {
     local file
-    : >"$suspended" && flush "$suspension" || return
+    true >"$suspended" && flush "$suspension" || return
     virtual_ip_manifests | while IFS= read -r file; do mv -T "$file" "$hidden${file##*/}" || exit; done || return
     flush "${hidden%/*}" || return
     [ ! -e "$keepalived_drop_in" ] || systemctl stop keepalived </dev/null
