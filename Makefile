@@ -148,9 +148,10 @@ races: dev  ## Simulate races for the lock: 8 new runs, 3 takeovers, a suspended
 waves: dev  ## Run a campaign on 200 simulated clusters, and kill it at random (several minutes)
 	$(BIN)/python -m tests.waves.kills $(ARGS)
 
-mutation: dev  ## Run mutation tests on the safety rules and the health gate's excuses (about 15 minutes)
+mutation: dev  ## Run mutation tests on the safety rules in Python and shell, and the health gate's excuses (root; about 30 minutes)
 	$(BIN)/python -m tests.resilience.busy.mutants
 	$(BIN)/python -m tests.resilience.mutation
+	$(BIN)/python -m tests.shell_rules.mutation
 
 fuzz: dev  ## Fuzz the plan parser with a million inputs and 10,000 malicious edits of real plans (several minutes)
 	@tools/venv.sh fuzz

@@ -25,8 +25,17 @@ settings.register_profile(
 )
 settings.load_profile("seeded")
 
-# These fixtures use a private copy of this machine, an ssh server, or programs that the lab has built.
-_FIXTURES_THAT_NEED_ROOT = {"overlays", "rpm_overlays", "local_node", "sshd", "ask", "kubectl", "offered"}
+# These fixtures use a private copy of this machine, a sandbox, an ssh server, or programs that the lab has built.
+_FIXTURES_THAT_NEED_ROOT = {
+    "overlays",
+    "rpm_overlays",
+    "local_node",
+    "sshd",
+    "ask",
+    "kubectl",
+    "offered",
+    "sandbox_bundle",
+}
 
 
 @pytest.fixture(autouse=True)

@@ -39,6 +39,9 @@ stopped-lives:
 mutation:
   proves: The tests detect at least 90% of the mutations of the safety rules in the Python code.
   command: python -m tests.resilience.mutation
+shell-mutation:
+  proves: The tests detect at least 90% of 300 mutations of the safety rules in the scripts for nodes.
+  command: python -m tests.shell_rules.mutation
 gate-mutation:
   proves: A simulated busy cluster or a test detects each of 20 ways to weaken the health gate.
   command: python -m tests.resilience.busy.mutants

@@ -75,7 +75,8 @@ def scopes_of(text: str) -> dict[str, Scope]:
     return msgspec.json.decode(record.read_bytes(), type=dict[str, Scope])
 
 
-def _parse(text: str) -> Node:
+def parse(text: str) -> Node:
+    """The syntax tree of a script."""
     # In the POSIX dialect, `local` is an ordinary command.
     argv = [SHFMT, "--language-dialect=bash", "--to-json"]
     try:
@@ -87,7 +88,8 @@ def _parse(text: str) -> Node:
     return msgspec.json.decode(done.stdout, type=Node)
 
 
-def _command_name(command: Node) -> str:
+def command_name(command: Node) -> str:
+    """The name of a simple command, or nothing."""
     if command.get("Type") != "CallExpr":
         return ""
     return "".join(map(_literal, command.get("Args", [])[:1]))
@@ -100,7 +102,8 @@ def _literal(word: Node) -> str:
     return "".join(part.get("Value", "") for part in parts) if plain else ""
 
 
-def _children(node: Node) -> Iterator[Node]:
+def children(node: Node) -> Iterator[Node]:
+    """The nodes directly below this one."""
     for value in node.values():
         if isinstance(value, list):
             yield from value
@@ -114,7 +117,7 @@ class _Reader:
         self.lines = text.split("\n")
         heading = takewhile(lambda line: line.startswith("#"), self.lines)
         self.scopes = {TOP_LEVEL: Scope("\n".join(heading))}
-        tree = _parse(text)
+        tree = parse(text)
         self.visit(tree, self.scopes[TOP_LEVEL])
         self.scopes[TOP_LEVEL].chains = list(self.chains(tree))
 
@@ -136,7 +139,7 @@ class _Reader:
             case "ArithmExp" | "BinaryArithm" | "UnaryArithm" | "ParenArithm":
                 operands = (_literal(node[side]) for side in "XY" if "Parts" in node.get(side, {}))
                 scope.reads = dict.fromkeys(filter(_NAME.fullmatch, operands), line) | scope.reads
-        for child in _children(node):
+        for child in children(node):
             self.visit(child, scope)
 
     def function(self, node: Node, line: int) -> Scope:
@@ -183,8 +186,8 @@ class _Reader:
             first = first["X"].get("Cmd", {})
         if operators:
             commands = [first, *(operand.get("Cmd", {}) for operand in operands)]
-            yield Chain(node["Pos"]["Line"], operators, [_command_name(command) for command in commands])
-        for child in [*_children(first), *operands]:
+            yield Chain(node["Pos"]["Line"], operators, [command_name(command) for command in commands])
+        for child in [*children(first), *operands]:
             if child not in first.get("Cond", []):
                 yield from self.chains(child)
 
