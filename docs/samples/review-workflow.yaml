@@ -1,15 +1,19 @@
-# Posts the review of the plans in a pull request as a comment, and fails if a plan has a warning. It needs no access to
-# any cluster. Keep the plans in directories that contain no other YAML or JSON files, named CONTEXT.upgrade.yaml.
+# Posts the review of the plans in a pull request as a comment, and fails if a plan or policy has a warning. It needs no
+# access to any cluster. Name the plans CONTEXT.upgrade.yaml, and the policies upgrade.yaml.
 # Copy this file to .github/workflows. Replace GIT_URL with the URL of your clone of kubectl upgrade-cp, and COMMIT with a
 # commit that you have reviewed. A pull request from a fork is validated, but gets no comment.
 name: upgrade plans
 on:
-  pull_request: {paths: ['**.upgrade.yaml']}
+  pull_request: {paths: ['**.upgrade.yaml', '**/upgrade.yaml']}
 permissions: {contents: read, pull-requests: write}
 jobs:
   review:
     runs-on: ubuntu-latest
     env:
+      # What you pass to `apply`: files, or directories for a fleet. A directory has a different digest than its plans.
+      REVIEW: files
+      # The warnings that you accept, such as: --allow waiver/cgroup-v1
+      VALIDATE_FLAGS: ''
       BASE: ${{ github.event.pull_request.base.sha }}
       NUMBER: ${{ github.event.pull_request.number }}
       GH_TOKEN: ${{ github.token }}
@@ -22,9 +26,13 @@ jobs:
       run: |
         set -o pipefail
         git diff --name-only --diff-filter=d -z "$BASE"... -- '*.upgrade.yaml' > "$RUNNER_TEMP/plans"
-        mapfile -d '' directories < <(xargs -0 --no-run-if-empty dirname -z -- < "$RUNNER_TEMP/plans" | sort -zu)
-        for directory in "${directories[@]}"; do
-          kubectl-upgrade_cp show -o markdown --max-bytes $((55000 / ${#directories[@]} - 1)) -- "$directory"
+        if [ "$REVIEW" = directories ]; then
+          mapfile -d '' paths < <(xargs -0 --no-run-if-empty dirname -z -- < "$RUNNER_TEMP/plans" | sort -zu)
+        else
+          mapfile -d '' paths < "$RUNNER_TEMP/plans"
+        fi
+        for path in "${paths[@]}"; do
+          kubectl-upgrade_cp show -o markdown --max-bytes $((55000 / ${#paths[@]} - 1)) -- "$path"
           echo
         done > "$RUNNER_TEMP/review.md"
         while IFS= read -r -d '' plan; do
@@ -45,5 +53,8 @@ jobs:
         test ! -s "$RUNNER_TEMP/review.md" ||
           gh pr comment "$NUMBER" --body-file "$RUNNER_TEMP/review.md" --edit-last --create-if-none
     - name: Validate
-      # To accept a warning, add a flag such as --allow waiver/cgroup-v1.
-      run: xargs -0 --no-run-if-empty kubectl-upgrade_cp validate --strict -- < "$RUNNER_TEMP/plans"
+      run: |
+        set -o pipefail
+        read -ra flags <<< "$VALIDATE_FLAGS"
+        git diff --name-only --diff-filter=d -z "$BASE"... -- '*.upgrade.yaml' ':(glob)**/upgrade.yaml' ':!.github' |
+          xargs -0 --no-run-if-empty kubectl-upgrade_cp validate --strict "${flags[@]}" --

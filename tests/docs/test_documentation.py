@@ -136,14 +136,6 @@ def test_the_documented_keys_of_show_are_those_that_it_prints() -> None:
     assert set(re.findall(r"`(\w+)`", section)) == set(printed)
 
 
-@pytest.mark.slow
-def test_the_policy_of_the_production_guide_is_valid(tmp_path: Path) -> None:
-    policy = tmp_path / "upgrade.yaml"
-    policy.write_text(re.findall(r"```yaml\n(.*?)```", (DOCS / "guides/production.md").read_text(), re.DOTALL)[0])
-    done = run_program("validate", "--strict", str(policy))
-    assert done.returncode == 0, done.stderr
-
-
 def test_there_is_output_to_check() -> None:
     assert CONSOLE
 

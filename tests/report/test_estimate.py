@@ -34,9 +34,10 @@ async def _apply(operator, plan):
     return expected, history
 
 
-# from docs/reference/benchmarks.md
+# 510 s is from docs/internals/measurements.md, and the others are from docs/reference/benchmarks.md
 @pytest.mark.parametrize(
-    ("control_planes", "workers", "mib", "real"), [(1, 1, 0, 190), (1, 1, 500, 227), (3, 2, 0, 319), (3, 2, 0, 510)]
+    ("control_planes", "workers", "mib", "real"),
+    [(1, 1, 0, 180), (1, 1, 0, 198), (1, 1, 500, 175), (1, 1, 500, 227), (3, 2, 0, 487), (3, 2, 0, 510)],
 )
 async def test_it_is_within_a_factor_of_two_of_measured_upgrades(control_planes, workers, mib, real):
     assert real / 2 < estimate(await _plan(control_planes, workers), Pace(etcd_bytes=mib * MIB)).seconds < real * 2

@@ -4,20 +4,16 @@ from __future__ import annotations
 
 import json
 import re
-import subprocess
-import sys
-from pathlib import Path
 
 import pytest
-import yaml
 from typer.testing import CliRunner
 
 from kubectl_upgrade.cli.app import app
-from tests.support.plan_edits import EDITS, PLANS, without_stage
+from tests.support.plan_edits import EDITS, without_stage
+from tests.support.review_workflow import Repository
 from tests.support.site_plans import renamed
 
 GITHUB_LIMIT = 65_536
-WORKFLOW = yaml.safe_load((PLANS.parent / "docs/samples/review-workflow.yaml").read_text())
 
 
 def show(*words):
@@ -72,41 +68,6 @@ def test_a_plan_that_apply_refuses_gets_no_command_to_run_it(tmp_path):
         assert "--digest" not in show(path, "-o", "markdown")
 
 
-class Repository:
-    """Runs the workflow's own commands on the last commit."""
-
-    def __init__(self, home):
-        self.home, self.files = home, home / "repository"
-        self.files.mkdir()
-        subprocess.run(["git", "init", "--quiet", self.files], check=True)
-        self.commit({})
-
-    def commit(self, files):
-        for name, text in files.items():
-            (self.files / name).parent.mkdir(exist_ok=True)
-            (self.files / name).write_text(text) if text else (self.files / name).unlink()
-        commit = "git add -A && git -c user.name=a -c user.email=a@example.org commit --allow-empty -qm plans"
-        assert self._shell(commit) == 0
-
-    def step(self, name):
-        (script,) = (step["run"] for step in WORKFLOW["jobs"]["review"]["steps"] if step.get("name") == name)
-        return self._shell(script)
-
-    def comment(self):
-        assert self.step("Review") == 0
-        return (self.home / "review.md").read_text()
-
-    def _shell(self, lines):
-        environment = {
-            "PATH": f"{Path(sys.executable).parent}:/usr/bin:/bin",
-            "HOME": str(self.home),
-            "RUNNER_TEMP": str(self.home),
-            "GIT_CONFIG_GLOBAL": "/dev/null",
-            "BASE": "HEAD~1",
-        }
-        return subprocess.run(["bash", "-e", "-c", lines], cwd=self.files, env=environment, check=False).returncode
-
-
 @pytest.mark.slow
 def test_the_workflow_reviews_changed_plans_and_fails_for_a_warning(tmp_path):
     repository, plan = Repository(tmp_path), renamed("three-control-planes", 1)
@@ -129,7 +90,7 @@ def test_the_workflow_reviews_changed_plans_and_fails_for_a_warning(tmp_path):
 @pytest.mark.slow
 def test_the_comment_for_100_different_plans_fits_on_github(tmp_path):
     """Every plan is a group of its own, and the changes to three of them alone are longer than their share."""
-    repository, plans = Repository(tmp_path), {}
+    repository, plans = Repository(tmp_path, REVIEW="directories"), {}
     for site in range(1, 101):
         text = renamed("three-control-planes", site).replace("timeoutSeconds: 900", f"timeoutSeconds: {900 + site}")
         plans[f"{'staging' if site <= 10 else 'prod'}/cluster-{site}.upgrade.yaml"] = text

@@ -56,9 +56,9 @@ def plan(
       kubectl upgrade-cp plan -o p.yaml
 
     \b
-      # Upgrade one worker first, wait 10 minutes, then a quarter at a time
+      # Upgrade two workers first, wait 10 minutes, then a quarter at a time
       kubectl upgrade-cp plan --to v1.37.3 -o p.yaml \\
-        --canary 1 --soak 10m --max-unavailable 25%
+        --canary 2 --soak 10m --max-unavailable 25%
 
     \b
       # Take the version, limits, pools and waivers from a file in Git
@@ -89,6 +89,7 @@ def plan(
         from kubectl_upgrade.checks import blockers
         from kubectl_upgrade.cli.usable_plan import usable_plan
         from kubectl_upgrade.facts.pace import pace_of
+        from kubectl_upgrade.report.empty_soaks import empty_soaks
         from kubectl_upgrade.report.estimate import estimate
 
         print_choices(checked)
@@ -96,6 +97,8 @@ def plan(
         made = usable_plan(checked)
     if chosen.options.reconfigure and not made.hops and not blockers(checked.check_results):
         notify("all nodes already match kubeadm-config and kubelet-config")
+    for line in empty_soaks(made, checked.facts.pods):
+        notify(f"note: {line}")
     origin = origin_of(invocation, PlanFlags, policy=policy[0] if policy else None)
     expected = estimate(made, pace_of(checked.facts, timed=False), asyncio.run(world.state.last_run(made.cluster.uid)))
     stops = len(blockers(checked.check_results))
