@@ -57,6 +57,9 @@ nav:
   - Maintenance and automation:
     - Maintenance: guides/maintenance.md
     - Upgrading containerd: guides/containerd.md
+    - Upgrade CRI-O: guides/cri-o.md
+    - Upgrade an external etcd: guides/external-etcd.md
+    - Migrate kube-proxy from IPVS: guides/ipvs.md
     - Campaigns, Jobs and CI: guides/campaigns.md
     - Fleets: guides/fleets.md
 - Reference:

@@ -13,6 +13,8 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules.add_ons import AddOn, recognise
 
 _BY_HAND = "look it up in the project's documentation"
+# the first such minor version: https://github.com/cri-o/cri-o/pull/9401
+_CRI_O_REJECTS_SHORT_NAMES = 34
 
 
 @Check(levels=(Level.WARN, Level.INFO), reads=("nodes", "running_images"))
@@ -79,5 +81,18 @@ def _old_cri_o(facts: Facts, target: Version) -> Iterator[Finding]:
                 names,
                 Level.WARN,
                 f"CRI-O {version} is {several(behind, 'minor')} behind Kubernetes {target.line}, and is not upgraded",
-                f"upgrade CRI-O to {target.line} on each node, right before or after its kubelet",
+                _cri_o_advice(Version.parse(version), target),
             )
+
+
+def _cri_o_advice(running: Version, target: Version) -> str:
+    advice = (
+        "after each minor upgrade of Kubernetes, install the matching CRI-O with a hook, between each node's drain and "
+        "a reboot (docs/guides/cri-o.md)"
+    )
+    if running.minor < _CRI_O_REJECTS_SHORT_NAMES <= target.minor:
+        advice += (
+            f". CRI-O 1.{_CRI_O_REJECTS_SHORT_NAMES} rejects ambiguous short image names such as `nginx`, so add their "
+            "registry first"
+        )
+    return advice

@@ -20,6 +20,7 @@ from kubectl_upgrade.rules.rule_types import EtcdRule
 # 3.6 and later know: see getEtcdCommand in cmd/kubeadm/app/phases/etcd/local.go
 _KUBEADM_MINOR_WITH_FLAGS = 36
 _FIRST_ETCD_WITH_FLAGS = Version(3, 6, 0)
+_FIRST_ETCD_WITHOUT_V2 = Version(3, 6, 0)
 # MinExternalEtcdVersion in cmd/kubeadm/app/constants/constants.go, which only `kubeadm init` enforces
 _EXTERNAL_MINIMUM = Version(3, 5, 24)
 _EDIT = "kubectl -n kube-system edit cm kubeadm-config"
@@ -199,8 +200,8 @@ def _unsupported_external(facts: Facts) -> Iterator[Finding]:
             Level.WARN,
             f"the external etcd is older than {_EXTERNAL_MINIMUM.bare}, the oldest that current kubeadm releases "
             f"support: {some_of(old)}",
-            fix="kubeadm does not enforce this in an upgrade, and the plan leaves etcd unchanged: upgrade it "
-            "separately (https://etcd.io/docs/latest/upgrades/)",
+            fix="kubeadm does not enforce this in an upgrade, and the plan leaves etcd unchanged: "
+            f"{_external_advice(_EXTERNAL_MINIMUM)}",
         )
 
 
@@ -211,4 +212,13 @@ def _external_members(facts: Facts, rule: EtcdRule, minor: str) -> Iterator[Find
                 f"the external etcd at {url} is at {version.bare}; upgrade it to {rule.minimum.bare} before you "
                 f"upgrade it to the etcd version of v{minor}"
             )
-            yield Finding(Level.INFO, message, fix=rule.source)
+            yield Finding(Level.INFO, message, fix=f"{_external_advice(version)}; {rule.source}")
+
+
+def _external_advice(version: Version) -> str:
+    advice = "upgrade etcd with the installer that set it up, whose next run may otherwise downgrade it"
+    if version < _FIRST_ETCD_WITHOUT_V2:
+        advice += (
+            ". Before a manual upgrade to 3.6, `etcdutl check v2store` of 3.5.32 or later must pass on every member"
+        )
+    return f"{advice} (docs/guides/external-etcd.md)"

@@ -64,6 +64,8 @@ class System:
     """swap devices and files in use"""
     kubelet_seconds: int | None = None
     """since the kubelet started; None when it does not run"""
+    kube_proxy_mode: str = ""
+    """what the running kube-proxy reports; `unknown` if it does not respond, and empty if none runs"""
     subordinate_ids: tuple[int, int] | None = None
     """the first ID that the kubelet may give to pods with `hostUsers: false`, and how many; None for its default"""
     dpkg: bool = True

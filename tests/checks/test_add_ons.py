@@ -147,3 +147,13 @@ def test_the_controllers_that_create_machines_must_support_the_target(image):
     facts = running(f"quay.io/kubermatic/{image}")
     golden.check(results_of(facts, "add-ons"), "warn", "v1.34")
     assert results_of(facts, "add-ons", "v1.34.4") == []
+
+
+@pytest.mark.parametrize(
+    ("running", "target", "short_names"),
+    [("1.30.4", "v1.31.4", False), ("1.33.4", "v1.34.3", True), ("1.34.0", "v1.35.4", False)],
+)
+def test_the_advice_for_cri_o_has_a_reboot_and_warns_before_short_names_are_rejected(running, target, short_names):
+    (found,) = findings_of(sample_facts(nodes={"w1": {"runtime": f"cri-o://{running}"}}), "add-ons", target)
+    assert all(word in found.fix for word in ("hook", "reboot", "cri-o.md"))
+    assert ("short" in found.fix) is short_names

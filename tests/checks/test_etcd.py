@@ -175,7 +175,8 @@ def test_an_external_etcd_is_mentioned_once() -> None:
     )
     for name in ("cp1", "cp2"):
         facts = with_host(facts, name, external_etcd=ends)
-    _, found = findings_of(facts, "etcd-minimum", "v1.34.4")
+    unsupported, found = findings_of(facts, "etcd-minimum", "v1.34.4")
+    assert all(word in one.fix for one in (unsupported, found) for word in ("installer", "etcdutl check v2store"))
     assert (found.level.value, found.node) == ("info", None)
     assert "https://e0:2379 is at 3.5.21" in found.message
 

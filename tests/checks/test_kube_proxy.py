@@ -1,4 +1,4 @@
-"""The check kube-proxy-mode: IPVS mode, and a kube-proxy without a mode."""
+"""The check kube-proxy-mode: IPVS mode, a kube-proxy without a mode, and an edit that is not in effect yet."""
 
 from __future__ import annotations
 
@@ -6,12 +6,16 @@ from dataclasses import replace
 
 import pytest
 
+from kubectl_upgrade.checks import run_checks
+from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.facts.add_ons import read_add_ons
 from kubectl_upgrade.model.configuration import ComponentFlags
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.support.checks import findings_of, with_add_ons
+from tests.support import golden
+from tests.support.checks import findings_of, with_add_ons, with_system
 from tests.support.sample_facts import sample_facts
 
 GATE = ("KubeProxyIPVS",)
@@ -66,3 +70,42 @@ async def test_the_mode_is_read_from_the_config_map(text, mode):
     world = simulated_world(sample(workers=1))
     await world.cluster.patch("/api/v1/namespaces/kube-system/configmaps/kube-proxy", {"data": {"config.conf": text}})
     assert (await read_add_ons(world.cluster)).kube_proxy_mode == mode
+
+
+@pytest.mark.parametrize(
+    ("configured", "running", "expected"),
+    [
+        ("nftables", "ipvs", ["blocker"]),
+        ("", "ipvs", ["blocker"]),
+        ("", "iptables", []),
+        ("ipvs", "ipvs", []),
+        ("nftables", "unknown", ["info"]),
+        (None, "ipvs", []),
+    ],
+)
+def test_the_running_mode_is_compared_with_the_config_map(configured, running, expected):
+    assert levels(with_system(cluster(configured), "w1", kube_proxy_mode=running), "v1.34.3") == expected
+    assert levels(with_system(cluster(configured, managed=False), "w1", kube_proxy_mode=running), "v1.34.3") == []
+
+
+@pytest.mark.parametrize(
+    ("target", "plan", "expected"),
+    [
+        ("v1.33.5", {}, ["blocker"]),
+        ("v1.34.3", {"left_out": frozenset({"w1"})}, ["blocker"]),
+        ("v1.33.4", {"control_planes_done": True}, ["warn"]),
+        ("v1.33.4", {"same_version": True, "reconfigures": True}, ["warn"]),
+        ("v1.33.4", {"same_version": True, "reboots": True}, []),
+        ("v1.33.3", {"rollback": True}, []),
+    ],
+)
+def test_an_unfinished_migration_blocks_only_an_upgrade_of_kube_proxy(target, plan, expected):
+    facts = with_system(cluster("nftables"), "w1", kube_proxy_mode="ipvs")
+    results = run_checks(facts, CheckContext(Version.parse(target), **plan))
+    assert [one.result for one in results if one.check == "kube-proxy-mode"] == expected
+
+
+def test_the_advice_leads_to_the_guide():
+    facts = with_system(cluster("ipvs"), "w1", kube_proxy_mode="nftables")
+    found = findings_of(facts, "kube-proxy-mode", "v1.35.4")
+    golden.check_lines("\n".join(f"{one.message}; {one.fix}" for one in found), "ipvs.md")

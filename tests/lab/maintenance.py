@@ -85,7 +85,7 @@ def booting_again(lab: Lab) -> Iterator[Reboots]:
         try:
             while not end.wait(_LOOK_SECONDS):
                 for node in lab.nodes:
-                    if not _runs(lab, node.name):
+                    if not node.virtual and not _runs(lab, node.name):
                         reboots.down.add(node.name)
                 for name in reboots.down - reboots.stay_off:
                     end.wait(_BOOT_SECONDS)

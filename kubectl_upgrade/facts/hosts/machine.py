@@ -82,6 +82,7 @@ def system(lines: Lines) -> System:
         programs=lines.all("programs") or (PROGRAMS_FOLDER,),
         swaps=lines.all("swap"),
         kubelet_seconds=int(since[0]) if since else None,
+        kube_proxy_mode="".join(lines.all("kube-proxy-mode")),
         subordinate_ids=next(map(_range, lines.all("subordinate-ids")), None),
         dpkg=lines.yes("dpkg"),
         broken=lines.all("broken"),

@@ -1,7 +1,7 @@
 # Host state that an upgrade needs: binaries and their access to files, clock, free space, swap, failed units, the package
 # manager's locks and broken packages, and leftovers of earlier runs. It starts few processes: a plan queries hundreds of nodes.
 
-include common file-access file-locks free-space image-files node-binaries
+include common file-access file-locks free-space image-files kube-proxy node-binaries
 
 # start_ticks PID: print when a process started, in ticks since the boot. There are always 100 per second.
 start_ticks() {
@@ -126,6 +126,7 @@ free_space /var/lib/upgrade-cp $programs "$(image_directory)" /etc/kubernetes/tm
 sed '1d; s/[[:space:]].*//; s/^/swap /' /proc/swaps 2>/dev/null
 subordinate_ids
 units
+if mode=$(kube_proxy_mode); then echo "kube-proxy-mode $mode"; fi
 # locks first: packages look broken while the holder of a lock installs them
 locks
 packages

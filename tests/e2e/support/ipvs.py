@@ -62,7 +62,7 @@ def switch_to_ipvs(lab):
     config = yaml.safe_load(data["config.conf"])
     config["mode"] = "ipvs"
     config["ipvs"]["syncPeriod"] = "5m0s"  # each sync runs ipset and iptables dozens of times, on an emulated CPU
-    lab.api.must("PATCH", f"{SYSTEM}/configmaps/kube-proxy", {"data": {"config.conf": yaml.safe_dump(config)}}, MERGE)
+    configure(lab, config)
     _delete(lab, lab.api.get(_kube_proxy_on("m1"))["items"])
 
     def other_mode():
@@ -71,6 +71,13 @@ def switch_to_ipvs(lab):
 
     until("kube-proxy on m1", virtual_machine.LIMIT, other_mode, every=10)
     lab.wait_settled()
+
+
+def configure(lab, fields):
+    """Replace these fields in kube-proxy's ConfigMap, and restart nothing."""
+    path = f"{SYSTEM}/configmaps/kube-proxy"
+    config = yaml.safe_load(lab.api.get(path)["data"]["config.conf"]) | fields
+    lab.api.must("PATCH", path, {"data": {"config.conf": yaml.safe_dump(config)}}, MERGE)
 
 
 def running_kube_proxy(lab):
@@ -110,13 +117,20 @@ def requests_through_m1(lab, name):
 def await_served_by_ipvs(lab, name):
     """Wait until the Service's cluster IP and node port answer on m1, and IPVS has counted connections to both."""
     addresses = _addresses(lab, name)
-    requests = " && ".join(f"{CURL} --output /dev/null {address}:{port}" for address, port in addresses)
 
     def uncounted():
-        table = lab.run("m1", f"{requests} && cat /proc/net/ip_vs").out
+        table = lab.run("m1", f"{_requests(addresses)} && cat /proc/net/ip_vs").out
         return "" if all(connections(table, address, port) for address, port in addresses) else table
 
     until(f"IPVS on m1 to serve {name}", virtual_machine.LIMIT, uncounted, every=10)
+
+
+def await_served_without_ipvs(lab, name):
+    """Wait until the Service's cluster IP and node port answer on m1, which must have nothing left of IPVS."""
+    requests = _requests(_addresses(lab, name))
+    until(f"m1 to serve {name}", virtual_machine.LIMIT, lambda: lab.run("m1", requests).out, every=10)
+    assert "kube-ipvs0" not in lab.run("m1", "ls /sys/class/net").out
+    assert "TCP" not in lab.run("m1", "test ! -e /proc/net/ip_vs || cat /proc/net/ip_vs").out
 
 
 def connections(table, address, port):
@@ -124,6 +138,10 @@ def connections(table, address, port):
     found = re.search(rf"^TCP +{int(IPv4Address(address)):08X}:{port:04X} .*\n((?: +-> .*\n)*)", table, re.MULTILINE)
     backends = found[1].splitlines() if found else []
     return sum(int(count) for backend in backends for count in backend.split()[-2:])
+
+
+def _requests(addresses):
+    return " && ".join(f"{CURL} --output /dev/null {address}:{port}" for address, port in addresses)
 
 
 def _addresses(lab, name):
