@@ -45,7 +45,7 @@ from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.clean_up import CleanUp
 from kubectl_upgrade.steps.containerd import InstallContainerd
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from kubectl_upgrade.steps.emulation import EmulateVersion, EndEmulation, UpgradeAddOns
+from kubectl_upgrade.steps.emulation import EmulateVersion, EndEmulation
 from kubectl_upgrade.steps.hooks import AfterDrain, AfterHop, BeforeDrain, BeforeUncordon, Hook
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.renewal import ReconfigureNode, RenewCertificates
@@ -303,7 +303,7 @@ class Stage:
     @property
     def restarts_components(self) -> bool:
         """On a control plane, does the stage restart its components?"""
-        return not self.is_harmless and not self.steps_of(UpgradeAddOns)
+        return any(planned.step.RESTARTS & {"etcd", "control-plane", "machine"} for planned in self.steps)
 
     @property
     def follows_hop(self) -> bool:

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import replace
+from itertools import pairwise
 from pathlib import Path
 
 import pytest
 
 from kubectl_upgrade.checks import blockers
-from kubectl_upgrade.engine.run_state.events import Note
+from kubectl_upgrade.engine.run_state.events import Note, StageBegins
 from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import PreflightError, StepError, StoppedError
 from kubectl_upgrade.operations.plan import plan_rollback
@@ -334,3 +335,16 @@ async def test_a_rollback_needs_backups():
     operator = Operator(sample(1, 1))
     with pytest.raises(PreflightError, match="cannot roll back"):
         await rollback_plan(operator)
+
+
+@pytest.mark.slow
+async def test_an_outage_is_announced_only_for_stages_that_restart_something():
+    operator, _, _ = await upgraded(1, 1)
+    operator.events.clear()
+    await operator.apply(await rollback_plan(operator))
+    announced = {
+        event.stage: isinstance(before, Note) and "while it restarts" in before.line
+        for before, event in pairwise(operator.events)
+        if isinstance(event, StageBegins)
+    }
+    assert [announced[stage] for stage in ("configuration", "etcd-downgrade", "control-planes")] == [False, False, True]
