@@ -30,6 +30,16 @@ images:
   pause: 3.10.1
   source: https://github.com/kubernetes/kubernetes/blob/v1.34.9/cmd/kubeadm/app/constants/constants.go
 
+badPatches:
+- version: v1.34.0
+  why: &why its kubeadm fails on a worker whose Node name differs from its hostname
+  fix: &fix go to v1.34.2 or later
+  source: &node-name https://github.com/kubernetes/kubeadm/issues/3244
+- version: v1.34.1
+  why: *why
+  fix: *fix
+  source: *node-name
+
 containerd:
   # what containerd's maintainers test; neither kubeadm nor the kubelet requires it
   recommended:
