@@ -33,8 +33,8 @@ def nodes_reachable(facts: Facts, _: CheckContext) -> Iterator[Finding]:
                 Level.BLOCKER,
                 f"not reachable over ssh: {answer.reason}",
                 node=name,
-                fix="make sure that `ssh ADDRESS true` works, where ADDRESS is the INTERNAL-IP in `kubectl "
-                "get nodes -o wide`; use `kubectl upgrade-cp host-keys` to confirm unknown host keys",
+                fix="make sure that the machine is running and that `ssh ADDRESS true` works, where ADDRESS is the "
+                "INTERNAL-IP in `kubectl get nodes -o wide`",
             )
     for node in facts.control_planes:
         if node.name not in facts.hosts:

@@ -19,6 +19,7 @@ from kubectl_upgrade.facts.gather import probe_nodes, read_kubeadm_config
 from kubectl_upgrade.facts.nodes import known_nodes, read_nodes
 from kubectl_upgrade.facts.pods import read_static_pods
 from kubectl_upgrade.model.errors import NodeUnreachableError, PreflightError, StoppedError, UpgradeError
+from kubectl_upgrade.model.logins import FailedLogin
 from kubectl_upgrade.model.names import NAMESPACE
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.tagged_lines import Tag
@@ -127,7 +128,8 @@ class OnDemandBackup:
             # validates the node's address, and does not wait minutes for a node that is down
             host = (await probe_nodes(self.world, [node], ("identity",)))[node.name]
             if isinstance(host, Unknown):
-                raise NodeUnreachableError(host.reason)
+                fix = host.error.fix if isinstance(host, FailedLogin) else "check that the node is up and accepts ssh"
+                raise NodeUnreachableError(host.reason, fix)
             machine = Machine(node.name, node.internal_ip)
             self._opened[node.name] = await open_node(self.world, machine, source.ca_hash, self.stop, self._guard)
 

@@ -16,9 +16,12 @@ SYSTEMD_SILENT = 69
 UNKNOWN_HOST_KEY = "its host key is not in known_hosts"
 SHOW_FINGERPRINT = "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub"
 _NOT_ROOT = re.compile(r"(sudo|sudo-rs|doas): ")
+_WRONG_MODE = re.compile(r"upgrade-cp install: (/[\w./-]+) must be owned by root and have mode 0700")
 # with the methods that the server offers. After a refusal by a jump host, more lines follow
 _DENIED = re.compile(r"Permission denied \(([a-z,-]+)\)\.\s*\Z")
 _CLOSED = "the connection was closed"
+_REFUSED = "the ssh connection was refused"
+_UNREACHABLE = "it is unreachable over the network"
 # parts of OpenSSH's messages -> what went wrong, what to do; the first match counts
 _CAUSES: tuple[tuple[tuple[str, ...], str, str], ...] = (
     (
@@ -46,12 +49,12 @@ _CAUSES: tuple[tuple[tuple[str, ...], str, str], ...] = (
     ),
     (
         ("Connection refused",),
-        "the ssh connection was refused",
+        _REFUSED,
         "check that sshd is running on the node, and that the ssh configuration has the right port",
     ),
     (
         ("timed out", "No route to host", "Network is unreachable", "Timeout, server"),
-        "it is unreachable over the network",
+        _UNREACHABLE,
         "check that the node is up and that this machine has a route to it (ProxyJump in the ssh configuration)",
     ),
     (
@@ -109,9 +112,13 @@ def require_success(machine: Machine, doing: str, answer: Answer, limit_seconds:
     if answer.exit_code:
         # nologin prints its message to standard output
         output = answer.stderr.strip() or answer.stdout.decode(errors="replace")
+        fix = "read the output above; on the node, check for a full disk (df) and check systemctl status"
+        if exposed := _WRONG_MODE.search(output):
+            fix = f"on {machine.name}, check that only root has written there, then run `chown root {exposed[1]}` and "
+            fix += f"`chmod 0700 {exposed[1]}`"
         raise AccessError(
             f"{doing} on {machine.name} ({machine.address}): exit {answer.exit_code}; output: {last_lines(output)}",
-            "read the output above; on the node, check for a full disk (df) and check systemctl status",
+            fix,
         )
 
 
@@ -130,7 +137,11 @@ def login_error(machine: Machine, doing: str, stderr: str, options: SshOptions) 
     elif not advice:
         advice, command = "try it manually", shlex.join(["ssh", *options.as_typed(machine), "true"])
     if options.misses_entry_of(machine):
-        advice = f"{options.config} lists nodes by name, so add `--ssh-to name`. Otherwise, {advice}"
+        by_name = f"{options.config} lists nodes by name, so add `--ssh-to name`"
+        if cause in {_UNREACHABLE, _REFUSED, _CLOSED}:  # the node may simply be down
+            advice += f". If no node can be reached: {by_name}"
+        else:
+            advice = f"{by_name}. Otherwise, {advice}"
     return LoginError(_on(machine, doing), cause, advice, output=f"ssh: {last_lines(stderr)}", command=command)
 
 

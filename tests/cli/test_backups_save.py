@@ -6,6 +6,7 @@ import asyncio
 import json
 import os
 import shutil
+from dataclasses import replace
 
 import pytest
 
@@ -98,6 +99,20 @@ async def test_nodes_that_fail_keep_their_backups_and_do_not_affect_the_others(t
     assert (copies(tmp_path), copies(tmp_path, "cp3")) == ({*stored(operator)}, {first})
     with golden.raises(AccessError, "cp3"):
         await saved(operator)
+
+
+async def test_the_advice_is_that_of_each_nodes_own_error():
+    class WrongMode:
+        def __getattr__(self, name):
+            return getattr(world.nodes, name)
+
+        async def install(self, _):
+            raise AccessError("/var/lib/upgrade-cp must have mode 0700", "run chmod")
+
+    world = Operator(sample(1, 0)).world()
+    backup = OnDemandBackup(world=replace(world, nodes=WrongMode()), keep=5, copy_to=None, stop=Stop(), notify=notify)
+    with golden.raises(AccessError, "-> run chmod"):
+        await save(backup, Output.JSON)
 
 
 async def test_a_lost_connection_only_delays_the_backups():

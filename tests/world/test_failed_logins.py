@@ -78,3 +78,10 @@ def test_a_configuration_that_lists_names_gets_its_flag(tmp_path, destination, s
     (tmp_path / "config").write_text("Host w1\r\n  HostName 127.0.0.1\r\n")
     options = SshOptions(config=tmp_path / "config", destination=destination)
     assert ("--ssh-to name" in login_error(Machine("w1", "192.0.2.1"), "looking", UNKNOWN, options).fix) == suggested
+
+
+def test_the_advice_for_a_dead_node_begins_with_that_node(tmp_path):
+    (tmp_path / "config").write_text("Host w1\n")
+    stderr = "ssh: connect to host 192.0.2.1 port 22: No route to host\r\n"
+    fix = login_error(Machine("w1", "192.0.2.1"), "looking", stderr, SshOptions(config=tmp_path / "config")).fix
+    assert fix.index("the node is up") < fix.index("If no node") < fix.index("--ssh-to name")

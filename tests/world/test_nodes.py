@@ -302,8 +302,9 @@ async def test_a_folder_that_others_can_write_to_is_refused(sshd: Sshd, local_no
     local_node.base.chmod(0o777)
 
     async with connected(sshd, local_node) as nodes:
-        with golden.raises(AccessError, "0700"):
+        with golden.raises(AccessError, "0700") as caught:
             await nodes.install(sshd.machine)
+    assert f"chmod 0700 {local_node.base}" in caught.value.fix
 
 
 def test_a_truncated_upload_runs_nothing(local_node: LocalNode) -> None:

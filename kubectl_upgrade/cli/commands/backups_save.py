@@ -15,7 +15,7 @@ _AFTER_RUN = f"{_AGAIN} when that run has ended; `kubectl upgrade-cp status` sho
 # if nodes fail for different reasons, the first of these determines the exit code
 _FIXES = {
     StepError: f"fix the errors above, then {_AGAIN}",
-    AccessError: f"fix the errors above (a node that did not respond must be up and accept ssh), then {_AGAIN}",
+    AccessError: f"fix the errors above, then {_AGAIN}",
     LockedError: _AFTER_RUN,
     StoppedError: _AGAIN,
 }
@@ -43,11 +43,15 @@ def _failure(results: Mapping[str, NodeResult]) -> UpgradeError:
     errors = {node: result.error for node, result in results.items() if result.error}
     kind = next((kind for kind in _FIXES if any(isinstance(error, kind) for error in errors.values())), StepError)
     reasons = "".join(
-        f"\n  {node}{_remark(results[node])}: {error.message.removeprefix(f'{node}: ')}"
+        f"\n  {node}{_remark(results[node])}: {error.message.removeprefix(f'{node}: ')}{_advice(error)}"
         for node, error in errors.items()
     )
     message = f"the backup failed on {len(errors)} of {several(len(results), 'control plane')}:{reasons}"
     return kind(message, fix=_FIXES[kind], resumable=False)
+
+
+def _advice(error: UpgradeError) -> str:
+    return f"\n    -> {error.fix}" if isinstance(error, AccessError) and error.fix else ""
 
 
 def _remark(result: NodeResult) -> str:
