@@ -5,13 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from kubectl_upgrade.causes.known import Evidence, explain, manifest_of
-from kubectl_upgrade.causes.last_error import is_fatal, last_error, summarize_log_line
+from kubectl_upgrade.causes.last_error import is_fatal, last_error, own_remedy, summarize_log_line
 from kubectl_upgrade.model.health import STATIC_PODS, Failure, Health, Link, LogLine, State
 from kubectl_upgrade.model.text import duration, visible
 
 _NAMES = {
     "runtime": "the container runtime",
     "kubelet": "the kubelet",
+    "etcd-service": "the etcd service",
     "endpoint": "the control plane endpoint",
     "node": "the Node",
     "cni": "the pod network",
@@ -23,6 +24,7 @@ _SYMPTOMS: dict[State, str] = {
     "masked": "{name} is stopped, and its unit is masked",
     "crashed": "{name} crash-loops",
     "exited": "{name} is not running",
+    "unreachable": "no endpoint of the external etcd responds",
     "unparsable": "{manifest} cannot be parsed",
     "unregistered": "the Node is not registered",
     "unreadable": "the kubelet cannot read its Node",
@@ -49,6 +51,8 @@ def first_cause(node: str, health: Health) -> Cause | None:
     failure = health.failures[0]
     error = _error(failure)
     text = summarize_log_line(error.text) if error else ""
+    if error and (remedy := own_remedy(failure.log, error)):
+        text += f"; it also logged: {remedy}"
     if failure.state == "exited" and error and error in failure.kubelet_log and manifest_of(failure.link) in error.text:
         failure = replace(failure, state="unparsable")  # valid YAML, but not a valid Pod
     reason, fix = explain(Evidence(node, health, failure, text, fatal=bool(error and is_fatal(error))))

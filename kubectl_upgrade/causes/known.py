@@ -40,6 +40,8 @@ class Evidence:
     @property
     def unit(self) -> str:
         """The systemd unit that runs the link."""
+        if self.failure.link == "etcd-service":
+            return "etcd"
         if self.failure.link not in {"runtime", "cni"}:
             return "kubelet"
         return self.health.runtime if self.health.runtime in {"containerd", "crio", "cri-docker"} else "RUNTIME"
@@ -71,7 +73,30 @@ def _stopped_unit(evidence: Evidence) -> Explanation | None:
     if evidence.failure.state not in {"stopped", "masked"}:
         return None
     unmask = f"`systemctl unmask {evidence.unit}` and " if evidence.failure.state == "masked" else ""
-    return Explanation("", f"run {unmask}`systemctl enable --now {evidence.unit}` on the node")
+    fix = f"run {unmask}`systemctl enable --now {evidence.unit}` on the node"
+    if evidence.failure.link == "etcd-service":
+        fix += ", unless its data is lost or is being restored"
+    return Explanation("", fix)
+
+
+def _unreachable_etcd(evidence: Evidence) -> Explanation | None:
+    if evidence.failure.state != "unreachable":
+        return None
+    machines = f"the machines that --etcd-servers names in {manifest_of('kube-apiserver')}"
+    return Explanation(
+        "", f"check `systemctl status etcd` on {machines}, and this node's route and firewall rules to them"
+    )
+
+
+def _outdated_state_file(evidence: Evidence) -> Explanation | None:
+    manager = re.search(r"start (cpu|memory) manager error", evidence.error)
+    if not manager or "please drain" not in evidence.error:
+        return None
+    file = f"{manager[1]}_manager_state"
+    remove = f"run `rm /var/lib/kubelet/{file}`"
+    if "root-dir" in evidence.health.kubelet_flags:
+        remove = f"remove {file} from the kubelet's --root-dir"
+    return Explanation("", f"make sure that the node is drained, {remove}, then {_RESTART_KUBELET}")
 
 
 def _unparsable_manifest(evidence: Evidence) -> Explanation | None:
@@ -186,6 +211,8 @@ def _deleted_node(evidence: Evidence) -> Explanation | None:
 
 _KNOWN = (
     _stopped_unit,
+    _unreachable_etcd,
+    _outdated_state_file,
     _unparsable_manifest,
     _disabled_cri,
     _swap,

@@ -10,11 +10,11 @@ from kubectl_upgrade.model.redaction import redacted
 
 _FATAL = re.compile(
     r"^(Error|error|panic|fatal error|containerd):|^F\d{4} |^(flag provided|invalid (boolean )?value)"
-    r'|"command failed"|"Failed to start |"level":"(fatal|panic)"|level=fatal'
+    r'|"command failed"|"Failed to start |"level":"(fatal|panic)"|level=fatal|\[(FATAL|PANIC)\]'
 )
 # a warning that etcd or a peer cannot be reached says more than the errors that follow from it
 _UNREACHABLE = re.compile(r'"remote-peer-id".*"error"|createTransport failed(?!.*canceled)')
-_ERROR = re.compile(r'^E\d{4} |"level":"error"|level=error')
+_ERROR = re.compile(r'^E\d{4} |"level":"error"|level=error|\[ERROR\]')
 _MERE_WARNING = re.compile(r'(W\d{4} |{"level":"warn"|time="[^"]*" level=warn)(?!.*(?i:err|fail))')
 _HEADER = re.compile(r'^[EFIW]\d{4} [^\]]*\] |^time="[^"]*" level=\w+ ')
 _QUOTED = r'"((?:[^"\\]|\\.)*)'
@@ -23,7 +23,10 @@ _STRUCTURED = re.compile(rf'^(?:msg=)?{_QUOTED}".*? err(?:or)?={_QUOTED}')
 _FILLER = re.compile(
     r"^(command failed|Error syncing pod, skipping|Unhandled Error|Error): |rpc error: code = \w+ desc = "
     r'| "[0-9a-f]{64}"|failed to "\w+" for "[^"]*" with '
+    # CRI-O names the pod twice more, with its UID and the ID of its sandbox
+    r"|failed to create pod network sandbox k8s_\S+: (error adding pod \S+ to )?"
 )
+_REMEDY = re.compile(r"\bplease\b", re.IGNORECASE)
 _LONGEST = 450
 _SURVIVED_SECONDS = 30
 
@@ -39,6 +42,15 @@ def last_error(log: Sequence[LogLine]) -> LogLine | None:
     recent = [line for line in reversed(log) if is_fatal(line) or line.age <= log[-1].age + _SURVIVED_SECONDS]
     ranks = (_FATAL, _UNREACHABLE, _ERROR)
     return max(recent, key=lambda line: [bool(rank.search(line.text)) for rank in ranks], default=None)
+
+
+def own_remedy(log: Sequence[LogLine], error: LogLine) -> str:
+    """What the component has asked for in another line about the same error, before its callers wrapped that error."""
+    for line in log:
+        found = _STRUCTURED.match(_HEADER.sub("", line.text))
+        if found and found[2] and found[2] in error.text and found[1] not in error.text and _REMEDY.search(found[1]):
+            return summarize_log_line(found[1])
+    return ""
 
 
 def summarize_log_line(text: str) -> str:

@@ -19,7 +19,7 @@ from kubectl_upgrade.model.configuration import (
 from kubectl_upgrade.model.containerd import Containerd
 from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.etcd import Etcd, EtcdEndpoint, EtcdService, etcd_version
-from kubectl_upgrade.model.health import Health
+from kubectl_upgrade.model.health import Health, LogLine
 from kubectl_upgrade.model.inventory import ReplacedObjects
 from kubectl_upgrade.model.kubeadm_config import AddOns, KubeadmConfig, behaves_as
 from kubectl_upgrade.model.kubelet_config import KubeletConfig
@@ -173,6 +173,7 @@ class HostFacts:
     certificates: Maybe[Certificates] = NOT_ASKED
     identity: Maybe[Identity] = NOT_ASKED
     health: Maybe[Health] = NOT_ASKED
+    container_log: Maybe[tuple[LogLine, ...]] = NOT_ASKED
     """asked only if the Node is not Ready"""
     evidence: Maybe[str] = NOT_ASKED
     """logs, containers and disk usage, as human-readable text"""

@@ -10,6 +10,7 @@ from typing import Literal, TypeAlias, get_args
 Link: TypeAlias = Literal[
     "runtime",
     "kubelet",
+    "etcd-service",
     "etcd",
     "kube-apiserver",
     "kube-controller-manager",
@@ -28,6 +29,8 @@ State: TypeAlias = Literal[
     "stopped",
     "masked",
     "crashed",
+    # of an external etcd
+    "unreachable",
     # of a static pod
     "exited",
     "unparsable",

@@ -17,6 +17,7 @@ from kubectl_upgrade.repair.survey import Survey
 _CHECKS: dict[Link, Check] = {
     "runtime": "container-runtime",
     "kubelet": "kubelet-stopped",
+    "etcd-service": "etcd-member",
     "etcd": "etcd-member",
     "kube-apiserver": "static-pods",
     "kube-controller-manager": "static-pods",

@@ -153,6 +153,11 @@ def _health(cluster: ModelCluster, node: Node) -> list[str]:
     ]
 
 
+def _container_log(cluster: ModelCluster, node: Node, _uid: str = "", container: str = "", *_: str) -> list[str]:
+    now, line = int(cluster.epoch.timestamp() + cluster.now), node.kubelet.container_logs.get(container)
+    return [f"log {now} {line}", f"now {now}"] if line else [f"now {now}"]
+
+
 # certificates that kubeadm signs and renews → their CA (cmd/kubeadm/app/phases/certs/certlist.go, kubeconfigs)
 _SIGNED = {
     "apiserver": "ca",
@@ -319,6 +324,7 @@ FACTS: dict[str, Callable[..., list[str]]] = {
     "last-output": _last_output,
     "evidence": _evidence,
     "health": _health,
+    "container-log": _container_log,
     "system": _system,
     "offers": packages.offers_fact,
     "changed-files": lambda _, node: [f"compared {node.family}"],

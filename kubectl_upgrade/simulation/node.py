@@ -85,6 +85,8 @@ class Kubelet:
     former_settings: str = ""
     """its config.yaml, if kubelet-config was changed since kubeadm wrote that"""
     log: tuple[str, ...] = ()
+    container_logs: dict[str, str] = field(default_factory=dict)
+    """the last line that the containers with each name have logged"""
     rejection: str = ""
     """the error with which the API server responds to its requests"""
     conf_via_endpoint: bool = False

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from hashlib import sha256
 
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import EVENTS, PODS
@@ -23,8 +24,20 @@ def in_sandbox(cluster: ModelCluster, pod: Json, start_containers: Callable[[], 
         start_containers()
         return
     objects.set_running(pod, running=False)
-    _warn(cluster, pod, f"Failed to create pod sandbox: {error}")
+    _warn(cluster, pod, f"Failed to create pod sandbox: {_runtime_error(cluster, pod, error)}")
     cluster.later(_RETRY_SECONDS, lambda: in_sandbox(cluster, pod, start_containers))
+
+
+def _runtime_error(cluster: ModelCluster, pod: Json, error: str) -> str:
+    """CRI-O puts a long preamble before the error of the CNI plugin."""
+    if not cluster.nodes[pod["spec"]["nodeName"]].runtime.startswith("cri-o"):
+        return error
+    name, namespace, uid = (pod["metadata"][key] for key in ("name", "namespace", "uid"))
+    sandbox = f"k8s_{name}_{namespace}_{uid}_0({sha256(uid.encode()).hexdigest()})"
+    return (
+        f"rpc error: code = Unknown desc = failed to create pod network sandbox {sandbox}: "
+        f'error adding pod {namespace}_{name} to CNI network "k8s-pod-network": {error}'
+    )
 
 
 def _warn(cluster: ModelCluster, pod: Json, message: str) -> None:

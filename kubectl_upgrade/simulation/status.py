@@ -117,8 +117,14 @@ def _daemon_set(cluster: ModelCluster, obj: Json) -> Json:
     }
 
 
+def _is_stranded(cluster: ModelCluster, pod: Json) -> bool:
+    """A deleted pod on a dead node never disappears, but that does not hold up the rollout of its Deployment."""
+    node = cluster.nodes.get(pod["spec"].get("nodeName", ""))
+    return "deletionTimestamp" in pod["metadata"] and node is not None and not node.up
+
+
 def _deployment(cluster: ModelCluster, obj: Json) -> Json:
-    pods = _pods_of(cluster, obj)
+    pods = [pod for pod in _pods_of(cluster, obj) if not _is_stranded(cluster, pod)]
     template = objects.revision(obj["spec"]["template"])
     available = sum(map(objects.is_ready, pods))
     return {

@@ -111,7 +111,7 @@ class Regression:
         return redeployed_excuse(self.workload)
 
     def __str__(self) -> str:
-        return f"{self.workload} {self.state}: {self.reason}"
+        return f"{self.workload} {self.state}" + (f": {self.reason}" if self.reason else "")
 
 
 def regressions(baseline: Baseline, health: Health, scope: Scope) -> Iterator[Regression]:
@@ -163,11 +163,16 @@ def _on_nodes(workload: Workload, served: BaselineEntry, health: Health, scope: 
                 unrelated=not (is_redeployed or scope.covers(workload, node, pod)),
                 ignored=scope.ignores(workload),
                 state=_STATES.get(workload.kind, "is not Ready on {}").format(node),
-                reason=pod.reason if pod else _MISSING[workload.kind],
+                reason=_reason(pod) if pod else _MISSING[workload.kind],
                 pod=pod,
                 terminates_at=pod.terminates_at if pod else 0,
                 seconds=_PRESSURE_SECONDS if workload.kind == CONDITION else 0,
             )
+
+
+def _reason(pod: Replica) -> str:
+    """A pod that is being deleted may still be Ready, and then has no reason of its own."""
+    return "Terminating" if pod.terminating else pod.reason
 
 
 def _should_be_there(workload: Workload, health: Health) -> bool:

@@ -8,12 +8,13 @@ import pytest
 from kubectl_upgrade.engine.remote.failure_causes import FailureCauses
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.model.awaited import Awaited, AwaitedPod
-from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.model.errors import PreflightError, StepError
 from kubectl_upgrade.model.tagged_lines import Tag
-from kubectl_upgrade.planner.options import Maintenance, Options
+from kubectl_upgrade.planner.options import Maintenance, Options, Selection
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import DAEMON_SETS
 from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.restarts import reboot
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.world import Machine
 from tests.support import golden
@@ -57,11 +58,14 @@ async def test_a_kubelet_that_panics_after_a_reboot_is_quoted():
 @pytest.mark.slow
 async def test_the_rollout_of_an_add_on_names_the_warning_of_its_pods():
     operator = Operator(sample(1, 2))
+    for node in operator.model.nodes.values():
+        node.runtime = "cri-o://1.35.1"
     plan = await operator.plan()
     when_step_begins(operator, "cp1", "mark-node", lambda: break_cni(operator.model, "cp1", "w1", "w2"))
     error = await stop(operator, plan)
     assert "add-ons" in error.message
-    assert lines_with(str(error), "last warning", "kube-system/coredns", "FailedCreatePodSandBox", CNI)
+    assert lines_with(str(error), "last warning", "kube-system/coredns", "FailedCreatePodSandBox", "CNI network", CNI)
+    assert "k8s_coredns" not in str(error)
 
 
 @pytest.mark.slow
@@ -134,7 +138,7 @@ class Silent:
     async def probe(self, *_, **__):
         await asyncio.Event().wait()
 
-    list_mapped = probe
+    list = list_mapped = probe
 
 
 async def test_the_search_for_a_cause_ends_and_keeps_the_first_error(operator):
@@ -146,7 +150,7 @@ async def test_the_search_for_a_cause_ends_and_keeps_the_first_error(operator):
     began = world.clock.monotonic()
     await causes.explain(error)
     assert str(error) == "first"
-    assert world.clock.monotonic() - began <= 135
+    assert world.clock.monotonic() - began <= 150
     golden.check([note.line for note in notes], "w1")
 
 
@@ -228,3 +232,40 @@ async def test_a_webhook_that_fails_after_a_reboot_is_named_with_a_way_out(witne
     node.health.clock_ahead = 0
     await operator.apply(plan)
     assert await leftovers(model) == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("app", "quoted"), [("kube-proxy", True), ("web", False)])
+async def test_only_an_add_ons_log_is_quoted(app, quoted):
+    operator = Operator(sample(1, 2))
+    model, start = operator.model, operator.model.workloads.run_pod
+    plan = await operator.plan(options=Options(availability_probe=False, drain_seconds=60))
+
+    def run_pod(pod):
+        if pod["metadata"]["labels"].get("k8s-app") == app:
+            objects.set_crash_looping(pod)
+            model.store.touch(pod)
+        else:
+            start(pod)
+
+    model.workloads.run_pod = run_pod
+    for node in model.nodes.values():
+        node.kubelet.container_logs[app] = 'E0101 1 run.go:72] "command failed" err="too many open files"'
+    error = await stop(operator, plan)
+    assert ("too many open files" in str(error)) == quoted
+    assert len(lines_with(str(error), "kubectl logs -n", f"-c {app} --previous")) == 1
+    assert ("the log of kube-system/kube-proxy" in error.fix) == quoted
+
+
+@pytest.mark.slow
+async def test_the_advice_for_a_dead_worker_leads_to_a_finished_run():
+    operator = Operator(sample(1, 3))
+    model, plan = operator.model, await operator.plan()
+    model.nodes["w2"].boot_seconds = 10**7
+    reboot(model, model.nodes["w2"])
+    await asyncio.sleep(400)
+    with pytest.raises(PreflightError, match="--exclude w2"):
+        await operator.apply(plan)
+    without = Options(availability_probe=False, selection=Selection(exclude=("w2",)))
+    await operator.apply(await operator.plan(options=without))
+    assert model.nodes["w3"].kubelet.version > model.nodes["w2"].kubelet.version

@@ -190,12 +190,14 @@ def test_a_missing_daemon_set_pod_counts_only_if_the_daemon_set_still_wants_it(l
     assert len(lost(before, health(pod("a", owner=AGENT), owners={AGENT: Owner(replicas=lacking)}))) == count
 
 
-def test_a_terminating_daemon_set_pod_is_awaited():
+@pytest.mark.parametrize("ready", [False, True])
+def test_a_terminating_daemon_set_pod_is_awaited(ready):
     before, after = (
         health(pod("a", owner=AGENT)),
-        pod("a", owner=AGENT, ready=False, deletionTimestamp="2027-01-01T00:00:00Z"),
+        pod("a", owner=AGENT, ready=ready, deletionTimestamp="2027-01-01T00:00:00Z"),
     )
-    assert len(lost(before, health(after, owners={AGENT: Owner(replicas=0)}))) == 1
+    (found,) = lost(before, health(after, owners={AGENT: Owner(replicas=0)}))
+    assert found.endswith(": Terminating")
 
 
 def test_a_running_control_plane_component_has_until_the_end_to_become_ready():

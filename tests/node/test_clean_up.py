@@ -14,6 +14,7 @@ import pytest
 
 from tests.lab import containerd_releases as releases
 from tests.support import golden
+from tests.support.crio import real_output
 from tests.support.node import containerd
 from tests.support.node.machine import KEEP, run, sleeping
 from tests.support.node.oci import oci_archive
@@ -315,6 +316,18 @@ def test_crictl_removes_images_by_their_id(node):
     node.program("crictl", CRICTL)
     clean_up(node)
     assert sorted(node.must("cat /removed").split()) == ids[2:]
+
+
+def test_the_output_of_a_real_crio_and_crictl_is_understood(bare):
+    for name in ("crictl-images", "crictl-ps", "status-config"):
+        bare.write(f"/{name}", real_output(name))
+    bare.program("crictl", '#!/bin/sh\ncase "$*" in *" ps "*) cat /crictl-ps ;; *) cat /crictl-images ;; esac\n')
+    bare.program("crio", "#!/bin/sh\ncat /status-config\n")
+    library = f"{LIBRARY}; include crio image-removal; client=crictl endpoint=a image_endpoint=a"
+    used = 'list_images | while read -r one; do if is_used "$(used_images)" $one; then echo $one; fi; done'
+    assert [line.split()[1] for line in bare.must(f"{library}; {used}").splitlines()] == ["quay.io/calico/node:v3.31.7"]
+    settings = 'crio_stores "$(crio_settings a)"; crio_settings a | crio_setting pause_image'
+    assert bare.must(f"{library}; {settings}").split() == ["/var/lib/containers/storage", "registry.k8s.io/pause:3.10"]
 
 
 def test_the_timeout_of_crictl_grows_on_a_slow_node(bare):

@@ -1,11 +1,14 @@
 """The fact `health` with a real containerd, and stand-ins for systemd and its journal."""
 
 import time
+from dataclasses import replace
 
 import pytest
 
 from kubectl_upgrade.causes import first_cause, rejected_request
+from kubectl_upgrade.model.unknown import Unknown
 from tests.node.manifests import manifest
+from tests.support.crio import real_output
 from tests.support.node import containerd, kubelet_unit
 
 SYSTEMCTL = kubelet_unit.SYSTEMCTL.replace(
@@ -24,6 +27,12 @@ def node(machine):
     machine.write("/state", "active\n")
     machine.program("journalctl", "#!/bin/sh\ncat /journal\n")
     return machine
+
+
+@pytest.fixture
+def bare(overlays, request):
+    with overlays.boot(f"health-{id(request)}", offline=True) as machine:
+        yield machine
 
 
 def cause(node):
@@ -83,3 +92,43 @@ def test_a_recent_rejection_of_the_kubelet_is_quoted_but_breaks_no_link(node):
         health = node.fact("health")
         assert rejected_request("cp1", health).partition(" ago: ")[2] == quoted
         assert first_cause("cp1", health) is None
+
+
+def test_a_sandbox_that_crio_cannot_create(node):
+    logged = int(node.must("date +%s")) + 60  # still recent on a slow machine
+    lines = real_output("kubelet-journal").splitlines()
+    node.write("/journal", "".join(f"{logged}.000000 cp1 kubelet[8]: {line}\n" for line in lines))
+    found = cause(node)
+    assert (found.state, "/var/lib/calico/nodename" in found.message) == ("no-sandbox", True)
+
+
+def test_the_errors_of_one_run_of_a_container(bare):
+    directory = "/var/log/pods/kube-system_coredns-x7k2p_12-ab/coredns"
+    for run, lines in {4: ["[FATAL] plugin/loop: Loop detected", "[INFO] bye"], 5: ["[ERROR] later"]}.items():
+        bare.write(f"{directory}/{run}.log", "".join(f"2026-01-01T00:00:00.1Z stdout F {line}\n" for line in lines))
+    assert [line.text for line in bare.fact("container-log", "12-ab", "coredns", "4")] == [
+        "[FATAL] plugin/loop: Loop detected"
+    ]
+    for container in ("other", "coredns/../coredns"):
+        assert isinstance(bare.fact("container-log", "12-ab", container, "4"), Unknown)
+
+
+@pytest.mark.parametrize(
+    ("host", "ca", "state", "advice"),
+    [
+        ("127.0.0.1", "/etc/ssl/etcd/ssl/ca.pem", "stopped", "systemctl enable --now etcd"),
+        ("192.0.2.9", "/etc/ssl/etcd/ssl/ca.pem", "unreachable", "--etcd-servers"),
+        pytest.param("127.0.0.1", "/etc/kubernetes/pki/etcd/ca.crt", "exited", "kube-apiserver", id="kubeadm's etcd"),
+    ],
+)
+def test_a_stopped_etcd_service_is_the_cause_only_if_the_api_server_uses_it(bare, host, ca, state, advice):
+    bare.program(
+        "systemctl", '#!/bin/sh\ncase "$*" in *etcd*Load*) echo loaded ;; *etcd*Active*) echo inactive ;; esac\n'
+    )
+    flags = (f"--etcd-servers=https://{host}:2379", f"--etcd-cafile={ca}")
+    bare.write("/etc/kubernetes/manifests/kube-apiserver.yaml", manifest("kube-apiserver", *flags))
+    bare.write(ca, "")
+    health = bare.fact("health")
+    failures = tuple(one for one in health.failures if one.link not in {"runtime", "kubelet"})
+    found = first_cause("cp1", replace(health, failures=failures))
+    assert (found.state, advice in found.fix) == (state, True)

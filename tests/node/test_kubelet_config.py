@@ -180,6 +180,28 @@ def test_the_new_kubelet_is_tried_with_the_file_that_it_will_read(node):
     assert node.act("try-kubelet", "v1.35.4", "none").code == 0
 
 
+@pytest.fixture
+def hanging(node):
+    """Its kubeadm hangs after a line of progress, and the timeouts for it expire after a second."""
+    kubeadm = '#!/bin/sh\n[ "$1" != version ] || exec echo v1.35.4\necho "[dryrun] waiting" >&2\nexec sleep 60\n'
+    node.write(f"{KEEP}/kubeadm", kubeadm)
+    shorten = 'case "$*" in *" phase "*) shift 3; set -- 1 "$@" ;; *--help) shift; set -- 1 "$@" ;; esac'
+    node.program("timeout", f'#!/bin/sh\n{shorten}\nexec /usr/bin/timeout "$@"\n')
+    return node
+
+
+def test_a_timeout_is_not_presented_as_the_error_of_kubeadm(hanging):
+    hanging.write(f"{KEEP}/binaries/kubelet", KUBELET)
+    done = hanging.act("try-kubelet", "v1.35.4", "none")
+    assert (done.code, "timeout: kubeadm" in done.text, "fix that error" in done.text) == (1, True, False), done.text
+
+
+def test_a_timeout_is_not_presented_as_an_unknown_flag(hanging):
+    library = f"UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh; include kubelet-flags"
+    done = hanging.run(f"{library}; kubelet_accepts_flags {KEEP}/kubeadm || fail_for_kubelet_flags v1.35.4 $?")
+    assert (done.code, "timeout: " in done.text, "unknown flags" in done.text) == (1, True, False), done.text
+
+
 def test_the_serving_certificate_is_read_unless_the_kubelet_rotates_it(node):
     def days_left():
         found = node.fact("certificates")

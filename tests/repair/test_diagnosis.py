@@ -64,6 +64,13 @@ BLOCKED = {
     ),
     "no such backup": (Cluster().change(ALL, backup=None), {"restore": BACKUP}, "restore-source"),
     "newer backup": (edited("api:v1.36", "api:v1.37"), {"restore": BACKUP}, "restore-source"),
+    "stopped etcd service": (
+        Cluster().change(
+            ALL, edits={"peer-url": "-"}, health=("down kube-apiserver exited", "down etcd-service stopped")
+        ),
+        {},
+        "etcd-member",
+    ),
     "external etcd": (Cluster().change(ALL, edits={"peer-url": "-"}), {"restore": BACKUP}, "restore-source"),
 }
 

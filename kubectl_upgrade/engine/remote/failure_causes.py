@@ -1,7 +1,7 @@
 """Adds the cause to the error of a failed wait or action, and saves diagnostics from the node that is at fault.
 
-The cause is the last Warning of each awaited pod, and the first broken link of each awaited node. A wait only says what
-it has awaited, with `awaiting`. Nothing is asked here unless its error reaches the operator.
+The cause is the last Warning or crash of each awaited pod, and the first broken link of each awaited node. A wait only
+says what it has awaited, with `awaiting`. Nothing is asked here unless its error reaches the operator.
 
 For an action, its own node is examined, unless it has reported the health of a static pod that no longer exists.
 """
@@ -15,9 +15,11 @@ from dataclasses import dataclass
 from itertools import chain
 
 from kubectl_upgrade.causes import first_cause, rejected_request
+from kubectl_upgrade.causes.crashes import Crash, find_crash, last_error_of
 from kubectl_upgrade.causes.last_warning import last_warnings, selected_pods
 from kubectl_upgrade.engine.run_state.events import Note, Watch
 from kubectl_upgrade.engine.run_state.history import History
+from kubectl_upgrade.engine.run_state.retry import GENERAL_FIX
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.hosts.health import health as parse_health
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
@@ -61,11 +63,13 @@ class FailureCauses:
             if awaited.is_empty and own:
                 awaited = Awaited(nodes=(own.name,))
             pods = await self._explain_pods(error, awaited)
+            crashed = await self._explain_crashes(error, pods[:_MOST_PODS])
             names = dict.fromkeys((*awaited.nodes, *(pod.node for pod in pods)))
             # a step in progress may have stopped the node's components on purpose
             busy = {StepId.parse(other).target for other in self.history.steps_open if other != str(step)}
             nodes = [self.machines[name] for name in names if name in self.machines and name not in busy]
             broken = await self._explain_nodes(error, nodes[:_MOST_NODES])
+            _advise(error, broken, crashed)
             at_fault = broken or [node for node in nodes if any(pod.node == node.name for pod in pods)][:1]
         for node in at_fault[:_MOST_DIAGNOSTICS] or ([own] if own else []):
             file = step.file if step and node == own else f"diagnostics_{node.name}.txt"
@@ -85,6 +89,27 @@ class FailureCauses:
             for warning, names in by_warning.items():
                 error.add_note(f"last warning of {visible(some_of(names))}: {warning}")
         return pods
+
+    async def _explain_crashes(self, error: StepError, pods: Sequence[AwaitedPod]) -> list[Crash]:
+        """Returns the crashes. One pod stands for the others with the same container."""
+        crashes: dict[tuple[str, str], Crash] = {}
+        async with self._attempt("read the status of the awaited pods", _API_SECONDS):
+            for pod in pods:
+                if crash := await find_crash(self.world.cluster, pod):
+                    crashes.setdefault((pod.namespace, crash.container), crash)
+
+        async def explain(crash: Crash) -> str:
+            pod = visible(str(crash.pod))
+            if crash.of_add_on and (node := self.machines.get(crash.pod.node)):
+                self.watch(Note(f"reading the log of {pod}"))
+                async with self._attempt(f"read the log of {pod}", _NODE_SECONDS):
+                    if quoted := await last_error_of(self.world.nodes, node, crash):
+                        return f"{quoted}\n  for the full log, run: {crash.logs_command}"
+            return f"to see why {pod} has exited, run: {crash.logs_command}"
+
+        for note in await asyncio.gather(*map(explain, crashes.values())):
+            error.add_note(note)
+        return list(crashes.values())
 
     async def _explain_nodes(self, error: StepError, nodes: Sequence[Machine]) -> list[Machine]:
         """Returns the nodes that have a broken link."""
@@ -131,6 +156,16 @@ class FailureCauses:
             self.watch(Note(f"could not {what}: {failure.message}"))
         except Exception as failure:  # noqa: BLE001 - even a bug must not replace the first error
             self.watch(Note(f"could not {what}: {failure!r}"))
+
+
+def _advise(error: StepError, broken: Sequence[Machine], crashes: Sequence[Crash]) -> None:
+    """Point to the cause, unless the wait has advice of its own."""
+    if error.fix != GENERAL_FIX:
+        return
+    if broken:
+        error.fix = f"repair {some_of([node.name for node in broken])} as described above, then run apply again"
+    elif crashes:
+        error.fix = f"fix the error in the log of {visible(str(crashes[0].pod))}, then run apply again"
 
 
 def _restored_pod(error: StepError, node: Machine) -> str:

@@ -74,6 +74,7 @@ FACTS: Mapping[str, Fact] = {
     "last-output": Fact(runs.last_output, on="all", on_demand=True),
     "evidence": Fact(runs.evidence, on="all", on_demand=True),
     "health": Fact(health.health, on="all", on_demand=True),
+    "container-log": Fact(health.container_log, on="all", on_demand=True),
     "offers": Fact(packages.offers, on="all", on_demand=True),
     "changed-files": Fact(packages.changed_files, on="all", on_demand=True),
     "rendered": Fact(rendered.rendered, on="control-planes", on_demand=True),

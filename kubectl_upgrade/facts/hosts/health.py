@@ -1,4 +1,4 @@
-"""Parses the fact `health`."""
+"""Parses the facts `health` and `container-log`."""
 
 from __future__ import annotations
 
@@ -29,6 +29,12 @@ def health(lines: Lines) -> Health:
         available_mib=next((int(kib) // 1024 for kib in lines.all("available-kib")), None),
         cgroup_drivers=tuple("".join(lines.all("cgroup-drivers")).split()),
     )
+
+
+@parser
+def container_log(lines: Lines) -> tuple[LogLine, ...]:
+    """The possible errors of a container, oldest first."""
+    return tuple(_log(lines.all("log"), int(lines.one("now"))))
 
 
 def _about(lines: Lines, key: str, link: Link) -> tuple[str, ...]:

@@ -39,7 +39,7 @@ if fetch_missing kubeadm "$1"; then
 fi
 if fetch_missing kubelet "$1"; then
     # kubeadm has yet to remove obsolete flags from its own file
-    kubelet_accepts_flags "$downloads/kubelet" /var/lib/kubelet/kubeadm-flags.env || fail_for_kubelet_flags "$1"
+    kubelet_accepts_flags "$downloads/kubelet" /var/lib/kubelet/kubeadm-flags.env || fail_for_kubelet_flags "$1" "$?"
     save_installed_kubelet
 fi
 fetch_kubectl "$1" "${3-}"

@@ -13,7 +13,7 @@ if [ "$(installed_version kubelet)" = "$1" ]; then
     info "kubelet $1 is already installed"
 else
     require_binary kubelet "$1"
-    kubelet_accepts_flags "$downloads/kubelet" || fail_for_kubelet_flags "$1"
+    kubelet_accepts_flags "$downloads/kubelet" || fail_for_kubelet_flags "$1" "$?"
     install_binary kubelet "$1" "$downloads/kubelet"
 fi
 if fetch_kubectl "$1" "${2-}"; then

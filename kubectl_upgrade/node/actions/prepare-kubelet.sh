@@ -48,7 +48,7 @@ add_kubelet "$version" "$family" "$node_copy"
 # with the flags that kubeadm has left in its file; add_kubelet sets `kubelet`
 # shellcheck disable=SC2016,SC2154 # the inner shell expands these
 run_in_node_copy /bin/sh -c 'lib=$2 && . "$lib/action.sh" && include kubelet-flags && kubelet_accepts_flags "$1"' sh "$kubelet" "$lib" ||
-    fail_for_kubelet_flags "$version"
+    fail_for_kubelet_flags "$version" "$?"
 finish_node_copy
 prepare_exchange "$node_copy"
 rm -rf "$node_copy"

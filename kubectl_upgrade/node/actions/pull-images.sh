@@ -59,7 +59,7 @@ configuration() {
 
 # Pull through the CRI, with the runtime's own mirrors, proxies and credentials.
 pull_all() {
-    timeout "$((1500 * SLOWNESS))" "$kubeadm" config images pull --config "$config" >"$failed_pulls" 2>&1 </dev/null
+    with_timeout 1500 "$kubeadm" config images pull --config "$config" >"$failed_pulls" 2>&1 </dev/null
 }
 
 # Has pulling taken so long that another attempt could exceed the time limit of the step?

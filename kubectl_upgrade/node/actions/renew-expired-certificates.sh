@@ -32,7 +32,7 @@ if write_offline_config "$scratch/kubeadm.yaml" "$1" &&
     ! call_api admin.conf "$(kubeconfig_value /etc/kubernetes/admin.conf server)$config_maps/kubeadm-config"; then
     settings=--config=$scratch/kubeadm.yaml
 fi
-output=$(umask 022 && timeout "$((600 * SLOWNESS))" kubeadm certs renew all "$settings" 2>&1 </dev/null) ||
+output=$(umask 022 && with_timeout 600 kubeadm certs renew all "$settings" 2>&1 </dev/null) ||
     fail "kubeadm certs renew all: $(printf '%s\n' "$output" | tail -n 3 | one_line)" "$fix_error_above; the old files are in $saved"
 find "$pki" /etc/kubernetes/*.conf -type f -exec sync -d {} + || fail_to_write "$pki"
 if [ "$#" -gt 1 ]; then

@@ -121,13 +121,14 @@ $args
 EOF
 # kubeadm writes its file in an upgrade even if the kubelet does not read it, so this has to work in either case
 retry_after_api_outage render_configuration
-case $? in
+code=$?
+case $code in
     0) ;;
     90)
         report_not_tried "this node cannot mount an overlay of /var/lib/kubelet for a second kubelet"
         exit 0
         ;;
-    *) fail "kubeadm $version cannot write this node's kubelet configuration: $(tr '\n' ' ' <"$rendered")" \
+    *) fail_with_code "$code" "kubeadm $version cannot write this node's kubelet configuration: $(tr '\n' ' ' <"$rendered")" \
         "fix that error, then apply again; nothing was changed" ;;
 esac
 require_kept_fields "$rendered" "nothing was changed"

@@ -1,6 +1,6 @@
 # What an operator needs after a step has failed on this node. Only logs and states: no kubeconfig, no environment, no manifest.
 
-include common container-runtime kubelet-config
+include common container-runtime kubelet-config time-limits
 
 section() {
     printf '## %s\n' "$1"
@@ -8,7 +8,7 @@ section() {
 
 # A command that is missing or fails is noted in its section, and does not affect the others.
 try() {
-    timeout "$((5 * SLOWNESS))" "$@" </dev/null 2>&1 || echo "($1 exited $?)"
+    with_timeout 5 "$@" </dev/null 2>&1 || echo "($1 exited $?)"
 }
 
 for record in /var/lib/upgrade-cp/units/*/; do

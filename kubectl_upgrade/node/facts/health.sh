@@ -7,7 +7,7 @@
 # The other lines describe the machine, and are printed only if something is down. A fact has 30 s, so links are tested in parallel.
 
 include timed-logs container-runtime cri local-apiserver kubelet-api repair-member common component-processes
-include etcd-member kubeconfig kubelet-config kubelet-health static-pod static-pod-health time-limits
+include endpoint etcd-external etcd-member kubeconfig kubelet-config kubelet-health static-pod static-pod-health time-limits
 
 # unit_down LINK UNIT: report the unit and return 0, unless it is active.
 unit_down() {
@@ -68,6 +68,32 @@ test_kubelet() {
     # shellcheck disable=SC2046 # a list of numbers
     print_blocked kubelet $(pids_named kubelet)
     print_log log kubelet <"$scratch/journal"
+}
+
+# A unit named etcd counts only if the API server uses a member on this node, because it may be a leftover that must not start.
+test_external_etcd() {
+    local manifest="$manifests/kube-apiserver.yaml" urls url error
+    etcd_is_external && [ -e "$manifest" ] || return
+    urls=$(etcd_endpoints "$manifest" | grep -Ex 'https?://[][A-Za-z0-9.:_-]+') || return
+    use_credentials_of "$manifest"
+    # kubeadm's own member, whose manifest is missing
+    case "$urls $etcd_ca" in 'https://127.0.0.1:2379 '*/pki/etcd/ca.crt | 'https://[::1]:2379 '*/pki/etcd/ca.crt) return ;; esac
+    if [ -z "$(etcd_processes)" ] && unit_property etcd LoadState | grep -Eqx 'loaded|masked'; then
+        for url in $urls; do
+            if is_local_address "$(host_of "${url#*://}")" && unit_down etcd-service etcd; then
+                return
+            fi
+        done
+    fi
+    if responds kube-apiserver; then
+        return
+    fi
+    for url in $urls; do
+        error=$(etcd_curl "$url/version" --max-time "$((3 * SLOWNESS))")
+        # curl exits with 7 if it cannot connect, and with 28 after a timeout.
+        case $? in 7 | 28) ;; *) return ;; esac
+    done
+    echo "down etcd-service unreachable $url: $(printf '%s' "$error" | one_line 300)"
 }
 
 # The kubelet of a control plane may bypass the endpoint, but admin.conf never does.
@@ -168,6 +194,7 @@ unit_log kubelet >"$scratch/journal"
 test_runtime >"$scratch/runtime.out" &
 test_kubelet >"$scratch/kubelet.out" &
 for component in $components; do test_component "$component" >"$scratch/$component.out" & done
+test_external_etcd >"$scratch/etcd-service.out" &
 test_endpoint >"$scratch/endpoint.out" &
 test_node >"$scratch/node.out" &
 test_sandboxes >"$scratch/sandboxes.out"

@@ -6,19 +6,13 @@ exists() {
     if [ -e "$1" ]; then echo yes; else echo no; fi
 }
 
-# no_version BINARY EXIT_CODE
-no_version() {
-    [ "$2" != 124 ] || die "$1 did not print its version within $((10 * SLOWNESS)) s: is this node very busy?"
-    exit 1
-}
-
 kubeadm=none kubelet=none patches=none
 if command -v kubeadm >/dev/null; then
-    kubeadm=$(kubeadm_version) || no_version kubeadm "$?"
+    kubeadm=$(kubeadm_version) || exit 1
 fi
 binary=$(kubelet_binary)
 if [ -x "$binary" ] && ! is_kubelet_wrapper "$binary"; then
-    kubelet=$(run_go 10 "$binary" --version) || no_version "$binary" "$?"
+    kubelet=$(run_go 10 "$binary" --version) || exit 1
 fi
 [ -z "$(ls -A /etc/kubernetes/patches 2>/dev/null)" ] || patches=standard
 echo "initialised $(exists /etc/kubernetes/kubelet.conf)"

@@ -20,6 +20,12 @@ fail() {
     exit 1
 }
 
+# fail_with_code CODE WHAT WHAT_TO_DO: like fail. If this exit code means a timeout, there is no error to correct.
+fail_with_code() {
+    [ "$1" != 124 ] || fail "$2" "check the load on this node, and what the output says that it was waiting for; then apply again"
+    fail "$2" "$3"
+}
+
 # check_argument NAME TEXT PATTERN: exit unless the pattern matches the whole text.
 check_argument() {
     case $2 in *[!A-Za-z0-9._,:=+/-]*) ;; *) printf '%s' "$2" | grep -Exq -e "$3" && return ;; esac

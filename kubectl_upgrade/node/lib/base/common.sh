@@ -60,6 +60,7 @@ run_go() {
     local seconds="$1"
     shift
     GOGC=off GOMAXPROCS=1 timeout "$((seconds * SLOWNESS))" "$@" </dev/null
+    report_timeout "$?" "$seconds" "${1##*/}"
 }
 
 # kubelet_property NAME: print a property of the kubelet's systemd unit.

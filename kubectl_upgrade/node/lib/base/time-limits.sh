@@ -1,7 +1,7 @@
 # Time limits are written for a node of ordinary speed, and are multiplied by SLOWNESS: a whole number from 1 to 10. probe.sh and
 # helper.sh measure it before they start a script, and a wait measures it again every few seconds.
 #
-# Limit a command with `timeout "$((10 * SLOWNESS))"`, and a wait with retry_for, or with set_deadline and before_deadline.
+# Run a command under with_timeout, and limit a wait with retry_for, or with set_deadline and before_deadline.
 
 export SLOWNESS="${SLOWNESS:-1}"
 # when the clock of waits was last adjusted, and how many milliseconds it has lost to slowness
@@ -40,6 +40,23 @@ track_slowness() {
         _adjusted_at=$now elapsed=0
     fi
     wait_clock=$(((_adjusted_at * 1000 - _lost_ms + elapsed * 1000 / SLOWNESS) / 1000))
+}
+
+# with_timeout SECONDS BINARY ARGUMENT…: like `timeout`, but report a timeout. Otherwise the last output would pass for the error.
+with_timeout() {
+    local seconds="$1"
+    shift
+    timeout "$((seconds * SLOWNESS))" "$@"
+    report_timeout "$?" "$seconds" "${1##*/}"
+}
+
+# report_timeout CODE SECONDS NAME: return this exit code of `timeout`, and say on stderr if it means that NAME was stopped.
+report_timeout() {
+    case $1 in
+        124) echo "timeout: $3 did not finish within $(($2 * SLOWNESS)) s" >&2 ;;
+        137) echo "killed: $3 got SIGKILL, for example after a timeout or for lack of memory" >&2 ;;
+    esac
+    return "$1"
 }
 
 # set_deadline SECONDS: set `deadline`, which the caller declares as local.

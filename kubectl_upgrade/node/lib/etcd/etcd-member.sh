@@ -1,6 +1,6 @@
 # The stacked etcd member on this node, and how to query it with its own etcdctl.
 
-include common static-pod
+include common static-pod time-limits
 
 etcd_manifest=$manifests/etcd.yaml
 # What `etcdctl` and `query_member` connect with. etcd-external.sh points them at an external etcd instead.
@@ -68,7 +68,7 @@ find_member() {
 etcdctl() {
     local seconds="$1"
     shift
-    timeout "$(((seconds + 2) * SLOWNESS))" "$etcd_bin/etcdctl" --endpoints "$etcd_url" \
+    with_timeout "$((seconds + 2))" "$etcd_bin/etcdctl" --endpoints "$etcd_url" \
         --dial-timeout "$((3 * SLOWNESS))s" --command-timeout "$((seconds * SLOWNESS))s" ${etcd_ca:+--cacert "$etcd_ca"} \
         ${etcd_cert:+--cert "$etcd_cert" --key "$etcd_key"} "$@" </dev/null 2>&1
 }

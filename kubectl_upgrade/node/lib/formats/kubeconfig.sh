@@ -1,6 +1,6 @@
 # Read a kubeconfig on this node by its current context, as client-go does, and call the API as its user.
 
-include common yaml
+include common yaml time-limits
 
 # shellcheck disable=SC2034 # not every script uses it
 config_maps=/api/v1/namespaces/kube-system/configmaps
@@ -88,7 +88,7 @@ with_client_certificate() {
 
 # kubectl_as_kubelet ARGUMENT…: run kubectl with kubelet.conf, however that authenticates.
 kubectl_as_kubelet() {
-    timeout "$((10 * SLOWNESS))" kubectl \
+    with_timeout 10 kubectl \
         --kubeconfig=/etc/kubernetes/kubelet.conf --request-timeout="$((8 * SLOWNESS))s" "$@" 2>&1 </dev/null
 }
 

@@ -1,6 +1,6 @@
 # The directories that an upgrade writes to, and the free space in their file systems.
 
-include container-runtime crio kubelet-config kubelet-eviction node-binaries unused-images
+include container-runtime crio kubelet-config kubelet-eviction node-binaries unused-images time-limits
 
 # find_existing DIRECTORY: set `existing` to it, or to its nearest parent that exists.
 find_existing() {
@@ -20,7 +20,7 @@ _file_systems() {
         shift
         set -- "$@" "$existing"
     done
-    timeout "$((10 * SLOWNESS))" df -Pk "$@" </dev/null | awk 'NR > 1 {
+    with_timeout 10 df -Pk "$@" </dev/null | awk 'NR > 1 {
         mount = substr($0, index($0, " /") + 1)
         if ($1 !~ /^\/dev\// || !($1 in first)) first[$1] = mount
         print $4, $2, first[$1]

@@ -20,7 +20,8 @@ run_on_overlay() {
     ' sh "$@"
 }
 
-# render_kubelet KUBEADM [--patches DIRECTORY]: print the new config.yaml. Returns 1 after printing kubeadm's error, or 90.
+# render_kubelet KUBEADM [--patches DIRECTORY]: print the new config.yaml. After a failure, print kubeadm's last lines instead.
+# Returns 124 after a timeout, and 90 like run_on_overlay.
 render_kubelet() {
     # shellcheck disable=SC2016
     run_on_overlay '
@@ -30,14 +31,17 @@ render_kubelet() {
         # kubeadm reads the runtime endpoint from these
         cp /var/lib/kubelet/instance-config.yaml /var/lib/kubelet/kubeadm-flags.env /tmp/configuration/ 2>/dev/null
         export GOGC=400 GOMAXPROCS=1 # saves CPU time in such a short run
-        if ! KUBEADM_UPGRADE_DRYRUN_DIR=/tmp/configuration timeout -k 1 "$((25 * SLOWNESS))" "$kubeadm" upgrade node phase kubelet-config \
-            --dry-run "$@" >/tmp/said 2>&1 </dev/null; then
+        KUBEADM_UPGRADE_DRYRUN_DIR=/tmp/configuration timeout -k 1 "$((25 * SLOWNESS))" "$kubeadm" upgrade node phase kubelet-config \
+            --dry-run "$@" >/tmp/said 2>&1 </dev/null
+        code=$?
+        if [ "$code" != 0 ]; then
             grep -v "To see the stack trace" /tmp/said | tail -n 3
-            exit 1
+            exit "$code"
         fi
         # kubeadm before v1.35 creates its own directory
         configuration=$(ls /tmp/configuration/config.yaml /etc/kubernetes/tmp/kubeadm-upgrade-dryrun*/config.yaml \
             2>/dev/null | head -n 1)
         cat "${configuration:-/var/lib/kubelet/config.yaml}"
     ' "$@"
+    report_timeout "$?" 25 kubeadm 2>&1
 }

@@ -1,7 +1,7 @@
 # Render this control plane's files with a dry run of kubeadm. The plan, the trial and the upgrade all use this,
 # so they give kubeadm the same configuration and environment.
 
-include node-binaries local-apiserver saved-objects static-pod common kubeconfig probe-cache yaml
+include node-binaries local-apiserver saved-objects static-pod common kubeconfig probe-cache yaml time-limits
 
 patches=/etc/kubernetes/patches
 
@@ -99,10 +99,12 @@ kubeadm_dry_run() {
         done
         [ -e /etc/kubernetes/super-admin.conf ] || ln -sf admin.conf /etc/kubernetes/super-admin.conf
         export GOGC=400 GOMAXPROCS=1 # saves CPU time in such a short run
-        if ! KUBEADM_INIT_DRYRUN_DIR=/tmp/rendered timeout -k 1 "$((20 * SLOWNESS))" \
-            "$@" --config /tmp/configuration 2>/tmp/errors </dev/null; then
-            grep -v "To see the stack trace" /tmp/errors | tail -n 3 | grep . >&2 || echo "kubeadm did not finish in time" >&2
-            exit 1
+        KUBEADM_INIT_DRYRUN_DIR=/tmp/rendered timeout -k 1 "$((20 * SLOWNESS))" \
+            "$@" --config /tmp/configuration 2>/tmp/errors </dev/null
+        code=$?
+        if [ "$code" != 0 ]; then
+            grep -v "To see the stack trace" /tmp/errors | tail -n 3 >&2
+            exit "$code"
         fi
         # kubeadm before v1.32 creates a subdirectory
         find /tmp/rendered -name "*.yaml" | sort | while read -r file; do
@@ -110,13 +112,14 @@ kubeadm_dry_run() {
             echo "rendered ${name%.yaml} $(base64 -w 0 "$file")"
         done
     ' sh "$binary" init phase "$@"
+    report_timeout "$?" 20 kubeadm
 }
 
 # render_manifests KUBEADM PATCHES: print `rendered COMPONENT BASE64` for each manifest; etcd's only if this node runs it.
 render_manifests() {
     local output
     output=$(kubeadm_dry_run "$1" "$2" control-plane all --dry-run &&
-        { [ ! -f "$manifests/etcd.yaml" ] || kubeadm_dry_run "$1" "$2" etcd local --dry-run; }) || return 1
+        { [ ! -f "$manifests/etcd.yaml" ] || kubeadm_dry_run "$1" "$2" etcd local --dry-run; }) || return
     if ! printf '%s\n' "$output" | grep '^rendered '; then
         echo "kubeadm did not write any manifest" >&2
         return 1
@@ -126,8 +129,9 @@ render_manifests() {
 # render_into KUBEADM PATCHES DIRECTORY: write the rendered manifests to the directory, or fail the action.
 render_into() {
     local errors="$UPGRADE_CP_KEEP/kubeadm.errors" output component text
-    output=$(render_manifests "$1" "$2" 2>"$errors") || fail "kubeadm cannot render this node's manifests: $(tr '\n' ' ' <"$errors")" \
-        "fix that in kubeadm-config or /etc/kubernetes/patches, then apply again"
+    output=$(render_manifests "$1" "$2" 2>"$errors") ||
+        fail_with_code "$?" "kubeadm cannot render this node's manifests: $(tr '\n' ' ' <"$errors")" \
+            "fix that in kubeadm-config or /etc/kubernetes/patches, then apply again"
     printf '%s\n' "$output" | while read -r _ component text; do
         mkdir -p "$3" && printf '%s' "$text" | base64 -d >"$3/$component.yaml" || exit
     done || fail_to_write "$3"

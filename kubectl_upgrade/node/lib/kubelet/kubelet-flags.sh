@@ -4,6 +4,7 @@
 include kubelet-args
 
 # kubelet_accepts_flags KUBELET [SKIPPED_FILE]: let this binary parse the flags of each file. Prints each file that it rejects, and why.
+# Returns 124 after a timeout.
 kubelet_accepts_flags() {
     local binary="$1" skipped="${2-}" args result=0 file arg error
     args=$(kubelet_unit_args) ||
@@ -16,7 +17,12 @@ kubelet_accepts_flags() {
         done <<EOF
 $(printf '%s\n' "$args" | FILE=$file awk -F '\t' '$1 == ENVIRON["FILE"] { print $2 }')
 EOF
-        if ! error=$(timeout "$((30 * SLOWNESS))" "$binary" "$@" --help 2>&1 >/dev/null </dev/null); then
+        if error=$(with_timeout 30 "$binary" "$@" --help 2>&1 >/dev/null </dev/null); then
+            continue
+        elif [ "$?" = 124 ]; then
+            info "$error"
+            return 124
+        else
             info "$file: $(printf '%s\n' "$error" | tail -n 1 | sed 's/.*failed to parse kubelet flag: //; s/"$//')"
             result=1
         fi
@@ -24,8 +30,10 @@ EOF
     return "$result"
 }
 
-# fail_for_kubelet_flags VERSION: fail the action because of the flags that kubelet_accepts_flags has printed.
+# fail_for_kubelet_flags VERSION CODE: fail the action because kubelet_accepts_flags has returned this code.
 fail_for_kubelet_flags() {
+    [ "$2" != 124 ] || fail "the test of the flags with kubelet $1 timed out; nothing was changed" \
+        "check the load on this node, then apply again"
     fail "kubelet $1 would not start on this node with the flags above; nothing was changed" \
         "remove the unknown flags from those files, then apply again"
 }

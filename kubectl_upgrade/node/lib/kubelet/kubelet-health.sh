@@ -1,6 +1,6 @@
 # The health of this node's kubelet.
 
-include common kubelet-config
+include common kubelet-config time-limits
 
 # Print the answer of the kubelet's healthz endpoint: ok, an error, or off if its configuration disables it.
 kubelet_healthz() {
@@ -23,7 +23,7 @@ kubelet_restarts() {
 
 # kubelet_log [LINES]: the last lines of its journal, 20 by default.
 kubelet_log() {
-    timeout "$((10 * SLOWNESS))" journalctl --unit=kubelet --lines="${1:-20}" --output=cat --no-pager </dev/null 2>&1 | cut -c 1-500
+    with_timeout 10 journalctl --unit=kubelet --lines="${1:-20}" --output=cat --no-pager </dev/null 2>&1 | cut -c 1-500
 }
 
 # Do `state`, `healthz` and `restarts` show a healthy kubelet that systemd has not restarted since it counted `last` restarts?

@@ -140,14 +140,16 @@ require_revision() {
 # check_kubelet_flags REVISION [FILE]: fail unless this kubelet accepts every flag that the node starts it with, except those in FILE.
 # The unpacked binary is reused until the next boot only: it is not flushed to disk, because etcd would have to wait for that.
 check_kubelet_flags() {
-    local binary
+    local binary code
     binary=$UPGRADE_CP_KEEP/kubelet-$1-$(cat /proc/sys/kernel/random/boot_id)
     if [ ! -e "$binary" ]; then
         unpack_binary kubelet "$1"
         { mv "$unpacked_dir/usr/bin/kubelet" "$binary" && rm -rf "$unpacked_dir"; } || exit 1
     fi
-    if ! kubelet_accepts_flags "$binary" "${2-}"; then
+    kubelet_accepts_flags "$binary" "${2-}"
+    code=$?
+    if [ "$code" != 0 ]; then
         rm -f "$binary" # it may be damaged
-        fail_for_kubelet_flags "$1"
+        fail_for_kubelet_flags "$1" "$code"
     fi
 }

@@ -25,6 +25,7 @@ pod_log_directories() {
 # nodes may lack crictl, and containers keep running while the runtime is down, when they must still be found.
 # The control plane of a nested cluster, such as kind, has another network namespace.
 pids_of() {
+    # shellcheck disable=SC2034 # keeps find_member from changing the why of the caller
     local pid uid why
     if [ "$1" = etcd ]; then
         if find_member; then

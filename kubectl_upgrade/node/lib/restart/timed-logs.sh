@@ -42,6 +42,6 @@ container_log() {
 # The kubelet quotes the spec of a container that fails to start, which is so long that the reason after it would be cut off.
 possible_errors() {
     grep -aEv -e '^[^ ]+ ?($|[[:space:]]{2}|I[0-9]{4} |Trace\[|[{]"level":"(info|debug)"|time="[^"]*" level=(info|debug))' \
-        -e '^[^ ]+ ?(Flag --.* deprecated|goroutine |created by |[^ ]+\(.*\)$)' |
+        -e '^[^ ]+ ?(Flag --.* deprecated|goroutine |created by |[^ ]+\(.*\)$)' -e '^[^ ]+ [-0-9:. ]*\[(INFO|DEBUG)]' |
         tail -n 30 | omit_records | sed 's/&Container[{].*[}]/(not shown)/' | cut -c 1-1200
 }

@@ -1,6 +1,6 @@
 # The container runtime that this node's kubelet uses, and its images.
 
-include common cri kubelet-config probe-cache yaml
+include common cri kubelet-config probe-cache yaml time-limits
 
 # Print the kubelet's runtime endpoint. kubeadm copies it from instance-config.yaml, which the kubelet itself does not read.
 runtime_endpoint() {
@@ -58,14 +58,14 @@ full_image_name() {
 run_crictl() {
     local seconds="$1"
     shift
-    timeout "$((seconds * SLOWNESS))" crictl --timeout "$((20 * SLOWNESS))s" "$@" </dev/null
+    with_timeout "$seconds" crictl --timeout "$((20 * SLOWNESS))s" "$@" </dev/null
 }
 
 # run_image_client ARGUMENT…: run crictl, or `ctr images`, on the kubelet's endpoints.
 run_image_client() {
     case $client in
         crictl) run_crictl 900 --runtime-endpoint "$endpoint" --image-endpoint "$image_endpoint" "$@" ;;
-        ctr) timeout "$((900 * SLOWNESS))" ctr --address "${endpoint#unix://}" --namespace k8s.io images "$@" </dev/null ;;
+        ctr) with_timeout 900 ctr --address "${endpoint#unix://}" --namespace k8s.io images "$@" </dev/null ;;
     esac
 }
 

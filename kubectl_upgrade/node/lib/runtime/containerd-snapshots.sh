@@ -1,11 +1,12 @@
 # Mount an image from containerd's snapshots. `ctr images mount` would do that, but fails in containerd 2.2.0 and 2.2.1
 # (https://github.com/containerd/containerd/issues/12549). Callers have set `endpoint`.
 
-include common
+include common time-limits
 
 _ctr() {
     CONTAINERD_SUPPRESS_DEPRECATION_WARNINGS=true timeout "$((900 * SLOWNESS))" ctr \
         --address "${endpoint#unix://}" --namespace k8s.io "$@" </dev/null
+    report_timeout "$?" 900 ctr
 }
 
 # Print `NAME PLATFORM` for each snapshotter that works.

@@ -184,6 +184,7 @@ trial_etcdctl() {
     set -- --dial-timeout "$((2 * SLOWNESS))s" --command-timeout "$((5 * SLOWNESS))s" "$@"
     timeout "$((60 * SLOWNESS))" env \
         -i "PATH=$(pod_search_path "$from")" chroot "$trial_dir/$from/root" etcdctl "$@" <"${value_file:-/dev/null}"
+    report_timeout "$?" 60 etcdctl
 }
 
 # Print the key below which the API server stores everything.

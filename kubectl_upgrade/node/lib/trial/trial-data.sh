@@ -120,7 +120,7 @@ copy_data() {
     fi
     peer=$(manifest_flag etcd initial-advertise-peer-urls)
     name=$(manifest_flag etcd name)
-    output=$(timeout "$((3000 * SLOWNESS))" "$etcdutl" snapshot restore "$snapshot" --data-dir "$trial_dir/data" \
+    output=$(with_timeout 3000 "$etcdutl" snapshot restore "$snapshot" --data-dir "$trial_dir/data" \
         --name "$name" --initial-cluster "$name=$peer" --initial-advertise-peer-urls "$peer" 2>&1 </dev/null) ||
         fail "${etcdutl##*/} snapshot restore: $(printf '%s' "$output" | tail -n 2 | omit_records)" "apply again to take a new snapshot"
     discard_snapshot

@@ -36,7 +36,7 @@ copy_external_data() {
         *) not_tried "the API server's user may not take a snapshot of the external etcd: $(last_line "$output")" ;;
     esac
     take_snapshot || not_tried "$etcd_url gave no snapshot: $(last_line "$output")"
-    output=$(timeout "$((3000 * SLOWNESS))" "$(find_etcdutl "$etcd_bin")" snapshot restore "$snapshot" \
+    output=$(with_timeout 3000 "$(find_etcdutl "$etcd_bin")" snapshot restore "$snapshot" \
         --data-dir "$trial_dir/data" 2>&1 </dev/null) ||
         not_tried "the snapshot of the external etcd cannot be restored: $(last_line "$output" | omit_records)"
     discard_snapshot

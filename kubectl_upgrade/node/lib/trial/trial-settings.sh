@@ -18,6 +18,7 @@ EOF
     # shellcheck disable=SC2016 # the inner shell expands these variables
     run_on_overlay 'timeout -k 1 "$((60 * SLOWNESS))" env -u KUBECONFIG "$@" </dev/null' \
         "$kubeadm" upgrade apply phase "$@" "$version" "--kubeconfig=$trial_dir/kubeconfig"
+    report_timeout "$?" 60 kubeadm
 }
 
 # Upgrade the add-ons of the copy once, and restore the settings that the plan keeps. kubeadm's output is in
