@@ -15,10 +15,10 @@ _MODULES = {
     "Control planes": ("control_plane_access", "certificates", "trials", "restarts", "virtual_ip"),
     "etcd": ("etcd", "etcd_minimum", "external_etcd", "stored_data"),
     "Configuration and manual edits": ("configuration", "manifests", "settings", "reconfiguration"),
-    "Add-ons and admission webhooks": ("add_ons", "coredns", "kube_proxy", "admission", "drained_webhooks"),
+    "Add-ons and admission webhooks": ("add_ons", "network", "coredns", "kube_proxy", "admission", "drained_webhooks"),
     "Drains and workloads": ("drains", "evictions", "single_replicas"),
     "Cluster API and machine-controller": ("machines", "rollouts"),
-    "Operating system updates and reboots": ("updates", "reboots"),
+    "Operating system updates and reboots": ("updates", "reboots", "boot_webhooks"),
     "Earlier runs and rollbacks": ("other_upgrades", "rollback"),
 }
 

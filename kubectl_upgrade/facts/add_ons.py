@@ -26,7 +26,7 @@ CONFIG_MAPS = "/api/v1/namespaces/kube-system/configmaps"
 _KUBE_PROXY = "/apis/apps/v1/namespaces/kube-system/daemonsets/kube-proxy"
 DEPLOYMENTS = "/apis/apps/v1/namespaces/kube-system/deployments"
 # the label by which kubeadm finds the cluster's DNS (phases/addons/dns/dns.go, DeployedDNSAddon)
-_DNS = "k8s-app=kube-dns"
+DNS_LABEL = "k8s-app=kube-dns"
 # constants.KubeProxyConfigMapKey
 _PROXY_KEY, _DNS_KEY = "config.conf", "Corefile"
 
@@ -36,7 +36,7 @@ async def read_add_ons(cluster: Cluster) -> AddOns:
     proxy, dns, deployments = await asyncio.gather(
         if_there(cluster.get(f"{CONFIG_MAPS}/kube-proxy"), "get the ConfigMap kube-proxy"),
         if_there(cluster.get(f"{CONFIG_MAPS}/coredns"), "get the ConfigMap coredns"),
-        if_there(cluster.list(DEPLOYMENTS, labels=_DNS), "list Deployments in kube-system"),
+        if_there(cluster.list(DEPLOYMENTS, labels=DNS_LABEL), "list Deployments in kube-system"),
     )
     text = _value(dns, _DNS_KEY)
     return AddOns(
@@ -181,7 +181,7 @@ def _statements(text: str) -> Iterator[tuple[int, list[str]]]:
     yield depth, []
 
 
-_DAEMON_SETS = "/apis/apps/v1/daemonsets"
+DAEMON_SETS = "/apis/apps/v1/daemonsets"
 # on every object that KubeOne deploys (its pkg/addons)
 _KUBEONE = "kubeone.io/addon"
 # images of network plugins, as their projects publish them
@@ -240,7 +240,7 @@ async def read_unmanaged_add_ons(cluster: Cluster, new_containerd: str = "") -> 
     Raises ApiError when the API does not answer, or refuses to list DaemonSets or kube-system's Deployments.
     """
     found = [
-        *await cluster.list_mapped(_DAEMON_SETS, lambda obj: _Workload.of("DaemonSet", obj)),
+        *await cluster.list_mapped(DAEMON_SETS, lambda obj: _Workload.of("DaemonSet", obj)),
         *await cluster.list_mapped(DEPLOYMENTS, lambda obj: _Workload.of("Deployment", obj)),
     ]
     runtimes = Counter(
@@ -273,6 +273,11 @@ class _Workload:
 
     def __str__(self) -> str:
         return f"{self.kind} {self.name}"
+
+
+def is_network_plugin(daemon_set: Json) -> bool:
+    """Whether it runs the image of a known CNI plugin."""
+    return any(_describe([_Workload.of("DaemonSet", daemon_set)], _NETWORK))
 
 
 def _names_of(image: str, workload: _Workload) -> tuple[str, str]:

@@ -4,17 +4,19 @@ from __future__ import annotations
 
 import asyncio
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import product
 
 from kubectl_upgrade.facts import kubeadm_config, kubelet_config
+from kubectl_upgrade.facts.boot_webhooks import read_boot_webhooks
 from kubectl_upgrade.facts.forbidden import FORBIDDEN, unless_forbidden
 from kubectl_upgrade.facts.webhook_rules import REGISTERED, WEBHOOK_KINDS, Webhook, required_webhooks
-from kubectl_upgrade.facts.webhook_servers import read_served_webhooks
+from kubectl_upgrade.facts.webhook_servers import WebhookReader, read_served_webhooks
 from kubectl_upgrade.model.apiserver import Admission, DryRun, Outcome, RequiredWebhook
 from kubectl_upgrade.model.errors import ApiError, NotFoundError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, RUN_LABEL
+from kubectl_upgrade.model.network import NetworkDaemon
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.world import Cluster, Json
 
@@ -61,7 +63,9 @@ class _Request:
     create: bool = False
 
 
-async def read_admission(cluster: Cluster, kube_system: Json, repository: str, node: str) -> Admission:
+async def read_admission(
+    cluster: Cluster, kube_system: Json, repository: str, node: str, daemons: Sequence[NetworkDaemon] = ()
+) -> Admission:
     """Send seven concurrent dry runs, which store nothing, if the cluster has webhooks, policies, quotas or Pod
     Security levels that might reject the changes.
 
@@ -78,12 +82,14 @@ async def read_admission(cluster: Cluster, kube_system: Json, repository: str, n
         return Admission()
     dry_runs = await asyncio.gather(*(_dry_run(cluster, act) for act in _requests(repository, node)))
     webhooks = [webhook for webhooks in listed.values() for webhook in webhooks]
+    reader = WebhookReader(cluster)
     return Admission(
         dry_runs=tuple(filter(None, dry_runs)),
         configurations=names,
         unlisted=unlisted,
         required=tuple(_required(webhooks)),
-        served=await read_served_webhooks(cluster, webhooks),
+        served=await read_served_webhooks(reader, webhooks),
+        at_boot=await read_boot_webhooks(reader, webhooks, daemons),
     )
 
 

@@ -18,6 +18,7 @@ from kubectl_upgrade.facts.hosts.packages import images_question
 from kubectl_upgrade.facts.machines.membership import objects_of_cluster
 from kubectl_upgrade.facts.machines.read import read_machines
 from kubectl_upgrade.facts.machines.settings import with_settings
+from kubectl_upgrade.facts.network import read_pod_network
 from kubectl_upgrade.facts.nodes import read_nodes_apart
 from kubectl_upgrade.facts.pods import (
     by_namespace,
@@ -27,12 +28,14 @@ from kubectl_upgrade.facts.pods import (
     read_static_pods,
 )
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.model.apiserver import Admission
 from kubectl_upgrade.model.endpoint import may_be_a_node
 from kubectl_upgrade.model.errors import NotFoundError, PreflightError
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.machines import Machines
 from kubectl_upgrade.model.names import NAMESPACE
+from kubectl_upgrade.model.network import PodNetwork
 from kubectl_upgrade.model.nodes import MovingPod, NodeObject, Pdb, nodes_to_drain
 from kubectl_upgrade.model.packages import ImageSeen
 from kubectl_upgrade.model.unknown import NOT_ASKED, Maybe, Unknown
@@ -88,10 +91,9 @@ async def gather(
         read_machines(api),
     )
     machines = await with_settings(api, objects_of_cluster(found, nodes))
-    first = next((node.name for node in nodes if node.control_plane), "")
     # with external etcd there is no member to ask on a control plane
     usual = ("external-etcd" if name == "etcd" and config.etcd == "external" else name for name in ON_CONTROL_PLANES)
-    hosts, (moving, budgets, controllers), admission = await asyncio.gather(
+    hosts, (moving, budgets, controllers), (network, admission) = await asyncio.gather(
         _hosts(
             world,
             in_place(nodes, machines),
@@ -99,7 +101,7 @@ async def gather(
             (*usual, *on_demand),
         ),
         _drains(api, nodes, None if target and machines.replaced(target) else target),
-        read_admission(api, namespace, config.image_repository, first),
+        _network_and_admission(api, nodes, namespace, config.image_repository),
     )
     return Facts(
         uid=namespace["metadata"]["uid"],
@@ -116,6 +118,7 @@ async def gather(
         hosts=hosts,
         client_node=next((one.name for one in nodes if world.runs_on(Machine(one.name, one.internal_ip))), ""),
         add_ons=add_ons,
+        network=network,
         unsigned_kubelets=await read_unsigned_kubelets(api) if kubelet_config.server_tls_bootstrap(kubelets) else (),
         configured={"kubelet-config": kubelet_config.feature_gates(kubelets), **kube_proxy_gates(add_ons)},
         pods=moving,
@@ -251,6 +254,15 @@ async def probe_nodes(world: World, objects: Sequence[NodeObject], facts: Sequen
     }
     machines = [Machine(node.name, node.internal_ip) for node in objects if node.name not in lost]
     return lost | await probe_hosts(world.nodes, machines, facts, world.clock)
+
+
+async def _network_and_admission(
+    api: Cluster, nodes: Sequence[NodeObject], kube_system: Json, repository: str
+) -> tuple[Maybe[PodNetwork], Admission]:
+    network = await read_pod_network(api, nodes)
+    daemons = () if isinstance(network, Unknown) else network.daemons
+    first = next((node.name for node in nodes if node.control_plane), "")
+    return network, await read_admission(api, kube_system, repository, first, daemons)
 
 
 async def _drains(

@@ -24,7 +24,10 @@ class Request(NamedTuple):
 
 
 # kubelets report their new version through the status
-NODE_UPDATES = tuple(Request("UPDATE", "nodes", subresource, scope="Cluster") for subresource in ("", "status"))
+NODE_STATUS = Request("UPDATE", "nodes", "status", scope="Cluster")
+NODE_UPDATES = (Request("UPDATE", "nodes", scope="Cluster"), NODE_STATUS)
+# a kubelet keeps the tokens of its pods in memory
+TOKEN = Request("CREATE", "serviceaccounts", "token")
 LEASE_UPDATE = Request("UPDATE", "leases", group="coordination.k8s.io")
 EVICTION = Request("CREATE", "pods", "eviction")
 POD_DELETION = Request("DELETE", "pods")

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import islice
+from typing import NamedTuple
 
 from kubectl_upgrade.facts import webhook_rules as rules
 from kubectl_upgrade.facts.forbidden import if_there, unless_forbidden
@@ -25,51 +26,65 @@ _ENOUGH_PLACES = 2
 _TO_EVICT = (rules.EVICTION, rules.POD_STATUS)
 
 
-async def read_served_webhooks(cluster: Cluster, webhooks: Iterable[Webhook]) -> tuple[ServedWebhook, ...]:
+async def read_served_webhooks(reader: WebhookReader, webhooks: Iterable[Webhook]) -> tuple[ServedWebhook, ...]:
     """Those that concern drains, and that only have pods which drains evict."""
-    reader = _Reader(cluster)
-    found = [await reader.read(one) for one in webhooks if one.service and one.concerns_drains]
+    found = [await reader.served(one) for one in webhooks if one.service and one.concerns_drains]
     return tuple(filter(None, found))
 
 
+class Servers(NamedTuple):
+    """The Ready endpoints of a Service."""
+
+    pods: Sequence[Json] = ()
+    has_others: bool = False
+    """an endpoint is not a pod; the pods are not read then"""
+
+
 @dataclass(slots=True)
-class _Reader:
+class WebhookReader:
     """Reads each object once, because the webhooks of a policy engine share a Service."""
 
     cluster: Cluster
-    _servers: dict[str, Maybe[Sequence[Json]]] = field(default_factory=dict)
+    _servers: dict[str, Maybe[Servers]] = field(default_factory=dict)
     _namespaces: dict[str, Maybe[Json] | None] = field(default_factory=dict)
     _nodes: Maybe[Sequence[Json]] | None = None
 
-    async def read(self, webhook: Webhook) -> ServedWebhook | None:
-        if webhook.service not in self._servers:
-            self._servers[webhook.service] = await self._read_servers(*webhook.service.split("/"))
-        pods = self._servers[webhook.service]
-        if isinstance(pods, Unknown):
-            return ServedWebhook(name=webhook.name, service=webhook.service, pods=pods, intercepts={})
-        if not pods:
+    async def served(self, webhook: Webhook) -> ServedWebhook | None:
+        """None if no drain can take the webhook down, or if none depends on it."""
+        servers = await self.servers(webhook)
+        if isinstance(servers, Unknown):
+            return ServedWebhook(name=webhook.name, service=webhook.service, pods=servers, intercepts={})
+        pods = servers.pods
+        if not pods or not all(map(must_move, pods)):
             return None
-        if self._nodes is None:
-            listed = self.cluster.list_mapped("/api/v1/nodes", lambda node: node, shape=NodeShape)
-            self._nodes = await unless_forbidden(listed, "list nodes")
-        if isinstance(self._nodes, Unknown):
-            return ServedWebhook(name=webhook.name, service=webhook.service, pods=self._nodes, intercepts={})
-        places = list(islice((one for one in self._nodes if any(may_run_on(pod, one) for pod in pods)), _ENOUGH_PLACES))
+        nodes = await self.nodes()
+        if isinstance(nodes, Unknown):
+            return ServedWebhook(name=webhook.name, service=webhook.service, pods=nodes, intercepts={})
         names = {pod["spec"]["nodeName"] for pod in pods}
-        intercepts = await self._intercepts(webhook, pods, [one for one in self._nodes if _name(one) in names])
+        intercepts = await self._intercepts(webhook, pods, [one for one in nodes if _name(one) in names])
         if not intercepts:
             return None
         return ServedWebhook(
             name=webhook.name,
             service=webhook.service,
             pods=tuple(moving_pod(pod, ()) for pod in pods),
-            places=frozenset(map(_name, places)),
+            places=places_for(pods, nodes),
             tolerates_cordon=any(map(tolerates_cordon, pods)),
             intercepts=intercepts,
         )
 
-    async def _read_servers(self, namespace: str, service: str) -> Maybe[Sequence[Json]]:
-        """The Ready pods behind the Service. Empty if it has an endpoint that no drain removes."""
+    async def nodes(self) -> Maybe[Sequence[Json]]:
+        if self._nodes is None:
+            listed = self.cluster.list_mapped("/api/v1/nodes", lambda node: node, shape=NodeShape)
+            self._nodes = await unless_forbidden(listed, "list nodes")
+        return self._nodes
+
+    async def servers(self, webhook: Webhook) -> Maybe[Servers]:
+        if webhook.service not in self._servers:
+            self._servers[webhook.service] = await self._read_servers(*webhook.service.split("/"))
+        return self._servers[webhook.service]
+
+    async def _read_servers(self, namespace: str, service: str) -> Maybe[Servers]:
         path = f"/apis/discovery.k8s.io/v1/namespaces/{namespace}/endpointslices"
         listed = self.cluster.list(path, labels=f"kubernetes.io/service-name={service}")
         slices = await unless_forbidden(listed, "list endpointslices.discovery.k8s.io")
@@ -77,11 +92,11 @@ class _Reader:
             return slices
         names = set(_ready_targets(slices))
         if not names or "" in names:
-            return ()
+            return Servers(has_others=bool(names))
         path = f"/api/v1/namespaces/{namespace}/pods"
         kept = self.cluster.list_mapped(path, lambda pod: pod if _name(pod) in names else None, fields=UNFINISHED)
         pods = await unless_forbidden(kept, f"list pods in {namespace}")
-        return pods if isinstance(pods, Unknown) or all(map(must_move, pods)) else ()
+        return pods if isinstance(pods, Unknown) else Servers(pods)
 
     async def _intercepts(self, webhook: Webhook, pods: Sequence[Json], nodes: Sequence[Json]) -> dict[Need, bool]:
         own, labels = pods[0]["metadata"]["namespace"], _labels(pods[0])
@@ -101,7 +116,7 @@ class _Reader:
         for need, request, namespace, of_object in requests:
             if found.get(need) or not (webhook.has_rule_for(request) and webhook.selects(of_object)):
                 continue
-            selected = await self._selects_namespace(webhook, namespace)
+            selected = await self.selects_namespace(webhook, namespace)
             if selected is not False:
                 found[need] = selected is True and not webhook.is_conditional
         return found
@@ -120,7 +135,7 @@ class _Reader:
         found = await unless_forbidden(listed, "list pods in all namespaces")
         return () if isinstance(found, Unknown) else sorted(set(found))
 
-    async def _selects_namespace(self, webhook: Webhook, name: str) -> bool | None:
+    async def selects_namespace(self, webhook: Webhook, name: str) -> bool | None:
         """None if that depends on labels that cannot be read. No namespaceSelector excludes a cluster-scoped object."""
         if not name:
             return True
@@ -136,6 +151,12 @@ class _Reader:
                 return None
             labels |= _labels(namespace)
         return selector(raw)(labels)
+
+
+def places_for(pods: Sequence[Json], nodes: Iterable[Json]) -> frozenset[str]:
+    """Up to two nodes on which a replacement of one of these pods may run."""
+    allowed = (_name(node) for node in nodes if any(may_run_on(pod, node) for pod in pods))
+    return frozenset(islice(allowed, _ENOUGH_PLACES))
 
 
 def _ready_targets(slices: Iterable[Json]) -> Iterator[str]:

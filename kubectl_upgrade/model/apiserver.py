@@ -8,7 +8,7 @@ from http import HTTPStatus
 from typing import Literal, TypeAlias
 
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.model.webhooks import ServedWebhook
+from kubectl_upgrade.model.webhooks import BootWebhook, ServedWebhook
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -91,6 +91,7 @@ class Admission:
     """why others could not be listed"""
     required: tuple[RequiredWebhook, ...] = ()
     served: tuple[ServedWebhook, ...] = ()
+    at_boot: tuple[BootWebhook, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

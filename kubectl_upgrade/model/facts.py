@@ -25,6 +25,7 @@ from kubectl_upgrade.model.kubeadm_config import AddOns, KubeadmConfig, behaves_
 from kubectl_upgrade.model.kubelet_config import KubeletConfig
 from kubectl_upgrade.model.machines import Machines
 from kubectl_upgrade.model.names import KUBERNETES_PACKAGES, MANIFESTS_FOLDER
+from kubectl_upgrade.model.network import PodNetwork
 from kubectl_upgrade.model.nodes import MovingPod, NodeObject, Pdb
 from kubectl_upgrade.model.packages import ImageSeen, Offers, Packages, Updates
 from kubectl_upgrade.model.records import Backup, LastOutput, RepairCopy, RunRecord, SavedConfigMaps
@@ -62,6 +63,7 @@ class Facts:
     client_node: str = ""
     """the node on which this command runs, if any"""
     add_ons: Maybe[AddOns] = NOT_ASKED
+    network: Maybe[PodNetwork] = field(default_factory=PodNetwork)
     unsigned_kubelets: Maybe[tuple[str, ...]] = ()
     """nodes whose kubelets wait for a serving certificate, if kubelet-config sets serverTLSBootstrap"""
     config_maps: Maybe[Mapping[str, Maybe[Settings]]] = NOT_ASKED

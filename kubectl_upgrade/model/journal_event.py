@@ -137,6 +137,13 @@ class TargetSkipped(JournalEvent):
     message: str
 
 
+@_event("image-pulled")
+class ImagePulled(JournalEvent):
+    """The target has pulled this image before its drain, so it has to pull it after its reboot too."""
+
+    image: str
+
+
 @_event("step-begins")
 class StepBegins(JournalEvent):
     """The subject of a step's events is its ID."""

@@ -59,6 +59,32 @@ def _other_server(facts: Facts, node: NodeObject, host: HostFacts) -> str:
     return "" if server and server[0] in own else seen.kubelet
 
 
+def makes_kubelets_local(facts: Facts, to: Version) -> bool:
+    """Whether an upgrade to `to` moves the kubelets of control planes from the endpoint to their own API servers."""
+    return to >= _LOCAL_SINCE and not any(_GATE in given.off for given in facts.kubeadm_config.given)
+
+
+def uses_own_api_server(facts: Facts, node: NodeObject, *, is_switched: bool) -> bool | None:
+    """Whether a control plane's kubelet can reach only the API server on its node. None if that is not known.
+
+    `is_switched`: kubeadm will have replaced the endpoint in its kubelet.conf.
+    """
+    if len(facts.control_planes) == 1:
+        return True
+    seen = _seen(facts)[node.name]
+    if isinstance(seen, Unknown) or not (server := host_and_port(seen.kubelet)):
+        return None
+    if seen.kubelet == seen.endpoint and is_switched:
+        return True
+    advertised = (host_and_port(pod.advertised) for pod in facts.static_pods if pod.node == node.name)
+    address, port = next(filter(None, advertised), (node.internal_ip, server[1]))
+    if server[1] != port:
+        return False  # a load balancer, even if it runs on this node
+    if seen.kubelet == seen.endpoint:
+        return seen.own and not seen.virtual_ip
+    return is_one_of(server[0], (node.name, node.internal_ip, address))
+
+
 class Obstacle(NamedTuple):
     """Why kubelets cannot use the endpoint."""
 

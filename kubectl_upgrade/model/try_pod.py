@@ -12,6 +12,8 @@ class PodBaseline:
     namespace: str
     taints: tuple[str, ...] | None
     """IDs of the node's taints; None in the baseline of an earlier release, which did not record them"""
+    network_error: str = ""
+    """what failed first, as in `cannot resolve a name: …`; empty if the pod had a network"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

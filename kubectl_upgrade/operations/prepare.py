@@ -12,10 +12,14 @@ from kubectl_upgrade.engine.handlers.read_once import ObjectsRead
 from kubectl_upgrade.engine.loop.stage import for_each_target
 from kubectl_upgrade.engine.remote.load_guard import LoadGuard
 from kubectl_upgrade.engine.run_state.events import Note, StepBegins, StepEnds, StepSays, Watch
-from kubectl_upgrade.engine.run_state.retry import run_limited
+from kubectl_upgrade.engine.run_state.retry import retry_api, run_limited
 from kubectl_upgrade.engine.run_state.run import Stop
+from kubectl_upgrade.engine.try_pod.network import network_warnings
+from kubectl_upgrade.engine.try_pod.pod_start import PodStart
 from kubectl_upgrade.engine.try_pod.runner import PodTestRunner
 from kubectl_upgrade.engine.try_pod.scheduling import PodScheduling, delete_test_pods
+from kubectl_upgrade.facts.network import read_pod_network
+from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.forecast.result import Forecast
 from kubectl_upgrade.model.errors import StoppedError, UpgradeError
 from kubectl_upgrade.model.inventory import ControlPlane
@@ -63,6 +67,8 @@ class Preparation:
     """id of a trial that has passed → what the upgrade will change on its node"""
     read: ObjectsRead = field(default_factory=ObjectsRead)
     guard: LoadGuard = field(default_factory=LoadGuard)
+    test_pods: dict[str, PodStart] = field(default_factory=dict)
+    """by node name"""
 
     async def prepare(self) -> None:
         """Prepare all nodes, also after one has failed, but no further control plane node after one was overloaded.
@@ -80,6 +86,14 @@ class Preparation:
         await delete_test_pods(
             self.world.cluster, self.world.clock, lambda line: self.watch(Note(line)), PREPARE_RUN_ID[:8]
         )
+        await self._report_network()
+
+    async def _report_network(self) -> None:
+        if any(start.network_error for start in self.test_pods.values()):
+            cluster = self.world.cluster
+            nodes = await retry_api(self.world.clock, partial(read_nodes, cluster))
+            for warning in network_warnings(self.test_pods, await read_pod_network(cluster, nodes)):
+                self.watch(Note(warning))
 
     async def _check_last_node(self) -> None:
         """Blame the control plane node that was loaded last, if it has not recovered."""
@@ -161,6 +175,7 @@ class Preparation:
             ),
             act=lambda action: opened.act(step_id, action, progress),
             last=opened.last_attempt(step_id),
+            on_start=lambda start: self.test_pods.update({opened.machine.name: start}),
         )
 
     def _progress(self, step_id: StepId, line: str) -> None:

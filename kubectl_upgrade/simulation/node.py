@@ -286,6 +286,8 @@ class Node(NodeWithHelper):
     """what the package manager reports while one restart has replaced only the binary"""
     kept_server: bool = False
     """has the run saved the server in kubelet.conf, to restore it later?"""
+    pull_error: str = ""
+    """why a test pod with `imagePullPolicy: Always` does not start here"""
     pod_network_faults: dict[str, str] = field(default_factory=dict)
     """what a new pod cannot do here (`pod`: start, `service`, `dns`) → the error"""
     pod_baseline: dict[str, str] | None = None

@@ -126,6 +126,13 @@ def set_unschedulable(obj: Json) -> None:
     obj["status"] = {"phase": "Pending", "conditions": [{"type": "PodScheduled", "status": "False", **why}]}
 
 
+def set_pull_failed(obj: Json, message: str) -> None:
+    """Set a pod's status: its image could not be pulled."""
+    set_running(obj, running=False)
+    state = {"waiting": {"reason": "ErrImagePull", "message": message}}
+    obj["status"] = {**obj["status"], "containerStatuses": [{**obj["status"]["containerStatuses"][0], "state": state}]}
+
+
 def set_crash_looping(obj: Json) -> None:
     """Set a pod's status: its container has crashed several times."""
     set_running(obj, running=False)

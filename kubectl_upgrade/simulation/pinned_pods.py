@@ -26,7 +26,14 @@ def schedule_pinned(cluster: ModelCluster, pod: Json) -> None:
         cluster.later(_RETRY_SECONDS, lambda: schedule_pinned(cluster, pod))
     else:
         cluster.store.bind(pod, name)
-        in_sandbox(cluster, pod, lambda: objects.set_running(pod, running=True))
+        in_sandbox(cluster, pod, lambda: _start(pod, cluster.nodes[name].pull_error))
+
+
+def _start(pod: Json, pull_error: str) -> None:
+    if pull_error and pod["spec"]["containers"][0].get("imagePullPolicy") == "Always":
+        objects.set_pull_failed(pod, pull_error)
+    else:
+        objects.set_running(pod, running=True)
 
 
 def _rejection(cluster: ModelCluster, name: str, tolerations: list[Json]) -> str:

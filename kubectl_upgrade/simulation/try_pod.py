@@ -21,8 +21,10 @@ _TRIED = Tag.TRIED.line("a test pod got an IP address")
 
 def fact(_: ModelCluster, node: Node) -> list[str]:
     """The output of the fact pod-test."""
-    baseline = [] if node.pod_baseline is None else [f"pod {node.pod_baseline.get('pod', 'ok')}", *node.pod_placement]
-    return ["image registry.k8s.io/pause:3.10", *baseline]
+    lines = ["image registry.k8s.io/pause:3.10"]
+    if node.pod_baseline is not None:
+        lines += [*(f"{part} {node.pod_baseline.get(part, 'ok')}" for part in _PARTS), *node.pod_placement]
+    return lines
 
 
 async def take_pod_baseline(action: Action, outcome: str = "", *details: str) -> None:

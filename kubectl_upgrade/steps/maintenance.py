@@ -23,10 +23,11 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.wait_limit import WaitLimit
 from kubectl_upgrade.steps.api_objects import read_node
 from kubectl_upgrade.steps.base import SHOWN, Action, Step, StepContext, step
-from kubectl_upgrade.steps.effects import Effects, Site, command, packages
+from kubectl_upgrade.steps.effects import Effects, Site, command, other, packages
 from kubectl_upgrade.steps.effects.restart import before_stop
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.targets import NodeTarget, machine
+from kubectl_upgrade.steps.try_pod import TEST_POD
 from kubectl_upgrade.world import Json
 
 Take: TypeAlias = Literal["security", "all"]
@@ -115,6 +116,8 @@ class RebootNode(RebootStep):
         if site.is_control_plane:
             yield from before_stop(site.configuration)
         yield command("systemctl reboot", "if needed" if self.when == "needed" else "")
+        yield TEST_POD
+        yield other("pulls the pause image for a test pod, before the drain and after the reboot")
 
 
 @step(
@@ -131,8 +134,8 @@ class RebootNode(RebootStep):
 class WaitMachine(Step):
     """Wait until the Node has become Ready after its last boot, its clock is correct, and its kubelet has reported the
     status of its pods. On a control plane, also wait for the node's API server to be ready. The health gate then waits
-    for the DaemonSet pods, static pods, CSI drivers and devices that the node had before the run. The step warns if the
-    node still needs a reboot.
+    for the DaemonSet pods, static pods, CSI drivers and devices that the node had before the run. If the node could
+    pull an image before its drain, a test pod has to pull it again. The step warns if the node still needs a reboot.
     """
 
     timeout_seconds: Seconds = field(default=300, metadata=SHOWN)

@@ -14,7 +14,7 @@ from kubectl_upgrade.steps.targets import NodeTarget, Worker
 _UNDO = "not needed: the step deletes its pod, and the end of the run deletes the pod of an interrupted step"
 # how long the action may take beyond its waits for the pod
 _SPARE_SECONDS = 300
-_TEST_POD = api("{create,delete}", "pods", "*/upgrade-cp-try-pod-*")
+TEST_POD = api("{create,delete}", "pods", "*/upgrade-cp-try-pod-*")
 
 
 @step(
@@ -30,21 +30,21 @@ _TEST_POD = api("{create,delete}", "pods", "*/upgrade-cp-try-pod-*")
 )
 class TakePodBaseline(Step):
     """Before anything changes, run the test pod of try-pod on each worker, and record on the node which parts of the
-    test pass. A part that already fails, for example because of a NetworkPolicy, is skipped later and does not stop the
-    run. Control planes record nothing.
+    test pass. A part that already fails, for example because of a NetworkPolicy, is reported now and skipped later.
+    Control planes record nothing.
     """
 
     required: bool = False
-    """stop before the first change if the plan drains, and the pod was scheduled but did not start on every node that
-    would receive evicted pods. Control planes among those nodes run the pod if no worker has started it. Without this
-    field, or with `--waive 'take-pod-baseline=REASON@until=YYYY-MM-DD'`, the run only warns
+    """stop before the first change if the plan drains, and no node that would receive evicted pods starts the pod or
+    has a pod network. Control planes among those nodes run the pod if it has worked on no worker. Without this field,
+    in a rollback, or with `--waive 'take-pod-baseline=REASON@until=YYYY-MM-DD'`, the run only warns
     """
 
     def effects(self, site: Site) -> Effects:
         if not site.is_control_plane:
-            yield _TEST_POD
+            yield TEST_POD
         elif self.required:
-            yield from only("if no worker starts the test pod", _TEST_POD)
+            yield from only("if no worker starts the test pod", TEST_POD)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action | None:
         return Action(self.NAME, (), _SPARE_SECONDS) if isinstance(target, Worker) else None
@@ -79,7 +79,7 @@ class TryPod(Step):
     """the plan is rejected if a later step of the hop changes the worker's software"""
 
     def effects(self, site: Site) -> Effects:
-        return () if site.is_control_plane else (_TEST_POD,)
+        return () if site.is_control_plane else (TEST_POD,)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action | None:
         if not isinstance(target, Worker):

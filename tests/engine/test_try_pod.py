@@ -152,7 +152,7 @@ async def test_what_did_not_work_before_is_left_out_and_named(operator: Operator
     break_workers(operator, "service", "timed out")
     history = await operator.apply(await operator.plan())
     assert [one.nodes for one in skipped_trials(history.not_tried) if one.step == "try-pod"] == [tuple(WORKERS)]
-    assert notes(operator) == [
+    assert notes(operator)[1:] == [
         f"{name}: try-pod skipped reaching a Service, which did not work in the baseline: timed out"
         for name in WORKERS[:3]
     ]

@@ -101,6 +101,13 @@ def read_fact(worker: Machine):
     return worker.fact("pod-test")
 
 
+def read_baseline(worker: Machine):
+    run = "0123456789abcdef" * 2
+    worker.write("/var/lib/upgrade-cp/fence", f"{run} 1 {run[:16]}\n")
+    worker.write(f"/var/lib/upgrade-cp/keep-{run}/pod-baseline", worker.file(f"{KEEP}/pod-baseline").read_text())
+    return read_fact(worker).baseline
+
+
 def try_pod(worker: Machine) -> Result:
     return worker.act("try-pod", "60", *POD)
 
@@ -111,10 +118,7 @@ def test_a_healthy_node_passes(healthy: Machine) -> None:
 
 def test_the_fact_reports_the_image_and_the_baseline_of_the_run(healthy: Machine) -> None:
     assert read_fact(healthy) == PodTest(image="mirror.test:5000/pause:3.10", baseline=None)
-    run = "0123456789abcdef" * 2
-    healthy.write("/var/lib/upgrade-cp/fence", f"{run} 1 {run[:16]}\n")
-    healthy.write(f"/var/lib/upgrade-cp/keep-{run}/pod-baseline", healthy.file(f"{KEEP}/pod-baseline").read_text())
-    assert read_fact(healthy).baseline == PodBaseline(namespace="upgrade-cp-test-pods", taints=("3f1c0a9be472",))
+    assert read_baseline(healthy) == PodBaseline(namespace="upgrade-cp-test-pods", taints=("3f1c0a9be472",))
 
 
 def test_an_unschedulable_pod_fails(healthy: Machine) -> None:
@@ -162,6 +166,7 @@ def test_a_policy_that_denies_all_traffic_leaves_only_the_address(worker: Machin
     service, dns, tried = passed.text.splitlines()
     assert service.endswith("a Service, which did not work in the baseline: curl: (28) Connection timed out")
     assert (dns.startswith("Not tried: resolving a name, which"), tried) == (True, PASSED)
+    assert read_baseline(worker).network_error.endswith("kubernetes: curl: (28) Connection timed out")
 
 
 def test_a_pod_that_did_not_start_in_the_baseline_is_not_started_again(worker: Machine) -> None:

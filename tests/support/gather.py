@@ -27,6 +27,7 @@ ADMISSION = [
     f"{REGISTERED}beta1/mutatingadmissionpolicybindings",
     f"{KUBE_SYSTEM}/resourcequotas",
 ]
+DAEMON_SETS = "/apis/apps/v1/daemonsets"
 NODES = "/api/v1/nodes"
 REQUESTS = "/apis/certificates.k8s.io/v1/certificatesigningrequests"
 FIELDS = {
@@ -98,7 +99,7 @@ class FakeCluster:
     """served once: a second request for the same list fails the test"""
 
     def __post_init__(self) -> None:
-        self.collections = {path: [] for path in (PODS, BUDGETS, *ADMISSION)} | self.collections
+        self.collections = {path: [] for path in (PODS, BUDGETS, DAEMON_SETS, *ADMISSION)} | self.collections
         proxy = {"name": "kube-proxy", "image": "registry.k8s.io/kube-proxy:v1.34.3@sha256:00"}
         self.objects = {
             KUBE_SYSTEM: {"metadata": {"uid": "6f1c", "name": "kube-system"}},
@@ -140,6 +141,8 @@ class FakeCluster:
         labels: str = "",
         fields: str = "",
     ) -> tuple[T, ...]:
+        if (path, labels) == (f"{KUBE_SYSTEM}/pods", "k8s-app=kube-dns"):
+            return ()
         assert labels == ""
         assert fields == FIELDS.get(path, "")
         if path in self.forbidden:

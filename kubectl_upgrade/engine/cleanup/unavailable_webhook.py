@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import json
-import shlex
 from collections.abc import Sequence
 
 from kubectl_upgrade.engine.run_state.retry import GENERAL_FIX
 from kubectl_upgrade.facts.admission import failed_webhook, read_required_webhooks
-from kubectl_upgrade.facts.webhook_rules import Request, Webhook
+from kubectl_upgrade.facts.webhook_rules import TOKEN, Webhook
 from kubectl_upgrade.model.errors import AccessError, ApiError, StepError, UpgradeError
+from kubectl_upgrade.model.webhooks import policy_patches
 from kubectl_upgrade.world import Cluster
 
 
@@ -47,15 +46,9 @@ async def add_way_out(cluster: Cluster, error: UpgradeError, command: str) -> No
 
 def _is_needed(webhook: Webhook) -> bool:
     """Whether a drain, or the start of a pod after a reboot, depends on it."""
-    return webhook.concerns_drains or webhook.has_rule_for(Request("CREATE", "serviceaccounts", "token"))
+    return webhook.concerns_drains or webhook.has_rule_for(TOKEN)
 
 
 def _patches(webhooks: Sequence[Webhook], policy: str) -> str:
-    """A strategic merge patch for each configuration. No webhook is called for these objects."""
-    entries: dict[str, list[dict[str, str]]] = {}
-    for one in webhooks:
-        entries.setdefault(one.configuration, []).append({"name": one.name, "failurePolicy": policy})
-    return "\n".join(
-        "  " + shlex.join(("kubectl", "patch", name, "-p", json.dumps({"webhooks": found}, separators=(",", ":"))))
-        for name, found in entries.items()
-    )
+    commands = policy_patches(((one.configuration, one.name) for one in webhooks), policy)
+    return "\n".join(f"  {command}" for command in commands)

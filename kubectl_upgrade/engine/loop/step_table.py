@@ -26,6 +26,7 @@ from kubectl_upgrade.engine.handlers.trials import recover_differences, run_tria
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.engine.try_pod.in_run import run_pod_baseline, run_pod_test, skips_pod_baseline, skips_pod_test
 from kubectl_upgrade.engine.try_pod.precondition import require_pods_to_start
+from kubectl_upgrade.engine.try_pod.pulls import require_pull_after_boot, take_pull_baseline
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import TryControlPlane, TryKubelet
@@ -80,10 +81,12 @@ STEP_TABLE: tuple[Handling[Any], ...] = (
     Handling(Hook, skip=has_run, run=run_planned_hook, diagnostics=False),
     Handling(BeforeDrain, before=require_drain_allowed),
     Handling(DrainNode, around=returning_to_service),
+    Handling(DrainNode, before=take_pull_baseline),
     Handling(DrainNode, before=confirm_images, around=turn_to_drain),
     Handling(UncordonNode, after=end_turn),
     Handling(RebootStep, before=announce_own_reboot),
     Handling(WaitMachine, after=require_health_after_boot),
+    Handling(WaitMachine, after=require_pull_after_boot),
     Handling(WaitControlPlane, run=wait_for_control_plane),
     Handling(WaitEtcd, run=wait_for_etcd),
     Handling((AllowEtcdDowngrade, RestoreManifests, RestoreControlPlane), before_stage=require_older_kubelets),

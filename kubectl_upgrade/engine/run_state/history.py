@@ -60,6 +60,8 @@ class JournalState:
     """targets that count as done because their Node was deleted"""
     skipped: dict[str, str] = field(default_factory=dict)
     """target → why it could not be drained and was skipped"""
+    pulled_images: dict[str, str] = field(default_factory=dict)
+    """target → the image that it could pull before its reboot"""
     not_tried: dict[str, list[str]] = field(default_factory=dict)
     """id of a finished step → why it skipped its trial or forecast, if it did; also the nodes of an empty soak"""
     compared: set[str] = field(default_factory=set)
@@ -154,6 +156,8 @@ class JournalState:
                 self._target_done(target, event.between)
                 if event.left:
                     self.left.add(target)
+            case journal_event.ImagePulled():
+                self.pulled_images[target] = event.image
             case journal_event.TargetSkipped():
                 self._leave(TargetId.parse(target))
                 self.skipped[target] = event.message

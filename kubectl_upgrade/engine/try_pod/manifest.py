@@ -9,11 +9,13 @@ from kubectl_upgrade.model.names import HARMLESS_TAINTS, TEST_POD_LABEL
 from kubectl_upgrade.world import Json
 
 NAME_PREFIX = "upgrade-cp-try-pod"
+CONTAINER = "pause"
 
 
-def pod_name(short_run_id: str, node: str) -> str:
+def pod_name(short_run_id: str, node: str, pulls_for: str = "") -> str:
     """The same for every attempt of a run, so that a resumed run finds the pod."""
-    return f"{NAME_PREFIX}-{short_run_id}-{_short_hash(node)}"
+    purpose = f"{node} {pulls_for}" if pulls_for else node
+    return f"{NAME_PREFIX}-{short_run_id}-{_short_hash(purpose)}"
 
 
 def blocking_taints(node: Json) -> list[Json]:
@@ -33,14 +35,24 @@ def taint_id(taint: Json) -> str:
 
 
 def pod_manifest(  # noqa: PLR0913 - everything that differs between test pods
-    *, short_run_id: str, node: str, namespace: str, image: str, tolerated: Sequence[Json], lifetime_seconds: int
+    *,
+    short_run_id: str,
+    node: str,
+    namespace: str,
+    image: str,
+    tolerated: Sequence[Json],
+    lifetime_seconds: int,
+    pulls_for: str = "",
 ) -> Json:
-    """A pod that meets the `restricted` Pod Security Standard, and that kube-scheduler can only place on this node."""
+    """A pod that meets the `restricted` Pod Security Standard, and that kube-scheduler can only place on this node.
+
+    With `pulls_for`, it pulls its image. That names the node under test, because several may compare with this one.
+    """
     on_node = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": [node]}]}
     container = {
-        "name": "pause",
+        "name": CONTAINER,
         "image": image,
-        "imagePullPolicy": "Never",
+        "imagePullPolicy": "Always" if pulls_for else "Never",
         # node/lib/trial/test-pod.sh tells the container from the sandbox by this variable
         "env": [{"name": "UPGRADE_CP_TRY_POD", "value": "yes"}],
         # Zero requests fit on any node. Quotas and policies often require all four values.
@@ -55,7 +67,7 @@ def pod_manifest(  # noqa: PLR0913 - everything that differs between test pods
         "apiVersion": "v1",
         "kind": "Pod",
         "metadata": {
-            "name": pod_name(short_run_id, node),
+            "name": pod_name(short_run_id, node, pulls_for),
             "namespace": namespace,
             "labels": {
                 "app.kubernetes.io/name": "try-pod",

@@ -13,8 +13,8 @@ from kubectl_upgrade.engine.remote.step_journal import StepJournal, StepResult
 from kubectl_upgrade.engine.resume.past_actions import PastActions
 from kubectl_upgrade.engine.run_state.retry import run_limited, until
 from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.engine.try_pod.api_pod import sandbox_image, scheduled_pod
 from kubectl_upgrade.engine.try_pod.in_run import run_pod_baseline
-from kubectl_upgrade.engine.try_pod.manifest import blocking_taints, pod_manifest
 from kubectl_upgrade.engine.try_pod.pod_start import PodStart, PodStarts, read_start
 from kubectl_upgrade.engine.try_pod.scheduling import (
     BASELINE_SCHEDULING_SECONDS,
@@ -29,6 +29,7 @@ from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.model.try_pod import PodTest
+from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import PARALLEL
 from kubectl_upgrade.planfile.targets import StageTarget
 from kubectl_upgrade.steps.targets import Worker, machine
@@ -36,11 +37,10 @@ from kubectl_upgrade.steps.try_pod import TakePodBaseline
 
 # a control plane gets only one pod, and the client does not know how slow the machine is
 _START_SECONDS = 180
-_LIFETIME_SECONDS = 300
 
 
 async def check_earlier_baselines(run: Run, workers: Sequence[StageTarget]) -> None:
-    """Read the baselines of earlier applies, and repeat those without a pod: the cause may have been repaired since."""
+    """Read the baselines of earlier applies, and repeat those that failed: the cause may have been repaired since."""
     starts, history = run.state(PodStarts).by_node, run.history
     begun = (one for one in workers if str(one) in history.targets_begun or str(one) in history.targets_done)
     earlier = [one for one in begun if one.target.name not in starts and str(one) not in history.left]
@@ -51,10 +51,10 @@ async def check_earlier_baselines(run: Run, workers: Sequence[StageTarget]) -> N
     for name, host in (await probe_hosts(run.world.nodes, machines, ("pod-test",))).items():
         if not isinstance(host, HostFacts) or not isinstance(host.pod_test, PodTest):
             starts[name] = PodStart("untested")
-        elif host.pod_test.baseline is not None:
+        elif host.pod_test.baseline is not None and not host.pod_test.baseline.network_error:
             starts[name] = PodStart("started")
-    without_pod = [one for one in earlier if one.target.name not in starts]
-    await run_limited(partial(take_baseline, run), without_pod, earlier[0].stage.at_once or PARALLEL)
+    failed = [one for one in earlier if one.target.name not in starts]
+    await run_limited(partial(take_baseline, run), failed, earlier[0].stage.at_once or PARALLEL)
 
 
 async def take_baseline(run: Run, worker: StageTarget) -> None:
@@ -83,33 +83,16 @@ async def take_baseline(run: Run, worker: StageTarget) -> None:
 
 async def try_control_plane(run: Run, node: ControlPlane) -> None:
     """Start a test pod on a control plane that takes evicted pods. It needs no baseline, so the API is enough."""
-    host = (await probe_hosts(run.world.nodes, [machine(node)], ("pod-test",)))[node.name]
-    if not isinstance(host, HostFacts) or not isinstance(host.pod_test, PodTest):
+    image = await sandbox_image(run, node)
+    if isinstance(image, Unknown):
         return
     run.note(f"{node.name} will receive evicted pods: waiting up to {_START_SECONDS} s for a test pod there")
-    scheduling = PodScheduling(
-        cluster=run.cluster,
-        clock=run.world.clock,
-        short_run_id=run.short_id,
-        node=node.name,
-        progress=lambda line: run.notify_once(f"{node.name}: {line}"),
-    )
-    namespace = await scheduling.choose_namespace()
-    manifest = pod_manifest(
-        short_run_id=run.short_id,
-        node=node.name,
-        namespace=namespace,
-        image=host.pod_test.image,
-        tolerated=blocking_taints(await scheduling.read_node()),
-        lifetime_seconds=_LIFETIME_SECONDS,
-    )
     try:
-        await scheduling.schedule(manifest, BASELINE_SCHEDULING_SECONDS)
-        start = await _await_start(run, scheduling, namespace)
+        async with scheduled_pod(run, node.name, image, BASELINE_SCHEDULING_SECONDS) as (scheduling, namespace):
+            start = await _await_start(run, scheduling, namespace)
     except (NoPodError, UnschedulableError) as error:
         start = PodStart.prevented_by(error)
     run.state(PodStarts).by_node[node.name] = start
-    await scheduling.delete(namespace)
 
 
 async def _await_start(run: Run, scheduling: PodScheduling, namespace: str) -> PodStart:

@@ -32,6 +32,10 @@ class PodStart:
     """explains a failure if the pod has no Warning event"""
     pod: AwaitedPod | None = None
     """the pod that has failed; its events outlive it"""
+    has_network: bool = False
+    """in this apply, the pod has reached a Service and resolved a name"""
+    network_error: str = ""
+    """as in PodBaseline"""
 
     @staticmethod
     def prevented_by(error: NoPodError | UnschedulableError) -> PodStart:

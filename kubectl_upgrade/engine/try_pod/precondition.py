@@ -1,55 +1,133 @@
-"""Stops a run before its first change if the pods that its drains evict could not start anywhere."""
+"""Stops a run before its first change if the pods that its drains evict could not start, or would have no network."""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+from functools import partial
 
 from kubectl_upgrade.causes.last_warning import last_warnings
-from kubectl_upgrade.engine.run_state.retry import run_limited
+from kubectl_upgrade.engine.run_state.retry import run_limited, until
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.engine.try_pod.more_tests import check_earlier_baselines, take_baseline, try_control_plane
+from kubectl_upgrade.engine.try_pod.network import by_node, network_warnings, without_network
 from kubectl_upgrade.engine.try_pod.pod_start import PodStart, PodStarts
-from kubectl_upgrade.model.errors import ApiError, PreflightError
+from kubectl_upgrade.facts.network import read_pod_network
+from kubectl_upgrade.model.errors import ApiError, PreflightError, StepError
 from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.model.network import PodNetwork
 from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.text import some_of, visible
+from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.planfile.plan import PARALLEL, Hop, Plan, Stage
-from kubectl_upgrade.planfile.targets import StageTarget, targets_of
+from kubectl_upgrade.planfile.targets import StageTarget, stages_of, targets_of
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.steps.try_pod import TakePodBaseline
 
 # so many nodes get a second pod before the run stops, and so many errors are quoted
 _FEW = 3
+# a network pod may only be restarting
+_NETWORK_SECONDS, _NETWORK_EVERY_SECONDS = 60, 5
+
+
+@dataclass(slots=True)
+class _Receivers:
+    """The nodes that would receive evicted pods, and what is known about them."""
+
+    run: Run
+    nodes: Sequence[NodeObject]
+    names: Sequence[str]
+    starts: dict[str, PodStart]
+    network: Maybe[PodNetwork] = field(init=False)
+
+    async def read_network(self) -> None:
+        self.network = await self.run.api(lambda: read_pod_network(self.run.world.cluster, self.nodes))
+
+    def disconnected(self) -> dict[str, str]:
+        return without_network(self.starts, self.network, self.names)
+
+    def broken(self) -> list[str]:
+        disconnected = self.disconnected()
+        return [name for name in self.names if name in disconnected or self._result(name) == "failed"]
+
+    def usable(self) -> list[str]:
+        """Those that may work. A full node receives no pods, so it proves nothing either way."""
+        broken = set(self.broken())
+        return [name for name in self.names if name not in broken and self._result(name) != "full"]
+
+    def obstacle(self) -> str:
+        """Why the pods of some drain would have nowhere to run; empty if they have."""
+        usable, disconnected = self.usable(), self.disconnected()
+        if not usable and disconnected:
+            return "no node that would receive evicted pods has a working pod network"
+        if not usable and self.broken():
+            return "no node that would receive evicted pods can start a pod"
+        if len(usable) == 1 and disconnected and _is_drained(self.run.plan, usable[0]):
+            return f"no node that would receive the pods of {usable[0]} has a working pod network"
+        return ""
+
+    async def errors(self, names: Collection[str]) -> str:
+        failed = [name for name in names if self._result(name) == "failed"]
+        pods = {name: pod for name in failed[:_FEW] if (pod := self.starts[name].pod)}
+        try:
+            warnings = await last_warnings(self.run.world.cluster, list(pods.values()))
+        except ApiError:
+            warnings = {}
+        of_pod = {name: warnings.get(pod) or visible(self.starts[name].why) for name, pod in pods.items()}
+        of_network = without_network(self.starts, self.network, names)
+        return by_node({name: "; ".join(filter(None, (of_network.get(name), of_pod.get(name)))) for name in names})
+
+    def _result(self, name: str) -> str:
+        return self.starts[name].result if name in self.starts else "untested"
 
 
 async def require_pods_to_start(run: Run, hop: Hop, stage: Stage) -> None:
-    """Follows the stage with take-pod-baseline. Raises PreflightError, or warns of the nodes that start no pod."""
+    """Follows the stage with take-pod-baseline. Raises PreflightError, or warns of the nodes on which pods fail."""
     if run.history.changed_nodes(run.plan):
         return  # a partial upgrade would be worse than continuing
     starts = run.state(PodStarts).by_node
-    targets = [StageTarget(hop, stage, target) for target in targets_of(run.plan, hop, stage)]
-    workers = [one for one in targets if isinstance(one.target, Worker)]
-    await check_earlier_baselines(run, workers)
-    if workers and not _failed(starts, starts):
+    targets = {target.name: StageTarget(hop, stage, target) for target in targets_of(run.plan, hop, stage)}
+    workers = {name: one for name, one in targets.items() if isinstance(one.target, Worker)}
+    await check_earlier_baselines(run, list(workers.values()))
+    if workers and all(name in starts and starts[name].has_network for name in workers):
         return
-    receivers = _receivers(await run.api(run.node_list.fresh))
-    excuse = _why_not_required(run.plan, stage)
-    if not excuse:
-        await _test_further(run, targets, receivers)
-    if run.plan.steps_of(DrainNode) and _none_starts(starts, receivers):
-        what = f"no node that would receive evicted pods can start a pod:\n{await _errors(run, receivers)}"
+    nodes = await run.api(run.node_list.fresh)
+    receivers = _Receivers(run, nodes, _receivers(nodes), starts)
+    await receivers.read_network()
+    excuse, at_once = _why_not_required(run.plan, stage), stage.at_once or PARALLEL
+    if not excuse and (receivers.broken() or _failed(starts) or not workers):
+        await _test_the_rest(receivers, targets, at_once)
+        await _test_again(receivers, workers, at_once)
+    if run.plan.steps_of(DrainNode) and (obstacle := receivers.obstacle()):
+        what = f"{obstacle}:\n{await receivers.errors(receivers.broken())}"
         if not excuse:
-            raise PreflightError(f"nothing was changed, because {what}", fix=_way_out(run.plan))
+            raise PreflightError(f"nothing was changed, because {what}", fix=_way_out(receivers))
         run.note(f"warning: continuing because {excuse}, although {what}")
-    elif _failed(starts, starts):
-        errors = await _errors(run, starts)
+        return
+    if failed := _failed(starts):
+        errors = await receivers.errors(failed)
         run.note(f"warning: new pods do not start on these nodes, so their test pod will be skipped:\n{errors}")
+    for warning in network_warnings(starts, receivers.network):
+        run.note(warning)
+
+
+def _failed(starts: Mapping[str, PodStart]) -> list[str]:
+    return [name for name, start in starts.items() if start.result == "failed"]
+
+
+def _is_drained(plan: Plan, name: str) -> bool:
+    return any(
+        one.name == name for _, stage, targets in stages_of(plan) if stage.steps_of(DrainNode) for one in targets
+    )
 
 
 def _why_not_required(plan: Plan, stage: Stage) -> str:
     if not plan.steps_of(DrainNode):
         return "the plan drains no node"
+    if plan.is_rollback:
+        return "the plan is a rollback"
     if any(waiver.check == TakePodBaseline.NAME for waiver in plan.waivers):
         return f"{TakePodBaseline.NAME} is waived"
     return "" if stage.steps_of(TakePodBaseline)[0].required else "the plan does not require the test"
@@ -63,56 +141,57 @@ def _receivers(nodes: Sequence[NodeObject]) -> list[str]:
     return [node.name for node in untainted or workers or schedulable]
 
 
-async def _test_further(run: Run, targets: Sequence[StageTarget], receivers: Sequence[str]) -> None:
-    """Until a pod starts, test the receivers that have no result, such as control planes and the workers that `--only`
-    has left out. Then give a few nodes a second pod, because one may fail by chance.
+async def _test_the_rest(receivers: _Receivers, targets: Mapping[str, StageTarget], at_once: int) -> None:
+    """Until a pod works, test the receivers that have no result, such as control planes and the workers that `--only`
+    has left out.
     """
-    starts, by_name = run.state(PodStarts).by_node, {one.target.name: one for one in targets}
-    if not by_name.keys() >= {*receivers}:
-        return  # a node outside the plan may be able to start pods
-    may_stop = all(starts[name].result in {"failed", "full"} for name in receivers if name in starts)
+    run, starts = receivers.run, receivers.starts
 
     async def test(name: str) -> None:
-        nonlocal may_stop
-        if may_stop:
-            run.raise_if_stopped()
-            target = by_name[name].target
-            if isinstance(target, ControlPlane):
-                await try_control_plane(run, target)
-            else:
-                await take_baseline(run, by_name[name])
-            if name not in starts or starts[name].result not in {"failed", "full"}:
-                may_stop = False
+        # a node outside the plan may be able to start pods
+        if any(one in starts or one not in targets for one in receivers.usable()):
+            return
+        run.raise_if_stopped()
+        target = targets[name].target
+        if isinstance(target, ControlPlane):
+            await try_control_plane(run, target)
+        else:
+            await take_baseline(run, targets[name])
+        starts.setdefault(name, PodStart("untested"))
 
-    await run_limited(test, [name for name in receivers if name not in starts], targets[0].stage.at_once or PARALLEL)
-    failed_workers = [name for name in _failed(starts, receivers) if isinstance(by_name[name].target, Worker)]
-    await run_limited(test, failed_workers[:_FEW])
+    await run_limited(test, [name for name in receivers.names if name in targets and name not in starts], at_once)
 
 
-def _failed(starts: Mapping[str, PodStart], names: Collection[str]) -> list[str]:
-    return [name for name in names if name in starts and starts[name].result == "failed"]
+async def _test_again(receivers: _Receivers, workers: Mapping[str, StageTarget], at_once: int) -> None:
+    """Before the run stops, give a few workers a second pod, and the network pods some time."""
+    run = receivers.run
+    if not receivers.obstacle():
+        return
+    second = [workers[name] for name in receivers.broken() if name in workers]
+    await run_limited(partial(take_baseline, run), second[:_FEW])
+    before = receivers.disconnected()
+    if not (before and receivers.obstacle()):
+        return
+    run.note(f"waiting up to {_NETWORK_SECONDS} s for network pods:\n{by_node(before)}")
+
+    async def unready() -> str | None:
+        run.raise_if_stopped()
+        await receivers.read_network()
+        return "they are not Ready" if receivers.disconnected() else None
+
+    with suppress(StepError):
+        await until(run.world.clock, "network pods", _NETWORK_SECONDS, unready, every_seconds=_NETWORK_EVERY_SECONDS)
+    left = receivers.disconnected()
+    if recovered := [workers[name] for name in before if name in workers and name not in left]:
+        await run_limited(partial(take_baseline, run), recovered, at_once)
+        await receivers.read_network()  # a crash-looping pod is Ready for a moment
 
 
-def _none_starts(starts: Mapping[str, PodStart], receivers: Collection[str]) -> bool:
-    """A full node receives no pods, so it proves nothing either way."""
-    return {starts[name].result if name in starts else "untested" for name in receivers} - {"full"} == {"failed"}
-
-
-async def _errors(run: Run, names: Collection[str]) -> str:
-    starts = run.state(PodStarts).by_node
-    failed = _failed(starts, names)
-    pods = {name: pod for name in failed[:_FEW] if (pod := starts[name].pod)}
-    try:
-        warnings = await last_warnings(run.world.cluster, list(pods.values()))
-    except ApiError:
-        warnings = {}
-    lines = [f"  {name}: {warnings.get(pod) or visible(starts[name].why)}" for name, pod in pods.items()]
-    return "\n".join([*lines, f"  also failed: {some_of(failed[_FEW:])}"] if failed[_FEW:] else lines)
-
-
-def _way_out(plan: Plan) -> str:
+def _way_out(receivers: _Receivers) -> str:
+    repair = "repair the CNI plugin or the container runtime"
+    if receivers.disconnected():
+        repair = "repair these network pods (`kubectl describe pod` and `kubectl logs` show why they fail)"
     return (
-        "repair the CNI plugin or the container runtime, then run apply again; to drain the nodes anyway, run "
-        f"`kubectl upgrade-cp abort`, and then `{'rollback' if plan.is_rollback else 'plan'}` again with "
-        f"--waive '{TakePodBaseline.NAME}=REASON@until=YYYY-MM-DD'"
+        f"{repair}, then run apply again; to drain the nodes anyway, run `kubectl upgrade-cp abort`, and then `plan` "
+        f"again with --waive '{TakePodBaseline.NAME}=REASON@until=YYYY-MM-DD'"
     )

@@ -96,8 +96,12 @@ class PodTestRunner:
 
     async def _report_start(self, output: str, namespace: str) -> None:
         lines = output.splitlines()
-        if Tag.TRIED.texts(lines):
-            self.on_start(PodStart("started"))
+        if Tag.TRIED.texts(lines) and not Tag.NOT_TRIED.texts(lines):
+            self.on_start(PodStart("started", has_network=True))
+        elif Tag.TRIED.texts(lines):
+            found = await self._read_node()
+            baseline = found.baseline if isinstance(found, PodTest) else None
+            self.on_start(PodStart("started", network_error=baseline.network_error if baseline else "has no network"))
         else:
             self.on_start(await read_start(self.scheduling, namespace, "; ".join(Tag.NOT_TRIED.texts(lines))))
 

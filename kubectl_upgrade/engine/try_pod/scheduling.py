@@ -49,6 +49,8 @@ class PodScheduling:
     short_run_id: str
     node: str
     progress: Callable[[str], None]
+    pulls_for: str = ""
+    """as in pod_manifest"""
 
     async def choose_namespace(self) -> str:
         """The namespace for test pods if an administrator has created it, otherwise kube-system."""
@@ -162,11 +164,11 @@ class PodScheduling:
         """The same text for all nodes, so that it can be reported once."""
         if error.status == HTTPStatus.FORBIDDEN and (denied := re.search(r"cannot (\w+) resource", error.message)):
             return f"you lack the permission to {denied[1]} pods. Apply the roles that kubectl upgrade-cp rbac prints"
-        message = error.message.replace(pod_name(self.short_run_id, self.node), NAME_PREFIX)
+        message = error.message.replace(pod_name(self.short_run_id, self.node, self.pulls_for), NAME_PREFIX)
         return f"the API server refuses the pod: {message}"
 
     def _path(self, namespace: str) -> str:
-        return f"{_pods_in(namespace)}/{pod_name(self.short_run_id, self.node)}"
+        return f"{_pods_in(namespace)}/{pod_name(self.short_run_id, self.node, self.pulls_for)}"
 
 
 async def delete_test_pods(cluster: Cluster, clock: Clock, notify: Callable[[str], None], of_run: str = "") -> None:

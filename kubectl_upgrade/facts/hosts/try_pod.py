@@ -6,9 +6,11 @@ import re
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.model.names import TEST_POD_NAMESPACES
+from kubectl_upgrade.model.text import visible
 from kubectl_upgrade.model.try_pod import PodBaseline, PodTest
 
 _IMAGE = re.compile(r"[a-z0-9][A-Za-z0-9._/:@-]{0,254}")
+_NETWORK_ERRORS = {"service": "cannot reach the Service kubernetes", "dns": "cannot resolve a name"}
 
 
 @parser
@@ -24,4 +26,6 @@ def pod_test(lines: Lines) -> PodTest:
     namespace = lines.one("namespace")
     if namespace not in TEST_POD_NAMESPACES:
         raise ValueError("invalid namespace")
-    return PodTest(image=image, baseline=PodBaseline(namespace=namespace, taints=tuple(lines.one("taints").split())))
+    errors = (f"{what}: {why}" for part, what in _NETWORK_ERRORS.items() for why in lines.all(part) if why != "ok")
+    taints, error = tuple(lines.one("taints").split()), visible(next(errors, ""))
+    return PodTest(image=image, baseline=PodBaseline(namespace=namespace, taints=taints, network_error=error))

@@ -22,5 +22,5 @@ image=$(sandbox_image) || die "the container runtime does not report its pause i
 echo "image $image"
 base=/var/lib/upgrade-cp
 run=$(sed -n '1s/^\([0-9a-f]*\) .*/\1/p' $base/fence 2>/dev/null)
-grep -Es '^(pod|namespace|taints)( |$)' "$base/keep-$run/pod-baseline"
+grep -Es '^(pod|service|dns|namespace|taints)( |$)' "$base/keep-$run/pod-baseline"
 exit 0

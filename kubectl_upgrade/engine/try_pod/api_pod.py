@@ -1,0 +1,57 @@
+"""A test pod that is judged by its status in the API alone, so that no action has to run on its node."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.engine.try_pod.manifest import blocking_taints, pod_manifest
+from kubectl_upgrade.engine.try_pod.scheduling import NoPodError, PodScheduling, UnschedulableError
+from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.model.errors import UpgradeError
+from kubectl_upgrade.model.facts import HostFacts
+from kubectl_upgrade.model.try_pod import PodTest
+from kubectl_upgrade.model.unknown import Maybe
+from kubectl_upgrade.steps.targets import NodeTarget, machine
+
+_LIFETIME_SECONDS = 300
+
+
+async def sandbox_image(run: Run, node: NodeTarget) -> Maybe[str]:
+    """The image of the node's test pods."""
+    host = (await probe_hosts(run.world.nodes, [machine(node)], ("pod-test",)))[node.name]
+    found = host.pod_test if isinstance(host, HostFacts) else host
+    return found.image if isinstance(found, PodTest) else found
+
+
+@asynccontextmanager
+async def scheduled_pod(
+    run: Run, node: str, image: str, limit_seconds: int, *, pulls_for: str = ""
+) -> AsyncIterator[tuple[PodScheduling, str]]:
+    """Provide the requests for the pod and its namespace, then delete it. Raises NoPodError or UnschedulableError."""
+    scheduling = PodScheduling(
+        cluster=run.cluster,
+        clock=run.world.clock,
+        short_run_id=run.short_id,
+        node=node,
+        pulls_for=pulls_for,
+        progress=lambda _: None,
+    )
+    namespace = await scheduling.choose_namespace()
+    manifest = pod_manifest(
+        short_run_id=run.short_id,
+        node=node,
+        namespace=namespace,
+        image=image,
+        tolerated=blocking_taints(await scheduling.read_node()),
+        lifetime_seconds=_LIFETIME_SECONDS,
+        pulls_for=pulls_for,
+    )
+    try:
+        await scheduling.schedule(manifest, limit_seconds)
+        yield scheduling, namespace
+    except (NoPodError, UnschedulableError, UpgradeError):
+        await scheduling.delete(namespace)
+        raise
+    await scheduling.delete(namespace)

@@ -1,0 +1,80 @@
+"""Finds the required webhooks that must admit what kube-proxy or the CNI plugin needs after a boot."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from kubectl_upgrade.facts import webhook_rules as rules
+from kubectl_upgrade.facts.webhook_rules import Webhook
+from kubectl_upgrade.facts.webhook_servers import WebhookReader, places_for
+from kubectl_upgrade.model.network import NetworkDaemon
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.model.webhooks import BootNeed, BootWebhook, Route
+from kubectl_upgrade.world import Cluster, Json
+
+
+async def read_boot_webhooks(
+    reader: WebhookReader, webhooks: Iterable[Webhook], daemons: Sequence[NetworkDaemon]
+) -> tuple[BootWebhook, ...]:
+    """Only those behind a Service with endpoints: a URL or an ExternalName is called over the node's own network."""
+    found = []
+    routes: dict[str, Route] = {}
+    for webhook in (one for one in webhooks if one.service):
+        needs = [need for daemon in daemons if (need := await _need(reader, webhook, daemon))]
+        if not needs:
+            continue
+        servers = await reader.servers(webhook)
+        in_pod_network, only_node = None, ""
+        if not isinstance(servers, Unknown):
+            if not (servers.pods or servers.has_others):
+                continue
+            in_pod_network = not (servers.has_others or any(pod["spec"].get("hostNetwork") for pod in servers.pods))
+            only_node = await _only_node(reader, servers.pods)
+        routes = routes or await _read_routes(reader.cluster)
+        found.append(
+            BootWebhook(
+                name=webhook.name,
+                configuration=webhook.configuration,
+                service=webhook.service,
+                needs=tuple(needs),
+                routes=routes,
+                in_pod_network=in_pod_network,
+                only_node=only_node,
+            )
+        )
+    return tuple(found)
+
+
+async def _need(reader: WebhookReader, webhook: Webhook, daemon: NetworkDaemon) -> BootNeed | None:
+    # a TokenRequest has no labels
+    if webhook.has_rule_for(rules.TOKEN) and webhook.selects({}):
+        selected = await reader.selects_namespace(webhook, daemon.namespace)
+        if selected is not False:
+            request = f"a serviceaccounts/token request for {daemon}"
+            return BootNeed(daemon, request, is_certain=selected is True and not webhook.is_conditional)
+    # Plugins write their addresses to the Node, but not all of them do so at every start.
+    if not daemon.is_proxy and webhook.has_rule_for(rules.NODE_STATUS) and webhook.selects({}):
+        return BootNeed(daemon, f"any nodes/status request that {daemon} sends at its start", is_certain=False)
+    return None
+
+
+async def _only_node(reader: WebhookReader, pods: Sequence[Json]) -> str:
+    nodes = await reader.nodes()
+    if isinstance(nodes, Unknown):
+        return ""
+    names: list[str] = [*places_for(pods, nodes).union(pod["spec"]["nodeName"] for pod in pods)]
+    return names[0] if len(names) == 1 else ""
+
+
+async def _read_routes(cluster: Cluster) -> dict[str, Route]:
+    pods = await cluster.list("/api/v1/namespaces/kube-system/pods", labels="component=kube-apiserver")
+    return {pod["spec"].get("nodeName", ""): _route(pod) for pod in pods}
+
+
+def _route(api_server: Json) -> Route:
+    containers = api_server["spec"]["containers"]
+    words = (word for one in containers for key in ("command", "args") for word in one.get(key) or ())
+    flags = {name: value.lower() for name, _, value in (word.partition("=") for word in words)}
+    if "--egress-selector-config-file" in flags:
+        return Route.EGRESS_SELECTOR
+    return Route.ENDPOINTS if flags.get("--enable-aggregator-routing") in {"", "1", "t", "true"} else Route.CLUSTER_IP
