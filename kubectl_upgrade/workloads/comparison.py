@@ -127,9 +127,13 @@ def _section_of_missing(subject: Subject, state: State, before: Snapshot) -> _Se
         # a DaemonSet loses a Ready pod with each Node that leaves
         return _broken(is_new=state.ready < earlier.ready and subject[0] != "DaemonSet")
     has_lost_none = before.ready is not None and state.ready >= before.ready.get(subject, 0)
-    if not has_lost_none or state.missing - state.starting > earlier.missing:
+    starting = state.starting
+    # a StatefulSet creates its next pod only when the previous one is Ready
+    if subject[0] == "StatefulSet" and 0 < starting == len(state.unready_on):
+        starting = state.missing
+    if not has_lost_none or state.missing - starting > earlier.missing:
         return _Section.WORSE
-    return _Section.STILL_UNHEALTHY if state.missing > state.starting else _Section.STARTING
+    return _Section.STILL_UNHEALTHY if state.missing > starting else _Section.STARTING
 
 
 def _vanished(before: Snapshot, after: Snapshot) -> Iterator[_Finding]:

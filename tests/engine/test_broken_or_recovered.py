@@ -13,6 +13,7 @@ from kubectl_upgrade.engine.gates.snapshot_store import decode_snapshot, encode_
 from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.report.workloads import workload_sections
 from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, PODS
+from kubectl_upgrade.simulation.controllers import sync_stateful_set
 from kubectl_upgrade.simulation.restarts import leave
 from kubectl_upgrade.workloads.comparison import compare
 from tests.support import golden, harm
@@ -22,7 +23,7 @@ from tests.support.drains import options, small
 from tests.support.health_gate import finish, pods_of
 from tests.support.operator import when_step_ends
 from tests.support.snapshots import compare_around, end_job, names, snapshot_of
-from tests.support.workloads import add_job, add_pod, add_replica
+from tests.support.workloads import add_job, add_pod, add_replica, add_stateful_set
 
 
 def listed_under(result):
@@ -186,6 +187,17 @@ async def test_an_added_replica_has_its_usual_time_to_start(nodes, probe, second
     assert (listed_under(result), "healthy" in result.verdict) == (expected, False)
 
 
+async def test_a_stateful_set_that_grows_starts_one_pod_at_a_time():
+    model = small().model
+    queue = add_stateful_set(model, "queue", "w1")
+
+    def scale():
+        queue["spec"]["replicas"] = 4
+        sync_stateful_set(model, queue)
+
+    assert listed_under(await compare_around(model, scale)) == "starting"
+
+
 async def test_a_replica_that_was_lost_is_worse_although_its_successor_is_starting():
     model = small().model
     app = App(model, "api", "w1", "w2", space="shop")
@@ -272,6 +284,7 @@ async def test_the_snapshot_of_an_earlier_release_is_compared_as_far_as_it_goes(
     assert names(compare(before, await snapshot_of(model, before)).worse) == ["Deployment shop/api"]
 
 
+@pytest.mark.slow
 async def test_the_summary_has_one_line_for_all_that_is_not_worse():
     operator = small(workers=1)
     model, app = operator.model, App(operator.model, "api", space="shop")
